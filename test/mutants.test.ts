@@ -20,7 +20,7 @@ describe('every mutant is caught by the law that is there for it', () => {
     '%s',
     (name, { subject, caughtBy }) => {
       const own = laws.filter(law => law.name === caughtBy)
-      // Other laws may catch it as well; the deep run tells which.
+      // Other laws may catch it too. The deep run lists them.
       const others = byDepth(false, true, true) ? brokenBy(subject, laws, 40) : []
       caught.set(name, [...new Set([...others, ...brokenBy(subject, own, 1000)])])
       expect(caught.get(name)).toContain(caughtBy)
@@ -29,7 +29,7 @@ describe('every mutant is caught by the law that is there for it', () => {
   )
 })
 
-test('the naive tree of letters, of which some mutants are made, keeps the laws as long as it has no fault', () => {
+test('the naive text behind some mutants satisfies the laws when it has no fault', () => {
   const subject = textOf(treeText(fugueRules)) as unknown as Subject
   expect(checkLaws(subject, { histories: byDepth(20, 40, 400), seed, shrink: false }).issues).toEqual([])
 }, 60_000)

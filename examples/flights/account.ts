@@ -1,9 +1,8 @@
-// What the coordinator knows of a replica: what it was handed, what it has begun, and what it has acknowledged.
+// The coordinator's record of a replica: the batches that it was sent, has begun, and has acknowledged.
 
 import type { Batch } from './messages'
 import type { Written } from './oracle'
 
-/** One replica. */
 export interface Account {
   isUp: boolean
   life: number
@@ -11,10 +10,10 @@ export interface Account {
   queue: Batch[]
   /** Handed over, and not acknowledged before the replica died. */
   inDoubt: Batch[]
-  /** What it has begun, by batch: the last time when it was more than once. */
+  /** The latest attempt at each batch that it has begun. */
   readonly begun: Map<number, Written>
   readonly acknowledged: Batch[]
-  /** The names of its changes that were acknowledged, and how many there were at the cut. */
+  /** The operation ids of its acknowledged changes, and their number when the partition began. */
   readonly operations: string[]
   operationsAtCut: number
 }

@@ -1,9 +1,9 @@
-// Flights under way: what they are called, and how far they are.
+// The names and the progress of flights in the air.
 
 import type { Flight } from './flight'
 import { landedAt, timeText } from './tasks'
 
-/** What one replica follows at most; more would not fit into a message. */
+/** The most aircraft that one replica tracks. More would not fit into a message. */
 export const followedMax = 60
 
 /** The name of a flight: its route, and when it departed. */
@@ -17,7 +17,7 @@ export function endsOf(name: string): readonly [origin: string, destination: str
   return [origin, destination]
 }
 
-/** How much of the way is behind a flight, in thousandths. */
+/** Returns the share of the distance that a flight has covered, in thousandths. */
 export function doneOf(flight: Flight, now: number): number {
   const share = (now - flight.at) / (landedAt(flight) - flight.at)
   return Math.round(1000 * Math.min(1, Math.max(0, share)))

@@ -4,16 +4,16 @@ import { readFileSync } from 'node:fs'
 import { datasetFile } from './records'
 import { type RegionOf, regionsBy } from './regions'
 
-/** A place in degrees. */
+/** Coordinates in degrees. */
 export interface Place {
   readonly latitude: number
   readonly longitude: number
 }
 
-/** Reads the places of all airports, by code. */
+/** Reads the coordinates of all airports, by code. */
 export function readAirports(): ReadonlyMap<string, Place> {
   const places = new Map<string, Place>()
-  // The code comes first and the place last, so quoted commas between them do no harm.
+  // The code is first and the coordinates are last, so quoted commas between them do no harm.
   for (const line of readFileSync(datasetFile('airports.csv'), 'utf8').trim().split('\n').slice(1)) {
     const cells = line.split(',')
     const [latitude, longitude] = cells.slice(-2).map(Number)

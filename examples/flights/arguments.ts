@@ -1,6 +1,6 @@
 // The command line.
 
-/** What the user asked for, or one sentence that says what is wrong with it. */
+/** The parsed command, or an error message. */
 export type Arguments =
   | {
       readonly kind: 'run' | 'engines' | 'explore' | 'web'

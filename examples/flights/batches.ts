@@ -1,13 +1,13 @@
-// The tasks in batches: what happens at about the same time is one round, and of a round each replica writes its part.
+// Groups tasks into rounds by time, and each round into batches by replica.
 
 import type { Batch } from './messages'
 import { type Region, regions } from './regions'
 import type { Task } from './tasks'
 
-/** What each replica writes of a round: mostly one batch, none or several. */
+/** The batches that each replica writes in a round, usually one. */
 export type Round = Readonly<Record<Region, readonly Batch[]>>
 
-/** Puts tasks into rounds of so many. Batches are numbered as they come. */
+/** Splits tasks into rounds. Batches are numbered consecutively. */
 export function roundsOf(tasks: readonly Task[], tasksPerRound: number): readonly Round[] {
   const rounds: Round[] = []
   let number = 0
@@ -27,7 +27,7 @@ export function batchesOf(rounds: readonly Round[]): readonly Batch[] {
   return rounds.flatMap(round => regions.flatMap(region => round[region]))
 }
 
-/** A review looks at what its replica shows before, so it is a batch of its own. */
+/** A review reads the result of the earlier tasks, so it gets its own batch. */
 function split(tasks: readonly Task[]): readonly (readonly Task[])[] {
   const parts: Task[][] = []
   tasks.forEach((task, i) => {

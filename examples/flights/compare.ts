@@ -1,4 +1,4 @@
-// The comparison of what replicas show with what the oracle says, value by value.
+// Compares the replicas with the oracle, value by value.
 
 import type { Value } from 'meldkit'
 import type { Expected, Values } from './oracle'
@@ -6,14 +6,14 @@ import { putLines } from './oracle-log'
 import { regions } from './regions'
 import type { Board } from './schema'
 
-/** One value that is not as it should be; undefined where there is none. */
+/** A wrong value. Undefined stands for a missing one. */
 export interface Difference {
   readonly path: string
   readonly expected: unknown
   readonly shown: unknown
 }
 
-/** All that a view shows, by path; what an empty entry shows as well is left out. */
+/** Flattens a view into values by path, without the defaults of empty entries. */
 export function valuesOf(shown: Value<Board>): Values {
   const values = new Map<string, number | string | boolean>()
   for (const name of ['airports', 'routes', 'incidents', 'delays'] as const) {
@@ -30,7 +30,6 @@ export function valuesOf(shown: Value<Board>): Values {
   return values
 }
 
-/** Where two differ; none when they agree on every value. */
 export function differences(expected: Values, shown: Values): readonly Difference[] {
   const paths = new Set([...expected.keys(), ...shown.keys()])
   return [...paths]

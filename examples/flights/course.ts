@@ -1,5 +1,5 @@
-// The coordinator: hands batches to the replicas, keeps account of what they acknowledged and of what is in doubt after
-// a death, and tells the oracle. It looks into no replica but by asking it.
+// The coordinator: sends batches to the replicas, tracks which are acknowledged or in doubt after a crash, and informs
+// the oracle. It inspects replicas only through requests.
 
 import { type Account, openAccount } from './account'
 import { batchesOf, type Round } from './batches'
@@ -14,7 +14,7 @@ import { type Region, type RegionOf, regions } from './regions'
 import { figuresMs } from './schema'
 import { type StaffRun, staffOf } from './staff'
 
-/** The replicas at one moment: what they show, and what the oracle says. */
+/** A snapshot of the replicas' values, with those that the oracle expects. */
 export interface Moment {
   readonly looks: Readonly<Record<Region, Look>>
   readonly shown: Expected
@@ -23,11 +23,11 @@ export interface Moment {
   readonly written: readonly string[]
   /** Batches that were acknowledged, and are not shown by a replica that must show them. */
   readonly missing: readonly string[]
-  /** What the log shows without its causes. */
+  /** Log entries that are visible without their causal dependencies. */
   readonly causeless: readonly string[]
 }
 
-/** A death, and what was there after it. */
+/** A crash, and the data that survived it. */
 export interface Death {
   readonly region: Region
   readonly isCutOff: boolean
@@ -36,9 +36,7 @@ export interface Death {
   readonly found: number
 }
 
-/**
- * Who is to be killed in which round, so long after its first batch has begun, and in which round it is started again.
- */
+/** A planned crash: the replica, the round, the delay after its first batch begins, and the round of its restart. */
 export interface Plan {
   readonly region: Region
   readonly round: number
@@ -46,14 +44,14 @@ export interface Plan {
   readonly backRound: number
 }
 
-/** A run under way. */
+/** A run in progress. */
 export interface Course {
   readonly round: (number: number, plans: readonly Plan[]) => Promise<void>
   readonly cut: () => Promise<void>
   readonly heal: () => Promise<void>
-  /** What the replicas show once those that reach each other have the same. */
+  /** Takes a snapshot once the connected replicas have converged. */
   readonly look: () => Promise<Moment>
-  /** How safe the changes are that were made since the cut, or all of them. */
+  /** Returns the durability of all changes, or of those since the partition began. */
   readonly safety: (of: 'since cut' | 'all') => Promise<Readonly<Record<Region, Safety>>>
   readonly closeGates: () => Promise<GatesRun>
   readonly closeStaff: () => Promise<StaffRun>
@@ -98,7 +96,7 @@ export async function courseOf(
       log: last?.log !== true && hasLines(batches[batch] as Batch),
       isSaved: false,
     }
-    // What was there already is written once.
+    // A batch that survived the crash is not written again.
     desk.begun.set(batch, written)
     oracle.note(region, written)
     onBegin(region)
@@ -127,7 +125,7 @@ export async function courseOf(
       throw new Error(`The replica ${region} did not catch up with ${others}.`)
   }
 
-  /** Hands over what waits; resolves when all is acknowledged, or in doubt. */
+  /** Sends the queued batches. Resolves when each is acknowledged or in doubt. */
   async function feed(region: Region): Promise<void> {
     const desk = desks[region]
     const hand = async (batch: Batch): Promise<void> => {
@@ -159,14 +157,14 @@ export async function courseOf(
     gates.setUp(region, false)
     await world.kill(region)
   }
-  /** Starts a replica that was killed, and finds out what is there of what is in doubt. */
+  /** Restarts a killed replica, and finds out which of the batches in doubt have survived. */
   async function restart(region: Region): Promise<void> {
     const desk = desks[region]
     desk.life++
     await world.start(region)
     desk.isUp = true
     const onDisk = await asked(region, 'known', null)
-    // The others may have heard of what is not on the disk, and give it back.
+    // Peers may have received changes that never reached the disk, and send them back.
     await settle(region)
     const known = await asked(region, 'known', null)
     const doubted = desk.inDoubt.splice(0).sort((a, b) => a.number - b.number)
@@ -175,7 +173,7 @@ export async function courseOf(
       if (written === undefined) continue
       written.board &&= known.board.includes(batch.number)
       written.log &&= known.log.includes(batch.number)
-      // What was lost of those before it may have been known to it, and counts for nobody.
+      // The writer may have seen earlier batches that were then lost. Those count for no replica.
       const isThere = (part: keyof Known) => (number: number) =>
         known[part].includes(number) || !doubted.some(lost => lost.number === number)
       written.news = {
@@ -193,7 +191,7 @@ export async function courseOf(
     gates.setUp(region, true)
   }
 
-  /** What a replica must show: what was acknowledged by those that it reaches, and by all before the cut. */
+  /** A replica must show the batches that reachable replicas acknowledged, and all from before the partition. */
   function missingIn(region: Region, known: Known): readonly string[] {
     const must = regions.flatMap(writer => (isReached(region, writer) ? desks[writer].acknowledged : []))
     const board = new Set(known.board)
@@ -217,7 +215,7 @@ export async function courseOf(
         killing ??= new Promise(resolve => setTimeout(resolve, victim.afterMs)).then(() => kill(region))
       }
       await Promise.all(regions.map(region => (desks[region].isUp ? feed(region) : undefined)))
-      // Also somebody who had nothing to do in this round.
+      // The victim is killed even if it had no work in this round.
       if (victim !== undefined) await (killing ?? kill(victim.region))
       onBegin = () => undefined
       await gates.tick(now)
@@ -259,7 +257,7 @@ export async function courseOf(
         const { operations, operationsAtCut } = desks[region]
         const these = of === 'all' ? operations : operations.slice(operationsAtCut)
         let safety = await asked(region, 'safety', these)
-        // The others say now and then what they have saved.
+        // Peers report their saved version only periodically.
         for (let tries = 0; of === 'all' && safety.all < safety.changes && tries < 50; tries++) {
           await new Promise(resolve => setTimeout(resolve, 100))
           safety = await asked(region, 'safety', these)

@@ -1,4 +1,4 @@
-// What the tour is about: two replicas that have taken the same flights, and the airport with the most departures.
+// The setup of the tour: two replicas with the same flights, and the airport with the most departures.
 
 import { change, type Edit, merge, type Replica, replica, view } from 'meldkit'
 import type { Flight } from './flight'
@@ -19,7 +19,7 @@ export interface Scene {
   readonly now: number
 }
 
-/** West takes what happens in the west, east all the rest; then they meet. */
+/** West writes the western tasks and east all the rest. Then they merge. */
 export function flown(flights: readonly Flight[], regionOf: RegionOf): Omit<Scene, 'hub'> {
   const Board = board()
   let west = replica(Board, 'west')

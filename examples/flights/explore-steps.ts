@@ -193,7 +193,7 @@ export function compactStep(scene: Scene): Step {
     matrixClock(1),
   )
   const [early] = compact(Board, both, stableVector(half, membership))
-  // East merges as well and says so: now both have seen both writes.
+  // East merges too and reports its version: now both have seen both writes.
   const east = merge(Board, theirs, both)
   const full = matrixUpdate(half, 1, theirs.id, versionOf(east.seen))
   const [late, delta] = compact(Board, both, stableVector(full, membership))

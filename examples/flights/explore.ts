@@ -1,5 +1,5 @@
-// `npm start -- --explore`: a tour of what can be done with the board besides counting. Two replicas, west and east,
-// take the first records; then each step does one thing, says how, and compares what came out with plain JavaScript.
+// `npm start -- --explore`: a tour of the library on the flight board. Two replicas, west and east, write the first
+// records. Each step then shows one feature with its code, and checks the result against plain JavaScript.
 
 import { flown, hubOf, type Scene } from './explore-scene'
 import { compactStep, draftStep, lookStep, overheadStep, undoStep, whyStep } from './explore-steps'
@@ -48,7 +48,7 @@ function loadStep({ west, east, Board, view }: Scene, flights: readonly Flight[]
   }
 }
 
-/** The tour as text; the steps that came out wrong say so. */
+/** Formats the tour, and flags the steps with a wrong result. */
 export function tourText(steps: readonly Step[]): readonly string[] {
   return steps.flatMap(({ title, code, shown, isRight }, i) => [
     `${i + 1}. ${title}`,

@@ -1,5 +1,4 @@
-// Whether the delay figures were as young as they were called: whoever reads them says so, with the time, and so does
-// whoever has written.
+// Checks the bounded staleness of the delay figures, by comparing the times of reads and writes.
 
 import type { Region } from './regions'
 
@@ -9,9 +8,9 @@ export interface Reading {
   readonly atMs: number
 }
 
-/** What was wrong with what was read. */
+/** The results of the check. */
 export interface FiguresRun {
-  /** What was missing in figures that were marked as fresh, and had been on a disk for longer than the bound. */
+  /** Batches that a fresh read lacked, although they had been saved for longer than the bound. */
   readonly missing: readonly string[]
 }
 
@@ -19,19 +18,19 @@ export interface FiguresRun {
 export interface Figures {
   /** A batch is on its writer's disk. */
   readonly saved: (batch: number, atMs: number) => void
-  /** A replica has read; `news` are the batches that it shows and had not said before, in this life. */
+  /** Records a read. `news` has the batches that this instance of the replica shows for the first time. */
   readonly read: (region: Region, life: number, news: readonly number[], reading: Reading) => void
   readonly result: () => FiguresRun
 }
 
-/** Who shows what, and up to which place in the list of what was saved that was looked through. */
+/** The batches that a replica shows, and how much of the list of saved batches was checked for it. */
 interface Shown {
   readonly life: number
   readonly batches: Set<number>
   checked: number
 }
 
-/** Figures that may be so old. */
+/** Creates the check for a staleness bound. */
 export function figuresOf(boundMs: number): Figures {
   const saved: { readonly batch: number; readonly atMs: number }[] = []
   const shown = new Map<Region, Shown>()

@@ -1,6 +1,5 @@
-// What is known of a flight.
+// The record of a flight.
 
-/** One flight. */
 export interface Flight {
   /** Milliseconds since 1970; the records' local times are read as if they were UTC. */
   readonly at: number

@@ -1,4 +1,4 @@
-// Whether no gate was held twice, judged from the history alone, and what the report says about the gates.
+// Checks from the history alone that no gate was double-booked, and reports the result.
 
 import { casRegisterModel, checkLinearizable, type History, type Verdict, verdictText } from 'meldkit/check'
 import type { Booked, Booking, GatesRun, Phase } from './gates'
@@ -11,7 +11,7 @@ export interface DoubleBooking {
   readonly flights: readonly [number, number]
 }
 
-/** What is known for certain of a flight at a gate: from when it was told so until it asks for the release. */
+/** The time in which a flight certainly holds a gate: from the confirmation until it requests the release. */
 interface Interval {
   readonly flight: number
   readonly from: number
@@ -30,7 +30,7 @@ export function doubleBookings(history: History): readonly DoubleBooking[] {
     // A release may be tried again; from the first try on the gate may be free.
     if (left !== undefined) left.to = Math.min(left.to, call)
   }
-  // Of a booking of which its flight was told late, after it had asked for the release, nothing is certain.
+  // A booking that was confirmed only after its release was requested proves nothing.
   const isCertain = ({ from, to }: Interval): boolean => from < to
   return [...holds].flatMap(([gate, intervals]) => overlapsAt(gate, intervals.filter(isCertain)))
 }
@@ -45,12 +45,12 @@ function overlapsAt(gate: string, intervals: readonly Interval[]): readonly Doub
   return found
 }
 
-/** What the checker says of it. */
+/** Runs the linearizability checker. */
 export function gatesVerdict({ history }: Pick<GatesRun, 'history'>): Verdict {
   return checkLinearizable(casRegisterModel(null), history)
 }
 
-/** What the report says, and whether no gate was held twice; `where` the registers are. */
+/** Returns the report on the gates. `where` describes where the registers are stored. */
 export function gatesReport(run: GatesRun, where = 'on the three replicas'): Judged {
   const { bookings, gates, foundHeld, history } = run
   const twice = doubleBookings(history)
@@ -70,7 +70,7 @@ export function gatesReport(run: GatesRun, where = 'on the three replicas'): Jud
 
 const answers = ['assigned', 'refused', 'failed', 'unknown', 'busy'] as const satisfies readonly Booked[]
 
-/** What east was answered, and what the others were. */
+/** Summarizes the outcomes of one phase, for east and for the other replicas. */
 function phaseLines(bookings: readonly Booking[], wanted: Phase): readonly string[] {
   const these = bookings.filter(({ phase }) => phase === wanted)
   if (these.length === 0) return []

@@ -1,5 +1,5 @@
-// Gates: when a flight departs, the replica where it does books a gate at its destination; some time after it landed
-// the same replica releases it. A gate that two flights hold is no matter of merging, so gates are strong data.
+// When a flight departs, its replica books a gate at the destination, and releases it some time after the landing. A
+// double booking cannot be merged, so gates are strong data.
 
 import { type History, historyRecorder, type PendingCall } from 'meldkit/check'
 import type { Flight } from './flight'
@@ -8,8 +8,8 @@ import { type Region, regions } from './regions'
 import { landedAt } from './tasks'
 
 /**
- * What came of a booking. `refused`: all gates that were tried were held. `busy`: it was not asked for, since too many
- * others of its replica waited for an answer. `unknown`: until it is settled.
+ * The outcome of a booking. `refused`: all tried gates were taken. `busy`: it was skipped, because its replica had too
+ * many open requests. `unknown`: not resolved yet.
  */
 export type Booked = 'assigned' | 'refused' | 'failed' | 'unknown' | 'busy'
 
@@ -21,7 +21,7 @@ export interface Booking {
   readonly phase: Phase | undefined
 }
 
-/** Whether somebody is cut off, was, or not yet. */
+/** The time relative to the network partition. */
 export type Phase = 'before the cut' | 'during the cut' | 'after the cut'
 
 /** All that was booked. */
@@ -30,7 +30,7 @@ export interface GatesRun {
   readonly bookings: readonly Booking[]
   /** How often a gate was asked for that was held. */
   readonly held: number
-  /** Of the bookings of which nobody knew: how many held their gate, as it turned out. */
+  /** The number of bookings with an unknown outcome that turned out to have succeeded. */
   readonly foundHeld: number
   readonly history: History
 }
@@ -38,13 +38,10 @@ export interface GatesRun {
 /** The gates of all airports. */
 export interface Gates {
   readonly book: (region: Region, flight: Flight, number: number) => void
-  /**
-   * Releases and asks again for what is due at this time; then waits until replicas that can get answers have not too
-   * many open.
-   */
+  /** Starts the releases and retries that are due, then waits until connected replicas have few open requests. */
   readonly tick: (now: number) => Promise<void>
   readonly cutOff: (region: Region | undefined) => void
-  /** Whether the replica runs. */
+  /** Records that a replica has started or stopped. */
   readonly setUp: (region: Region, isUp: boolean) => void
   /** Goes on until all that was booked is settled and released. */
   readonly close: (now: number) => Promise<GatesRun>
@@ -53,26 +50,26 @@ export interface Gates {
 const minuteMs = 60_000
 const turnMs = 45 * minuteMs
 const againMs = 6 * 60 * minuteMs
-/** One gate, and one more for so many of the records' flights to the airport. */
+/** An airport has one gate, plus one for each this many arriving flights. */
 const flightsForGate = 300
-/** At how many gates a flight tries. */
+/** The most gates that a flight tries. */
 const triesMax = 5
-/** How many operations of a replica may be open when it goes on to the next round, and how many at all. */
+/** The most open operations of a replica before the next round starts, and at any time. */
 const [openWanted, openMax] = [24, 120]
 
-/** What a flight holds, for all that its replica knows. */
+/** A gate that a flight holds, as far as its replica knows. */
 interface Stay {
   readonly region: Region
   readonly gate: string
   readonly flight: number
-  /** The booking, while nobody knows what came of it. */
+  /** The booking, while its outcome is unknown. */
   booking: PendingCall | undefined
   /** The release, once it was tried. */
   leaving: PendingCall | undefined
-  /** Whether nobody knows what came of a try to release. */
+  /** True if an attempt to release had an unknown outcome. */
   isDoubtful: boolean
   readonly until: number
-  /** When something is to be done about it. */
+  /** The time of the next action. */
   next: number
 }
 
@@ -83,7 +80,7 @@ export function gateNames(flights: readonly Flight[]): readonly string[] {
   )
 }
 
-/** Free gates. */
+/** Creates the gates, all of them free. */
 export function gatesOf(flights: readonly Flight[], world: Pick<World, 'ask'>): Gates {
   const recorder = historyRecorder()
   const gatesAt = gateCounts(flights)
@@ -107,7 +104,7 @@ export function gatesOf(flights: readonly Flight[], world: Pick<World, 'ask'>): 
     bookings.push({ region, came, phase: began === phase ? phase : undefined })
   }
 
-  /** Tries one gate after another, until one was free or what came of a try is not sure. */
+  /** Tries gates in turn, until one is free or an attempt has no definite answer. */
   async function book(region: Region, flight: Flight, number: number): Promise<void> {
     const count = gatesAt.get(flight.destination) as number
     const until = landedAt(flight) + turnMs
@@ -134,7 +131,7 @@ export function gatesOf(flights: readonly Flight[], world: Pick<World, 'ask'>): 
     end(region, 'refused', began)
   }
 
-  /** Asks again for a booking of which nobody knows, then releases; tries until both are answered. */
+  /** Resolves a booking with an unknown outcome, then releases the gate. Retries until both are answered. */
   async function goOn(stay: Stay, now: number): Promise<void> {
     const { region, gate, flight } = stay
     stay.next = Number.POSITIVE_INFINITY
@@ -157,13 +154,13 @@ export function gatesOf(flights: readonly Flight[], world: Pick<World, 'ask'>): 
       stay.isDoubtful ||= answer.kind === 'unknown'
       return
     }
-    // After a try of which nobody knew, a gate that another holds may have been freed by that one.
+    // If another flight has the gate, an earlier attempt with an unknown outcome may have released it.
     const isFreed = answer.value === -flight
     recorder.ok(stay.leaving, isFreed || !stay.isDoubtful ? { output: isFreed } : {})
     stays.delete(stay)
   }
 
-  /** Does what is due, as far as replicas run and have not too many open. */
+  /** Starts the due actions of running replicas that have capacity. */
   function push(now: number): void {
     for (const stay of stays) {
       if (stay.next <= now && isUp[stay.region] && open[stay.region] < openMax) void goOn(stay, now)

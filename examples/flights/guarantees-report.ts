@@ -1,4 +1,4 @@
-// What the report says of weak, session, bounded and quorum data. Each is judged by what was written.
+// Reports on weak, session, bounded and quorum data, checking the reads against the writes.
 
 import { checkRegular, verdictText } from 'meldkit/check'
 import type { Judged } from './judged'
@@ -7,7 +7,7 @@ import type { ReadsRun } from './reads'
 import type { Run } from './run'
 import type { StaffRun } from './staff'
 
-/** Judges them all; `isOnEngines` when engines kept the data in place of the replicas. */
+/** `isOnEngines` is true if engines stored the data instead of the replicas. */
 export function guaranteesReport(
   { reads, figures, staff }: Pick<Run, 'reads' | 'figures' | 'staff'>,
   isOnEngines = false,
@@ -20,7 +20,7 @@ export function guaranteesReport(
   }
 }
 
-/** Weak data promise nothing, so they are reported and not judged. */
+/** Weak data promises nothing, so it is reported but not checked. */
 function positions(reads: ReadsRun): Judged {
   const lines = [
     'Aircraft positions expire after 4 s. Positions from all three replicas were visible in',
@@ -68,7 +68,7 @@ function briefings({ briefings: history }: StaffRun, where: string): Judged {
   }
 }
 
-/** In how many reads something was so. */
+/** Formats the share of reads with a property. */
 function shares(reads: ReadsRun, what: 'allPositions' | 'freshFigures'): string {
   const share = (state: keyof ReadsRun): string => {
     const { count, [what]: shown } = reads[state]

@@ -5,7 +5,7 @@ import { connect, createServer, type Socket } from 'node:net'
 /** A proxy to a port. */
 export interface Link {
   readonly port: number
-  /** Bytes that went through, both ways. */
+  /** The bytes transferred in both directions. */
   readonly bytes: () => number
   /** Breaks all connections, and lets none through until it is healed. */
   readonly cut: () => void

@@ -6,9 +6,7 @@ import { counted, number } from './number'
 import type { Values } from './oracle'
 import { regions } from './regions'
 
-/**
- * What is wrong with the log once all have seen the same: one log, each line in it once, whole, its writer's in order.
- */
+/** Checks that converged replicas have the same log, with each line once, intact, and in its writer's order. */
 export function logFaults({ shown, written }: Pick<Moment, 'shown' | 'written'>): readonly string[] {
   const known = new Set(written)
   return regions.flatMap(region => {
@@ -29,7 +27,7 @@ export function logFaults({ shown, written }: Pick<Moment, 'shown' | 'written'>)
   })
 }
 
-/** What the report says about the log, at the three moments. */
+/** Reports on the log at the three snapshots. */
 export function logReport(before: Moment, after: Moment, end: Moment): Judged {
   const [west, east] = [new Set(linesIn(before.shown.west)), new Set(linesIn(before.shown.east))]
   const merged = linesIn(after.shown.west)

@@ -1,4 +1,4 @@
-// What the coordinator and a replica say to each other, whether the replica runs in a process of its own or not.
+// The protocol between the coordinator and a replica, which may run in another process.
 
 import type { SessionToken } from 'meldkit'
 import type { Reading } from './figures'
@@ -24,7 +24,7 @@ export interface Known {
 export interface Look {
   readonly values: readonly (readonly [path: string, value: number | string | boolean])[]
   readonly known: Known
-  /** Of the canonical bytes. */
+  /** The size of the canonical encoding. */
   readonly bytes: number
   readonly sha256: string
 }
@@ -36,18 +36,18 @@ export interface GateTask {
   readonly isLeaving: boolean
 }
 
-/** What comes of an operation on a gate: what the register holds then, or not. */
+/** The outcome of an operation on a gate, with the register's value if it succeeded. */
 export type GateAnswer =
   | { readonly kind: 'ok'; readonly value: number }
   | { readonly kind: 'failed' }
   | { readonly kind: 'unknown' }
 
-/** What the dispatcher sees when he comes, and the token with which he goes. */
+/** The outcome of a dispatcher's visit: the watch list, and the new session token. */
 export type ShiftAnswer =
   | { readonly kind: 'ok'; readonly seen: readonly string[]; readonly token: SessionToken }
   | { readonly kind: 'failed' }
 
-/** What comes of writing or reading the briefing. */
+/** The outcome of writing or reading the briefing. */
 export type BriefingAnswer =
   | { readonly kind: 'ok'; readonly value: string }
   | { readonly kind: 'failed' }
@@ -63,13 +63,13 @@ export interface Safety {
   readonly all: number
 }
 
-/** What a replica is asked, by kind: what it is told, and what it answers. */
+/** The requests to a replica by kind, each with its argument and its response. */
 export interface Asks {
-  /** Writes a batch, or what is missing of it; the answer comes when it is on the disk, with the operations' names. */
+  /** Writes the missing parts of a batch. Responds with the operation ids once they are on disk. */
   readonly batch: { readonly asked: Batch; readonly answer: readonly string[] }
   /** Books a gate for a flight, or releases it. */
   readonly gate: { readonly asked: GateTask; readonly answer: GateAnswer }
-  /** Lets the dispatcher in, if all is here that he has seen, and adds a flight to those that he watches. */
+  /** Waits until the replica has caught up with the dispatcher's token, then adds a flight to the watch list. */
   readonly shift: {
     readonly asked: { readonly flight: string; readonly token?: SessionToken }
     readonly answer: ShiftAnswer
@@ -78,33 +78,31 @@ export interface Asks {
   readonly briefing: { readonly asked: string | null; readonly answer: BriefingAnswer }
   readonly look: { readonly asked: null; readonly answer: Look }
   readonly known: { readonly asked: null; readonly answer: Known }
-  /**
-   * Waits until the replica and these others have the same, as far as each has heard; false when that takes too long.
-   */
+  /** Waits until the replica is in sync with these peers. Responds with false after a timeout. */
   readonly settle: { readonly asked: readonly Region[]; readonly answer: boolean }
-  /** How safe the changes are that have these names. */
+  /** Returns the durability of the changes with these operation ids. */
   readonly safety: { readonly asked: readonly string[]; readonly answer: Safety }
 }
 
-/** One question, as it is sent. */
+/** A request as it is sent. */
 export interface Ask<Kind extends keyof Asks = keyof Asks> {
   readonly id: number
   readonly kind: Kind
   readonly asked: Asks[Kind]['asked']
 }
 
-/** Said before a batch is written: what the replica shows that it had not said before. */
+/** Sent before a batch is written, with the batches that the replica has received since its last report. */
 export interface Begins {
   readonly kind: 'begins'
   readonly batch: number
   readonly news: Known
   /** How the delay figures are read at that moment. */
   readonly reading: Reading
-  /** Of how many replicas it shows the aircraft. */
+  /** The number of replicas whose aircraft it shows. */
   readonly followed: number
 }
 
-/** What a replica says. */
+/** A message from a replica. */
 export type Said =
   | { readonly kind: 'started'; readonly port: number | undefined }
   | Begins
@@ -121,7 +119,7 @@ export interface World {
   ) => Promise<Asks[Kind]['answer'] | undefined>
   /** Starts a replica that was killed, with what is on its disk. */
   readonly start: (region: Region) => Promise<void>
-  /** Ends it in the middle of whatever it does. Resolves when it is dead and all that it said was heard. */
+  /** Kills a replica at once. Resolves when it has exited and all its messages have been received. */
   readonly kill: (region: Region) => Promise<void>
   /** Cuts the links of east. */
   readonly cut: () => void
@@ -129,7 +127,7 @@ export interface World {
   readonly close: () => Promise<void>
 }
 
-/** Makes a world whose replicas have started; `begins` is told what replicas say before they write. */
+/** Starts the replicas. `begins` receives their reports before each write. */
 export type MakeWorld = (options: {
   readonly gates: readonly string[]
   readonly begins: (region: Region, said: Begins) => void

@@ -1,6 +1,6 @@
-// Numbers for people.
+// Formats numbers.
 
-/** A number with its thousands apart. */
+/** Adds thousands separators. */
 export function number(value: number): string {
   return value.toLocaleString('en-US')
 }

@@ -1,4 +1,4 @@
-// What a task does to the board: the recipes of the changes.
+// The changes that each task makes to the board.
 
 import type { Edit, TextEdit, Value } from 'meldkit'
 import type { Flight } from './flight'
@@ -12,7 +12,7 @@ export const rules = { lateMinutes: 120, unusedDays: 14 }
 type BoardEdit = Omit<Edit<Board>, 'log'>
 type BoardValue = Omit<Value<Board>, 'log'>
 
-/** Carries out a task on the board; `shown` gives what its replica shows before. */
+/** Applies a task to the board. `shown` returns the replica's value before the change. */
 export function perform(task: Task, edit: BoardEdit, shown: () => BoardValue, regionOf: RegionOf): void {
   if (task.kind === 'departure') depart(edit, task.flight, task.at)
   else if (task.kind === 'arrival') arrive(edit, task)
@@ -31,7 +31,7 @@ export function logLine(task: Task, lateMinutes = rules.lateMinutes): string | u
   return `${timeText(task.at).slice(5)} ${task.region}: ${routeOf(origin, destination)} landed ${delay} minutes late`
 }
 
-/** Writes a line at the end of the log, word by word, as somebody would who types it. */
+/** Appends a line to the log word by word, like a person typing. */
 export function note(log: TextEdit, line: string): void {
   for (const word of `${line}\n`.split(/(?<= )/)) log.insert(log.length, word)
 }
@@ -84,7 +84,7 @@ function judge(edit: BoardEdit, airport: string, delay: number): void {
   }
 }
 
-/** Drops the routes from or to the region of which nothing was heard for a fortnight. */
+/** Drops the routes from or to the region that had no flight for two weeks. */
 function review({ at, region }: Task, edit: BoardEdit, shown: BoardValue, regionOf: RegionOf): void {
   const oldest = timeText(at - rules.unusedDays * dayMs)
   for (const [origin, { routes }] of shown.airports) {

@@ -1,6 +1,5 @@
-// The oracle's memory: for each place on the board the plain list of all that was ever written there. What a replica
-// shows follows from which batches of tasks it knows of: items that it knows and of which it knows no batch that took
-// them away.
+// The oracle's storage: a list of all writes for each value on the board. A write counts for a replica that knows its
+// batch, and knows no batch that removed it.
 
 /** Which batches a replica knows of, by number. */
 export type Knows = readonly boolean[]
@@ -8,15 +7,15 @@ export type Knows = readonly boolean[]
 /** One write. */
 export interface Item {
   readonly batch: number
-  /** A replica in one of its lives. */
+  /** One instance of a replica. Each restart is a new writer. */
   readonly writer: string
   readonly value: number | string | true
   readonly stamp: number
-  /** The batches that took it away: they removed or replaced it, having seen it. */
+  /** The batches that saw this write and removed or replaced it. */
   readonly takenBy: number[]
 }
 
-/** One place: how its value follows from its items, and the items in the order in which they came about. */
+/** One value: the rule that combines its writes, and those writes in order. */
 export interface Cell {
   readonly rule: 'sum' | 'largest' | 'latest' | 'present'
   items: Item[]
@@ -28,7 +27,7 @@ export function standing(cell: Cell, knows: Knows): readonly Item[] {
   return cell.items.filter(item => knows[item.batch] && !isTaken(item, knows))
 }
 
-/** What a replica shows, by the items that count for it; undefined for nothing. */
+/** Returns the value that a replica should show, if any. */
 export function cellValue(cell: Cell, knows: Knows, items = standing(cell, knows)): Item['value'] | undefined {
   if (items.length === 0) return undefined
   if (cell.rule === 'sum') return items.reduce((total, { value }) => total + (value as number), 0)
@@ -39,30 +38,33 @@ export function cellValue(cell: Cell, knows: Knows, items = standing(cell, knows
   return best?.value
 }
 
-/** Writes for a batch: in place of what the writer shows, or beside it for sums. */
+/** Adds a write. It replaces those that its writer sees, except in a sum. */
 export function write(cell: Cell, knows: Knows, item: Item): void {
   if (cell.rule !== 'sum') take(cell, knows, item.batch)
   cell.items.push(item)
 }
 
-/** Takes away what the writer shows. */
+/** Removes the writes that the writer sees. */
 export function take(cell: Cell, knows: Knows, batch: number): void {
   const shown = standing(cell, knows)
   if (cell.rule !== 'sum') for (const { takenBy } of shown) takenBy.push(batch)
   else {
-    // Of each writer that counts for something here, all that has been counted goes.
+    // Resetting a sum removes each visible writer's whole running total.
     const writers = new Set(shown.map(({ writer }) => writer))
     for (const { writer, takenBy } of counted(cell, knows)) if (writers.has(writer)) takenBy.push(batch)
   }
 }
 
-/** Forgets what can never count again for anybody: what was taken by a batch that is on all disks. Only saves time. */
+/** Drops the writes that were removed by a batch that is on all disks. This only saves time. */
 export function forget(cell: Cell, isSafe: (batch: number) => boolean): void {
   if (cell.rule === 'sum' || cell.items.length < 20) return
   cell.items = cell.items.filter(({ takenBy }) => !takenBy.some(isSafe))
 }
 
-/** The items of a sum that have come to a replica. Running totals are sent: one brings its writer's earlier ones. */
+/**
+ * Returns the items of a sum that a replica has. Counters send running totals, so an item implies its writer's earlier
+ * ones.
+ */
 function counted({ items }: Cell, knows: Knows): readonly Item[] {
   const newest = new Map<string, number>()
   items.forEach(({ batch, writer }, i) => {

@@ -1,12 +1,12 @@
-// The oracle's log: lines, each behind the one that stood last where it was written. A replica shows those that it
-// knows and whose predecessors it shows; lines behind the same one go by their writers' names.
+// The oracle's log: each line follows the last one that its writer saw. A replica shows a line if it knows it and shows
+// its predecessor. Lines with the same predecessor are ordered by writer.
 
 import type { Knows } from './oracle-cells'
 
 /** One line, or the start of the log, which has neither batch nor text. */
 export interface Line {
   readonly batch: number
-  /** A replica in one of its lives. */
+  /** One instance of a replica. Each restart is a new writer. */
   readonly writer: string
   readonly text: string
   /** The lines that were written right behind this one, by their writers' names, backwards. */

@@ -1,4 +1,4 @@
-// What a task does in the oracle's lists: the same rules of the airline as in operations.ts, on plain cells.
+// Applies tasks to the oracle's cells, with the same business rules as operations.ts.
 
 import type { Flight } from './flight'
 import { routeOf, rules } from './operations'
@@ -6,7 +6,7 @@ import { type Cell, cellValue, type Knows, take, write } from './oracle-cells'
 import type { Region, RegionOf } from './regions'
 import { dayMs, type FlightTask, type Task, timeText } from './tasks'
 
-/** What can be done to cells, for one writer. */
+/** The operations on cells, for one writer. */
 interface Hand {
   put(path: string, rule: Cell['rule'], value: number | string | true): void
   drop(path: string): void
@@ -15,14 +15,14 @@ interface Hand {
 
 /** A route as the weekly review needs it. */
 interface Pair {
-  /** The regions whose business it is. */
+  /** The regions at its two ends. */
   readonly regions: readonly [Region, Region]
-  /** Where it stands among the routes served, and where its last movement. */
+  /** The paths of its entry in the served routes, and of its last movement. */
   readonly served: string
   readonly last: string
 }
 
-/** A hand that writes for a batch, seeing what its replica knows. */
+/** Returns the operations for a batch, given the batches that its replica knows. */
 export function handOf(
   cells: Map<string, Cell>,
   knows: Knows,

@@ -1,5 +1,5 @@
-// The plain computation that says what is right. It is told who wrote which batch knowing which others, and keeps for
-// each place the list of all writes. It shares the rules of the airline with the program, and nothing with the library.
+// The oracle computes the expected values from the list of all writes, and from the batches that each writer had seen.
+// It shares the business rules with the program, and no code with the library.
 
 import type { Batch, Known } from './messages'
 import { logLine } from './operations'
@@ -18,33 +18,33 @@ export interface Written {
   readonly batch: number
   /** When it was written, by the machine's clock. */
   readonly atMs: number
-  /** The replica's lives are counted from 1. */
+  /** The instance of the replica, counted from 1. */
   readonly life: number
-  /** What the replica had come to know since it said so last, or in this life; without what was lost at its death. */
+  /** The batches that this instance has received since its last report, except those lost in its crash. */
   news: Known
-  /** Whether it is in the board and in the log; not all of a batch survives the death of its writer. */
+  /** True if the batch reached the board, or the log. A crash can lose either part. */
   board: boolean
   log: boolean
-  /** Whether the replica said that it is on its disk, and with it all that it knew before. */
+  /** True if the replica acknowledged it as saved, which includes all batches that it had seen. */
   isSaved: boolean
 }
 
-/** Three replicas in the mind of the oracle. */
+/** A model of the three replicas. */
 export interface Oracle {
-  /** Takes note of what a replica writes next. May still be changed until the next question. */
+  /** Records a replica's next write. The record may be changed until the next query. */
   readonly note: (region: Region, written: Written) => void
-  /** What each replica should show, when these are the batches that it shows. */
+  /** Returns the values that each replica should show, given the batches that it has. */
   readonly expected: (known: Readonly<Record<Region, Known>>) => Expected
-  /** What a replica shows in the log without showing all that its writer had seen. */
+  /** Returns the log entries that are visible without all their causal dependencies. */
   readonly causeless: (known: Known) => readonly string[]
 }
 
-/** What a replica knows in its present life, and its clock. */
+/** The knowledge and the clock of a replica's current instance. */
 interface Mind {
   life: number
   board: boolean[]
   log: boolean[]
-  /** What it knows of the board, and has not said to be on its disk; what is. */
+  /** The board batches that it has not acknowledged as saved yet, and those that it has. */
   unsafe: number[]
   safe: boolean[]
   stamp: number
@@ -56,7 +56,7 @@ export function oracleOf(batches: readonly Batch[], regionOf: RegionOf): Oracle 
   const log = startOfLog()
   const stamps: number[] = []
   const done = { board: new Set<number>(), log: new Set<number>() }
-  /** For each batch with lines, the others that its writer showed. */
+  /** For each batch with log lines, the batches that its writer had seen. */
   const causes = new Map<number, readonly number[]>()
   const pairs = pairsOf(
     batches.flatMap(({ tasks }) => tasks),
@@ -67,14 +67,12 @@ export function oracleOf(batches: readonly Batch[], regionOf: RegionOf): Oracle 
   let steps = 0
 
   const isSafe = (batch: number): boolean => regions.every(region => minds[region].safe[batch])
-  /**
-   * Whether all that the replica knew is here already: what others wrote may be told later than what was made of it.
-   */
+  /** Reports of different replicas arrive in any order, so a batch must wait for those that it has seen. */
   const isReady = ({ news }: Written): boolean =>
     news.board.every(batch => done.board.has(batch)) && news.log.every(batch => done.log.has(batch))
 
   function learn(region: Region, { life, news }: Written): Mind {
-    // Who begins anew knows what is on its disk and what it has heard again.
+    // A restarted replica knows only its saved batches, and those that it receives again.
     if (minds[region].life !== life) minds[region] = { ...mind(life), safe: minds[region].safe }
     const own = minds[region]
     for (const batch of news.board) {
@@ -111,7 +109,7 @@ export function oracleOf(batches: readonly Batch[], regionOf: RegionOf): Oracle 
     if (++steps % 50 === 0) for (const cell of cells.values()) forget(cell, isSafe)
   }
 
-  /** Plays what was noted, each batch after all that its writer knew. */
+  /** Replays the recorded batches in causal order. */
   function catchUp(): void {
     for (let played = 1; played > 0; ) {
       played = 0
@@ -156,7 +154,7 @@ function valuesOf(cells: ReadonlyMap<string, Cell>, log: Line, onBoard: Knows, i
   for (const [path, cell] of cells) {
     const items = standing(cell, onBoard)
     if (items.length === 0) continue
-    // What stands anywhere in an entry makes the entry present.
+    // An entry exists if any value inside it does.
     values.set(path.split('/').slice(0, 2).join('/'), true)
     const value = cellValue(cell, onBoard, items)
     if (value !== undefined && value !== 0) values.set(path, value)

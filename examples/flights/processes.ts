@@ -1,6 +1,5 @@
-// The world of the full run: each replica is a process with a folder for its disk. West listens, central connects to it
-// and listens, and east connects to both, through links that can be cut. Questions go to a process as lines on its
-// input, answers come on its output.
+// Runs each replica as a process with its own data folder. West listens, central connects to it and listens, and east
+// connects to both through links that can be cut. Requests and responses are lines on stdin and stdout.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -12,7 +11,7 @@ import { type Link, linkTo } from './link'
 import type { Begins, MakeWorld, Said, World } from './messages'
 import type { Region } from './regions'
 
-/** What a process is told when it starts, as its argument. */
+/** The configuration that a process gets as its argument. */
 export interface ProcessPlan {
   readonly region: Region
   readonly gates: readonly string[]
@@ -25,7 +24,7 @@ export interface ProcessPlan {
   readonly engines?: Addresses
 }
 
-/** What brings data from one process to another where they have no links of their own. */
+/** The servers through which processes sync if they have no direct links. */
 export interface Backbone {
   readonly addressesFor: (region: Region) => Addresses
   readonly cut: () => void
@@ -123,7 +122,7 @@ export async function processes({ gates, begins }: Parameters<MakeWorld>[0], bac
 /** How long processes may take to close their stores. */
 const closeMs = 5000
 
-/** Starts a process and waits until its store is open; gives the port on which it listens. */
+/** Starts a process, waits until its store is open, and returns its port. */
 async function startProcess(
   plan: ProcessPlan,
   running: Map<Region, Running>,

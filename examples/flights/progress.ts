@@ -1,4 +1,4 @@
-// How far it is: one live line on a terminal, a plain line now and then elsewhere.
+// Shows progress: one updating line on a terminal, and occasional plain lines elsewhere.
 
 /** Called with what is done and what is going on. */
 export type Progress = (done: number, state: string) => void

@@ -1,5 +1,5 @@
-// Places on a flat map of the US: Albers' conic projection with equal areas, H. C. Albers 1805, with the parallels that
-// maps of the US use. Alaska and Hawaii are where they are, far off the map.
+// Albers' equal-area conic projection (H. C. Albers, 1805), with the usual parallels for the US. Alaska and Hawaii are
+// not inset, so they fall outside the map.
 
 import type { Place } from './airports'
 
@@ -15,7 +15,6 @@ const scale = 1220
 
 const distanceFromTop = (latitude: number): number => Math.sqrt(base - 2 * cone * Math.sin(radians(latitude))) / cone
 
-/** Where a place is on the map. */
 export function project({ latitude, longitude }: Place): readonly [x: number, y: number] {
   const angle = cone * radians(longitude - middle.longitude)
   const distance = distanceFromTop(latitude)

@@ -1,5 +1,4 @@
-// What replicas read of weak and bounded data before each batch: how often while all were connected, and how often
-// while east was offline.
+// Statistics of the weak and bounded reads before each batch, while connected and while east is offline.
 
 /** Reads, and how many of them showed what. */
 export interface Reads {

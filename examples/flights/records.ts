@@ -1,15 +1,15 @@
-// The input: flights as JSON, an array or one a line, checked record by record. Says which record and field is wrong,
-// what was expected and what came. Left out: flights that never landed; a record without a delay is refused.
+// Reads and validates flights from a JSON array or JSON lines. An error names the record, the field, and the expected
+// and actual values. Cancelled flights are not supported: a record without a delay is rejected.
 
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
-// What every command of the project does with the files of its users.
+// All commands of the project read user files with these helpers.
 import { jsonOf } from '../../src/lab/check/history-text'
 import { fileText } from '../../src/lab/cli/file-text'
 import type { Flight } from './flight'
 
-/** The flights in time order, or one sentence that says what is wrong. */
+/** The flights in time order, or an error message. */
 export type Parsed = { readonly kind: 'ok'; readonly flights: readonly Flight[] } | Fault
 interface Fault {
   readonly kind: 'failed'
@@ -55,7 +55,7 @@ export function parseFlights(json: unknown): Parsed {
   return { kind: 'ok', flights: flights.sort((a, b) => a.at - b.at) }
 }
 
-/** What each field must be; other fields are ignored. */
+/** The required fields. Other fields are ignored. */
 const fields = {
   date: ['"YYYY/MM/DD HH:MM" from 1970 to 2070', (value: unknown) => timeOf(value) !== undefined],
   delay: ['whole minutes from -1440 to 14400', (value: unknown) => isWithin(value, -1440, 14400) && value % 1 === 0],
@@ -80,7 +80,7 @@ function timeOf(value: unknown): number | undefined {
   if (parts === null || typeof value !== 'string') return undefined
   const [year = 0, month = 0, day = 0, hour = 0, minute = 0] = parts.slice(1).map(Number)
   const at = Date.UTC(year, month - 1, day, hour, minute)
-  // A date that does not exist, such as 31 February, comes back as another one.
+  // A date that does not exist, such as 31 February, fails the round trip.
   const isReal = new Date(at).toISOString().slice(0, 16) === `${parts.slice(1, 4).join('-')}T${parts[4]}:${parts[5]}`
   return isReal && year >= 1970 && year <= 2070 ? at : undefined
 }
@@ -97,7 +97,7 @@ function failed(fault: string): Fault {
   return { kind: 'failed', fault }
 }
 
-/** What came, in one short line. */
+/** Formats a value as one short line. */
 function show(value: unknown): string {
   if (value === undefined) return 'nothing'
   const text = JSON.stringify(value)

@@ -16,7 +16,6 @@ export function regionsBy(longitudeOf: (airport: string) => number | undefined):
   }
 }
 
-/** The region in which a place is. */
 export function byLongitude(degrees: number): Region {
   if (degrees < -104) return 'west'
   return degrees < -86 ? 'central' : 'east'

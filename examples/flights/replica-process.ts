@@ -1,4 +1,4 @@
-// What a process of the full run does: it opens a store over WebSocket and a folder, and answers until its input ends.
+// A replica's process: opens a store with WebSocket and a data folder, and serves requests until stdin ends.
 
 import { writeSync } from 'node:fs'
 import { createInterface } from 'node:readline'
@@ -15,7 +15,7 @@ import { type SiteOptions, siteOf } from './site'
 /** Runs one replica; resolves when its store is closed. */
 export async function replicaProcess(plan: ProcessPlan): Promise<void> {
   const { region, gates, folder, port, to, engines } = plan
-  // Ctrl-C reaches all processes of a terminal; when to end is said by the coordinator, or by its death.
+  // Ctrl-C reaches all processes of a terminal, but this one ends only when the coordinator closes its input.
   process.on('SIGINT', () => undefined)
   const server = port === undefined ? undefined : webSocketServer({ port, host: '127.0.0.1' })
   // A link is tried again soon after it is healed.
@@ -33,7 +33,7 @@ export async function replicaProcess(plan: ProcessPlan): Promise<void> {
   await site.close()
 }
 
-/** Not through a stream: what was said has left the process, whatever becomes of it. */
+/** Writes synchronously, so that the message is delivered even if the process is killed next. */
 function say(said: Said): void {
   const bytes = Buffer.from(`${JSON.stringify(said)}\n`)
   for (let written = 0; written < bytes.length; ) written += writeSync(1, bytes, written)

@@ -1,4 +1,4 @@
-// What the full run prints at the end, and its verdict.
+// The final report of the full run, and its verdict.
 
 import { allDifferences, type Difference } from './compare'
 import type { Moment } from './course'
@@ -16,7 +16,7 @@ import { tableOf } from './table'
 
 const differencesShown = 5
 
-/** Judges a run; `isOnEngines` when engines kept the data in place of the replicas. */
+/** Checks a run. `isOnEngines` is true if engines stored the data instead of the replicas. */
 export function reportOf(run: Run, flights: readonly Flight[], regionOf: RegionOf, isOnEngines = false): Judged {
   const { weak, session, bounded, quorum } = guaranteesReport(run, isOnEngines)
   const parts: Readonly<Record<string, Judged>> = {
@@ -74,7 +74,7 @@ function served(values: Values): ReadonlySet<string> {
   return new Set([...values.keys()].filter(path => /^airports\/[^/]+\/routes\//.test(path)))
 }
 
-/** Whether the replicas were equal after east reconnected, and at the end. */
+/** Checks that the replicas were equal after east reconnected, and at the end. */
 function equalityReport({ afterHealing, end }: Run): Judged {
   const isEqual = ({ looks }: Moment): boolean => regions.every(region => looks[region].sha256 === looks.west.sha256)
   const { bytes, sha256 } = end.looks.west

@@ -1,5 +1,5 @@
-// The course of events: rounds of tasks, one replica killed in the middle of a round and started again some rounds
-// later; in the second third east is cut off, and dies there, too; then the links are healed and the replicas settle.
+// The scenario of the full run. In the first third, one replica is killed mid-round and restarted later. In the second,
+// east is disconnected and also killed. Then the links are restored, and the replicas converge.
 
 import { randomFrom, randomInt } from 'meldkit/quorum'
 import { batchesOf, roundsOf } from './batches'
@@ -12,20 +12,18 @@ import type { Region, RegionOf } from './regions'
 import type { StaffRun } from './staff'
 import type { Task } from './tasks'
 
-/** How a run goes. */
 export interface Options {
   /** Chooses who is killed when. */
   readonly seed: number
   readonly tasksPerRound: number
-  /** Whether flights book gates; a test of the board goes without. */
+  /** True if flights book gates. Tests of the board turn this off. */
   readonly hasGates: boolean
   /** How long everybody waits after the first round offline, so that weak data expire and bounded data become stale. */
   readonly offlinePauseMs: number
-  /** Told now and then how many tasks are done. */
+  /** Called periodically with the number of finished tasks. */
   readonly progress: (done: number, state: string) => void
 }
 
-/** What is done when nothing else is said. */
 export const defaults: Options = {
   seed: 2001,
   tasksPerRound: 36,
@@ -34,16 +32,16 @@ export const defaults: Options = {
   progress: () => undefined,
 }
 
-/** For how many rounds the others go on without the one that was killed, at most. */
+/** The most rounds that a killed replica stays down. */
 const roundsDeadMax = 12
 
-/** What came out. */
+/** The results of a run. */
 export interface Run {
   readonly beforeHealing: Moment
   readonly afterHealing: Moment
   readonly end: Moment
   readonly deaths: readonly Death[]
-  /** How safe each replica knew the changes to be that it made while east was cut off, before the links were healed. */
+  /** The durability that each replica reported for its changes during the partition, just before that ended. */
   readonly duringCut: Readonly<Record<Region, Safety>>
   /** The same of all changes that were acknowledged, at the end. */
   readonly atEnd: Readonly<Record<Region, Safety>>
@@ -106,10 +104,7 @@ export async function run(
   }
 }
 
-/**
- * Somebody dies in the middle of the first third, and east in the middle of the cut; nobody when there are too few
- * rounds.
- */
+/** Plans one crash in the middle of the first third, and one of east during the partition. Short runs have none. */
 function plansOf(seed: number, cut: number, healed: number): readonly Plan[] {
   const draw = drawing(seed)
   const planIn = (region: Region, from: number, to: number): readonly Plan[] => {

@@ -1,11 +1,11 @@
-// Whether every acknowledged change is there: after each crash, and at the end on every disk.
+// Checks that every acknowledged change survives each crash, and is on every disk at the end.
 
 import type { Judged } from './judged'
 import { number } from './number'
 import { regions } from './regions'
 import type { Run } from './run'
 
-/** What the report says of killed processes, and of what receipts said. */
+/** Reports on the crashes and on the receipts. */
 export function safetyReport(run: Run, isOnEngines = false): Readonly<Record<'crashes' | 'receipts', Judged>> {
   return { crashes: crashes(run, isOnEngines), receipts: receipts(run, isOnEngines) }
 }

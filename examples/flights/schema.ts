@@ -28,7 +28,7 @@ import {
 } from 'meldkit'
 import type { Store } from 'meldkit/store'
 
-/** The leaf types that can be swapped, so that a test can put broken ones in their place. */
+/** The leaf types that tests replace with broken ones. */
 export interface Parts {
   readonly counter: PnCounter
   readonly set: AddWinsSet<string>
@@ -36,7 +36,7 @@ export interface Parts {
   readonly log: Text
 }
 
-/** Sound parts. */
+/** The correct types. */
 export const soundParts: Parts = { counter: pnCounter(), set: addWinsSet(), flag: enableWinsFlag(), log: text() }
 
 /** The board, on which all three replicas write. */
@@ -70,7 +70,7 @@ export function boardOf({ counter, set, flag }: Parts) {
 export type Aircraft = {
   /** Its route and time of departure, which identify it. */
   readonly flight: string
-  /** How far it has flown, in thousandths of the way. */
+  /** The distance flown, in thousandths of the route. */
   readonly done: number
 }
 
@@ -97,7 +97,7 @@ export function schemaOf(parts: Parts, gates: readonly string[]) {
     log: causal(parts.log), // each replica appends lines
     // The watch list of a dispatcher, who works at one replica today and at another tomorrow.
     watched: session(addWinsSet<string>()),
-    // Decisions rest on these, so a read tells whether they are fresh.
+    // Decisions rest on these, so a read reports whether they are fresh.
     delays: bounded(delays, { staleness: figuresMs, otherwise: 'serve' }),
     // Everybody must read the last version before the next shift begins.
     briefing: quorum(register('')),
@@ -110,10 +110,8 @@ export function schemaOf(parts: Parts, gates: readonly string[]) {
   return { ...data, ...strongData } as typeof data & Gates
 }
 
-/** What a store is opened with. */
 export type FlightsSchema = ReturnType<typeof schemaOf>
 
-/** An open store of all that. */
 export type Flights = Store<FlightsSchema>
 
 /** The board and the log as one type without a store, for the tour. */
@@ -121,5 +119,4 @@ export function board() {
   return struct({ ...boardOf(soundParts), log: soundParts.log })
 }
 
-/** Its descriptor's type. */
 export type Board = ReturnType<typeof board>

@@ -1,5 +1,4 @@
-// One replica: a store, and what it answers to the coordinator. It runs in a process of its own (process.ts), or in
-// that of a test.
+// One replica: a store that serves the coordinator's requests. It runs in `replica-process.ts`, or inside a test.
 
 import { createHash } from 'node:crypto'
 import { isReached } from 'meldkit'
@@ -13,14 +12,13 @@ import { type Aircraft, type Flights, type Parts, schemaOf, soundParts } from '.
 import { landedAt } from './tasks'
 import { changeGate, writeBatch } from './write'
 
-/** What a replica is made of. */
 export interface SiteOptions {
   readonly region: Region
   readonly regionOf: RegionOf
   readonly gates: readonly string[]
   readonly ways: Pick<StoreOptions, 'peers' | 'storage' | 'members' | 'engine'>
   readonly parts?: Parts
-  /** Tells the coordinator something; what was said is heard, also if the process dies in the next moment. */
+  /** Sends a message to the coordinator. It arrives even if the process is killed right afterwards. */
   readonly say: (said: Said) => void
 }
 
@@ -103,7 +101,7 @@ function clockThatStops() {
   }
 }
 
-/** Keeps the flights that departed here and are under way. */
+/** Tracks the flights that departed here and are still in the air. */
 function follower(): (batch: Batch) => readonly Aircraft[] {
   let flights: readonly Flight[] = []
   return ({ at, tasks }) => {
@@ -113,7 +111,7 @@ function follower(): (batch: Batch) => readonly Aircraft[] {
   }
 }
 
-/** The dispatcher comes, looks, and watches one flight more. What he takes away is on the disk. */
+/** A dispatcher's visit: reads the watch list and adds a flight. The returned token covers only saved changes. */
 async function shift(store: Flights, { flight, token }: Asks['shift']['asked']): Promise<ShiftAnswer> {
   const seen = await store.watched.read({ ...(token && { token }), ...patience })
   if (seen.kind !== 'ok') return { kind: 'failed' }
@@ -127,7 +125,7 @@ function after(ms: number, run: () => void): () => void {
   return () => clearTimeout(timer)
 }
 
-/** Gives each time what the store shows that it did not show before. */
+/** Returns a function that lists the batches that have appeared since its last call. */
 function newsOf(store: Flights): () => Known {
   const [board, log] = [new Set<number>(), new Set<number>()]
   const fresh = (shown: ReadonlySet<number>, said: Set<number>) => {
@@ -154,7 +152,7 @@ function look(store: Flights): Asks['look']['answer'] {
 
 const patienceMs = 30_000
 
-/** Of a peer that was not heard nothing is known, so a replica that shows anything is ahead of it. */
+/** A peer that has not reported its version counts as behind any replica that has data. */
 async function settled(store: Flights, peers: readonly Region[]): Promise<boolean> {
   const isSettled = () =>
     peers.every(name => {
@@ -168,7 +166,7 @@ async function settled(store: Flights, peers: readonly Region[]): Promise<boolea
   return isSettled()
 }
 
-/** A stream speaks for all: on which disks it is, is the engine's own matter. */
+/** A change in the stream counts as durable. Replicating it is the engine's job. */
 function safety(store: Flights, operations: readonly string[], hasStream: boolean): Safety {
   const states = operations.map(operation => store.receipt(operation as Parameters<Flights['receipt']>[0]).state())
   const count = (level: Parameters<typeof isReached>[1]) => states.filter(state => isReached(state, level)).length

@@ -1,17 +1,17 @@
-// Two more who work with the replicas. A dispatcher watches flights, and goes from one replica to the next with his
-// token. The shift leaders write a briefing in turn, and each reads it.
+// Simulated users. A dispatcher moves between replicas with a session token, and shift leaders take turns writing and
+// reading a briefing.
 
 import type { SessionToken } from 'meldkit'
 import { type History, historyRecorder } from 'meldkit/check'
 import type { World } from './messages'
 import { type Region, regions } from './regions'
 
-/** What came of it. */
+/** The results of a run. */
 export interface StaffRun {
-  /** How often the dispatcher was let in, and how often he was not, since something was missing that he had seen. */
+  /** The number of the dispatcher's visits that succeeded, and that failed because the replica was behind his token. */
   readonly shifts: number
   readonly refused: number
-  /** Flights that he had watched and did not see where he was let in. */
+  /** Watched flights that were missing on a later successful visit. */
   readonly vanished: readonly string[]
   readonly briefings: History
 }
@@ -23,14 +23,13 @@ export interface Staff {
   readonly close: () => Promise<StaffRun>
 }
 
-/** Every so many rounds somebody has something to do. */
+/** The number of rounds between actions. */
 const roundsEach = 12
 
-/** Employs them. */
 export function staffOf({ ask }: Pick<World, 'ask'>): Staff {
   const recorder = historyRecorder()
   const open = new Set<Promise<void>>()
-  /** What the dispatcher has been told. */
+  /** The dispatcher's session state. */
   let token: SessionToken | undefined
   let watched: readonly string[] = []
   let [shifts, refused] = [0, 0]
@@ -54,7 +53,7 @@ export function staffOf({ ask }: Pick<World, 'ask'>): Staff {
     else if (answer?.kind === 'failed') recorder.failed(call)
     else recorder.unknown(call)
   }
-  /** Nobody waits for them; but who has not got an answer does not ask for another thing. */
+  /** Their requests run in the background, at most one for each user. */
   const busy = new Set<Region | 'dispatcher'>()
   function begin(who: Region | 'dispatcher', act: () => Promise<void>): void {
     if (busy.has(who)) return

@@ -60,7 +60,7 @@ function count(values: Values, prefix: string): string {
   return String([...values.keys()].filter(path => path.startsWith(prefix)).length)
 }
 
-/** The name that occurs most often, the first of several; none among none. */
+/** Returns the most frequent name (the first in a tie), or nothing for an empty list. */
 function busiest(names: readonly string[]): readonly string[] {
   const counts = new Map<string, number>()
   for (const name of names) counts.set(name, (counts.get(name) ?? 0) + 1)

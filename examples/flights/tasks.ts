@@ -1,4 +1,4 @@
-// What happens, in time order: each flight departs and arrives, and once a week each region reviews its routes.
+// The workload in time order: each flight departs and arrives, and each region reviews its routes weekly.
 
 import type { Flight } from './flight'
 import { type Region, type RegionOf, regions } from './regions'
@@ -6,7 +6,7 @@ import { type Region, type RegionOf, regions } from './regions'
 /** One thing to do, and so one change: where, when and what. */
 export type Task = FlightTask | { readonly kind: 'review'; readonly region: Region; readonly at: number }
 
-/** What a flight gives to do, at one of its ends. */
+/** The departure or the arrival of a flight. */
 export interface FlightTask {
   readonly kind: 'departure' | 'arrival'
   readonly region: Region
@@ -32,7 +32,7 @@ export function tasksOf(flights: readonly Flight[], regionOf: RegionOf): readonl
   return tasks.sort((a, b) => a.at - b.at)
 }
 
-/** The records do not say when a flight landed: half an hour, and 8 miles a minute. */
+/** The records have no arrival times, so this estimates half an hour plus a minute for every 8 miles. */
 export function landedAt({ at, distance }: Flight): number {
   return at + Math.round(30 + distance / 8) * minuteMs
 }

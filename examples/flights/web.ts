@@ -32,7 +32,7 @@ export async function serveUntilInterrupted(flights: readonly Flight[], said: (u
 
 /** Serves the page with these flights at the default port, or at a free one if that is taken. */
 export async function serveWeb(flights: readonly Flight[]): Promise<Served> {
-  // Only here, since the other ways to start this program do without.
+  // Imported on demand, because the other commands do not need it.
   const { build } = await import('esbuild')
   const folder = join(projectFolder(), 'examples/flights/page')
   const { outputFiles } = await build({
@@ -80,7 +80,6 @@ function urlAt(port: number): string {
   return `http://127.0.0.1:${port}/`
 }
 
-/** What the page needs to know. */
 export function pageData(flights: readonly Flight[]): PageData {
   const places = readAirports()
   const spots: Record<string, Spot> = {}

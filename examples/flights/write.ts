@@ -1,4 +1,4 @@
-// What a replica writes: what happens goes on the board and into the log, and gates are asked for.
+// The writes of a replica: batches for the board and the log, and gate bookings.
 
 import { failed, type Outcome } from 'meldkit'
 import type { AskOptions, Receipt } from 'meldkit/store'

@@ -13,7 +13,7 @@ const model: Model<SetOp> = {
   alive: writes => elements(writes).size > 0,
 }
 
-/** An element is present when an add stands that no remove of it, and no clear, has seen. */
+/** An element is present if it has an add that no remove or clear has seen. */
 function elements(writes: readonly Write<SetOp>[]): ReadonlySet<SetElement> {
   const present = new Set<SetElement>()
   for (const write of writes) {
@@ -35,7 +35,7 @@ interface SetEdit {
   clear(): void
 }
 
-/** The edits of a set, so many adds for so many removes, and what they do: the same for all sets that shrink. */
+/** The edits of all sets that support removal, with the given weights for adds and removes. */
 export function setParts(adds: number, removes: number) {
   return {
     edits: fc.oneof(

@@ -13,7 +13,7 @@ const model: Model<SetOp> = {
   alive: writes => writes.length > 0,
 }
 
-/** Whether an edit turns an element that is present, or is not. */
+/** Returns true if an edit toggles the presence of an element. */
 function turns(op: SetOp, element: SetElement, present: boolean): boolean {
   if (op.kind === 'clear') return present
   return op.element === element && present === (op.kind === 'remove')
@@ -23,9 +23,7 @@ function isPresent(element: SetElement, writes: readonly W[]): boolean {
   return longest(element, writes) % 2 === 1
 }
 
-/**
- * The length of the longest chain of turns of an element, each of which had seen the one before: no maxima, no sums.
- */
+/** Returns the length of the longest causal chain of toggles of an element. */
 function longest(element: SetElement, writes: readonly W[]): number {
   const known = new Map<number, number>()
   const lengthOf = (write: W): number => {

@@ -28,7 +28,7 @@ export const growingFixture: Fixture<GCounter, number> = fixture({
   apply: (edit, by) => edit.increment(by),
   show: by => `+${by}`,
   reconciles: (now, next) => (next as number) >= (now as number),
-  // What was counted stays counted.
+  // Increments cannot be undone.
   undoes: () => false,
   model: growing,
 })
@@ -66,10 +66,10 @@ export type BoundedOp =
   | { readonly kind: 'increment' | 'decrement'; readonly by: number }
   | { readonly kind: 'transfer' | 'grant'; readonly to: string; readonly by: number }
 
-/** Who is given rights and takes no part in histories. */
+/** A replica that receives rights, but takes no part in histories. */
 const outsider = '~zulu'
 
-/** What each replica holds after some edits: an edit counts if its author held enough of what it had seen. */
+/** Returns each replica's rights. An edit counts if its author had enough rights in the edits that it had seen. */
 export function rightsAfter(writes: readonly Write<BoundedOp>[]): ReadonlyMap<string, number> {
   const rights = new Map<string, number>()
   const add = (id: string, by: number) => rights.set(id, (rights.get(id) ?? 0) + by)
@@ -93,9 +93,7 @@ function hadRights(write: Write<BoundedOp>, writes: readonly Write<BoundedOp>[])
   return answer
 }
 
-/**
- * The view as the laws compare it: amounts without names, since laws rename replicas and not what edits say of them.
- */
+/** The view without replica names, because the laws rename replicas, but not the names inside edits. */
 function plainRights(value: number, rights: ReadonlyMap<string, number>): unknown {
   const outside = rights.get(outsider) ?? 0
   const inside = [...rights].filter(([id, amount]) => id !== outsider && amount > 0).map(([, amount]) => amount)
@@ -138,9 +136,9 @@ export function boundedFixtureTo(names: readonly string[]): Fixture<BoundedCount
     },
     show: op => ('to' in op ? `${op.kind} ${op.by} to ${op.to}` : `${op.kind} ${op.by}`),
     plain: ({ value, rights }) => plainRights(value, new Map(Object.entries(rights))),
-    // A plain value does not say who holds what.
+    // A plain value does not determine the distribution of rights.
     reconciles: (now, next) => JSON.stringify(now) === JSON.stringify(next),
-    // What was given away stays where it went.
+    // Transfers cannot be undone.
     undoes: (before, after) => (before as Outside).rights.outside === (after as Outside).rights.outside,
     model: bounded,
   })

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { type EnableWinsFlag, enableWinsFlag } from 'meldkit'
 import { type Fixture, fixture, type Model, unseenBy } from './model'
 
-/** What the flag is turned to. */
+/** The new value of the flag. */
 export type FlagOp = boolean
 
 const model: Model<FlagOp> = {

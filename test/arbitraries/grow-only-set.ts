@@ -16,7 +16,7 @@ export const growSetFixture: Fixture<GrowOnlySet<SetElement>, SetElement> = fixt
   apply: (edit, element) => edit.add(element),
   show: element => `add ${element}`,
   reconciles: (now, next) => (now as SetElement[]).every(element => (next as SetElement[]).includes(element)),
-  // What was added stays.
+  // Adds cannot be undone.
   undoes: () => false,
   model,
 })

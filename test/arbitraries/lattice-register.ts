@@ -1,5 +1,4 @@
-// The lattice register over each lattice. A lattice has no concurrency: its model is the join of all values, written
-// anew from the definition of each lattice.
+// A lattice register for each lattice. Its model is the join of all values, implemented independently.
 
 import fc, { type Arbitrary } from 'fast-check'
 import {
@@ -35,7 +34,7 @@ function latticeFixture<S extends Json>(
     edits: states,
     apply: (edit, state) => edit.join(state),
     show: state => `join ${JSON.stringify(state)}`,
-    // What only grows reaches what is above it, and forgets nothing.
+    // A lattice value can only be reconciled with a greater one.
     reconciles: (now, next) => JSON.stringify(join([now, next])) === JSON.stringify(next),
     undoes: (before, after) => JSON.stringify(before) === JSON.stringify(after),
     model,

@@ -18,7 +18,7 @@ import { placeOf } from '../sequence/naive-text'
 import { type Fixture, fixture, type Model, type Past, writtenFor } from './model'
 import { sequenceModel } from './sequence-model'
 
-/** An edit of a list of unknown length: places are twelfths of whatever length there is. */
+/** An edit of a list. Positions are in twelfths of its current length. */
 export type ListOp =
   | { readonly kind: 'insert'; readonly at: number; readonly values: readonly number[] }
   | { readonly kind: 'push'; readonly values: readonly number[] }
@@ -112,7 +112,7 @@ export function listOfFixture<Child extends AnyCausalCrdt, ChildOp>(
   })
 }
 
-/** A list of children shows what the edits of each have made of it; deleting a child takes all of them along. */
+/** Each child has the result of its own edits. Deleting it discards them all. */
 function listOfModel<ChildOp>(child: Model<ChildOp>): Model<ListOfOp<ChildOp>> {
   type W = Write<ListOfOp<ChildOp>>
   type P = Past<ListOfOp<ChildOp>>

@@ -13,10 +13,10 @@ export type EntryOp =
 type Writes = readonly Write<EntryOp>[]
 
 const keys = ['a', 'b', '__proto__']
-/** Whether a write is about a key; a clear is about all. */
+/** A clear affects all keys. */
 const isOf = (key: string, { op }: Write<EntryOp>) => op.kind === 'clear' || op.key === key
 
-/** Mostly one key: what goes wrong needs writes that meet. */
+/** Mostly one key, because bugs need conflicting writes. */
 const key = fc.constantFrom(...keys, 'a', 'a', 'a')
 const value = fc.nat(3)
 const setOrDelete: Arbitrary<EntryOp> = fc.oneof(
@@ -52,8 +52,8 @@ function objectOf(valueAt: (key: string) => unknown): object {
 }
 
 /**
- * The winner of a key: of the writes that no other has seen the one with the largest stamp, then dot. A delete, or a
- * clear, is a write where its author saw the key; `allAct` says that this has been looked at already.
+ * Among the concurrent latest writes of a key, the largest stamp wins, then the largest dot. A delete or clear counts
+ * only if its author saw the key. `allAct` means that the caller has already checked that.
  */
 function lwwModel(allAct: boolean): Model<EntryOp> {
   const valueAt = (key: string, writes: Writes): Json | undefined => {
@@ -80,7 +80,7 @@ export const lwwMapFixture: Fixture<LwwMap<Json>, EntryOp> = fixture({
   model: lwwModel(false),
 })
 
-/** The same for what stands under a key: there the model of the map above has left out the edits that did nothing. */
+/** The fixture for a nested map. The model of the outer map has already removed the edits without effect. */
 export const nestedLwwMapFixture: Fixture<LwwMap<Json>, EntryOp> = fixture({
   name: 'lwwMap',
   type: lwwMap<Json>(),

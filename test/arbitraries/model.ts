@@ -1,22 +1,22 @@
-// Naive models: what a type shows, computed from the list of all edits and who had seen which. They keep no dots, no
-// contexts and no state, so they cannot share a fault with the types that they judge. Models nest as the types do.
+// Naive models compute a type's value from the list of all edits and their causal order. They have no dots, contexts or
+// state, so they cannot share a bug with the types that they check. Models nest as the types do.
 
 import type { Arbitrary } from 'fast-check'
 import type { AnyCrdt, Edit, Json } from 'meldkit'
 import type { Subject, Write } from 'meldkit/laws'
 
 export interface Model<Op> {
-  /** The plain view of whoever has seen these edits, and all that their authors had seen. */
+  /** Returns the plain value of a replica that has seen these edits, which are causally closed. */
   readonly value: (writes: readonly Write<Op>[], past?: Past<Op>) => unknown
-  /** Whether an edit does anything for an author who has seen these edits. */
+  /** Returns true if an edit has an effect for an author who has seen these edits. */
   readonly acts: (op: Op, seen: readonly Write<Op>[], past?: Past<Op>) => boolean
-  /** Whether there is anything to remove. */
+  /** Returns true if there is content to remove. */
   readonly alive: (writes: readonly Write<Op>[], past?: Past<Op>) => boolean
 }
 
 /**
- * What has become of a type that stands in something from which it was removed as a whole. Most types are what the
- * edits make of them that no removal has seen; sequences also keep the places of what is gone.
+ * The history of a nested type, including removals of its container. Most types depend only on the edits that no
+ * removal has seen, but sequences also keep tombstones.
  */
 export interface Past<Op> {
   /** All edits, those included that a removal has seen. */
@@ -25,7 +25,7 @@ export interface Past<Op> {
   readonly removals: readonly Write<unknown>[]
 }
 
-/** What a type's tests need: the type, its edits as data, and its model. */
+/** A type with a generator of edits and a model. */
 export interface Fixture<T extends AnyCrdt, Op> extends Subject<T, Op> {
   readonly edits: Arbitrary<Op>
   readonly apply: (edit: Edit<T>, op: Op) => void
@@ -39,7 +39,7 @@ export function fixture<T extends AnyCrdt, Op>(parts: Omit<Fixture<T, Op>, 'orac
   return { reconciles: () => true, undoes: () => true, ...parts, oracle: parts.model.value }
 }
 
-/** The value that edits write where they say a number: for one of them it is bytes. */
+/** Maps a generated number to the value to write. One of them is binary. */
 export const writtenFor = (n: number): Json => (n === 3 ? Uint8Array.of(0, n) : n)
 
 /** The edits that did something when they were made. */

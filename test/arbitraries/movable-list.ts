@@ -1,6 +1,5 @@
-// Movable lists of plain values and of any child. The oracle: slots in naive Fugue order, and each element at the slot
-// of its latest move, if no deletion has seen its insertion or a move has not been seen... computed from all edits and
-// who saw which.
+// Fixtures for movable lists. The model keeps positions ("slots") in naive Fugue order, and shows each undeleted
+// element at the slot of its latest move.
 
 import fc, { type Arbitrary } from 'fast-check'
 import { type AnyCausalCrdt, type Edit, type Json, type MovableList, type MovableListOf, movableList } from 'meldkit'
@@ -10,7 +9,7 @@ import { placeOf } from '../sequence/naive-text'
 import { byWriter, type Fixture, fixture, latest, type Model, type Past, pastSeenBy, seenBy, writtenFor } from './model'
 import { lwwFixture } from './registers'
 
-/** An edit of a movable list of unknown length: places are twelfths of whatever length there is. */
+/** An edit of a movable list. Positions are in twelfths of its current length. */
 export type MovableOp<ChildOp> =
   | { readonly kind: 'insert'; readonly at: number; readonly ops: readonly (ChildOp | undefined)[] }
   | { readonly kind: 'push'; readonly ops: readonly (ChildOp | undefined)[] }
@@ -46,7 +45,7 @@ function showOp<ChildOp>(show: (op: ChildOp) => string): (of: MovableOp<ChildOp>
   }
 }
 
-/** The edits that all movable lists have; false for the others. */
+/** Applies an edit that all movable lists have. Returns false for any other. */
 function applyCommon(
   edit: {
     readonly length: number
@@ -106,10 +105,10 @@ function itemAt(length: number, twelfths: number): number {
   return Math.min(placeOf(length, { at: twelfths }).index, length - 1)
 }
 
-/** An element, which is told by the slot that it was inserted with. */
+/** An element, identified by its first slot. */
 type Item = Element<unknown>
 
-/** What one edit did: each place is an element with its fresh slot. */
+/** The effect of one edit, with the new slot of each inserted or moved element. */
 interface Effect {
   readonly places: readonly { readonly item: Item; readonly slot: Element<unknown> }[]
   readonly deleted: readonly Item[]
@@ -125,7 +124,7 @@ export function movableModel<ChildOp>(child: Model<ChildOp>): Model<MovableOp<Ch
   type P = Past<MovableOp<ChildOp>>
   const known = new WeakMap<ReadonlySet<number>, Effect>()
 
-  // What an edit did follows from what its author had seen, so it is kept by `saw`, which belongs to one edit.
+  // The effect depends only on the edits that the author had seen, so it is cached by the edit's own `saw`.
   const effectOf = (write: W, past: P): Effect => {
     const effect = known.get(write.saw) ?? run(write, seenBy(write, past.writes), pastSeenBy(write, past) as P)
     known.set(write.saw, effect)
@@ -138,7 +137,7 @@ export function movableModel<ChildOp>(child: Model<ChildOp>): Model<MovableOp<Ch
     return visible(sequence).map(slot => ({ slot, item: at.get(slot) as Item }))
   }
 
-  /** All slots, of which those that do not show count as deleted, and whose each is. */
+  /** Returns all slots and their elements. Hidden slots count as deleted. */
   const slotsOf = (
     past: P,
   ): { readonly sequence: Sequence<unknown>; readonly at: ReadonlyMap<Element<unknown>, Item> } => {

@@ -15,7 +15,7 @@ const keys = ['a', 'b']
 export function mapFixture<Child extends AnyCausalCrdt, ChildOp>(
   child: Fixture<Child, ChildOp>,
 ): Fixture<OrMap<Child>, MapOp<ChildOp>> {
-  // Mostly one key: what goes wrong needs a remove and an edit that meet.
+  // Mostly one key, because bugs need a remove that conflicts with an edit.
   const key = fc.constantFrom(...keys, 'a', 'a', 'a')
   const { plain = (view: unknown) => view, reconciles = () => true, undoes = () => true, deletionsWin = false } = child
   return fixture({
@@ -82,12 +82,9 @@ function mapModel<ChildOp>(child: Model<ChildOp>): Model<MapOp<ChildOp>> {
     const removals = [...all.filter(write => removes(key, write)), ...(past?.removals ?? [])]
     return { left, edits, past: { writes: under(key, all), removals } }
   }
-  // What an edit did follows from what its author had seen, so it is the same for everybody who looks; by `saw`, which
-  // belongs to one edit.
+  // The effect depends only on the edits that the author had seen, so it is cached by the edit's own `saw`.
   const acted = once((write: W, writes, past?: P) => model.acts(write.op, ...before(write, writes, past)))
-  /**
-   * Whether an edit made its key present: a creation, or the first edit with an effect while the key had no creation.
-   */
+  /** True if an edit created its key: explicitly, or as the first effective edit of a missing key. */
   const created = once((write: W, writes, past?: P) => {
     const { op } = write
     if (op.kind === 'create') return true
@@ -127,17 +124,14 @@ function mapModel<ChildOp>(child: Model<ChildOp>): Model<MapOp<ChildOp>> {
   return model
 }
 
-/**
- * What stood for the author of an edit: also what a removal of the whole, which the author had not seen, has taken
- * since.
- */
+/** Returns the edits that were live for an author, including those that a concurrent removal has since cleared. */
 function before<Op>(write: Write<Op>, writes: readonly Write<Op>[], past?: Past<Op>) {
   const then = pastSeenBy(write, past)
   const standing = then === undefined ? seenBy(write, writes) : unseenBy(then.removals, then.writes)
   return [standing, then] as const
 }
 
-/** A question about one edit, answered once. */
+/** Caches a predicate by edit. */
 function once<Op>(ask: (write: Write<Op>, writes: readonly Write<Op>[], past?: Past<Op>) => boolean): typeof ask {
   const known = new WeakMap<ReadonlySet<number>, boolean>()
   return (write, writes, past) => {

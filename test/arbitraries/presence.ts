@@ -13,7 +13,7 @@ type W = Write<PresenceOp>
 const model: Model<PresenceOp> = {
   value: writes =>
     Object.fromEntries(shown(writes).map(({ by, op }) => [by, writtenFor((op as { value: number }).value)])),
-  // Of the others it depends on the author, whom this question does not name; so maps of presence only have sets.
+  // The effect of other edits depends on their author, which is unknown here. So nested fixtures only use `set`.
   acts: op => op.kind === 'set',
   alive: writes => shown(writes).length > 0,
 }
@@ -46,9 +46,9 @@ export const presenceFixture: Fixture<Presence<Json>, PresenceOp> = fixture({
   },
   show: op =>
     op.kind === 'set' ? `set ${op.value}` : op.kind === 'leave' ? 'leave' : `evict before ${op.beforeMs} ms`,
-  // Nobody fills the slots of others; that it can be done with one's own is told in test/crdt/presence.test.ts.
+  // A replica cannot write another's slot. test/crdt/presence.test.ts covers reconciling its own.
   reconciles: (now, next) => JSON.stringify(now) === JSON.stringify(next),
-  // A slot that is gone may have been another's, which does not come back.
+  // An undo cannot restore the slot of another replica.
   undoes: (before, after) =>
     Object.keys((before ?? {}) as object).every(id => Object.hasOwn((after ?? {}) as object, id)),
   model,

@@ -98,7 +98,7 @@ export const minFixture: Fixture<MinRegister, WriteOp> = fixture({
   model: min,
 })
 
-/** Of all writes, seen by others or not, the one with the largest stamp. */
+/** The write with the largest stamp wins, regardless of causal order. */
 const plain: Model<WriteOp> = {
   value: writes => writtenFor([...writes].sort((a, b) => b.stamp - a.stamp || byWriter(b, a))[0]?.op ?? 0),
   acts: always,

@@ -120,7 +120,7 @@ export function plainRich({ spans }: RichValue): PlainRich {
   )
 }
 
-/** What an edit did: to the text, which marks it made, and which it ended. */
+/** The effect of an edit: on the text, and the marks that it added and removed. */
 interface Done {
   readonly edit: SequenceEdit<string>
   readonly marks: readonly NaiveMark[]

@@ -1,4 +1,4 @@
-// What the models of sequences share: each edit is run once, on the naive sequence that its author had seen.
+// The shared model of sequences: each edit runs once, on the naive sequence that its author had seen.
 
 import type { Write } from 'meldkit/laws'
 import { type Author, emptySequence, type Sequence, type SequenceEdit, withEdits } from '../sequence/naive-fugue'
@@ -7,17 +7,16 @@ import { type Past, pastSeenBy, seenBy } from './model'
 /** More than the elements that one edit inserts. */
 const elementsPerEdit = 1000
 
-/** The edits of one type, run. */
 export interface SequenceModel<Op, Value> {
-  /** The naive sequence of whoever has seen these edits. */
+  /** Returns the naive sequence of a replica that has seen these edits. */
   readonly sequenceOf: (writes: readonly Write<Op>[], past?: Past<Op>) => Sequence<Value>
-  /** What one of these edits did. */
+  /** Returns the effect of one edit. */
   readonly editOf: (write: Write<Op>, past: Past<Op>) => SequenceEdit<Value>
 }
 
 /**
- * Runs edits on naive sequences. What an edit did follows from what its author had seen, so it is kept by `saw`, which
- * belongs to one edit. A removal of the whole deletes all elements that were inserted by edits which it has seen.
+ * Runs edits on naive sequences, and caches each effect by the edit's own `saw`. Removing the whole sequence deletes
+ * the elements of all edits that the removal has seen.
  */
 export function sequenceModel<Op, Value>(
   run: (sequence: Sequence<Value>, op: Op, author: Author) => SequenceEdit<Value>,

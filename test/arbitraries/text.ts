@@ -4,7 +4,7 @@ import { applyText, naiveTextEdit, type TextOp, textOfUnits } from '../sequence/
 import { type Fixture, fixture, type Model } from './model'
 import { sequenceModel } from './sequence-model'
 
-/** Few letters, two that share a half and one without its other half: what goes wrong needs letters that meet. */
+/** A small alphabet, so that collisions are likely. It has two pairs that share a surrogate, and a lone surrogate. */
 const letters = fc.oneof(
   { weight: 12, arbitrary: fc.constantFrom('a', 'b', 'c') },
   { weight: 3, arbitrary: fc.constantFrom('😀', '😁') },

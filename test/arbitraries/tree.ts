@@ -1,5 +1,4 @@
-// Trees: edits that name nodes by where they show, and a model on top of the naive tree and of the model of what nodes
-// hold.
+// Fixtures for trees. The model combines the naive tree with the model of the nodes' content.
 
 import fc, { type Arbitrary } from 'fast-check'
 import {
@@ -25,7 +24,7 @@ import {
 } from '../sequence/naive-tree'
 import { type Fixture, fixture, type Model, type Past, pastSeenBy, unseenBy } from './model'
 
-/** An edit of a tree of unknown nodes: they are counted as they show, and places are twelfths of a row. */
+/** An edit of a tree. Nodes are numbered in display order, and positions are in twelfths of the siblings. */
 export type TreeOp<ChildOp> =
   | Creation<ChildOp>
   | { readonly kind: 'move'; readonly node: number; readonly parent: number; readonly at: number }
@@ -42,7 +41,7 @@ interface Creation<ChildOp> {
   readonly op: ChildOp | undefined
 }
 
-// Few nodes and many moves: what goes wrong needs moves that make a circle together.
+// Few nodes and many moves, so that concurrent moves often form a cycle.
 const node = fc.nat(2)
 const parent = fc.nat(3)
 const at = fc.nat(12)
@@ -117,14 +116,14 @@ function indexIn(length: number, at: number): number {
   return Math.round((at / 12) * length)
 }
 
-/** What an edit did, for whoever sees it. */
+/** The effect of an edit, which is the same on all replicas. */
 interface Effect<ChildOp> {
   readonly moves: readonly NaiveMove[]
   readonly edited: { readonly node: number; readonly op: ChildOp } | undefined
   readonly clears: boolean
 }
 
-/** What an edit comes to for an author who sees these nodes. */
+/** Resolves an edit against the nodes that its author sees. */
 function effectOf<ChildOp>(
   placed: ReadonlyMap<number, NaiveMove>,
   op: TreeOp<ChildOp>,
@@ -173,7 +172,7 @@ function treeModel<ChildOp>(child: Model<ChildOp>): Model<TreeOp<ChildOp>> {
   type W = Write<TreeOp<ChildOp>>
   type P = Past<TreeOp<ChildOp>>
   const known = new WeakMap<ReadonlySet<number>, Effect<ChildOp>>()
-  /** What an edit did, by what its author had seen. */
+  /** Returns the effect of an edit, given the edits that its author had seen. */
   const effect = (write: W, past: P): Effect<ChildOp> => {
     const found = known.get(write.saw)
     if (found !== undefined) return found

@@ -69,7 +69,7 @@ test("Tiptap and the server read each other's HTML", async () => {
 })
 
 test.each(['nothing', 'an edit', 'an edit that stores the line'])(
-  'a script reads and edits a line that came back, after %s',
+  'a script reads and edits a restored line, after %s',
   async since => {
     const { page, typeAfter, sync } = await serverAndEditor('one\n\n## milk\n\nend\n')
     setMarkdown(page, 'one\n\nend\n')

@@ -42,7 +42,7 @@ const a = 1
 ![Map](/map.png)
 `
 
-test('usual Markdown reads as it was written, also by way of the other formats', async () => {
+test('common Markdown round-trips, also through the other formats', async () => {
   const page = await pageOf(sample)
   for (const { get, set } of formats) {
     const copy = await pageWith()
@@ -174,7 +174,7 @@ describe.each(formats)('$name', ({ get, set }) => {
   test.each([
     ['- a', '- a\n- b'],
     [grid(['a', 'b', 'c', 'd']), `${grid(['a', 'b', 'c', 'd'])}| e | f |`],
-  ])('what is appended to %j stays in its unknown container', async (older, newer) => {
+  ])('content appended to %j stays in its unknown container', async (older, newer) => {
     const lines = linesAt(await pageOf(older)).map(({ text, block }, i) => {
       const parents = [{ type: 'callout' }, ...(block.parents ?? [])]
       return [[text], ['\n', { block: { ...block, parents, ...(i === 0 && { opens: parents.length }) } }]] as const

@@ -23,7 +23,7 @@ describe('the tour', () => {
     expect(steps).toHaveLength(7)
   })
 
-  test('says so when a step is not right', () => {
+  test('flags a step with a wrong result', () => {
     const [first, ...rest] = steps as [(typeof steps)[number], ...typeof steps]
     expect(tourText(steps).join('\n')).not.toContain('✗')
     expect(tourText([{ ...first, isRight: false }, ...rest]).join('\n')).toContain('✗')

@@ -49,33 +49,29 @@ describe('the flights example', () => {
     expect(isRight).toBe(true)
   })
 
-  test(
-    'what happens in the sample: deaths, drops of routes, concurrent adds, lines side by side',
-    patience,
-    async () => {
-      const result = await fly(sample)
-      const { beforeHealing, afterHealing, end, deaths, duringCut } = result
-      expect(wrongIn(result)).toEqual([])
-      expect([afterHealing, end].flatMap(logFaults)).toEqual([])
-      expect(reportOf(result, sample, regionOf).isRight).toBe(true)
-      // Both were killed with work in their hands.
-      expect(deaths.map(({ isCutOff }) => isCutOff)).toEqual([false, true])
-      expect(deaths.every(({ found, acknowledged }) => found === acknowledged && acknowledged > 0)).toBe(true)
-      expect(duringCut.east).toMatchObject({ saved: duringCut.east.changes, majority: 0 })
-      expect(duringCut.west).toMatchObject({ saved: duringCut.west.changes, all: 0 })
-      // East had dropped routes which the others went on serving, and an alert was raised somewhere.
-      const kept = [...afterHealing.shown.east.keys()].filter(isRoute)
-      expect(kept.filter(path => !beforeHealing.shown.east.has(path)).length).toBeGreaterThan(0)
-      expect([...afterHealing.shown.east.keys()].some(path => path.endsWith('/alert'))).toBe(true)
-      // What east wrote while it was cut off stands in one piece, beside what the others wrote.
-      const merged = linesOf(afterHealing.shown.west)
-      const [west, east] = [new Set(linesOf(beforeHealing.shown.west)), new Set(linesOf(beforeHealing.shown.east))]
-      const onlyEast = merged.map(line => east.has(line) && !west.has(line))
-      expect(onlyEast.filter(Boolean).length).toBeGreaterThan(2)
-      expect(onlyEast.slice(onlyEast.indexOf(true), onlyEast.lastIndexOf(true) + 1)).not.toContain(false)
-      expect(merged.filter(line => west.has(line) && !east.has(line)).length).toBeGreaterThan(2)
-    },
-  )
+  test('the sample includes crashes, dropped routes, concurrent adds and concurrent log lines', patience, async () => {
+    const result = await fly(sample)
+    const { beforeHealing, afterHealing, end, deaths, duringCut } = result
+    expect(wrongIn(result)).toEqual([])
+    expect([afterHealing, end].flatMap(logFaults)).toEqual([])
+    expect(reportOf(result, sample, regionOf).isRight).toBe(true)
+    // Both were killed while they had unfinished batches.
+    expect(deaths.map(({ isCutOff }) => isCutOff)).toEqual([false, true])
+    expect(deaths.every(({ found, acknowledged }) => found === acknowledged && acknowledged > 0)).toBe(true)
+    expect(duringCut.east).toMatchObject({ saved: duringCut.east.changes, majority: 0 })
+    expect(duringCut.west).toMatchObject({ saved: duringCut.west.changes, all: 0 })
+    // East had dropped routes that its peers kept serving, and an alert was raised somewhere.
+    const kept = [...afterHealing.shown.east.keys()].filter(isRoute)
+    expect(kept.filter(path => !beforeHealing.shown.east.has(path)).length).toBeGreaterThan(0)
+    expect([...afterHealing.shown.east.keys()].some(path => path.endsWith('/alert'))).toBe(true)
+    // The lines that east wrote offline are not interleaved with those of its peers.
+    const merged = linesOf(afterHealing.shown.west)
+    const [west, east] = [new Set(linesOf(beforeHealing.shown.west)), new Set(linesOf(beforeHealing.shown.east))]
+    const onlyEast = merged.map(line => east.has(line) && !west.has(line))
+    expect(onlyEast.filter(Boolean).length).toBeGreaterThan(2)
+    expect(onlyEast.slice(onlyEast.indexOf(true), onlyEast.lastIndexOf(true) + 1)).not.toContain(false)
+    expect(merged.filter(line => west.has(line) && !east.has(line)).length).toBeGreaterThan(2)
+  })
 
   test('airports that no table knows have a region by their code', async () => {
     expect(new Set(['XX1', 'XX2', 'XX3', 'constructor'].map(regionOf)).size).toBeGreaterThan(1)
@@ -107,7 +103,7 @@ describe.runIf(isDeep)('the check can fail', () => {
   /** Which writes are concurrent depends on the machine, so a run may not show the mistake. */
   async function flyUntilFound(parts: NonNullable<Swapped['parts']>, path: RegExp, seed = 1): Promise<Run> {
     const result = await fly(sample, { parts }, seed)
-    // Only what stays wrong when all have seen the same.
+    // Only the differences that remain after convergence.
     const found = wrongIn({ ...result, beforeHealing: result.end })
     if (found.some(difference => path.test(difference.path))) return result
     if (seed === 10) throw new Error(`Ten runs show nothing wrong at ${path}.`)
@@ -117,11 +113,11 @@ describe.runIf(isDeep)('the check can fail', () => {
   test.each(mutants)('%s is found', patience, async (_, parts = {}, path) => {
     const result = await flyUntilFound(parts, path)
     expect(reportOf(result, sample, regionOf).isRight).toBe(false)
-    // A log is judged by what was written alone, too.
+    // The check that uses only the written lines must also fail.
     if (parts.log !== undefined) expect(logFaults(result.end)).not.toEqual([])
   })
 
-  test('a disk that says saved and keeps nothing is found', patience, async () => {
+  test('a disk that acknowledges writes but loses them is detected', patience, async () => {
     const result = await fly(sample, { storage: () => forgetful() })
     expect(result.deaths.some(({ found, acknowledged }) => found < acknowledged)).toBe(true)
     const { lines, isRight } = reportOf(result, sample, regionOf)

@@ -50,7 +50,7 @@ test(
   },
 )
 
-test('both checks refuse replicas of which each takes itself for the only member', patience, async () => {
+test('both checks fail if each replica considers itself the only member', patience, async () => {
   const result = await book({ members: region => [region] })
   expect(doubleBookings(result.gates.history).length).toBeGreaterThan(0)
   expect(gatesVerdict(result.gates).kind).toBe('violation')
@@ -72,11 +72,11 @@ describe('the oracle', () => {
     expect(doubleBookings([took(1, 0), took(2, 2), left(2, 4), took(3, 6), left(1, 8)])).toHaveLength(2)
   })
 
-  test('counts nothing on a booking that was told when its release was', () => {
+  test('ignores a booking that was confirmed only together with its release', () => {
     expect(doubleBookings([{ ...took(1, 0), return: 9 }, left(1, 2), took(2, 4)])).toEqual([])
   })
 
-  test('is content with one after another, from the first try to release on', () => {
+  test('accepts a new booking from the first attempt to release the gate', () => {
     expect(doubleBookings([took(1, 0), left(1, 2), took(2, 2), left(1, 4)])).toEqual([])
   })
 })

@@ -11,7 +11,7 @@ import { type StaffRun, staffOf } from '../../examples/flights/staff'
 const judge = (staff: StaffRun, missing: readonly string[] = []) =>
   guaranteesReport({ reads: withRead(noReads(), 'offline', 3, true), figures: { missing }, staff })
 
-test('figures that are called fresh and lack something older than the bound are found', () => {
+test('a fresh read that lacks a write older than the bound is detected', () => {
   const { saved, read, result } = figuresOf(2000)
   saved(7, 1000)
   read('west', 1, [], { kind: 'fresh', atMs: 2900 }) // it may be missing for 2 s
@@ -51,7 +51,7 @@ async function worked(forgets: readonly Region[]): Promise<StaffRun> {
   return staff.close()
 }
 
-test('what a dispatcher does not see again, and a briefing that is an old one, are found', async () => {
+test('a vanished watch list entry and a stale briefing are detected', async () => {
   const sound = await worked([])
   expect(sound).toMatchObject({ shifts: 7, refused: 0, vanished: [] })
   const rightOnes = (judged: ReturnType<typeof judge>) =>

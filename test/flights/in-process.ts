@@ -8,12 +8,11 @@ import { type Region, type RegionOf, regions } from '../../examples/flights/regi
 import { type Parts, soundParts } from '../../examples/flights/schema'
 import { type Site, siteOf } from '../../examples/flights/site'
 
-/** What a test may put in place of something sound. */
+/** The parts that a test can replace with broken ones. */
 export interface Swapped {
   readonly parts?: Partial<Parts>
-  /** Whom a replica takes for the members. */
+  /** The members that each replica is configured with. */
   readonly members?: (region: Region) => readonly string[]
-  /** What a replica's disk is. */
   readonly storage?: (region: Region) => MemoryStorage
   /** Engines that a replica uses beside its peers. */
   readonly engine?: () => NonNullable<StoreOptions['engine']>
@@ -40,7 +39,7 @@ export function inProcess(regionOf: RegionOf, swapped: Swapped = {}): MakeWorld 
       const asks: Running['asks'] = new Map()
       const one = { isDead: false }
       const plug = plugOf(hub.transport(region), () => one.isDead)
-      // The store of a dead replica lives on in this process: it must not come in again.
+      // The store of a killed replica is still in memory, and must not reopen its storage.
       const disk: Storage = { ...storage, open: whenFree => (one.isDead ? never() : storage.open(whenFree)) }
       const say = (said: Said): void => {
         if (one.isDead) return

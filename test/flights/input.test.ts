@@ -131,7 +131,7 @@ describe('npm start', () => {
     expect(stdout).toContain('all are correct')
   })
 
-  test.concurrent('without options shows the guarantees, and says where the live page is', patience, async () => {
+  test.concurrent('without options shows the guarantees and the address of the live page', patience, async () => {
     const { status, stdout, stderr } = await start([])
     expect([status, stderr]).toEqual([0, ''])
     expect(stdout).toContain('✓ strong')

@@ -11,7 +11,7 @@ import { mistakes } from '../servers/support/strong-race'
 
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 
-/** Each region owes each other region something, all at once, ten times. */
+/** Charges fees between all pairs of regions concurrently, ten times. */
 async function business(engineFor: () => StrongEngine, happen: () => Promise<void>): Promise<LedgerRun> {
   const ledger = await openLedger(engineFor)
   const happening = happen()
@@ -38,7 +38,7 @@ test('each payment is made once, though answers are lost', async () => {
   expect(ledgerReport(run).isRight).toBe(true)
 })
 
-test('an engine that writes whatever the revision is loses payments, and the report says so', async () => {
+test('the report detects payments lost by an engine that ignores revisions', async () => {
   const server = memoryEngine()
   const mistaken = mistakes['writes whatever the revision is'] as (engine: StrongEngine) => StrongEngine
   const { lines, isRight } = ledgerReport(

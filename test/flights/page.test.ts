@@ -1,5 +1,4 @@
-// What the page of the flights example is made of, without a browser: three stores at work, the words for what they
-// say, and the map.
+// The model of the flights page, without a browser: three running stores, their status texts, and the map.
 
 import { failed, type Outcome, ok, operationId, unknown } from 'meldkit'
 import { afterEach, describe, expect, test, vi } from 'vitest'
@@ -44,7 +43,7 @@ describe('three stores at work', () => {
     Object.fromEntries(rowsOf(region, storeOf(of, region), of, now()).map(row => [row.guarantee, row.status]))
   const flown = (of: World, region: Region) =>
     [...storeOf(of, region).airports.value.values()].reduce((sum, airport) => sum + airport.departures, 0)
-  /** Plays on until it is so. */
+  /** Advances the simulation until a condition holds. */
   async function until(of: World, isSo: () => boolean): Promise<void> {
     for (const end = now() + 40_000; !isSo(); ) {
       if (now() > end) throw new Error(`It did not come: ${isSo}`)
@@ -53,7 +52,9 @@ describe('three stores at work', () => {
     }
   }
 
-  test('a cut is told by each datum in its way, and all agree after it', { timeout: 300_000 }, async () => {
+  test('each field reports a partition according to its guarantee, and all converge afterwards', {
+    timeout: 300_000,
+  }, async () => {
     const all = await worldOf(data, now)
     world = all
     await until(all, () => regions.every(region => statuses(all, region).bounded?.tone === 'good'))
@@ -84,7 +85,7 @@ describe('three stores at work', () => {
     expect(kinds).toEqual(expect.arrayContaining(['east cut', 'west cut', 'east stale', 'west stale']))
   })
 
-  test('who is killed has what was saved, and catches up', { timeout: 300_000 }, async () => {
+  test('a killed replica keeps its saved data, and catches up', { timeout: 300_000 }, async () => {
     const all = await worldOf(data, now)
     world = all
     await until(all, () => flown(all, 'central') > 15)
@@ -160,7 +161,7 @@ describe('gates', () => {
     vi.useRealTimers()
   })
 
-  test('who asked at a dead replica asks again when it lives', async () => {
+  test('a request at a stopped replica is retried after its restart', async () => {
     vi.useFakeTimers()
     const { desk, holder, setAlive } = oneGate()
     setAlive(false)
@@ -172,7 +173,7 @@ describe('gates', () => {
     expect([holder(), desk.requests('west')[0]?.answer]).toEqual([1, 'assigned'])
   })
 
-  test('a gate is left however many were refused meanwhile', async () => {
+  test('a gate is released however many requests were refused meanwhile', async () => {
     vi.useFakeTimers()
     const { desk, holder } = oneGate()
     for (let i = 0; i < 200; i++) desk.book('west', first)
@@ -186,7 +187,7 @@ describe('gates', () => {
 })
 
 describe('dispatcher', () => {
-  /** Replicas that let him in or not, and what he asked of them. */
+  /** Stub replicas that accept or refuse the session token, and record their calls. */
   function replicas(letsIn: (region: Region) => boolean, saved: Promise<unknown> = Promise.resolve(ok(1))) {
     const reads: unknown[] = []
     const storeOf = (region: Region) => ({
@@ -205,7 +206,7 @@ describe('dispatcher', () => {
   const story = { begin: () => () => undefined, mark: () => undefined }
   const turn = () => new Promise(resolve => setTimeout(resolve, 5))
 
-  test('goes back to where he came from, also when he was sent twice', async () => {
+  test('returns to the previous replica, even after being sent on twice', async () => {
     const { reads, store } = replicas(region => region === 'west')
     const person = dispatcher(store, story, () => 0)
     person.send('east')
@@ -215,7 +216,7 @@ describe('dispatcher', () => {
     expect(reads).toHaveLength(3)
   })
 
-  test('does not leave before he knows of the flight that he took on', async () => {
+  test('does not move on before the last write is saved', async () => {
     let save = (_: unknown) => {}
     const { reads, store } = replicas(
       () => true,
@@ -236,7 +237,7 @@ describe('dispatcher', () => {
   })
 })
 
-test('a flight whose request nobody will ever know of asks anew, and is in doubt until then', async () => {
+test('a request with an unknowable outcome is repeated, and stays in doubt until then', async () => {
   vi.useFakeTimers()
   const [flight] = data.flights
   if (flight === undefined) throw new Error('a flight')

@@ -43,7 +43,7 @@ describe('the short run', () => {
     expect(lines.filter(line => line.length > 100)).toEqual([])
   })
 
-  test('says so when east was never offline', patience, async () => {
+  test('fails if east was never offline', patience, async () => {
     const { lines, isRight } = await demonstrated(false)
     expect(isRight).toBe(false)
     expect(marked(lines, '✗')).toEqual(guarantees)
@@ -62,7 +62,7 @@ describe.runIf(isDeep)('the full run', () => {
     const result = await run(makeWorld, tasksOf(chosen, regionOf), regionOf, options)
     return reportOf(result, chosen, regionOf).lines.join('\n')
   }
-  /** What must be seen in the output, by guarantee. */
+  /** Returns the guarantees whose effect is missing from the output. */
   function hidden(text: string): readonly string[] {
     const shares = (guarantee: string) => {
       const part = text.slice(text.indexOf(`\n${guarantee} `))

@@ -1,4 +1,4 @@
-// Faults of compaction: what goes too early, what goes in silence, what goes for nothing.
+// Faults of compaction: dropping data too early, silently, or needlessly.
 
 import {
   type CausalContext,

@@ -27,7 +27,7 @@ const compacted = (seen: CausalContext): CausalContext => mapReplicas(seen, (run
 const widened = (seen: CausalContext): CausalContext =>
   mapReplicas(seen, (runs: Runs) => [...runs.slice(0, -1), (runs.at(-1) as number) + 1])
 
-/** The mutators of a flag with another way to disable. */
+/** The edit methods of a flag, with `disable` replaced. */
 const disabling = (type: EnableWinsFlag, disable: (scope: Scope<DotSet>) => void) => ({
   edit: (scope: Scope<DotSet>) => ({ ...type.edit(scope), disable: () => disable(scope) }),
 })

@@ -1,4 +1,4 @@
-// Faults of joins: what is not a least upper bound.
+// Faulty joins, which do not return the least upper bound.
 
 import fc from 'fast-check'
 import { type DotSet, type Lattice, latticeRegister, maxLattice, recordLattice, type Scope } from 'meldkit'
@@ -12,7 +12,7 @@ import { broken, type Mutant, mutant } from './mutant'
 
 const max = latticeFixtures.max
 
-/** The max register's fixture over another lattice of numbers; without an oracle, so that the algebra must speak. */
+/** The max register's fixture over another lattice. It has no oracle, so only algebraic laws can catch it. */
 function lattice(join: Lattice<number | null>['join']) {
   const { oracle: _, ...fixture } = max
   return {

@@ -1,4 +1,4 @@
-// Faults of lists: what becomes of an element that is edited and deleted at a time, or edited before it is there.
+// Faults of lists, for elements that are edited and deleted concurrently, or edited before they arrive.
 
 import {
   type AnyCrdt,

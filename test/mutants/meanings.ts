@@ -1,4 +1,4 @@
-// Faults of meaning: replicas agree, and on the wrong thing.
+// Semantic faults: replicas converge, but to the wrong value.
 
 import fc from 'fast-check'
 import {
@@ -136,7 +136,7 @@ export const meaningMutants: readonly Mutant[] = [
   ),
 ]
 
-/** A set of two grow-only sets: added, and removed for ever. */
+/** A two-phase set: a removed element can never be added again. */
 function twoPhaseSet(): Fixture<typeof setFixture.type, SetOp> {
   type State = readonly [readonly string[], readonly string[]]
   const base = latticeRegister(productLattice(unionLattice<string>(), unionLattice<string>()))

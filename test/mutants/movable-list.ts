@@ -1,4 +1,4 @@
-// Faults of movable lists: what people do first, and what goes wrong with it when two do it at a time.
+// Naive designs of movable lists, which fail under concurrency.
 
 import {
   type AnyCrdt,
@@ -36,7 +36,7 @@ function withEdits(make: (edit: MovableListEdit<number>, values: () => readonly 
   }))
 }
 
-/** The list with each delta of an edit changed on its way. */
+/** The list with a transformation applied to each emitted delta. */
 function withDeltas(change: (element: Element) => Element) {
   return broken(movableFixture, type => ({
     edit(scope: Scope<MovableListState>) {

@@ -1,5 +1,4 @@
-// A mutant is a type, or a verb, with one fault that somebody has made before. The law kit is right when it finds them
-// all.
+// A mutant is a type or an operation with one realistic bug. The law checker must catch them all.
 
 import { type AnyCrdt, type Facets, facetsOf, type State } from 'meldkit'
 import type { AnySubject, Verbs } from 'meldkit/laws'
@@ -7,9 +6,9 @@ import type { Fixture } from '../arbitraries/model'
 
 export interface Mutant {
   readonly name: string
-  /** What goes wrong, in one sentence. */
+  /** The bug, in one sentence. */
   readonly story: string
-  /** The law that must catch it; others may as well. */
+  /** The law that must catch it. Other laws may too. */
   readonly caughtBy: string
   readonly subject: AnySubject
 }

@@ -1,5 +1,4 @@
-// Faults of rich texts: what editors did before marks were operations between letters, and what goes wrong at their
-// ends.
+// Faults of rich texts: naive designs of marks, and bugs at their ends.
 
 import { type AnyCrdt, type RichText, type RichTextEdit, type RichTextState, richText, type Scope, text } from 'meldkit'
 import { richFixture } from '../arbitraries/rich-text'

@@ -1,4 +1,4 @@
-// Faults of texts: the designs that people start with, and what becomes of them when two write at a time.
+// Naive designs of texts, which fail under concurrency.
 
 import {
   type DotEntry,
@@ -19,7 +19,7 @@ import { textFixture } from '../arbitraries/text'
 import { type TextMutators, type TextOp, wellFormed } from '../sequence/naive-text'
 import { type Mutant, mutant } from './mutant'
 
-/** A text of another design, without facets. Pairs are left out: they are not what is wrong with it. */
+/** A fixture for another text design. It has no facets, and no surrogate pairs, which would mask the intended bug. */
 export function textOf(type: unknown): Fixture<Text, TextOp> {
   const edits = textFixture.edits.filter(op => op.kind === 'clear' || !('text' in op) || /^[abc]*$/.test(op.text))
   return { ...textFixture, type: type as Text, edits }
@@ -55,10 +55,10 @@ export function registerText() {
   })
 }
 
-/** A letter and the number at which it stands, between 0 and 1. */
+/** A character with its fractional index between 0 and 1. */
 type Placed = readonly [position: number, letter: string]
 
-/** A text of letters that each stand at a number between those of their neighbours; equal numbers are sorted by dot. */
+/** A text with fractional indexing. Ties are broken by dot. */
 export function fractionalText() {
   const inOrder = (state: DotFun<Placed>): readonly DotEntry<Placed>[] =>
     liveEntries(state).toSorted((a, b) => a.value![0] - b.value![0])

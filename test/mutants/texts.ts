@@ -1,5 +1,5 @@
-// Faults of texts: of the tree, of what waits, of deletions, of what is sent and of what is dropped. Each is the real
-// type with one of its functions made wrong, by way of what its states are made of.
+// Faults of texts: in ordering, pending changes, deletions, deltas and compaction. Each mutant is the real type with
+// one broken function.
 
 import {
   addRange,
@@ -46,7 +46,7 @@ function withPieces({ root, writerLogs, pending, floor }: TextState, pieces: rea
   return makeState(root, writerLogs, makePending<string>(null, pieces, gone, lost, dropped, patches), floor)
 }
 
-/** The fixture with a join that goes on with the joined state. */
+/** The fixture with a step added after each join. */
 function joinThen(then: (joined: TextState, a: TextState, b: TextState, type: Text) => TextState) {
   return broken(textFixture, type => ({
     join: (a: TextState, b: TextState, seenByA, seenByB, owner) => {
@@ -88,7 +88,7 @@ function bound(edit: TextEdit): Omit<TextEdit, 'length'> {
   }
 }
 
-/** Elements that show in either are made to show in the joined state. */
+/** Makes the elements that are visible in either state visible in the join. */
 function revived(joined: TextState, a: TextState, b: TextState): TextState {
   const live = new Set(
     [a, b].flatMap(state =>
@@ -106,7 +106,7 @@ function revived(joined: TextState, a: TextState, b: TextState): TextState {
   return makeState(treeOf(spans), joined.writerLogs, joined.pending, joined.floor)
 }
 
-/** After a compaction drops tombstones more: those on which nothing hangs, or any. */
+/** Drops additional tombstones after a compaction: those without children, or all. */
 function compactMore(areLeaves: boolean) {
   return broken(textFixture, type => ({
     compact(state: TextState, horizon: CausalContext) {

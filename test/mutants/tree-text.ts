@@ -1,10 +1,9 @@
-// Naive texts whose letters hang on each other, with the rules of the tree as parameters: Fugue, and what is nearly
-// Fugue.
+// Naive tree-based texts with configurable ordering rules: Fugue and its near misses.
 
 import { type DotFun, dotEntry, dotFunType, liveEntries, type Scope } from 'meldkit'
 import { type TextMutators, wellFormed } from '../sequence/naive-text'
 
-/** A letter and where it hangs, or the dots of letters that are deleted. */
+/** A character with its parent, or the dots of deleted characters. */
 type Entry =
   | readonly ['insert', letter: string, parent: string, side: 'left' | 'right']
   | readonly ['delete', ...dots: readonly string[]]
@@ -18,13 +17,12 @@ interface Letter {
   readonly side: 'left' | 'right'
 }
 
-/** What may differ. */
 export interface TreeRules {
-  /** The order of what hangs on one side of a letter. */
+  /** The order of the children on one side of a character. */
   readonly siblings: (a: Letter, b: Letter) => number
-  /** Where a letter hangs that is inserted behind one letter: on that, or left of the next. */
+  /** Returns true if an insertion becomes a left child of the next character, not a right child of the previous one. */
   readonly hangsOnNext: (parentHasRight: boolean, hasNext: boolean) => boolean
-  /** Whether the letter before the place is the last one there is, tombstones included, and not the last that shows. */
+  /** True if an insertion goes after the tombstones at its index. */
   readonly isBehindTombstones: boolean
 }
 
@@ -39,7 +37,7 @@ function byDot(a: Letter, b: Letter): number {
   return a.id === b.id ? a.counter - b.counter : a.id < b.id ? -1 : 1
 }
 
-/** All letters in the order of the tree. */
+/** Returns all characters in tree order. */
 function lettersOf(state: DotFun<Entry>, rules: TreeRules): readonly Letter[] {
   const letters = liveEntries(state).flatMap(({ id, counter, value }): Letter[] => {
     const [kind, letter, parent, side] = value as Entry & ['insert', string, string, 'left' | 'right']

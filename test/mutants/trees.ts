@@ -1,4 +1,4 @@
-// Faults of trees: what goes wrong when each replica minds its own moves only, or order is a matter of numbers.
+// Faults of trees: ignoring concurrent moves, or ordering siblings by fractional indices.
 
 import {
   type AnyCausalCrdt,
@@ -27,7 +27,7 @@ function by(rules: Partial<TreeRules>) {
   return treeFixture(lwwFixture, type as unknown as typeof intact.type)
 }
 
-/** The later move of each node holds, and nodes that go round in a circle are nowhere. */
+/** The latest move of each node wins, so nodes in a cycle disappear. */
 function withCircles(log: MoveLog | null, gone: readonly Op[], come: readonly Op[]): MoveLog | null {
   const ops = kept(log, gone, come)
   let last = emptyChamp<NodeId, Op>() as Placed

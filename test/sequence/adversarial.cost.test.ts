@@ -1,5 +1,5 @@
-// Edits made to be slow: what takes one tree level, one sibling or one run more with each edit must not take steps for
-// all that came before. Twice as many edits take twice as many steps; with the square it would be four times as many.
+// Worst-case edit patterns, which add a tree level, a sibling or a run each time, must take linear time overall. Twice
+// the edits may take twice the steps, not four times.
 
 import { change, type Delta, merge, type Replica, replica, text, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -22,7 +22,7 @@ function mergeInPairs(deltas: readonly Delta<Text>[]): Delta<Text> {
 }
 
 describe('one writer', () => {
-  test('prepends letter by letter: each is the left child of the one before', () => {
+  test('prepends single characters: each is the left child of the previous one', () => {
     const prepend = (n: number) => {
       const [version, delta] = change(Text, replica(Text, 'alice'), edit => {
         for (let i = 0; i < n; i++) edit.insert(0, 'x')
@@ -32,7 +32,7 @@ describe('one writer', () => {
     expect(growth(prepend, 300)).toBeLessThan(limit)
   })
 
-  test('prepends in changes of their own, each sent on', () => {
+  test('prepends in separate changes, each sent to a peer', () => {
     const prepend = (n: number) => {
       let [alice, bob] = ['alice', 'bob'].map(id => replica(Text, id)) as [Replica<Text>, Replica<Text>]
       for (let i = 0; i < n; i++) {
@@ -57,7 +57,7 @@ describe('one writer', () => {
     expect(growth(nest, 300)).toBeLessThan(limit)
   })
 
-  test('inserts and deletes at one place: tombstones pile up before it', () => {
+  test('inserts and deletes at one position: tombstones pile up', () => {
     const pile = (n: number) => {
       const [version, delta] = change(Text, replica(Text, 'alice'), edit => {
         edit.insert(0, 'ab')
@@ -72,7 +72,7 @@ describe('one writer', () => {
     expect(growth(pile, 300)).toBeLessThan(limit)
   })
 
-  test('deletes every other letter: as many spans as letters', () => {
+  test('deletes every other character: one span for each character', () => {
     const thin = (n: number) => {
       const [full] = change(Text, replica(Text, 'alice'), edit => edit.insert(0, 'xy'.repeat(n)))
       const [version, delta] = change(Text, full, edit => {
@@ -84,7 +84,7 @@ describe('one writer', () => {
     expect(growth(thin, 300)).toBeLessThan(limit)
   })
 
-  test('deletes every other letter in changes of their own, each sent on', () => {
+  test('deletes every other character in separate changes, each sent to a peer', () => {
     const thin = (n: number) => {
       let [alice] = change(Text, replica(Text, 'alice'), edit => edit.insert(0, 'xy'.repeat(n)))
       let bob = replica(Text, 'bob', alice)
@@ -103,7 +103,7 @@ describe('several writers', () => {
   test.each([
     ['at the end', (length: number) => length],
     ['at the start', () => 0],
-  ])('two take turns letter by letter %s', (_, placeOf) => {
+  ])('two alternate after each character %s', (_, placeOf) => {
     const alternate = (n: number) => {
       const users = ['alice', 'bob'].map(id => replica(Text, id))
       for (let i = 0; i < n; i++) {
@@ -117,7 +117,7 @@ describe('several writers', () => {
     expect(growth(alternate, 300)).toBeLessThan(limit)
   })
 
-  test('each of many inserts one letter at one place: all are siblings', () => {
+  test('many insert one character at the same position: all are siblings', () => {
     const siblings = (n: number) => {
       const [base] = change(Text, replica(Text, 'base'), edit => edit.insert(0, '[]'))
       const deltas = Array.from({ length: n }, (_, i) => {
@@ -129,7 +129,7 @@ describe('several writers', () => {
     expect(growth(siblings, 300)).toBeLessThan(limit)
   })
 
-  test('a few prepend at one place without meeting, each many letters: deep trees side by side', () => {
+  test('a few prepend many characters concurrently: deep trees side by side', () => {
     const forest = (n: number) => {
       const deltas = ['alice', 'bob', 'carol', 'dave'].map(
         id =>

@@ -1,5 +1,4 @@
-// Where runs hang is not written: it follows from the order of the document and of the runs, and exceptions say the
-// rest.
+// The parents of runs are not encoded. They follow from document order and run order, plus a list of exceptions.
 
 import fc from 'fast-check'
 import { change, decode, encode, replica, type Text, text, toJson } from 'meldkit'
@@ -18,7 +17,7 @@ const nameOf = (run: Run) => `${run.start}@${run.id}`
 const hangOf = (run: Run) =>
   `${nameOf(run)} ${run.side === 0 ? 'left' : 'right'} of ${run.parent === rootRun ? 'root' : `${nameOf(run.parent!)}+${run.parentOffset}`}`
 
-/** The runs of a state in their order, where each hangs, and where it would by what is implied. */
+/** Returns the runs of a state in order, with their actual and their implied parents. */
 function hanging(state: SequenceState<string>) {
   const segments = segmentsOf(state.root)
   const lengths = new Map<Run, number>()
@@ -35,7 +34,7 @@ function hanging(state: SequenceState<string>) {
 }
 
 describe('the order of runs', () => {
-  test('puts what a run hangs on, and what its writer wrote before, first', () => {
+  test('puts a run after its parent and after the earlier runs of its writer', () => {
     fc.assert(
       fc.property(textHistories, steps => {
         const { versions } = textWorld(steps)
@@ -51,8 +50,8 @@ describe('the order of runs', () => {
   })
 })
 
-describe('where runs hang', () => {
-  test('is read as it was, in versions of any history', () => {
+describe('the parent of a run', () => {
+  test('survives encoding, in any history', () => {
     let exceptions = 0
     fc.assert(
       fc.property(textHistories, steps => {
@@ -64,11 +63,11 @@ describe('where runs hang', () => {
       }),
       { numRuns: byDepth(60, 300, 300) },
     )
-    // There are some, so that they are tried here.
+    // Makes sure that the histories exercise exceptions.
     expect(exceptions).toBeGreaterThan(0)
   })
 
-  test('is implied without exception where one writes alone', () => {
+  test('needs no exceptions with a single writer', () => {
     fc.assert(
       fc.property(fc.array(textEdits, { maxLength: 40, size: 'max' }), ops => {
         let alice = replica(Note, 'alice')

@@ -1,5 +1,4 @@
-// Cursors against naive Fugue: a cursor stays with the letter beside it, through all edits, and where that is gone it
-// stays where it was.
+// Cursors against naive Fugue: a cursor follows its character through all edits, even after that is deleted.
 
 import fc from 'fast-check'
 import { cursorAt, InvariantError, indexOfCursor, replica } from 'meldkit'
@@ -10,7 +9,7 @@ import { type Element, inOrder } from './naive-fugue'
 
 type Side = 'before' | 'after'
 
-/** All elements of a version in order, which is asked for often. */
+/** The cached order of all elements of a version. */
 interface Ordered {
   readonly version: TextVersion
   readonly all: readonly Element<string>[]
@@ -22,14 +21,12 @@ function ordered(version: TextVersion): Ordered {
   return { version, all, shown: all.filter(element => !version.naive.deleted.has(element)) }
 }
 
-/**
- * The letter that a cursor stays with: `after` the one to its left, `before` the one to its right; none at the ends.
- */
+/** Returns a cursor's character: the left one for `after`, the right one for `before`, and none at the ends. */
 function anchorOf({ shown }: Ordered, index: number, side: Side): Element<string> | undefined {
   return shown[side === 'after' ? index - 1 : index]
 }
 
-/** Where such a cursor is now: behind, or before, what stands up to its letter. */
+/** Returns the expected index of a cursor. */
 function naiveIndex({ version, all, shown }: Ordered, anchor: Element<string> | undefined, side: Side): number {
   if (anchor === undefined) return side === 'after' ? 0 : shown.length
   const end = all.indexOf(anchor) + (side === 'after' ? 1 : 0)
@@ -39,7 +36,7 @@ function naiveIndex({ version, all, shown }: Ordered, anchor: Element<string> | 
 const isInPair = (shown: string, index: number) =>
   /^[\ud800-\udbff][\udc00-\udfff]/.test(shown.slice(Math.max(0, index - 1), index + 1)) && index > 0
 
-test('a cursor stays with its letter in every version that has seen it', () => {
+test('a cursor follows its character in every version that has it', () => {
   fc.assert(
     fc.property(textHistories, fc.constantFrom<Side>('before', 'after'), fc.nat(12), (steps, side, place) => {
       const world = textWorld(steps)
@@ -65,7 +62,7 @@ test('a cursor stays with its letter in every version that has seen it', () => {
 })
 
 test.each<unknown>([7, {}, undefined, '', 'alice', '@alice', '0@alice', '1.5@alice', '3@'])(
-  'a cursor that is none, with %j for a dot, is refused',
+  'a cursor with the invalid dot %j is rejected',
   dot => {
     expect(() => indexOfCursor(Text, replica(Text, 'a'), { side: 'after', dot: dot as string })).toThrow(InvariantError)
   },

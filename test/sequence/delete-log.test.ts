@@ -1,4 +1,4 @@
-// The deletions of a writer: one form for each set of them, in whatever parts and order they arrive.
+// A delete log has one canonical form, however its deletions are grouped and ordered on arrival.
 
 import fc from 'fast-check'
 import { replicaId } from 'meldkit'
@@ -20,7 +20,7 @@ import {
   withoutDeletions,
 } from '../../src/types/sequences/delete-log'
 
-/** What each dot deletes, dot by dot: the meaning of a log, whatever its entries. */
+/** Lists the elements that each dot deletes, independently of how entries are merged. */
 function meaning(log: Iterable<Deletion>): readonly string[] {
   const out: string[] = []
   for (const deletion of log)
@@ -33,7 +33,7 @@ function meaning(log: Iterable<Deletion>): readonly string[] {
 
 const entries = (log: DeleteLog) => [...deletionsOf(log)].map(deletion => ({ ...deletion }))
 
-/** Deletions one dot each, mostly of single elements beside the one before; some dots are of something else. */
+/** Mostly single adjacent elements, with some unrelated dots in between. */
 const step = fc.record({
   skip: fc.constantFrom(0, 0, 0, 0, 0, 1),
   move: fc.constantFrom(-1, -1, -1, 1, 1, 1, 0, 5),
@@ -56,7 +56,7 @@ const dots: fc.Arbitrary<readonly Deletion[]> = fc
 const logWith = (all: readonly Deletion[], keep: (at: number) => boolean) => deleteLogOf(all.filter((_, i) => keep(i)))
 
 describe('a log of deletions', () => {
-  test('has one form, in whatever parts and order they arrive', () => {
+  test('is canonical for any grouping and order of arrival', () => {
     const cuts = fc.array(fc.integer({ min: 1, max: 6 }), { minLength: 30, maxLength: 30 })
     fc.assert(
       fc.property(dots, cuts, fc.array(fc.nat(999), { minLength: 30, maxLength: 30 }), (all, cuts, order) => {
@@ -76,7 +76,7 @@ describe('a log of deletions', () => {
     )
   })
 
-  test('has entries as long as they can be: two neighbours never go on as one', () => {
+  test('has no adjacent entries that could be merged', () => {
     fc.assert(
       fc.property(dots, all => {
         const log = deleteLogOf(all)
@@ -89,7 +89,7 @@ describe('a log of deletions', () => {
     )
   })
 
-  test('lacks of another just the dots that it has not', () => {
+  test('finds exactly the deletions that it lacks from another log', () => {
     fc.assert(
       fc.property(dots, fc.nat(), fc.nat(), (all, ours, theirs) => {
         const has = (mask: number) => (at: number) => ((mask >> (at % 31)) & 1) === 1
@@ -106,7 +106,7 @@ describe('a log of deletions', () => {
     )
   })
 
-  test('is cut by dots', () => {
+  test('can be sliced by dots', () => {
     fc.assert(
       fc.property(dots, fc.nat(40), fc.nat(40), (all, first, final) => {
         const log = deleteLogOf(all)

@@ -6,7 +6,7 @@ import { isDeep } from '../support/depth'
 
 const Note = text()
 
-/** What is read again from bytes and from JSON is written as it was. */
+/** Checks that a version round-trips through bytes and JSON. */
 function expectRead(version: Delta<Text>): void {
   const bytes = encode(Note, version)
   for (const read of [decode(Note, bytes), fromJson(Note, toJson(Note, version))]) {

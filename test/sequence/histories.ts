@@ -28,7 +28,7 @@ export type TextStep =
   | { readonly kind: 'value' | 'bytes' | 'diff'; readonly from: number; readonly to: number }
   /** Receives changes made before, in this order: late, again, or before what their authors had seen. */
   | { readonly kind: 'send'; readonly to: number; readonly changes: readonly number[] }
-  /** Comes back from its bytes, or goes on from any version there ever was. */
+  /** Reloads from its bytes, or branches from any earlier version. */
   | { readonly kind: 'restart'; readonly at: number }
   | { readonly kind: 'branch'; readonly at: number; readonly version: number }
 
@@ -40,7 +40,7 @@ export interface TextVersion {
   readonly knows: ReadonlySet<number>
 }
 
-/** A step of editing; cut apart it is several changes of the library. */
+/** One editing step. With `apart`, it consists of several changes. */
 export interface TextChanges {
   readonly before: TextVersion
   readonly after: TextVersion
@@ -56,9 +56,9 @@ export interface TextWorld {
 }
 
 export interface WorldOptions {
-  /** Whether each edit is a change of its own; those of a step are one change if left out. */
+  /** Makes each edit its own change. By default, each step is one change. */
   readonly apart?: boolean
-  /** Whether every letter inserted is another one, so that letters say which elements they are. */
+  /** Makes all inserted characters distinct, so that they identify their elements. */
   readonly unique?: boolean
 }
 
@@ -124,10 +124,9 @@ export function textWorld(steps: readonly TextStep[], options: WorldOptions = {}
   return run
 }
 
-/** What a version shows. */
 export const shownBy = ({ value }: TextVersion): string => view(Text, value)
 
-/** Whether a version holds all that the authors of its changes had seen: only then its view is known. */
+/** Returns true if a version is causally closed. Only then does the model know its value. */
 export function isCausal({ changes }: TextWorld, { knows }: TextVersion): boolean {
   return [...knows].every(number => [...changes[number]!.before.knows].every(cause => knows.has(cause)))
 }
@@ -160,7 +159,7 @@ function takeEdit(run: Run, at: number, given: readonly TextOp[]): void {
   run.changes.push({ before, after, deltas, edits, ops })
 }
 
-/** Nobody edits what is shown with gaps, since only the library could say what that is: the causes come first. */
+/** Delivers missing dependencies before an edit, because the model cannot predict a text with gaps. */
 function catchUp(run: Run, at: number): void {
   const { knows } = run.newest[at]!
   const causes = [...knows].flatMap(number => [...run.changes[number]!.before.knows])
@@ -223,7 +222,7 @@ function keep(run: Run, at: number, version: TextVersion): TextVersion {
   return version
 }
 
-/** Letters from a block without surrogates, each one once; there are more than any history needs. */
+/** Takes unused characters from a large Unicode block without surrogates. */
 function withUniqueLetters(run: Run, op: TextOp): TextOp {
   if (op.kind !== 'insert' && op.kind !== 'replace') return op
   return { ...op, text: Array.from(op.text, () => String.fromCharCode(0x4e00 + run.letters++)).join('') }

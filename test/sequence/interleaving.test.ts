@@ -1,5 +1,5 @@
-// What several writers insert at one place at the same time stays in one piece each, however they type: where letters
-// of two words mix, a sequence has failed its users. Thousands of cases, and the case that Fugue's paper leaves open.
+// Concurrent insertions at one position must not interleave, whether typed forwards, backwards or mixed. Also covers
+// the case that the Fugue paper leaves open.
 
 import fc from 'fast-check'
 import { change, merge, type Replica, replica, text, view } from 'meldkit'
@@ -10,13 +10,13 @@ import { byDepth } from '../support/depth'
 const Text = text()
 type Text = typeof Text
 
-/** How one writer makes a run: each letter goes to a place within the run so far. */
+/** How a writer types a run. Each character goes somewhere within the run so far. */
 interface Typing {
   readonly name: 'forward' | 'backward' | 'mixed'
   /** For mixed typing: where each letter goes, in twelfths of the run. */
   readonly places: readonly number[]
   readonly length: number
-  /** How many letters before and after the place are deleted first. */
+  /** The number of characters before and after the position that are deleted first. */
   readonly deletesBefore: number
   readonly deletesAfter: number
   /** Which letters of the run are deleted again while it is made, in twelfths; none when empty. */
@@ -59,7 +59,7 @@ function typed(type: Text, from: Replica<Text>, id: string, letter: string, inde
   return writer
 }
 
-/** The runs of letters in a text, as often as each is interrupted by another letter: 'aabba' gives 'aba'. */
+/** Collapses repeated characters: 'aabba' becomes 'aba'. */
 function pieces(shown: string): string {
   return shown.replaceAll('.', '').replace(/(.)\1+/g, '$1')
 }
@@ -78,16 +78,16 @@ function staysWhole(type: Text, count: number) {
   })
 }
 
-test('letters at numbers between those of their neighbours mix, and this is noticed', () => {
+test('the check catches the interleaving of fractional indexing', () => {
   expect(fc.check(staysWhole(fractionalText() as unknown as Text, 2), { numRuns: 100 }).failed).toBe(true)
 })
 
-describe.each([2, 3])('%i writers at one place', count => {
+describe.each([2, 3])('%i writers at one position', count => {
   test('each run stays in one piece', () => {
     fc.assert(staysWhole(Text, count), { numRuns: byDepth(300, 1500, 50_000) })
   })
 
-  test('who has met the others and goes on at the end of a run stays with it', () => {
+  test('text appended to a run after syncing stays with that run', () => {
     fc.assert(
       fc.property(fc.array(typing, { minLength: count, maxLength: count }), fc.nat(base.length), (given, index) => {
         const how = given.map(one => ({ ...one, slips: [] }))
@@ -120,13 +120,13 @@ describe('two writers who both prepend', () => {
 })
 
 describe('the case of three writers in which Fugue is not maximally non-interleaving (figure 7 of its paper)', () => {
-  // Two insert at one place. Behind the letter of the first one somebody inserts who has seen both, and somebody who
-  // has seen only that: right siblings with different right origins. FugueMax sorts these by where they end, Fugue by
-  // their ids.
+  // Two writers insert at one position. Two more insert after the first one's character: one has seen both insertions,
+  // and one only the first. That makes right siblings with different right origins. FugueMax sorts them by those
+  // origins, and Fugue by id.
   test.each([
     ['carol', 'dave'],
     ['dave', 'carol'],
-  ])('converges, whoever comes first: %s, %s', (near, far) => {
+  ])('converges for either order of ids: %s, %s', (near, far) => {
     const [common] = change(Text, replica(Text, 'base'), edit => edit.insert(0, '[]'))
     const insert = (from: Replica<Text>, id: string, left: string, letter: string) =>
       change(Text, replica(Text, id, from), edit => edit.insert(view(Text, from).indexOf(left) + 1, letter))[0]

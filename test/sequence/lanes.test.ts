@@ -1,4 +1,4 @@
-// The tail, the lanes for one edit and the cached value must not be observable: a text without them has the same bytes.
+// The fast paths of a text must not be observable: a text without them has the same bytes.
 
 import {
   type AnyCrdt,
@@ -99,7 +99,7 @@ function typist(roll: Dice, start: number): (length: number) => (edit: TextEdit)
   }
 }
 
-/** Runs a random history of three writers, and returns all that can be observed, and what the lanes did. */
+/** Runs a random history of three writers. Returns all observable results, and how often fast paths were taken. */
 function history(type: Text, seed: number) {
   const roll = diceFrom(seed)
   // The writers work before the padding, behind it, or without it.
@@ -163,7 +163,7 @@ function history(type: Text, seed: number) {
   return { observed, sent, counts }
 }
 
-describe('the lanes of a text', () => {
+describe('the fast paths of a text', () => {
   const seeds = Array.from({ length: byDepth(24, 200, 5_000) }, (_, i) => i + 1)
 
   test('give the same deltas, versions and values as the general code', () => {

@@ -68,8 +68,8 @@ const kinds = ['insert', 'edit', 'delete', 'undo', 'undo', 'redo'] as const
 const steps = fc.array(fc.tuple(fc.constantFrom(...kinds), fc.nat(2), fc.nat(5)), { maxLength: 30, size: 'max' })
 
 /**
- * Every undo and redo that shows in a list has the same result in `type`. Each row has one user who edits it: in both
- * types, the edits of several users in a restored row cannot be told apart.
+ * Every visible undo and redo in a list has the same result in `type`. Each row has one editing user, because neither
+ * type can separate the edits of several users in a restored row.
  */
 const likeList = (type: AnyCrdt) =>
   fc.property(steps, all => {

@@ -1,4 +1,4 @@
-// Lists, told as stories: what applications rely on, beyond the laws.
+// Examples of list behaviour that applications rely on, beyond the CRDT laws.
 
 import {
   addWinsSet,
@@ -47,7 +47,7 @@ const of = <T extends typeof Todos | typeof Steps>(type: T, from: Replica<T>, id
   merge(type, replica(type, id), from)
 
 describe('a list of values', () => {
-  test('takes values anywhere, deletes them, and replaces them in place', () => {
+  test('inserts, deletes and replaces values at any index', () => {
     const [steps] = change(Steps, stepsOf(1, 2, 3), edit => {
       edit.insert(1, 'a', 'b')
       edit.delete(0)
@@ -58,7 +58,7 @@ describe('a list of values', () => {
     expect(view(Steps, change(Steps, steps, edit => edit.clear())[0])).toEqual([])
   })
 
-  test('keeps what two insert at one place together, each in its order', () => {
+  test('does not interleave concurrent insertions at one position', () => {
     const base = stepsOf('first', 'last')
     const [alice] = change(Steps, base, edit => edit.insert(1, 'a1', 'a2'))
     const [bob] = change(Steps, of(Steps, base, 'bob'), edit => {
@@ -69,14 +69,14 @@ describe('a list of values', () => {
     expect(encode(Steps, merge(Steps, alice, bob))).toEqual(encode(Steps, merge(Steps, bob, alice)))
   })
 
-  test('holds both values when two replace one element', () => {
+  test('keeps both values when an element is replaced concurrently', () => {
     const base = stepsOf('tea')
     const [alice] = change(Steps, base, edit => edit.set(0, 'jam'))
     const [bob] = change(Steps, of(Steps, base, 'bob'), edit => edit.set(0, 'milk'))
     expect(view(Steps, merge(Steps, alice, bob))).toEqual(['jam', 'milk'])
   })
 
-  test('copies and freezes what comes in', () => {
+  test('copies and freezes inserted values', () => {
     const value = { a: [1] }
     const steps = stepsOf(value)
     value.a.push(2)
@@ -84,7 +84,7 @@ describe('a list of values', () => {
     expect(Object.isFrozen((view(Steps, steps)[0] as typeof value).a)).toBe(true)
   })
 
-  test('takes a thousand values in one go, and gives them back from bytes', () => {
+  test('inserts a thousand values at once, and round-trips them through bytes', () => {
     const values = Array.from({ length: 1000 }, (_, i) => i)
     const [steps, delta] = change(Steps, stepsOf('a'), edit => edit.push(...values))
     expect(view(Steps, steps)).toEqual(['a', ...values])
@@ -105,14 +105,14 @@ describe('a list of values', () => {
     expect(codeOf(() => change(Steps, stepsOf(1, 2), recipe))).toBe('argument')
   })
 
-  test('refuses what is no JSON, and says that an empty list has no elements', () => {
+  test('rejects non-JSON values, and indices into an empty list', () => {
     expect(codeOf(() => stepsOf(1, Number.NaN))).toBe('value')
     expect(() => change(Steps, replica(Steps, 'a'), edit => edit.set(0, 1))).toThrow('but the list is empty')
   })
 })
 
 describe('the view', () => {
-  test('is a readonly array to everybody', () => {
+  test('behaves as a readonly array', () => {
     const shown = view(Steps, stepsOf(1, 'a', null))
     expect(Array.isArray(shown)).toBe(true)
     expect([shown.length, shown[0], shown[1], shown[3], shown.at(-1)]).toEqual([3, 1, 'a', undefined, null])
@@ -150,7 +150,7 @@ describe('the view', () => {
     expect(old[1]?.title).toBe('b')
   })
 
-  test('reads one element without looking at the others', () => {
+  test('reads one element without computing the rest', () => {
     let looks = 0
     const Counted = {
       ...lwwMap<number>(),
@@ -170,7 +170,7 @@ describe('the view', () => {
 })
 
 describe('a list of children', () => {
-  test('joins edits of one child by the rule of its type, whatever stands around it', () => {
+  test('merges edits of one child by the rule of its type, regardless of its neighbours', () => {
     const base = todosOf('tea')
     const [alice] = change(Todos, base, edit => {
       edit.at(0).votes.increment(2)
@@ -208,7 +208,7 @@ describe('a list of children', () => {
     expect(encode(Todos, merge(Todos, early, third))).toEqual(encode(Todos, late))
   })
 
-  test('gives mutators that stay with their child when others come and go', () => {
+  test('keeps edit methods bound to their child when its index changes', () => {
     const [todos] = change(Todos, todosOf('a', 'b'), edit => {
       const b = edit.at(1)
       edit.insert(0)
@@ -254,7 +254,7 @@ describe('a list of children', () => {
     expect(view(Visits, back.replica)).toEqual([3])
   })
 
-  test('compacts what its children may drop, and says so', () => {
+  test('compacts its children, and returns the delta', () => {
     const Done = list(lwwMap<number>())
     const [start] = change(Done, replica(Done, 'alice'), edit => edit.push().set('a', 1))
     const [gone] = change(Done, start, edit => edit.at(0).delete('a'))
@@ -265,7 +265,7 @@ describe('a list of children', () => {
 })
 
 describe('undo', () => {
-  test('brings a deleted child back with all that it held, at its place', () => {
+  test('restores a deleted child with its content, at its position', () => {
     const Deep = list(struct({ lines: list(text()), votes: pnCounter() }))
     const [before] = change(Deep, replica(Deep, 'alice'), edit => {
       edit.push()
@@ -282,7 +282,7 @@ describe('undo', () => {
     expect(view(Deep, redo(Deep, undone.replica, undone.history).replica)).toEqual(view(Deep, after))
   })
 
-  test('takes back an edit of a child, and leaves what others wrote', () => {
+  test('reverts an edit of a child, and keeps the edits of other writers', () => {
     const before = todosOf('tea')
     const [after] = change(Todos, before, edit => edit.at(0).votes.increment(2))
     const [bob] = change(Todos, of(Todos, before, 'bob'), edit => edit.at(0).votes.increment(5))
@@ -290,7 +290,7 @@ describe('undo', () => {
     expect(view(Todos, undone)[0]?.votes).toBe(5)
   })
 
-  test('deletes a child that it had inserted, unless somebody else has written into it', () => {
+  test('deletes an inserted child, unless another writer has edited it', () => {
     const before = todosOf()
     const [after] = change(Todos, before, edit => edit.push().title.set('mine'))
     const history = record(Todos, undoHistory(Todos), before, after)
@@ -303,7 +303,7 @@ describe('undo', () => {
 })
 
 describe('reconcile', () => {
-  test('edits as few values as there are', () => {
+  test('makes the fewest possible edits', () => {
     const [steps, delta] = reconcile(Steps, stepsOf('a', { n: 1 }, 'c', 'd'), ['a', { n: 1 }, 'x', 'd', 'e'])
     expect(view(Steps, steps)).toEqual(['a', { n: 1 }, 'x', 'd', 'e'])
     // Two insertions and one deletion.
@@ -312,7 +312,7 @@ describe('reconcile', () => {
     expect(view(Steps, merge(Steps, stepsOf('a', { n: 1 }, 'c', 'd'), delta))).toEqual(view(Steps, steps))
   })
 
-  test('tells children by key, so that each keeps its identity wherever others went', () => {
+  test('matches children by key, so that each keeps its identity', () => {
     const Rows = list(struct({ id: lwwRegister(''), n: pnCounter() }))
     const row = (id: string, n: number) => ({ id, n })
     const start = replica(Rows, 'alice')
@@ -323,15 +323,15 @@ describe('reconcile', () => {
     expect(view(Rows, merge(Rows, less, bob)).filter(({ n }) => n >= 10)).toHaveLength(1)
   })
 
-  test('edits the children in between by their place where nothing tells them apart', () => {
+  test('matches children by position if nothing else identifies them', () => {
     const [todos] = reconcile(Todos, todosOf('a', 'b'), [{ title: 'A' }, { title: 'b' }, { title: 'c' }])
     expect(titles(todos)).toEqual(['A', 'b', 'c'])
-    // The first is the same element: what somebody else writes there is joined.
+    // The first is still the same element, so a concurrent edit of it is merged.
     const [bob] = change(Todos, of(Todos, todosOf('a', 'b'), 'bob'), edit => edit.at(0).votes.increment())
     expect(view(Todos, merge(Todos, todos, bob))[0]).toMatchObject({ title: 'A', votes: 1 })
   })
 
-  test('moves most of a long list that is sorted anew without a wrong match', () => {
+  test('reorders a long list without a wrong match', () => {
     const rows = Array.from({ length: 500 }, (_, i) => ({ title: String((i * 7919) % 500) }))
     const [todos] = reconcile(Todos, replica(Todos, 'alice'), rows)
     const sorted = [...view(Todos, todos)].sort((a, b) => Number(a.title) - Number(b.title))
@@ -339,7 +339,7 @@ describe('reconcile', () => {
     expect(titles(done)).toEqual(rows.map((_, i) => String(i)))
   })
 
-  test('names the place of what it refuses', () => {
+  test('names the path of an invalid value', () => {
     expect(() => reconcile(Todos, todosOf(), [{ title: 'a' }, { titel: 'b' }])).toThrow(
       /^At \[1\]: Expected only the fields/,
     )
@@ -356,7 +356,7 @@ describe('a draft', () => {
     edit.notes = 'hello'
   })
 
-  test('pushes, splices and edits below, and leaves the others alone', () => {
+  test('pushes, splices and edits nested values, and leaves other children alone', () => {
     const [bob] = change(Doc, merge(Doc, replica(Doc, 'bob'), doc), ({ todos }) => todos.at(2).votes.increment(10))
     const [next] = draft(Doc, doc, edit => {
       edit.todos.splice(0, 1)
@@ -367,7 +367,7 @@ describe('a draft', () => {
     })
     expect(view(Doc, next)).toMatchObject({ notes: 'help', plain: [1, 3] })
     expect(view(Doc, next).todos[0]).toBe(view(Doc, doc).todos[1])
-    // What was edited is the child that Bob voted for, although it has another index now.
+    // The edited child is the one that Bob voted for, although its index has changed.
     const both = view(Doc, merge(Doc, next, bob)).todos
     expect(both.map(({ title, votes }) => [title, votes])).toEqual([
       ['b', 1],
@@ -376,7 +376,7 @@ describe('a draft', () => {
     expect([...both[1]!.tags].sort()).toEqual(['c', 'new'])
   })
 
-  test('sorts and reverses: what moves comes anew', () => {
+  test('sorts and reverses by reinserting the elements that move', () => {
     const [next] = draft(Doc, doc, edit => {
       edit.todos.reverse()
       edit.todos[0]!.votes += 1
@@ -389,7 +389,7 @@ describe('a draft', () => {
     expect(view(Doc, next).todos.every(({ title, tags }) => tags.has(title))).toBe(true)
   })
 
-  test('gives the same replica when it only looks', () => {
+  test('returns the same replica if the recipe only reads', () => {
     const looks = draft(Doc, doc, edit => void edit.todos.map(({ title }) => title.length + edit.plain.length))
     expect(looks[0]).toBe(doc)
     const [same] = draft(Doc, doc, edit => {
@@ -398,7 +398,7 @@ describe('a draft', () => {
     expect(same).toBe(doc)
   })
 
-  test('edits a list that is all there is', () => {
+  test('edits a top-level list', () => {
     const [steps] = draft(Steps, stepsOf(1, 2), edit => {
       edit.unshift(0)
       edit.push(3)

@@ -1,4 +1,4 @@
-// Movable lists, told as stories; that they keep the laws is in test/laws.
+// Examples of the behaviour of movable lists. test/laws checks the CRDT laws.
 
 import {
   change,
@@ -34,7 +34,7 @@ const copy = (of: Plan, id: string): Plan => merge(Plan, replica(Plan, id), of)
 const abcd = start('a', 'b', 'c', 'd')
 
 describe('one replica', () => {
-  test('edits as an array would be', () => {
+  test('edits like an array', () => {
     const numbers = movableList<number>()
     let list = replica(numbers, 'alice')
     let model: number[] = []
@@ -72,7 +72,7 @@ describe('one replica', () => {
     expect(shown(list)).toBe('Abcd')
   })
 
-  test('what does nothing gives the same replica', () => {
+  test('an edit without effect returns the same replica', () => {
     const nothing = [
       (plan: MovableListEdit<string>) => plan.move(2, 2),
       (plan: MovableListEdit<string>) => plan.delete(1, 0),
@@ -112,7 +112,7 @@ describe('one replica', () => {
 })
 
 describe('moves of several replicas', () => {
-  test('ten who move one element at a time agree on one place, and it is there once', () => {
+  test('ten concurrent moves of one element leave it once, at an agreed position', () => {
     const movers = Array.from({ length: 10 }, (_, i) =>
       edited(copy(abcd, `r${i}`), plan => plan.move(i % 4, (i * 7 + 1) % 4)),
     )
@@ -121,7 +121,7 @@ describe('moves of several replicas', () => {
       expect([...shown(one)].sort().join('')).toBe('abcd')
       expect(shown(one)).toBe(shown(all[0] as Plan))
     }
-    // Indices go by what shows, whatever slots have lost.
+    // Indices count visible elements, not the positions of lost moves.
     const last = edited(all[0] as Plan, plan => {
       expect(plan.length).toBe(4)
       plan.move(0, 3)
@@ -132,7 +132,7 @@ describe('moves of several replicas', () => {
     expect(shown(last)).toBe(`e${rest.join('')}${first}`)
   })
 
-  test('as many elements show as were inserted and not deleted, whoever moved them', () => {
+  test('moves never change the number of elements', () => {
     const left = edited(abcd, plan => {
       plan.move(0, 3)
       plan.delete(1)
@@ -173,7 +173,7 @@ describe('moves of several replicas', () => {
     expect(shown(merge(Plan, moved, deleted))).toBe('acd')
   })
 
-  test('values that two insert at one place do not mix', () => {
+  test('concurrent insertions at one position do not interleave', () => {
     const left = edited(abcd, plan => 'xyz'.split('').forEach((value, i) => plan.insert(1 + i, value)))
     const right = edited(copy(abcd, 'bob'), plan => 'uvw'.split('').forEach(value => plan.insert(1, value)))
     expect(shown(merge(Plan, left, right))).toMatch(/^a(xyzwvu|wvuxyz)bcd$/)
@@ -181,7 +181,7 @@ describe('moves of several replicas', () => {
 })
 
 describe('compaction', () => {
-  test('drops slots and moves that lost, and nobody sees it', () => {
+  test('drops lost moves without changing the value', () => {
     const left = edited(abcd, plan => plan.move(0, 3))
     const right = edited(copy(abcd, 'bob'), plan => plan.move(0, 2))
     const both = merge(Plan, left, right)
@@ -199,7 +199,7 @@ describe('plain next values', () => {
   const rows = Array.from({ length: 20 }, (_, i) => ({ id: `r${i}`, n: (i * 7) % 20 }))
   const [table] = reconcile(Rows, replica(Rows, 'alice'), rows)
 
-  test('a key tells what stays: one that goes from the end to the start is one move', () => {
+  test('with keys, moving the last element to the start is one move', () => {
     const [first, ...others] = [...rows].reverse()
     const [next, delta] = reconcile(Rows, table, [first, ...others.reverse()], { key: 'id' })
     expect(view(Rows, next).map(row => row.id)).toEqual([first, ...others].map(row => row?.id))
@@ -208,7 +208,7 @@ describe('plain next values', () => {
     expect((delta.seen.values[0]?.[1] ?? 0) - (delta.seen.values[0]?.[0] ?? 0)).toBe(1)
   })
 
-  test('sorting a draft moves elements, and edits of others come along', () => {
+  test('sorting a draft moves elements together with their concurrent edits', () => {
     const [sorted] = draft(Rows, table, items => void items.sort((a, b) => a.n - b.n))
     const [edited] = change(Rows, merge(Rows, replica(Rows, 'bob'), table), edit => edit.at(19).n.set(100))
     const both = view(Rows, merge(Rows, sorted, edited))
@@ -248,7 +248,7 @@ describe('undo', () => {
     expect(shown(undo(Plan, others, history).replica)).toBe('acdb')
   })
 
-  test('of a move does nothing once somebody has moved the element on', () => {
+  test('of a move does nothing once another writer has moved the element', () => {
     const moved = edited(abcd, plan => plan.move(2, 0))
     const history = record(Plan, undoHistory(Plan), abcd, moved)
     const others = merge(
@@ -259,7 +259,7 @@ describe('undo', () => {
     expect(undo(Plan, others, history).changed).toBe(false)
   })
 
-  test('of a deletion by two brings one element back, with what was written meanwhile', () => {
+  test('of a deletion by two writers restores one element, with its concurrent edits', () => {
     const left = edited(abcd, plan => plan.delete(1))
     const right = edited(copy(abcd, 'bob'), plan => plan.delete(1, 2))
     const written = edited(copy(abcd, 'carol'), plan => plan.set(1, 'B'))
@@ -273,7 +273,7 @@ describe('undo', () => {
     expect(shown(theirs.replica)).toBe('aBcd')
   })
 
-  test('of an insertion leaves what somebody else has moved', () => {
+  test('of an insertion keeps an element that another writer has moved', () => {
     const inserted = edited(abcd, plan => plan.push('e', 'f'))
     const moved = edited(copy(inserted, 'bob'), plan => plan.move(4, 0))
     const history = record(Plan, undoHistory(Plan), abcd, inserted)
@@ -281,7 +281,7 @@ describe('undo', () => {
   })
 })
 
-test('it lives under a removable key, and a removal takes what it has seen', () => {
+test('removing its map key deletes only the elements that the removal has seen', () => {
   const Boards = orMap(movableList(pnCounter()))
   const [alice] = change(Boards, replica(Boards, 'alice'), boards => boards.at('b').push().increment(2))
   const [removed] = change(Boards, merge(Boards, replica(Boards, 'bob'), alice), boards => boards.remove('b'))

@@ -1,4 +1,4 @@
-// Faults of texts where no law looks: each is noticed by one question, which the real type answers rightly.
+// Faults of texts that no law covers. Each has its own check, which the real type passes.
 
 import { at, change, merge, orMap, replica, type Text, type TextState, text, versionOf, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -6,14 +6,14 @@ import { makePending, makeState } from '../../src/types/sequences/state'
 
 const Note = text()
 
-/** What a text was before its end was deleted, and what shows after. */
+/** Returns a text before and after the deletion of its end. */
 function past(type: Text): readonly string[] {
   const [typed] = change(type, replica(type, 'alice'), edit => edit.insert(0, 'tea and toast'))
   const [cut] = change(type, typed, edit => edit.delete(3, 10))
   return [view(type, at(type, cut, versionOf(typed.seen))), view(type, cut)]
 }
 
-/** A key is removed where a letter waits for its parent, which comes later. */
+/** Removes a key while a character is pending, then delivers its parent. */
 function removedEarly(type: Text): string | undefined {
   const Notes = orMap(type)
   const [first] = change(Notes, replica(Notes, 'alice'), notes => notes.at('a').insert(0, 'x'))
@@ -24,14 +24,14 @@ function removedEarly(type: Text): string | undefined {
   return view(Notes, merge(Notes, removed, parent)).get('a')
 }
 
-describe('noticed is', () => {
-  test('a past that forgets which deletions came later', () => {
+describe('the checks catch', () => {
+  test('time travel that applies later deletions', () => {
     expect(past(Note)).toEqual(['tea and toast', 'tea'])
     const mutant: Text = { ...Note, at: state => state }
     expect(past(mutant)).not.toEqual(past(Note))
   })
 
-  test('a removal that leaves what waits for its parent', () => {
+  test('a removal that skips pending characters', () => {
     expect(removedEarly(Note)).toBe('y')
     const withoutPending = ({ root, writerLogs, pending, floor }: TextState): TextState => {
       const { gone, lost, dropped, patches } = pending

@@ -1,5 +1,4 @@
-// Edit scripts: applied to the old they give the new, they are shortest while they are short, and their cost is
-// bounded.
+// Edit scripts are correct, minimal below the bound, and of bounded cost.
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
@@ -34,7 +33,7 @@ const cost = (script: readonly Replacement[]) =>
 const word = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 30, size: 'max' })
 
 describe('a script', () => {
-  test('leads from the old to the new, ascending, its steps apart, and none is shorter', () => {
+  test('is correct and minimal, with ascending, non-adjacent steps', () => {
     fc.assert(
       fc.property(word, word, (old, next) => {
         const script = scriptOf(old, next)
@@ -50,7 +49,7 @@ describe('a script', () => {
     )
   })
 
-  test('of what is the same is empty', () => {
+  test('of equal texts is empty', () => {
     expect(scriptOf('abc', 'abc')).toEqual([])
     expect(scriptOf('', '')).toEqual([])
   })
@@ -60,7 +59,7 @@ describe('a script', () => {
     expect(script).toEqual([{ at: 1, removed: 5000, from: 1, to: 4001 }])
   })
 
-  test('looks at pairs in proportion to the length, not to its square', () => {
+  test('takes a linear number of comparisons', () => {
     const length = 20_000
     let looked = 0
     replacements(length, length, () => {

@@ -1,8 +1,7 @@
-// Fugue as its paper tells it: a tree with a node for every element ever inserted, read in order. The oracle of all
-// sequences: it keeps no runs, no index and no contexts, so it cannot share a fault with what it judges. Every edit
-// takes O(n).
+// Fugue as in its paper: a tree with a node for every element ever inserted. It is the oracle for all sequences. It has
+// no runs, index or contexts, so it cannot share a bug with them. Every edit takes O(n).
 
-/** An element, which never changes: where it stands follows from it alone, whoever has seen what. */
+/** An immutable element, whose ancestors alone determine its position. */
 export interface Element<Value> {
   readonly by: string
   /** Only the order of one writer's elements matters, so any numbers that grow will do. */
@@ -13,13 +12,13 @@ export interface Element<Value> {
   readonly value: Value
 }
 
-/** What one replica has seen: elements, each with its parent, and which of them are deleted. */
+/** The state of one replica: its elements, and which of them are deleted. */
 export interface Sequence<Value> {
   readonly elements: ReadonlySet<Element<Value>>
   readonly deleted: ReadonlySet<Element<Value>>
 }
 
-/** What an edit did, to be applied wherever it arrives. */
+/** The effect of an edit, to be applied on any replica. */
 export interface SequenceEdit<Value> {
   readonly inserted: readonly Element<Value>[]
   readonly deleted: readonly Element<Value>[]
@@ -27,7 +26,7 @@ export interface SequenceEdit<Value> {
   readonly edited?: Element<Value> | undefined
 }
 
-/** Who inserts: elements take `counter` and those after it. */
+/** The writer of an insertion, and the first counter to use. */
 export interface Author {
   readonly by: string
   readonly counter: number
@@ -50,7 +49,7 @@ export function inOrder<Value>(elements: Iterable<Element<Value>>): readonly Ele
   return traverse(left, right)
 }
 
-/** What is shown: the elements that are not deleted, in order. */
+/** Returns the elements that are not deleted, in order. */
 export function visible<Value>({ elements, deleted }: Sequence<Value>): readonly Element<Value>[] {
   return inOrder(elements).filter(element => !deleted.has(element))
 }
@@ -95,7 +94,7 @@ export function deletion<Value>(sequence: Sequence<Value>, index: number, count:
   return { inserted: [], deleted: visible(sequence).slice(index, index + count) }
 }
 
-/** The sequence of who has seen these edits as well. */
+/** Applies edits to a sequence. */
 export function withEdits<Value>(
   { elements, deleted }: Sequence<Value>,
   ...edits: readonly SequenceEdit<Value>[]

@@ -1,5 +1,5 @@
-// Rich text as its paper tells it, letter by letter: a list of operations, and for each letter the greatest that covers
-// it. On top of naive Fugue, so it keeps no runs, no index and no anchors by dot.
+// Peritext as in its paper: a list of operations, where the highest one that covers a character wins. It builds on
+// naive Fugue, so it has no runs, index or dots.
 
 import {
   type Author,
@@ -30,7 +30,7 @@ export interface NaiveMark {
   readonly rank: readonly [number, string, number]
 }
 
-/** What one replica has seen. */
+/** The state of one replica. */
 export interface NaiveRich {
   readonly sequence: Sequence<string>
   readonly marks: readonly NaiveMark[]
@@ -44,13 +44,12 @@ export const rules = {
 } as const
 export type MarkName = keyof typeof rules
 
-/** A formatted text, with marks that overlap named by what they say and where, so that ids make no difference. */
+/** A formatted text. Overlapping marks are named by value and position, so that ids make no difference. */
 export interface PlainRich {
   readonly text: string
   readonly spans: readonly { readonly text: string; readonly marks: Readonly<Record<string, unknown>> }[]
 }
 
-/** Whether an operation covers an element, given the place of each. */
 function covers(mark: NaiveMark, element: Element<string>, places: ReadonlyMap<Element<string>, number>): boolean {
   const at = places.get(element)!
   const from = mark.start && places.get(mark.start.element)
@@ -69,7 +68,7 @@ function isAbove(a: NaiveMark, b: NaiveMark): boolean {
   return a.rank[1] === b.rank[1] ? a.rank[2] > b.rank[2] : a.rank[1] > b.rank[1]
 }
 
-/** What one element has: by name a value, and the comments on it. */
+/** Returns the marks and the comments of one element. */
 function marksOn(element: Element<string>, { marks }: NaiveRich, places: ReadonlyMap<Element<string>, number>) {
   const values = new Map<string, NaiveMark>()
   const comments: NaiveMark[] = []
@@ -82,7 +81,6 @@ function marksOn(element: Element<string>, { marks }: NaiveRich, places: Readonl
   return { values, comments }
 }
 
-/** What is shown. */
 export function shownRich(rich: NaiveRich): PlainRich {
   const places = placesIn(rich.sequence)
   const letters = visible(rich.sequence)
@@ -97,7 +95,7 @@ export function shownRich(rich: NaiveRich): PlainRich {
   )
 }
 
-/** Spans out of letters, each with its values and its comments by whatever tells them apart. */
+/** Groups characters with equal marks and comments into spans. */
 export function spansOf(
   letters: readonly string[],
   formats: readonly {
@@ -150,9 +148,8 @@ export function naiveMark(
 }
 
 /**
- * Inserts before the letter at an index. Gives the values that the text is to have: those behind the left neighbour, or
- * behind the tombstone at which a mark really ends that ends there for the eye. The text goes there only if comments
- * differ.
+ * Inserts at an index, and returns the marks that the text must get. Those are the marks after the left neighbour, or
+ * after the tombstone where a mark on that neighbour ends. The text goes there only if comments differ.
  */
 export function naiveInsert(rich: NaiveRich, index: number, text: string, author: Author) {
   const { sequence } = rich

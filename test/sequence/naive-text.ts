@@ -11,7 +11,7 @@ import {
   visible,
 } from './naive-fugue'
 
-/** An edit of a text of unknown length: places are twelfths of whatever length there is. */
+/** An edit of a text. Positions are in twelfths of its current length. */
 export type TextOp =
   | { readonly kind: 'insert'; readonly at: number; readonly text: string }
   | { readonly kind: 'delete'; readonly at: number; readonly count: number }
@@ -27,7 +27,7 @@ export interface TextMutators {
   clear(): void
 }
 
-/** The index that a place means, and how many elements there are to delete from it. */
+/** Resolves an edit to an index and a number of elements to delete. */
 export function placeOf(length: number, op: { readonly at: number; readonly count?: number }) {
   const index = Math.round((op.at / 12) * length)
   return { index, count: Math.min(op.count ?? 0, length - index) }
@@ -44,7 +44,7 @@ export function applyText(edit: TextMutators, op: TextOp): void {
   }
 }
 
-/** What the edit does to a naive text. */
+/** Returns the effect of an edit on a naive text. */
 export function naiveTextEdit(sequence: Sequence<string>, op: TextOp, author: Author): SequenceEdit<string> {
   const shown = visible(sequence)
   if (op.kind === 'clear') return deletion(sequence, 0, shown.length)
@@ -79,7 +79,7 @@ export function wellFormed(text: string): string {
   return text.replace(/\p{Surrogate}/gu, '\ufffd')
 }
 
-/** Whether an index lies between the halves of a surrogate pair. */
+/** Returns true if an index lies between the halves of a surrogate pair. */
 export function isInPair(text: string, index: number): boolean {
   return index > 0 && /^[\ud800-\udbff][\udc00-\udfff]$/.test(text.slice(index - 1, index + 1))
 }

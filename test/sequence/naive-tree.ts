@@ -1,8 +1,7 @@
-// A tree as naive as it can be: sort all moves by time and do them one after the other, skipping those that would put a
-// node below itself; siblings in the order of a walk through chains that hang on each other by pointers. No paths, no
-// checkpoints, no persistent anything.
+// The oracle for trees: applies all moves in timestamp order, skipping those that would form a cycle. Siblings are
+// ordered by walking a Fugue tree of linked chains. Nothing is incremental or persistent.
 
-/** Below which node, by number; null is above all roots, and the trash is where nothing shows. */
+/** A parent: the number of a node, null for a root, or 'trash' for a deleted node. */
 export type NaivePlace = number | null | 'trash'
 
 /** One move, numbered by the edit that made it; a node has the number of the edit that created it. */
@@ -27,7 +26,7 @@ interface Chain {
   readonly by: string
   readonly start: number
   readonly side: 'left' | 'right'
-  /** Undefined: it hangs right of the beginning. */
+  /** The parent element; undefined for a right child of the root. */
   readonly host: Slot | undefined
 }
 
@@ -38,7 +37,7 @@ export function placeNodes(moves: readonly NaiveMove[]): ReadonlyMap<number, Nai
   return placed
 }
 
-/** Whether a place is a node or somewhere below it. */
+/** Returns true for the node itself and its descendants. */
 export function isBelow(placed: ReadonlyMap<number, NaiveMove>, place: NaivePlace, node: number): boolean {
   for (let at: NaivePlace = place; typeof at === 'number'; at = placed.get(at)?.parent ?? 'trash') {
     if (at === node) return true
@@ -47,7 +46,7 @@ export function isBelow(placed: ReadonlyMap<number, NaiveMove>, place: NaivePlac
   return false
 }
 
-/** The moves that put nodes below a place, in sibling order. */
+/** Returns the effective moves of a parent's children, in order. */
 export function rowOf(placed: ReadonlyMap<number, NaiveMove>, place: number | null): readonly NaiveMove[] {
   const row = [...placed.values()].filter(move => move.parent === place)
   const order = walk(row.map(move => move.slot as Slot))
@@ -75,9 +74,7 @@ function chainsAround(slot: Slot | undefined): readonly Chain[] {
   return slot === undefined ? [] : [...chainsAround(slot.chain.host), slot.chain]
 }
 
-/**
- * Whether a slot hangs right of an earlier one, at whatever depth, or stands further on in a chain in which that is.
- */
+/** Returns true if a slot is a right descendant of `earlier`, or later in one of its enclosing chains. */
 function comesRightOf(slot: Slot, earlier: Slot | undefined): boolean {
   const { side, host } = slot.chain
   const isHere =
@@ -88,12 +85,12 @@ function comesRightOf(slot: Slot, earlier: Slot | undefined): boolean {
   }
 }
 
-/** A slot, what it hangs on, and so on. */
+/** Returns a slot and its ancestors. */
 function slotsAround(slot: Slot | undefined): readonly Slot[] {
   return slot === undefined ? [] : [slot, ...slotsAround(slot.chain.host)]
 }
 
-/** The given slots, and those on which they hang, in order. */
+/** Returns the slots and their ancestors in order. */
 function walk(slots: readonly Slot[]): readonly Slot[] {
   const all = [...new Set(slots.flatMap(slotsAround))]
   const hanging = (host: Slot | undefined, side: 'left' | 'right'): readonly Slot[] => {

@@ -1,5 +1,5 @@
-// A text against naive Fugue, over histories in which three replicas write, exchange what they hold in every way there
-// is, come back and branch: 2,000 histories in `npm test`, 100,000 in `npm run test:long`.
+// Compares a text with naive Fugue on random histories, in which three replicas edit, sync by every method, restart and
+// branch. Deeper test runs use more histories.
 
 import fc from 'fast-check'
 import {
@@ -48,7 +48,7 @@ function somePairs(versions: readonly TextVersion[]): (readonly [TextVersion, Te
 
 const hex = (value: TextVersion['value']) => Buffer.from(encode(Text, value)).toString('hex')
 
-/** As `expect(got).toBe(wanted)`, which takes its time when asked a million times. */
+/** Like `expect(got).toBe(wanted)`, which is too slow for a million calls. */
 function same(got: string, wanted: string): void {
   if (got !== wanted) expect(got).toBe(wanted)
 }
@@ -85,7 +85,7 @@ test('an insert lands at its index, and nothing else moves', () => {
   )
 })
 
-test('all texts ever shown are parts of one order of all letters (the strong list specification)', () => {
+test('all visible texts are subsequences of one total order (the strong list specification)', () => {
   fc.assert(
     fc.property(textHistories, steps => {
       const world = textWorld(steps, { unique: true })
@@ -97,9 +97,7 @@ test('all texts ever shown are parts of one order of all letters (the strong lis
   )
 })
 
-/**
- * Whether some order of all letters has each of these texts as a part: then taking what comes first never gets stuck.
- */
+/** Returns true if all texts are subsequences of one total order, by sorting topologically. */
 function isOneOrder(texts: readonly string[]): boolean {
   const after = new Map<string, Set<string>>()
   const before = new Map<string, number>()

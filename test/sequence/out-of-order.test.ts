@@ -61,8 +61,7 @@ test.each([
     createHash('sha1')
       .update(encode(type, replica(type, 'reader', delta)))
       .digest('hex')
-  // Without the first change, the others wait: at first without a tree, and then beside the tree of an unrelated
-  // writer.
+  // Without the first change, the rest is pending: first without a tree, then beside that of an unrelated writer.
   all.splice(300, 0, change(type, replica(type, 'zoe'), edit => (edit as Editing).insert(0, value))[1])
   const waiting = all.slice(1)
   const [ordered, whole] = [joined(waiting), bytes(joined(all))]

@@ -1,4 +1,4 @@
-// Faults that were found and must not come back, each as the smallest history that showed it.
+// Regression tests, each with the smallest history that showed the bug.
 
 import {
   type AnyCrdt,
@@ -39,7 +39,7 @@ test('a text in a struct or a map takes several edits of one change, each once',
   expect(view(Pages, pages).get('one')).toBe('ae')
 })
 
-test('a long text that grows in one change counts what each part of it shows', () => {
+test('a long text that grows in one change keeps the counts of its tree right', () => {
   const [base] = change(Text, replica(Text, 'alice'), edit => {
     for (let i = 0; i < 100; i++) edit.insert(0, 'x')
   })
@@ -50,7 +50,7 @@ test('a long text that grows in one change counts what each part of it shows', (
   expect(change(Text, wide, edit => edit.delete(150, 50))[0].state.root.visible).toBe(150)
 })
 
-test('a difference does not take away what the newer version holds without its parent', () => {
+test('a diff does not drop elements that are pending in the newer version', () => {
   const [one] = change(Text, replica(Text, 'bob'), edit => edit.insert(0, 'b'))
   const [two, second] = change(Text, one, edit => edit.insert(0, 'a'))
   const [other] = change(Text, replica(Text, 'alice'), edit => edit.insert(0, 'z'))
@@ -59,7 +59,7 @@ test('a difference does not take away what the newer version holds without its p
   expect(view(Text, merge(Text, whole, diff(Text, gapped, whole)))).toBe('zab')
 })
 
-test('two compactions of the same meet as one', () => {
+test('two compactions of the same version merge as one', () => {
   const [alice] = change(Text, replica(Text, 'alice'), edit => {
     edit.insert(0, 'a')
     edit.delete(0)
@@ -71,7 +71,7 @@ test('two compactions of the same meet as one', () => {
   expect(merge(Text, first, merge(Text, second, first)).state).toBe(first.state)
 })
 
-test('two removals of one text meet as one: nothing is sent, and nothing made, that changes nothing', () => {
+test('two removals of one text merge as one, without redundant deltas or copies', () => {
   const [alice] = change(Pages, replica(Pages, 'alice'), edit => edit.at('one').insert(0, 'a'))
   const bob = merge(Pages, replica(Pages, 'bob'), alice)
   const [first, removal] = change(Pages, alice, edit => edit.remove('one'))
@@ -80,7 +80,7 @@ test('two removals of one text meet as one: nothing is sent, and nothing made, t
   expect(diff(Pages, removal, second).state).toBe(Pages.bottom)
 })
 
-test('what was between two dots of one change can be looked at, and is not written', () => {
+test('a version in the middle of a change can be viewed, but not encoded', () => {
   const [alice] = change(Text, replica(Text, 'alice'), edit => edit.insert(0, 'abc'))
   const past = at(Text, alice, versionVector({ alice: 1 }))
   expect(view(Text, past)).toBe('a')

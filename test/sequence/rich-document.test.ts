@@ -29,7 +29,7 @@ import {
 
 const Page = richDocument()
 
-test('any name travels, and changes tell inserts and changed marks', () => {
+test('any mark name is replicated, and `changes` reports insertions and changed marks', () => {
   const [a] = change(Page, replica(Page, 'a'), edit => edit.insert(0, 'abc', { constructor: 1, bold: true }))
   const [b] = change(Page, a, edit => {
     edit.unmark(1, 2, 'constructor')

@@ -132,7 +132,7 @@ test('views, marksAt, changes and history agree with the walk', () => {
         expectChanges(page.state, other.state)
       }
       const last = all(pages[0]!)
-      // An undo that is concurrent with a compaction may hang text on a dropped tombstone.
+      // An undo that is concurrent with a compaction may use a dropped tombstone as a parent.
       if (last.state[0].pending.pieces.length > 0) return
       for (const version of versions.filter(({ seen }) =>
         seen.values.every(runs => runs.length === 2 && runs[0] === 1),

@@ -1,5 +1,4 @@
-// What people see of rich texts, told as stories; that it is right in general is for the oracle, see
-// test/arbitraries/rich-text.ts.
+// Examples of the behaviour of rich texts. test/arbitraries/rich-text.ts has the model for random histories.
 
 import {
   change,
@@ -65,7 +64,7 @@ describe('marks of several writers', () => {
     expect(shown(merged(alice, bob))).toBe('<bold>the fox jumps</>')
   })
 
-  test('of three who mark and unmark one range the latest wins, letter by letter', () => {
+  test('the latest of three concurrent marks and unmarks wins, for each character', () => {
     const base = start('alice', 'abcdef')
     const alice = edited(base, edit => edit.mark(0, 4, 'colour', 'red'))
     const bob = edited(copy('bob', base), edit => edit.mark(2, 6, 'colour', 'blue'))
@@ -75,14 +74,14 @@ describe('marks of several writers', () => {
     for (const other of [merged(bob, carol, alice), merged(carol, alice, bob)]) expect(shown(other)).toBe(shown(all))
   })
 
-  test('what others type inside at the same time is marked as well', () => {
+  test('text typed concurrently inside a mark is marked too', () => {
     const base = start('alice', 'the fox')
     const alice = edited(base, edit => edit.mark(0, 7, 'bold'))
     const bob = edited(copy('bob', base), edit => edit.insert(4, 'red '))
     expect(shown(merged(alice, bob))).toBe('<bold>the red fox</>')
   })
 
-  test('comments pile up, each goes by its own id, and one added meanwhile stays', () => {
+  test('comments overlap, each is removed by its id, and a concurrent one stays', () => {
     const base = start('alice', 'the fox jumps')
     let id: string | null = null
     const alice = edited(base, edit => {
@@ -111,7 +110,7 @@ describe('where marks end', () => {
     expect(shown(typed)).toBe('a ?<bold>bold!</> <link:u>link</> z')
   })
 
-  test('a link grows at neither', () => {
+  test('a link grows at neither end', () => {
     const typed = edited(base, edit => {
       edit.insert(11, '!')
       edit.insert(7, '?')
@@ -119,7 +118,7 @@ describe('where marks end', () => {
     expect(shown(typed)).toBe('a <bold>bold</> ?<link:u>link</>! z')
   })
 
-  test('nor does it when its last letters are deleted, and they are in the way', () => {
+  test('a link does not grow when its last characters are tombstones', () => {
     const cut = edited(base, edit => edit.delete(9, 2))
     expect(shown(edited(cut, edit => edit.insert(9, 'X')))).toBe('a <bold>bold</> <link:u>li</>X z')
     expect(shown(edited(cut, edit => edit.insert(8, 'X')))).toBe('a <bold>bold</> <link:u>lXi</> z')
@@ -134,14 +133,14 @@ describe('where marks end', () => {
     expect(shown(edited(shorter, edit => edit.insert(7, 'X')))).toBe('a <bold>bold</> Xin<link:u>k</> z')
   })
 
-  test('a mark on nothing is none, and one whose text is gone does not show', () => {
+  test('an empty range gets no mark, and a mark on deleted text is invisible', () => {
     expect(edited(base, edit => expect(edit.mark(3, 3, 'bold')).toBeNull())).toBe(base)
     const gone = edited(base, edit => edit.delete(2, 4))
     expect(shown(gone)).toBe('a  <link:u>link</> z')
     expect(shown(edited(gone, edit => edit.insert(2, 'X')))).toBe('a X <link:u>link</> z')
   })
 
-  test('inserted with marks a text has just these', () => {
+  test('text inserted with marks has exactly those', () => {
     const typed = edited(base, edit => {
       edit.insert(9, 'XY', { bold: true })
       edit.insert(4, 'Z', {})
@@ -152,7 +151,7 @@ describe('where marks end', () => {
 })
 
 describe('verbs', () => {
-  test('undo takes a mark off and gives it back, and leaves what others marked since', () => {
+  test('undo removes and restores a mark, and keeps later marks of other writers', () => {
     const base = edited(start('alice', 'abcdef'), edit => edit.mark(0, 3, 'colour', 'red'))
     const after = edited(base, edit => edit.mark(1, 5, 'colour', 'blue'))
     const bob = edited(copy('bob', after), edit => edit.mark(4, 6, 'colour', 'green'))
@@ -177,7 +176,7 @@ describe('verbs', () => {
     expect(shown(redo(Note, back.replica, back.history).replica)).toBe(shown(two))
   })
 
-  test('deleted text comes back with its marks, under the same ids', () => {
+  test('undo restores deleted text with its marks and their ids', () => {
     const base = edited(start('alice', 'abcdef'), edit => {
       edit.mark(1, 3, 'link', 'u')
       edit.mark(2, 5, 'comment', 'c')
@@ -191,7 +190,7 @@ describe('verbs', () => {
     expect(view(Note, undo(Note, redone.replica, redone.history).replica)).toEqual(view(Note, base))
   })
 
-  test('a removed comment comes back under its id', () => {
+  test('undo restores a removed comment with its id', () => {
     const base = edited(start('alice', 'abc'), edit => edit.mark(0, 2, 'comment', 'c'))
     const removed = edited(base, edit => edit.removeMark('4@alice'))
     expect(shown(removed)).toBe('abc')
@@ -215,7 +214,7 @@ describe('verbs', () => {
     expect(draft(Note, base, () => undefined)[0]).toBe(base)
   })
 
-  test('reconciling keeps the ids of marks that stay, and gives new ones to others', () => {
+  test('reconcile keeps the ids of existing marks, and assigns new ids to the rest', () => {
     const base = edited(start('alice', 'abcd'), edit => edit.mark(0, 2, 'comment', 'c'))
     const { spans } = view(Note, base)
     const moved = [{ text: 'a', marks: {} }, { text: 'bc', marks: spans[0]!.marks }, { text: 'd' }]
@@ -262,7 +261,7 @@ describe('verbs', () => {
 describe('compaction', () => {
   const dotsLeft = (note: Note) => facetsOf(Note).why(note.state)
 
-  test('what later stable operations cover goes, and unmarks of nothing', () => {
+  test('drops covered operations and unmarks without effect', () => {
     let note = start('alice', 'abcdef')
     for (let i = 0; i < 5; i++) note = edited(note, edit => edit.mark(i, 6, 'colour', i))
     note = edited(note, edit => edit.mark(0, 6, 'colour', 'last'))
@@ -274,7 +273,7 @@ describe('compaction', () => {
     expect([...dotsLeft(none).winners, ...dotsLeft(none).losers].filter(({ key }) => key !== undefined)).toEqual([])
   })
 
-  test('removed comments go, with what removed them', () => {
+  test('drops removed comments together with their removals', () => {
     const note = edited(start('alice', 'abc'), edit => edit.removeMark(edit.mark(0, 2, 'comment', 'c') as string))
     expect(dotsLeft(note).losers.length).toBe(2)
     expect(dotsLeft(compact(Note, note, versionOf(note.seen))[0]).losers).toEqual([])

@@ -68,7 +68,7 @@ describe('an index of runs', () => {
     }
     for (let start = 10; start <= 30_000; start += 10) add(start)
     for (let start = 5; start <= 30_000; start += 70) add(start)
-    // One place that takes many: its chunk is parted.
+    // Many insertions at one position split its chunk.
     for (let start = 15_001; start < 15_005; start++) add(start)
     for (let start = 20_000; start < 22_000; start++) if (start % 10 !== 0 && start % 70 !== 5) add(start)
     const counters = [0, 4, 5, 9, 10, 5119, 5120, 5121, 15_003, 21_999, 29_999, 30_000, 40_000]
@@ -88,7 +88,7 @@ describe('an index of runs', () => {
     expect(one.tail).not.toBe(other.tail)
   })
 
-  test('does not write into a chunk that somebody has frozen', () => {
+  test('does not write into a frozen chunk', () => {
     const before = runIndexOf([runAt(1)])
     Object.freeze(before.tail)
     expect(runsIn(addRun(before, runAt(2)))).toHaveLength(2)

@@ -22,7 +22,7 @@ import { byDepth } from '../support/depth'
 
 const run = makeRun(replicaId('alice'), 1, rootRun, 0, right)
 let made = 0
-/** Spans that none of them goes on where another ends: the tree does not care what is in them. */
+/** Arbitrary spans that cannot be merged. The tree ignores their content. */
 const spanOf = (length: number, isLive: boolean): Span<string> =>
   makeSpan(run, 1000 * ++made, length, isLive, 'x'.repeat(length))
 
@@ -35,7 +35,7 @@ function spansIn(root: Node<string>): readonly Span<string>[] {
   return spans
 }
 
-/** Every node knows what shows below it and where it begins; all leaves are equally deep, and no node is too full. */
+/** Checks each node's visible count, first element, height and size. */
 function expectSound(node: Node<string>): void {
   expect(node.visible).toBe(visibleOf(spansIn(node)))
   const first = firstSpan(node)
@@ -91,7 +91,7 @@ function spliced(
   const leaf = path.nodes[path.depth]!
   const slot = path.at[path.depth]!
   const place = spans.indexOf(spanAt(path))
-  // What is dropped is in one leaf.
+  // A splice only drops spans of one leaf.
   const gone = Math.min(drop, leaf.spans.length - slot)
   const fresh = added.map(({ length, isLive }, i) => spanOf(length, isLive || i === 0))
   const gained = visibleOf(fresh) - visibleOf(spans.slice(place, place + gone))
@@ -104,7 +104,7 @@ describe('a tree of spans', () => {
     ['copied at each splice', false],
     ['changed in place by its owner', true],
   ])(
-    'is what an array is, %s',
+    'behaves like an array, %s',
     (_, isOwned) => {
       fc.assert(
         fc.property(

@@ -1,5 +1,4 @@
-// Letters beyond the first 65,536 take two UTF-16 units. No sequence of calls parts the two: what is shown is
-// well-formed, everywhere and at any time, and so is every piece of it that is handed out.
+// No sequence of calls splits a surrogate pair: every value and every reported change is well-formed UTF-16.
 
 import fc, { type Arbitrary } from 'fast-check'
 import {
@@ -36,20 +35,20 @@ function typed(content: string, id = 'alice'): Replica<Text> {
 const shownAfter = (from: Replica<Text>, recipe: Parameters<typeof change<Text>>[2]) =>
   view(Text, change(Text, from, recipe)[0])
 
-describe('an index between the halves of a letter', () => {
-  test('is that before the letter, for an insert', () => {
+describe('an index inside a surrogate pair', () => {
+  test('moves before the pair, for an insert', () => {
     expect(shownAfter(typed('😀'), edit => edit.insert(1, 'a'))).toBe('a😀')
     expect(shownAfter(typed('x😀y'), edit => edit.insert(2, 'ab'))).toBe('xab😀y')
   })
 
-  test('takes the whole letter, for a delete', () => {
+  test('covers the whole pair, for a delete', () => {
     expect(shownAfter(typed('x😀y'), edit => edit.delete(1))).toBe('xy')
     expect(shownAfter(typed('x😀y'), edit => edit.delete(2))).toBe('xy')
     expect(shownAfter(typed('x😀y'), edit => edit.delete(0, 2))).toBe('y')
     expect(shownAfter(typed('😀😁'), edit => edit.delete(1, 2))).toBe('')
   })
 
-  test('takes the whole letter, for a replace', () => {
+  test('covers the whole pair, for a replace', () => {
     expect(shownAfter(typed('x😀y'), edit => edit.replace(2, 1, '😁'))).toBe('x😁y')
     expect(shownAfter(typed('x😀y'), edit => edit.replace(1, 1, ''))).toBe('xy')
     expect(shownAfter(typed('x😀y'), edit => edit.replace(2, 0, 'a'))).toBe('xa😀y')
@@ -61,7 +60,7 @@ describe('an index between the halves of a letter', () => {
   })
 })
 
-describe('a half without its other half', () => {
+describe('a lone surrogate', () => {
   test.each([
     ['\ud83d', '\ufffd'],
     ['\ude00', '\ufffd'],
@@ -72,13 +71,13 @@ describe('a half without its other half', () => {
     expect(shownAfter(typed('ab'), edit => edit.replace(0, 1, given))).toBe(`${shown}b`)
   })
 
-  test('does not join a half that somebody else inserts next to it', () => {
+  test('does not pair with one that another writer inserts next to it', () => {
     const [first] = change(Text, typed('\ud83d'), edit => edit.insert(1, '\ude00'))
     expect(view(Text, first)).toBe('\ufffd\ufffd')
   })
 })
 
-describe('two letters that share a half', () => {
+describe('two characters that share a surrogate', () => {
   test('are replaced whole: a difference never cuts between halves', () => {
     const older = typed('a😀b')
     const [newer] = change(Text, older, edit => edit.replace(1, 2, '😁'))
@@ -86,12 +85,12 @@ describe('two letters that share a half', () => {
     expect(view(Text, newer)).toBe('a😁b')
   })
 
-  test('stay whole beside each other when two writers insert them at one place', () => {
+  test('stay whole when two writers insert them at one position', () => {
     const [alice, bob] = [typed('😀', 'alice'), typed('😁', 'bob')]
     expect(view(Text, merge(Text, alice, bob))).toBe('😀😁')
   })
 
-  test('go as a whole when two writers delete a different half each', () => {
+  test('are deleted whole when two writers each delete a different half', () => {
     const common = typed('x😀y')
     const [left] = change(Text, replica(Text, 'bob', common), edit => edit.delete(1))
     const [right] = change(Text, replica(Text, 'carol', common), edit => edit.delete(2))
@@ -143,8 +142,8 @@ function made(given: readonly Call[]) {
   return { versions, deltas, all: writers.reduce((sum, one) => merge(Text, sum, one)) }
 }
 
-describe('no sequence of calls parts two halves', () => {
-  test('in what versions, deltas and their merges show', () => {
+describe('no sequence of calls splits a surrogate pair', () => {
+  test('in versions, deltas and their merges', () => {
     fc.assert(
       fc.property(calls, given => {
         const { versions, deltas, all } = made(given)
@@ -157,7 +156,7 @@ describe('no sequence of calls parts two halves', () => {
     )
   })
 
-  test('in what was, in differences, and in what comes back from bytes and JSON', () => {
+  test('in past versions, diffs, and decoded bytes and JSON', () => {
     fc.assert(
       fc.property(calls, given => {
         const { versions, all } = made(given)
@@ -184,7 +183,7 @@ describe('no sequence of calls parts two halves', () => {
     }
   })
 
-  test('and whoever has seen the same shows the same', () => {
+  test('and replicas with the same changes have the same text', () => {
     fc.assert(
       fc.property(calls, given => {
         const { deltas, all } = made(given)

@@ -1,4 +1,4 @@
-// `set` is for text fields, which know what they show and not what was typed: it edits only what differs.
+// `set` is for form inputs, which report their value instead of edits. It writes only the difference.
 
 import { change, InvariantError, merge, replica, richText, text, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -8,7 +8,7 @@ const Note = text()
 const [tea] = change(Note, replica(Note, 'alice'), note => note.insert(0, 'tea with milk'))
 
 describe('set of a text', () => {
-  test('keeps what others insert and delete at the same time', () => {
+  test('keeps concurrent insertions and deletions', () => {
     const [green] = change(Note, tea, note => note.set('green tea with milk'))
     const [oat] = change(Note, merge(Note, replica(Note, 'bob'), tea), note => note.set('tea with oat milk'))
     expect(view(Note, merge(Note, green, oat))).toBe('green tea with oat milk')
@@ -24,14 +24,14 @@ describe('set of a text', () => {
     expect(view(Note, next)).toBe('Hot tea!')
   })
 
-  test('changes nothing when the text is the same, also if half a letter is in it', () => {
+  test('changes nothing for the same text, even with a lone surrogate', () => {
     expect(change(Note, tea, note => note.set('tea with milk'))[0]).toBe(tea)
     const [half] = change(Note, tea, note => note.set('tea \ud83d'))
     expect(view(Note, half)).toBe('tea \ufffd')
     expect(change(Note, half, note => note.set('tea \ud83d'))[0]).toBe(half)
   })
 
-  test('replaces whole letters of two units', () => {
+  test('replaces whole surrogate pairs', () => {
     const [smile] = change(Note, tea, note => note.set('😀😁'))
     expect(view(Note, change(Note, smile, note => note.set('😀😂'))[0])).toBe('😀😂')
   })

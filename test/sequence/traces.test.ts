@@ -1,6 +1,5 @@
-// Recorded editing: a short session that is kept here, and long real ones where they are at hand, in ../shared/traces
-// or where MELDKIT_TRACES says. After a change of the typist,
-// `MELDKIT_UPDATE_GOLDEN=1 npx vitest run test/sequence/traces.test.ts` records its session anew.
+// Replays editing traces: a short generated one, and long real ones if ../shared/traces or MELDKIT_TRACES has them.
+// After changing the generator, run this file with `MELDKIT_UPDATE_GOLDEN=1` to record its trace again.
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -23,7 +22,7 @@ if (!isHere) console.log(`No recorded traces in ${folder}: only the session in t
 
 interface Transaction {
   readonly patches: readonly Patch[]
-  /** Of a session of several writers: who made it, and on top of which others. */
+  /** In a trace with several writers: the author, and the parent transactions. */
   readonly agent?: number
   readonly parents?: readonly number[]
 }
@@ -37,7 +36,7 @@ function read(name: string): Trace {
   return JSON.parse(gunzipSync(readFileSync(join(folder, `${name}.json.gz`))).toString('utf8')) as Trace
 }
 
-/** A session as it began, in `npm test`, or all of it. */
+/** Returns the start of a trace in `npm test`, and all of it in deeper runs. */
 function begun({ txns, endContent }: Trace): Trace {
   if (isDeep) return { txns, endContent }
   const first = txns.slice(0, 2000)
@@ -110,7 +109,7 @@ describe.skipIf(!isHere)('real sessions of one writer', () => {
 // Each version is merged from those it builds on, which takes long.
 if (isDeep)
   test.skipIf(!isHere)(
-    'friendsforever ends in its text, each writer one value that takes in the versions it builds on',
+    'friendsforever ends in its text, when each writer merges the versions that it builds on',
     () => {
       const { txns, endContent } = read('concurrent/friendsforever')
       const writers = new Map<number, Replica<Text>>()

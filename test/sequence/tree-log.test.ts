@@ -17,7 +17,7 @@ const moves = fc.array(fc.tuple(fc.constantFrom(...nodes), places), { maxLength:
 const opsFrom = (of: readonly (readonly [string, string | null | false])[]): Op[] =>
   of.map(([node, parent], i) => ({ id: 'a' as never, counter: i + 1, stamp: i + 1, node, parent, position: [] }))
 
-/** Sort all, do one after the other. */
+/** Applies all moves in sorted order. */
 function naive(ops: readonly Op[]): Readonly<Record<string, unknown>> {
   const parents = new Map<unknown, unknown>()
   for (const { node, parent } of [...ops].sort(compareOps)) {
@@ -28,7 +28,7 @@ function naive(ops: readonly Op[]): Readonly<Record<string, unknown>> {
   return Object.fromEntries(nodes.map(node => [node, parents.get(node) ?? (parents.has(node) ? null : false)]))
 }
 
-test('moves that come and go in any order, in batches of any size, place nodes as if all were sorted first', () => {
+test('adding and removing moves in any order and batch size equals a sorted replay', () => {
   fc.assert(
     fc.property(moves, fc.nat(1000), fc.constantFrom(1, 2, 3, 7, 1000), (of, shuffle, length) => {
       const ops = opsFrom(of)

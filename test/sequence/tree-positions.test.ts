@@ -1,4 +1,4 @@
-// Positions of siblings: where they stand, that rows do not interleave, and how long they get.
+// The positions of siblings: their order, their length, and that concurrent insertions do not interleave.
 
 import fc from 'fast-check'
 import { change, merge, type NodeId, type Replica, type ReplicaId, replica, tree, view } from 'meldkit'
@@ -62,7 +62,7 @@ describe('positions stay short', () => {
   })
 })
 
-test('rows keep their place and do not interleave among long positions of many writers', () => {
+test('consecutive insertions keep their position and do not interleave, among long positions of many writers', () => {
   const place = fc.oneof(fc.constantFrom(0, 0.5, 1), share)
   const turns = fc.array(fc.tuple(fc.nat(30), fc.constantFrom(0, 0.5, 1)), { minLength: 30, maxLength: 90 })
   const row = fc.tuple(fc.nat(40), fc.array(fc.constantFrom(0, 0.5, 1), { minLength: 1, maxLength: 4 }))
@@ -91,7 +91,7 @@ test('rows keep their place and do not interleave among long positions of many w
 const Rows = tree()
 type Version = Replica<typeof Rows>
 
-/** A row of siblings as it is made: each node at a place between the first and the last of the row so far. */
+/** A series of new siblings. Each goes somewhere within the series so far. */
 interface Row {
   readonly places: readonly number[]
 }
@@ -108,7 +108,7 @@ function makeRow(version: Version, index: number, { places }: Row): readonly [Ve
   return [made, row]
 }
 
-test('rows made at the same place at the same time do not interleave, whichever way they were made', () => {
+test('concurrent series at one position do not interleave, in any order of insertion', () => {
   const row = fc.record({ places: fc.array(fc.constantFrom(0, 4, 4, 0, 2), { minLength: 1, maxLength: 4 }) })
   const history = fc.record({
     before: fc.array(fc.tuple(fc.nat(2), row, share), { maxLength: 4 }),

@@ -1,4 +1,4 @@
-// Trees, told as stories: what moves, deletions and edits come to when they are made at the same time.
+// Examples of concurrent moves, deletions and edits in trees.
 
 import {
   change,
@@ -62,7 +62,7 @@ const start = withRoots(replica(Outline, 'alice'), 'a', 'b', 'c')
 const others = ['bob', 'carol', 'dave'].map(name => merge(Outline, replica(Outline, name), start))
 const [bob, carol] = others as [Version, Version, Version]
 
-/** What all see, in whatever order they merge. */
+/** Returns the merged tree, after checking that the order of merges does not matter. */
 function together(...versions: readonly Version[]): string {
   const orders = versions.map((_, i) => [...versions.slice(i), ...versions.slice(0, i)])
   const merged = [...orders, ...orders.map(order => [...order].reverse())].map(([first, ...rest]) =>
@@ -74,7 +74,7 @@ function together(...versions: readonly Version[]): string {
 }
 
 describe('moves', () => {
-  test('of one node to two places at the same time: it is in one of them', () => {
+  test('of one node to two parents concurrently: it ends up under one', () => {
     const one = edit(start, (outline, id) => outline.move(id('a'), id('b')))
     const other = edit(bob, (outline, id) => outline.move(id('a'), id('c')))
     expect(together(one, other)).toBe('b c(a)')
@@ -86,7 +86,7 @@ describe('moves', () => {
     expect(together(one, other)).toBe('b(a) c')
   })
 
-  test('of three nodes that would make a circle together: the last one does nothing', () => {
+  test('of three nodes that would form a cycle: the last one is skipped', () => {
     const one = edit(start, (outline, id) => outline.move(id('a'), id('b')))
     const two = edit(bob, (outline, id) => outline.move(id('b'), id('c')))
     const three = edit(carol, (outline, id) => outline.move(id('c'), id('a')))
@@ -113,7 +113,7 @@ describe('moves', () => {
     expect(shown(edit(start, (outline, id) => outline.move(id('c'), null, 0)))).toBe('c a b')
   })
 
-  test('take the subtree along, with what others put into it at the same time', () => {
+  test('include the subtree, with nodes that were added concurrently', () => {
     const one = edit(start, (outline, id) => outline.move(id('a'), id('c')))
     const other = edit(bob, (outline, id) => outline.at(outline.create(id('a'))).set('x'))
     expect(together(one, other)).toBe('b c(a(x))')
@@ -121,13 +121,13 @@ describe('moves', () => {
 })
 
 describe('deletions', () => {
-  test('take along what is moved below the node at the same time', () => {
+  test('include nodes that are concurrently moved into the subtree', () => {
     const deleted = edit(start, (outline, id) => outline.delete(id('a')))
     const moved = edit(bob, (outline, id) => outline.move(id('b'), id('a')))
     expect(together(deleted, moved)).toBe('c')
   })
 
-  test('leave what is moved out at the same time', () => {
+  test('spare nodes that are concurrently moved out', () => {
     const nested = edit(start, (outline, id) => {
       outline.at(outline.create(id('a'))).set('x')
       outline.at(outline.create(id('a'))).set('y')
@@ -150,14 +150,14 @@ describe('deletions', () => {
     expect(together(one, other, deleted)).toBe('c')
   })
 
-  test('done twice, or of what is not there, do nothing', () => {
+  test('of a deleted or unknown node do nothing', () => {
     const id = idOf(start, 'a')
     const deleted = edit(start, outline => outline.delete(id))
     expect(edit(deleted, outline => outline.delete(id))).toBe(deleted)
     expect(edit(deleted, outline => outline.delete('9@nobody'))).toBe(deleted)
   })
 
-  test('leave ids that cannot be named', () => {
+  test('make the ids of their nodes invalid', () => {
     const id = idOf(start, 'a')
     const deleted = edit(start, outline => outline.delete(id))
     const refused = expect.objectContaining({ code: 'argument' })
@@ -182,7 +182,7 @@ test('clearing takes what was seen; a node created at the same time survives', (
   expect(edit(cleared, outline => outline.clear())).toBe(cleared)
 })
 
-test('a tree under a map key goes with the key, and comes back with what was not seen', () => {
+test('removing the map key of a tree keeps only concurrent additions', () => {
   const Docs = orMap(struct({ outline: tree(lwwRegister('')) }))
   const [alice] = change(Docs, replica(Docs, 'alice'), docs => {
     const { outline } = docs.at('d')
@@ -196,7 +196,7 @@ test('a tree under a map key goes with the key, and comes back with what was not
 })
 
 describe('views', () => {
-  test('share what did not change, by whatever way a version came about', () => {
+  test('share unchanged nodes, however a version was derived', () => {
     const nested = edit(start, (outline, id) => outline.at(outline.create(id('a'))).set('x'))
     const before = view(Outline, nested)
     const moved = edit(nested, (outline, id) => outline.move(id('c'), id('b')))
@@ -207,7 +207,7 @@ describe('views', () => {
     expect(back).toBe(after)
   })
 
-  test('are right for old versions after new ones were looked at, and the other way round', () => {
+  test('are right in any order of reading old and new versions', () => {
     const versions = [start]
     for (let n = 0; n < 40; n++) {
       const at = versions[versions.length - 1] as Version
@@ -229,7 +229,7 @@ describe('views', () => {
 })
 
 describe('reconciling', () => {
-  test('moves as few nodes as there are, creates, deletes and writes', () => {
+  test('makes the fewest moves, and creates, deletes and writes nodes', () => {
     const [a, b, c] = view(Outline, start).roots.map(node => node.id)
     const [next, delta] = reconcile(Outline, start, {
       roots: [{ id: b, value: 'b' }, { id: c, value: 'C', children: [{ value: 'new' }] }, { id: a }],
@@ -278,7 +278,7 @@ describe('undo', () => {
     return undo(Outline, meanwhile(after), history)
   }
 
-  test('of a creation, a move, a deletion and a clear leads back, and redo forth', () => {
+  test('and redo work for a creation, a move, a deletion and a clear', () => {
     const nested = edit(start, (outline, id) => outline.at(outline.create(id('a'))).set('x'))
     const recipes: ((outline: Edits, id: (value: string) => string) => void)[] = [
       outline => outline.at(outline.create(null, 1)).set('new'),
@@ -316,14 +316,14 @@ describe('undo', () => {
     expect(compact(Outline, back, versionOf(back.seen))[0].state.size).toBe(3)
   })
 
-  test('leaves a node that somebody has moved since', () => {
+  test('leaves a node that another writer has moved since', () => {
     const after = edit(start, (outline, id) => outline.move(id('a'), id('b')))
     const moved = edit(merge(Outline, bob, after), (outline, id) => outline.move(id('a'), id('c')))
     const { changed, replica: same } = undone(start, after, version => merge(Outline, version, moved))
     expect([changed, shown(same)]).toEqual([false, 'b c(a)'])
   })
 
-  test('of a creation keeps the node when somebody has put something below it', () => {
+  test('of a creation keeps a node that another writer has given a child', () => {
     const after = edit(start, outline => outline.at(outline.create(null)).set('new'))
     const filled = edit(merge(Outline, bob, after), (outline, id) => outline.move(id('a'), id('new')))
     expect(shown(undone(start, after, version => merge(Outline, version, filled)).replica)).toBe('b c new(a)')
@@ -341,7 +341,7 @@ test('compaction keeps one move of each node, and nothing of settled trash', () 
   expect(encode(Outline, compacted).length).toBeLessThan(encode(Outline, version).length / 2)
 })
 
-test('why tells the move that holds, and those that do not', () => {
+test('why reports the winning and the losing moves', () => {
   const one = edit(start, (outline, id) => outline.move(id('a'), id('b')))
   const other = edit(bob, (outline, id) => outline.move(id('b'), id('a')))
   const { winners, losers } = why(Outline, merge(Outline, one, other))

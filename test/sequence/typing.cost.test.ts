@@ -1,4 +1,4 @@
-// What a keystroke costs, in steps.
+// The cost of a keystroke, in steps.
 
 import {
   branch,

@@ -1,5 +1,4 @@
-// Writes test/sequence/trace.json: what somebody does who types a text, from a seed. Words come letter by letter, some
-// are mistyped and erased, the cursor jumps, sentences are pasted, and what was written is written anew.
+// Generates test/sequence/trace.json from a seed: typing with typos, cursor jumps, pastes and rewrites.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
@@ -101,7 +100,7 @@ export function typing(seed: number, edits: number): Recorded {
   return { endContent: text, keys }
 }
 
-/** Where the cursor jumps: to the end, to the start, to the start of its line, or behind the word at some place. */
+/** Moves the cursor to the end, to the start, to the start of its line, or after some word. */
 function jump(text: string, cursor: number, kind: number, place: number): number {
   if (kind === 0) return text.length
   if (kind === 1 && place % 8 === 0) return 0

@@ -1,4 +1,4 @@
-// Undo of sequences in stories that the random histories do not tell: keys, marks, forgotten history, cursors.
+// Cases of undo that random histories do not cover: map keys, marks, discarded history and cursors.
 
 import {
   type AnyCrdt,
@@ -84,7 +84,7 @@ describe.each<[string, AnyCrdt, (letters: string) => unknown]>([
     expect(ann.hear(bob).undo().view).toEqual(of('a cat mix.'))
   })
 
-  test('a key that two remove and bring back is there once, around a late insertion, and can be removed again', () => {
+  test('a key that two writers remove and restore appears once, keeps a late insertion, and can be removed again', () => {
     const Notes = orMap(type as never) as AnyCrdt
     const [ann, bob] = pair(Notes, { key: of('abd') })
     const cy = new User(Notes, 'cy').hear(ann).set({ key: of('abcd') })
@@ -123,7 +123,7 @@ describe.each<[string, AnyCrdt, (letters: string) => unknown]>([
     expect(ann.undo(redo).view).toEqual(of('abcdef'))
   })
 
-  test('what is typed behind tombstones survives their compaction', () => {
+  test('text typed after tombstones survives their compaction', () => {
     const [ann, bob] = pair(type, of('abcd'))
     bob.hear(ann.set(of('a'))).compact()
     expect(bob.hear(ann.set(of('ax'))).view).toEqual(of('ax'))

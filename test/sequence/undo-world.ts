@@ -178,7 +178,7 @@ export function undoWorld(subject: Subject, seed: number, forgets?: 'history' | 
       const event = events.at(-1 - roll(4))
       if (event) receive(user, event.delta, [event])
     } else {
-      // The model cannot say what shows while causes are missing.
+      // The model cannot predict the value while dependencies are missing.
       for (const event of new Set(
         known(user)
           .flatMap(({ saw }) => saw)

@@ -16,7 +16,7 @@ interface Walked {
   readonly calls: number
 }
 
-/** How many elements of each kind a walk tells, and by how many calls. */
+/** Counts the elements of each kind that a walk visits, and its callbacks. */
 function walked(a: Version, b: Version, skips = true): Walked {
   const sum = { onlyA: 0, onlyB: 0, both: 0, same: 0, calls: 0 }
   const add = (kind: 'onlyA' | 'onlyB' | 'both' | 'same', elements: number) => {
@@ -37,7 +37,7 @@ function walked(a: Version, b: Version, skips = true): Walked {
   return sum
 }
 
-/** A text of many spans: letters put in between from the end on. */
+/** Builds a text of many spans, by inserting between its characters from the end. */
 function manySpans(count: number): Version {
   const [from] = change(Note, replica(Note, 'alice'), edit => edit.insert(0, 'x'.repeat(count)))
   return change(Note, from, edit => {
@@ -45,7 +45,7 @@ function manySpans(count: number): Version {
   })[0]
 }
 
-/** The version with one letter put in at so many places. */
+/** Inserts one character at each of several positions. */
 const edited = (from: Version, places: number) =>
   change(Note, from, edit => {
     for (let i = 0; i < places; i++) edit.insert(Math.floor((i * edit.length) / places), 'z')
@@ -67,7 +67,7 @@ describe('a walk of two versions', () => {
     }
   })
 
-  test('tells the same in both directions', () => {
+  test('finds the same differences in both directions', () => {
     const common = manySpans(500)
     const [one, other] = [edited(replica(Note, 'bob', common), 3), edited(replica(Note, 'carol', common), 7)]
     expect(walked(one, other)).toMatchObject({ onlyA: 3, onlyB: 7 })
@@ -85,7 +85,7 @@ describe('a walk of two versions', () => {
     expect(walked(foreign, after)).toMatchObject({ onlyA: 0, onlyB: 5, both: 999, same: 0 })
   })
 
-  test('goes through all when it is told to', () => {
+  test('visits shared parts if skipping is off', () => {
     const before = manySpans(100)
     expect(walked(before, before, false)).toMatchObject({ onlyA: 0, onlyB: 0, both: 199, same: 0 })
   })

@@ -1,4 +1,4 @@
-// The crowds of examples/uses/ find what they are there to find: verbs that read first and write later.
+// The concurrent clients of examples/uses/ must detect operations that read and write non-atomically.
 
 import { mapOutcome } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
@@ -10,14 +10,14 @@ import type { Place } from '../../examples/uses/places'
 import * as seats from '../../examples/uses/seats'
 import * as transfer from '../../examples/uses/transfer'
 
-/** Each store waits as long for an answer as the others, so that they come between each other. */
+/** All stores have the same latency, so that their operations interleave. */
 const inMemory: Place = (schema, count) => {
   const server = memoryEngine({ delayMs: 3 })
   const replicas = Array.from({ length: count }, (_, at) => `store-${at}`)
   return Promise.all(replicas.map(replica => open(schema, { replica, engine: { strong: server.strong() } })))
 }
 
-/** Gives the crowd a few tries: on a busy machine two may miss each other. */
+/** Retries a few times, because a busy machine may not produce the race. */
 async function found(run: () => Promise<readonly string[]>): Promise<string> {
   for (let attempt = 0; attempt < 10; attempt++) {
     const problems = await run()
@@ -26,7 +26,7 @@ async function found(run: () => Promise<readonly string[]>): Promise<string> {
   return ''
 }
 
-describe('a verb that reads, and writes what it made of it', () => {
+describe('a non-atomic read-modify-write', () => {
   test('loses or makes money', async () => {
     const banks = await inMemory(transfer.schema, 3)
     const careless: typeof transfer.transfer = async (bank, { id, from, to, amount }, options) => {
@@ -61,7 +61,7 @@ describe('a verb that reads, and writes what it made of it', () => {
     await Promise.all(counters.map(counter => counter.close()))
   })
 
-  test('leaves a file in two places, or in none', async () => {
+  test('duplicates or loses a file', async () => {
     const disks = await inMemory(files.schema, 3)
     /** As with `copy` and `delete`. */
     const careless: typeof files.rename = async (disk, from, to, options) => {

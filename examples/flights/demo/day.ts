@@ -6,7 +6,7 @@ import { routeOf } from '../operations'
 import { type Region, type RegionOf, regions } from '../regions'
 import { dayMs } from '../tasks'
 
-/** What each replica has to write, by the airport where a flight departs. */
+/** The flights that each replica writes, by their airport of departure. */
 export interface Day {
   readonly before: Readonly<Record<Region, readonly Flight[]>>
   readonly during: Readonly<Record<Region, readonly Flight[]>>
@@ -45,7 +45,7 @@ export function routeName({ origin, destination }: Flight): string {
   return routeOf(origin, destination)
 }
 
-/** What a replica tracks: its latest departures. */
+/** A replica tracks its latest departures. */
 export function trackedBy(flights: readonly Flight[]): readonly string[] {
   return flights.slice(-9).map(nameOf)
 }

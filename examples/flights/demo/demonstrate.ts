@@ -5,15 +5,15 @@ import type { Day } from './day'
 import type { Replicas } from './replicas'
 import { type Finding, scenes } from './scenes'
 
-/** What is printed, and whether every guarantee did what it promises. */
+/** The output, and whether every guarantee held. */
 export interface Demonstration {
   readonly lines: readonly string[]
   readonly isRight: boolean
 }
 
 /**
- * Runs it. A condition that does not come true within `patienceMs` counts as a broken promise; east waits
- * `offlineWaitMs` for the others while it is offline.
+ * Runs the demo. A condition that does not hold within `patienceMs` is a failure. While east is offline, its requests
+ * time out after `offlineWaitMs`.
  */
 export async function demonstrate(
   { stores, cut, heal }: Pick<Replicas, 'stores' | 'cut' | 'heal'>,

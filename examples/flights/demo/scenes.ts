@@ -1,12 +1,12 @@
-// What each guarantee does while east is offline, and after it has reconnected. Every number and every word about an
-// outcome comes from what the stores returned.
+// Shows each guarantee while east is offline, and after it has reconnected. All printed numbers and outcomes come from
+// the stores.
 
 import type { Duration, Guarantee, Outcome, SessionToken } from 'meldkit'
 import { type Region, regions } from '../regions'
 import { allOf, type Day, routeName, trackedBy } from './day'
 import type { DemoStore } from './schema'
 
-/** What was seen, and whether the guarantee promises that. */
+/** An observation, and whether it matches the guarantee. */
 export interface Finding {
   readonly text: string
   readonly isRight: boolean
@@ -17,18 +17,18 @@ export interface Scene {
   readonly guarantee: Guarantee
   /** Resolves when everything is in place for the cut. */
   readonly before: () => Promise<unknown>
-  /** Writes and reads while east is offline. What it resolves to tells how things are at the end of that time. */
+  /** Writes and reads while east is offline. Resolves to a function that reports the state at the end of that time. */
   readonly offline: () => Promise<() => Finding>
   readonly reconnected: () => Promise<Finding>
 }
 
-/** What a scene works with. */
+/** The replicas, data and helpers that all scenes use. */
 export interface Stage {
   readonly stores: Readonly<Record<Region, DemoStore>>
   readonly day: Day
   /** Waits for a condition, and gives up after a while. */
   readonly until: (isSo: () => boolean) => Promise<boolean>
-  /** How long east waits for the others while it is offline. */
+  /** The deadline for requests of east while it is offline. */
   readonly offlineWait: Patience
 }
 
@@ -99,7 +99,7 @@ function causal({ stores, day, until }: Stage): Scene {
   const write = (region: Region, words: string) =>
     stores[region].log.change(log => log.insert(log.length, `${words}\n`))
   const seenBy = (at: Region) => [line, reply].filter(words => stores[at].log.value.includes(words)).length
-  /** Whether east has ever shown the reply without the line before it. */
+  /** True if east has ever shown the reply without the line before it. */
   let isTorn = false
   return {
     guarantee: 'causal',

@@ -20,12 +20,11 @@ import { troubleFor } from './trouble'
 import { worldOn } from './world'
 
 /**
- * So many of the 20,000 flights: each gate is agreed on by three etcd servers, and ten others share the machine with
- * them.
+ * Only a part of the 20,000 flights, because each booking needs etcd's consensus, and all servers share one machine.
  */
 export const flightsMost = 3000
 
-/** Prints what came of it, and gives the exit code. */
+/** Prints the report, and returns the exit code. */
 export async function flyOnEngines(
   flights: readonly Flight[],
   regionOf: RegionOf,
@@ -52,7 +51,7 @@ export async function flyOnEngines(
   }
 }
 
-/** Runs all tasks and judges what came of them. */
+/** Runs all tasks and checks the results. */
 async function runOn(
   servers: Servers,
   flights: readonly Flight[],
@@ -62,7 +61,7 @@ async function runOn(
   const tasks = tasksOf(flights, regionOf)
   const trouble = troubleFor(servers, batchesOf(roundsOf(tasks, options.tasksPerRound)).length)
   const pool = new pg.Pool({ connectionString: servers.postgres.url, connectionTimeoutMillis: 2000 })
-  // A connection that nobody uses may break; whoever needs one gets another.
+  // An idle connection may break. The pool replaces it on demand.
   pool.on('error', () => undefined)
   try {
     const ledger = await openLedger(() => postgresStrong(pool))

@@ -1,6 +1,5 @@
-// Whether the delay figures were as young as they were called, over a stream: what counts is when a batch was in the
-// stream, not when it was on its writer's disk. A replica that is cut off sends nothing, and what it holds makes nobody
-// else's figures old.
+// Checks bounded staleness over a stream. A batch counts from when it reached the stream, not its writer's disk. So the
+// unsent changes of a disconnected replica make no other replica stale.
 
 import { type FiguresRun, figuresOf } from '../figures'
 import type { Batch, Begins, World } from '../messages'
@@ -11,9 +10,9 @@ import { figuresMs } from '../schema'
 export interface Freshness {
   readonly started: (region: Region) => void
   readonly begins: (region: Region, said: Begins) => void
-  /** A replica has acknowledged a batch, which was these operations. */
+  /** Records the operations of an acknowledged batch. */
   readonly written: (region: Region, batch: Batch, operations: readonly string[]) => void
-  /** Asks no more. */
+  /** Stops polling. */
   readonly end: () => void
   readonly result: () => FiguresRun
 }
@@ -23,10 +22,10 @@ interface Open {
   readonly operations: readonly string[]
 }
 
-/** How often a replica is asked what has arrived. That makes a batch look younger by as much, never older. */
+/** The polling interval. It can only make a batch seem more recent, so it causes no false alarms. */
 const askMs = 250
 
-/** Asks each replica until all that it has written is in the stream. */
+/** Polls each replica until all its writes are in the stream. */
 export function freshnessBy(ask: World['ask']): Freshness {
   const figures = figuresOf(figuresMs)
   const lives: Record<Region, number> = { west: 0, central: 0, east: 0 }

@@ -11,16 +11,16 @@ export const gateFee = 40
 /** Balances in dollars. */
 export type Balances = Readonly<Record<Region, number>>
 
-/** What came of it. */
+/** The results of a run. */
 export interface LedgerRun {
-  /** What each account must hold, by what was to be paid. */
+  /** The balances that follow from all fees. */
   readonly expected: Balances
-  /** What the accounts held at the end. */
+  /** The actual balances at the end. */
   readonly found: Balances
   readonly payments: number
-  /** Transactions of which nobody knew at first whether they were done. */
+  /** The number of transactions whose outcome was unknown at first. */
   readonly resumed: number
-  /** How often all accounts were read at once, and what they held when they did not add up to nothing. */
+  /** The number of atomic reads of all accounts, and the results that did not sum to zero. */
   readonly audits: number
   readonly unbalanced: readonly Balances[]
 }
@@ -29,7 +29,7 @@ export interface LedgerRun {
 export interface Ledger {
   /** To be called once for each flight that has a gate. */
   readonly owe: (from: Region, to: Region) => void
-  /** Pays what is owed, and reads the accounts. */
+  /** Pays the outstanding fees, and reads the accounts. */
   readonly close: () => Promise<LedgerRun>
 }
 
@@ -97,7 +97,7 @@ function clerk(from: Region, store: Store<typeof accounts>): Clerk {
       const after = await transact(now => bill.reduce((held, to) => paid(held, from, to), now))
       counts.audits++
       if (after.west + after.central + after.east !== 0) unbalanced.push(after)
-      // What comes meanwhile is one payment.
+      // Fees that arrive meanwhile are batched into one payment.
       await pause(50)
     }
     working = undefined

@@ -1,4 +1,4 @@
-// What the report says of servers that were killed, and whether the ledger is right.
+// Reports the killed servers, and checks the ledger.
 
 import { type Judged, titled } from '../judged'
 import { counted, number } from '../number'
@@ -17,7 +17,7 @@ export function blowsReport(blows: readonly Blow[]): readonly string[] {
   ])
 }
 
-/** Each account must hold what it should, and all together nothing, whenever they were read. */
+/** Each balance must be right at the end, and every audit must sum to zero. */
 export function ledgerReport({ expected, found, payments, resumed, audits, unbalanced }: LedgerRun): Judged {
   const wrong = regions.filter(region => found[region] !== expected[region])
   const [first] = unbalanced

@@ -33,7 +33,7 @@ export interface Servers {
   readonly stop: () => Promise<void>
 }
 
-/** What to install, in one sentence; undefined when nothing is lacking. */
+/** Returns a message that names the servers to install; undefined if none is missing. */
 export function missingText(lacking: readonly Kind[]): string | undefined {
   if (lacking.length === 0) return undefined
   const from = lacking.map(kind => packages[kind].from)

@@ -1,5 +1,4 @@
-// One replica on engines. It has no peers: what others write comes through servers, each datum through the one that can
-// keep its guarantee.
+// A replica without peers. Each field syncs through the server that can provide its guarantee.
 
 import { register, strong } from 'meldkit'
 import { etcd } from 'meldkit/engine/etcd'
@@ -29,7 +28,7 @@ const openBriefing = (replica: string, { redis }: Addresses) =>
 export async function engineSite(options: SiteOptions, addresses: Addresses): Promise<Site> {
   const { region, ways, say } = options
   const desk = await openBriefing(region, addresses)
-  // Nobody is a member: how old data are is said by the stream alone.
+  // There are no members, because staleness is measured against the stream alone.
   const site = await siteOf({ ...options, ways: { ...ways, members: [], engine: enginesAt(addresses) } })
 
   async function brief(text: Asks['briefing']['asked']): Promise<BriefingAnswer> {

@@ -1,18 +1,18 @@
-// Servers that are killed in the middle of it, and started again with what is on their disks.
+// Kills servers during the run, and restarts them from their disks.
 
 import type { ServerNode } from '../../../scripts/servers/process'
 import type { Servers } from './servers'
 
-/** What happened to a server. */
+/** The outage of one server. */
 export interface Blow {
   readonly server: string
   readonly deadMs: number
-  /** What the replicas acknowledged while it was dead. */
+  /** The number of batches that the replicas acknowledged during the outage. */
   readonly batches: number
   readonly gates: number
 }
 
-/** Kills servers by how far the run is. */
+/** Kills servers as the run progresses. */
 export interface Trouble {
   /** A batch of this number is begun. */
   readonly begun: (batch: number) => void
@@ -21,7 +21,7 @@ export interface Trouble {
   readonly over: () => Promise<readonly Blow[]>
 }
 
-/** Who is killed and when, in shares of the run. */
+/** The server to kill, and the times as fractions of the run. */
 interface Plan {
   readonly from: number
   readonly to: number
@@ -43,7 +43,7 @@ export function troubleFor({ etcd, postgres, nats }: Servers, batches: number): 
   ]
   const blows: Blow[] = []
   const dead = new Set<Dead>()
-  /** What was begun for each plan: its killing, and then its start. */
+  /** The kill and the restart of each plan, once they have begun. */
   const killed = new Map<Plan, Promise<Dead>>()
   const back = new Map<Plan, Promise<void>>()
 

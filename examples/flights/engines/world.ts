@@ -8,7 +8,6 @@ import type { Ledger } from './ledger'
 import type { Servers } from './servers'
 import type { Trouble } from './trouble'
 
-/** What the world is made of. */
 export interface WorldParts {
   readonly servers: Servers
   readonly trouble: Trouble
@@ -33,7 +32,7 @@ export function worldOn({ servers, trouble, ledger, regionOf }: WorldParts) {
     freshness = fresh
     const lookAt = sharedLooks(world)
     const paid = new Set<number>()
-    /** A flight pays once, however often it is told that it has a gate. */
+    /** A flight pays once, even if its booking is confirmed repeatedly. */
     function charge(region: Region, { gate, flight }: GateTask): void {
       if (paid.has(flight)) return
       paid.add(flight)
@@ -72,10 +71,7 @@ export function worldOn({ servers, trouble, ledger, regionOf }: WorldParts) {
 /** After a death NATS takes some seconds for an election, on a busy machine many. */
 const patienceMs = 60_000
 
-/**
- * Replicas without peers do not hear how much others have, so their bytes are compared until they are equal; less often
- * the longer it takes.
- */
+/** Replicas without peers do not know each other's versions, so their bytes are polled, with backoff, until equal. */
 async function settled(lookAt: (region: Region) => Promise<Look | undefined>, who: readonly Region[]) {
   const until = performance.now() + patienceMs
   for (let pauseMs = 50; performance.now() < until; pauseMs = Math.min(2 * pauseMs, 1000)) {
@@ -86,7 +82,7 @@ async function settled(lookAt: (region: Region) => Promise<Look | undefined>, wh
   return false
 }
 
-/** Who asks for a look that is under way gets the same. */
+/** Concurrent requests for a replica's snapshot share one response. */
 function sharedLooks({ ask }: World): (region: Region) => Promise<Look | undefined> {
   const under = new Map<Region, Promise<Look | undefined>>()
   return region => {

@@ -1,11 +1,8 @@
-// What happened to whom, for the timeline: moments, and spans with a beginning and an end.
+// Records the events and periods that the timeline shows.
 
 import type { Region } from '../regions'
 
-/**
- * What can happen. `cut`: a link of the replica is cut; `stale`: its delay figures are stale; `wait`: the user waits
- * there.
- */
+/** `cut`: a link of the replica is down. `stale`: its delay figures are stale. `wait`: the user waits there. */
 export type Kind = 'down' | 'cut' | 'stale' | 'wait' | 'assigned' | 'refused' | 'failed' | 'unknown' | 'back'
 
 /** One thing that happened. */
@@ -21,7 +18,7 @@ export interface Happening {
 /** All that happened lately. */
 export interface Chronicle {
   readonly mark: (region: Region, kind: Kind, text: string) => void
-  /** Begins a span; gives back what ends it. One that was too short to be seen is forgotten. */
+  /** Starts a period, and returns a function that ends it. Very short periods are discarded. */
   readonly begin: (region: Region, kind: Kind, text: string) => () => void
   /** In the order in which it began. */
   readonly happenings: () => readonly Happening[]

@@ -1,16 +1,15 @@
-// What the page is given by its server: the map, where the airports are on it, and the flights.
+// The data that the server sends to the page: the map, the airports and the flights.
 
 import type { Flight } from '../flight'
 import type { Region } from '../regions'
 
-/** Where an airport is: on the map, and its longitude, which says in whose region it is. */
+/** An airport's position on the map, and its longitude, which determines its region. */
 export interface Spot {
   readonly x: number
   readonly y: number
   readonly longitude: number
 }
 
-/** All that is drawn and done. */
 export interface PageData {
   /** The map's width and height, in its own units. */
   readonly size: readonly [width: number, height: number]

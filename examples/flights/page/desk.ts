@@ -1,5 +1,4 @@
-// What is done at each replica: tasks are written, positions said, the briefing is written in turn, and what has to be
-// asked for is read.
+// The work of each replica: writes tasks, positions and briefings, and polls the quorum and strong fields.
 
 import type { Outcome } from 'meldkit'
 import type { Batch } from '../messages'
@@ -8,7 +7,7 @@ import type { Aircraft, Flights } from '../schema'
 import type { Task } from '../tasks'
 import { writeBatch } from '../write'
 
-/** What was read last of data that must be asked for, and when. */
+/** The latest result of a poll, and its time. */
 export interface Asked<Value> {
   readonly outcome: Outcome<Value>
   readonly atMs: number
@@ -22,7 +21,7 @@ export interface Desk {
   readonly waiting: () => number
   readonly say: (aircraft: readonly Aircraft[]) => void
   readonly brief: (text: string) => Promise<Outcome<string>>
-  /** Reads the briefing and the gates, if the last answers are there. */
+  /** Reads the briefing and the gates, unless the previous reads are still open. */
   readonly ask: () => void
   readonly briefing: () => Asked<string> | undefined
   readonly gate: (name: string) => Asked<number> | undefined
@@ -32,7 +31,7 @@ export interface Desk {
 
 /** How long an answer is awaited. */
 const deadline = '2s'
-/** From which delay on an arrival is a line of the log: somebody who watches wants to see some. */
+/** The delay from which an arrival is logged. It is low, so that visitors see some lines. */
 const lateMinutes = 45
 
 /** The desk of a replica. Numbers of batches are unique among all. */

@@ -1,5 +1,5 @@
-// One dispatcher, who works at one replica and then at another. A token goes with him: where something is missing that
-// he has seen, he waits, and nothing that he saw disappears.
+// A dispatcher who moves between replicas with a session token. He waits at a replica until it has all that he has
+// seen, so nothing disappears from his screen.
 
 import { joinTokens, type SessionToken } from 'meldkit'
 import { type Region, regions } from '../regions'
@@ -38,11 +38,11 @@ export function dispatcher(
   let token: SessionToken | undefined
   let state: DispatcherState = { region: 'west', waitsSinceMs: undefined, watched: new Set() }
   let [visit, moveAt, takeAt] = [0, now() + stayMs, now() + takeMs]
-  /** The store that has let him in: after a crash the replica has another, which may lack something. */
+  /** The store that has caught up with his token. After a crash the replica has a new one, which may be behind. */
   let host: Flights | undefined
-  /** Where he was let in last. */
+  /** The last replica that had caught up with his token. */
   let home: Region = state.region
-  /** The flight that he took on last, until he knows of it: he does not leave without it. */
+  /** His pending write. He does not move on before his token includes it. */
   let taking: Promise<void> | undefined
   /** In the order in which he began to watch them. */
   let list: readonly string[] = []
@@ -88,7 +88,7 @@ export function dispatcher(
       { ...(token && { token }) },
     )
     list = list.slice(-watchedMax)
-    // A token of what a crash may take would wait in vain.
+    // If a crash lost the write, no replica could ever catch up with its token.
     if ((await receipt.reached('saved')).kind !== 'ok') return
     learn(receipt.token)
     if (own === visit) state = { ...state, watched: new Set(list) }
@@ -110,7 +110,7 @@ export function dispatcher(
   }
 }
 
-/** The next replica that lives, or the same. */
+/** Returns the next running replica, or the same one. */
 function nextAfter(region: Region, lives: (region: Region) => boolean): Region {
   const at = regions.indexOf(region)
   return [...regions.slice(at + 1), ...regions.slice(0, at)].find(lives) ?? region

@@ -1,4 +1,4 @@
-// Elements of the page, made and changed in one line each.
+// Helpers for creating and updating DOM elements.
 
 /** An HTML element with a class and children. */
 export function element<K extends keyof HTMLElementTagNameMap>(
@@ -24,7 +24,6 @@ export function drawing<K extends keyof SVGElementTagNameMap>(
   return made
 }
 
-/** A button that does something. */
 export function button(text: string, className: string, act: () => void): HTMLButtonElement {
   const made = element('button', className, text)
   made.type = 'button'
@@ -32,7 +31,7 @@ export function button(text: string, className: string, act: () => void): HTMLBu
   return made
 }
 
-/** Writes a text, if it is another. */
+/** Sets the text if it has changed. */
 export function write(node: Node, text: string): void {
   if (node.textContent !== text) node.textContent = text
 }

@@ -1,5 +1,4 @@
-// The gates of a few busy airports: who departs for one of them asks for a gate there, and leaves it some time after
-// the landing.
+// The gates of a few busy airports. A flight requests one when it departs, and releases it some time after landing.
 
 import type { OperationId } from 'meldkit'
 import type { AskOptions } from 'meldkit/store'
@@ -11,7 +10,7 @@ import { landedAt } from '../tasks'
 import { changeGate } from '../write'
 import type { Chronicle } from './chronicle'
 
-/** What came of asking for a gate; `asked`: nothing yet. */
+/** The outcome of a request. `asked` means that it has none yet. */
 export type Answer = 'asked' | 'assigned' | 'refused' | 'failed' | 'unknown'
 
 /** A flight that wants a gate, or has one. */
@@ -22,18 +21,18 @@ export interface Request {
   /** The gate that was asked for last. */
   gate: string
   answer: Answer
-  /** Under which it goes on when nobody knows what came of it. */
+  /** The operation to resume if the outcome is unknown. */
   operation: OperationId | undefined
   isLeaving: boolean
 }
 
-/** Who asks for gates, at all replicas. */
+/** Requests gates at all replicas. */
 export interface GateDesk {
   readonly gates: readonly string[]
   readonly book: (region: Region, flight: Flight) => void
   /** Does what is due: settles what is unknown, and leaves gates. */
   readonly tick: (now: number) => void
-  /** What a replica asked for, the latest first. */
+  /** Returns the requests of a replica, latest first. */
   readonly requests: (region: Region) => readonly Request[]
   /** The flight of a number that a gate holds. */
   readonly flightOf: (number: number) => Flight | undefined
@@ -41,9 +40,9 @@ export interface GateDesk {
 
 const gatesEach = 2
 const turnMs = 45 * 60_000
-/** How long a person looks at an answer that does not come. */
+/** Short enough for a visitor to wait for. */
 const deadline = '3s'
-/** How long after an answer the same is asked again. */
+/** The delay before a retry. */
 const againMs = 2000
 const keptMax = 40
 
@@ -62,7 +61,6 @@ export function gatesAt(hubs: readonly string[]): readonly string[] {
 
 const isRefused = ({ answer }: Request) => answer === 'refused' || answer === 'failed'
 
-/** Opens the desk. */
 export function gateDesk(
   gates: readonly string[],
   store: (region: Region) => Flights | undefined,
@@ -78,8 +76,8 @@ export function gateDesk(
     if (at === undefined) return true
     const options: AskOptions = operation === undefined ? { deadline } : { deadline, operation }
     const outcome = await changeGate(at, { gate, flight: number, isLeaving }, options)
-    // Resumed once: when this replica has done another there since, nobody will ever know. Then it is asked anew, which
-    // does nothing twice, and ends the one before.
+    // An operation is resumed only once, because a later one of this replica can make its outcome unknowable. A new
+    // request is safe then: it is idempotent, and supersedes the old one.
     request.operation = outcome.kind === 'unknown' && operation === undefined ? outcome.operation : undefined
     const isInDoubt = request.answer === 'unknown' && operation === undefined
     if (outcome.kind === 'failed' && isInDoubt) return true
@@ -103,12 +101,12 @@ export function gateDesk(
     answer(request, 'refused')
   }
   const gatesFor = ({ destination }: Flight) => gates.filter(gate => gate.startsWith(`${destination} `))
-  /** Room for a new one. Whoever may hold a gate stays, or nobody would leave it. */
+  /** Evicts an old request. One that may hold a gate stays, or the gate would never be released. */
   function forget(): void {
     const gone = open.length < keptMax * regions.length ? undefined : open.find(isRefused)
     if (gone !== undefined) open = open.filter(each => each !== gone)
   }
-  /** Whose answer is awaited, or was not the last word a moment ago. */
+  /** The requests that are in flight, or waiting for a retry. */
   const busy = new Set<Request>()
   function once(request: Request, run: () => Promise<unknown>): void {
     if (busy.has(request)) return
@@ -138,7 +136,7 @@ export function gateDesk(
     tick(now) {
       for (const request of open) {
         const isOver = landedAt(request.flight) + turnMs <= now
-        // What is unknown is asked again under its operation, and then is either.
+        // An unknown outcome is resolved by resuming its operation.
         if (request.answer === 'unknown' && !request.isLeaving)
           once(request, async () => {
             if (!(await ask(request))) answer(request, 'refused')
@@ -148,7 +146,7 @@ export function gateDesk(
           once(request, () => ask(request))
         } else if (isOver && (isRefused(request) || (request.answer === 'asked' && !busy.has(request))))
           open = open.filter(each => each !== request)
-        // Nobody has heard it: the replica was dead.
+        // The request was never sent, because the replica was down.
         else if (request.answer === 'asked') once(request, () => book(request))
       }
     },

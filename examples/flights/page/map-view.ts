@@ -1,5 +1,4 @@
-// The map of one replica: airports as large as the flights that it has counted there, and the aircraft of which it has
-// heard.
+// The map of one replica: airports sized by their flight counts, and the aircraft positions that it has received.
 
 import { endsOf } from '../aircraft'
 import { type Region, regions } from '../regions'
@@ -8,14 +7,13 @@ import type { PageData, Spot } from './data'
 import { drawing, element, mark } from './elements'
 import { liveMs } from './rows'
 
-/** A map. */
 export interface MapView {
   readonly node: HTMLElement
   readonly show: (store: Flights | undefined, now: number) => void
 }
 
 const aircraftShape = 'M0-13L9 10L0 5L-9 10Z'
-/** Older positions are fainter, until they are gone. */
+/** Positions fade out over this time. */
 const fadeMs = 4000
 
 /** Draws the map of a replica. */
@@ -25,7 +23,7 @@ export function mapView(region: Region, { size, states, areas, spots }: PageData
     Object.entries(spots).map(([code, { x, y }]) => [code, drawing('circle', { cx: x, cy: y, r: 1.5 })]),
   )
   const viewBox = `0 0 ${size.join(' ')}`
-  // On a surface of its own, so that the land is not painted anew for each move.
+  // A separate layer, so that moving an aircraft does not repaint the land.
   const sky = drawing('svg', { viewBox, class: 'sky', 'aria-hidden': 'true' })
   const flying = new Map<string, SVGPathElement>()
   const land = drawing(
@@ -47,7 +45,7 @@ export function mapView(region: Region, { size, states, areas, spots }: PageData
   }
   function showAircraft(store: Flights, now: number): void {
     const gone = new Set(flying.keys())
-    // What a replica says itself is newer than what it has heard of the same flight.
+    // A replica's own position of a flight is newer than a received one.
     const order = [...regions.filter(other => other !== region), region]
     for (const writer of order) {
       const said = store.positions.value.get(writer)
@@ -85,7 +83,7 @@ export function mapView(region: Region, { size, states, areas, spots }: PageData
   }
 }
 
-/** Where on its way a flight is drawn, and where its nose points. */
+/** Returns the SVG transform for the position and heading of a flight. */
 function placeOf(flight: string, done: number, spots: Readonly<Record<string, Spot>>): string | undefined {
   const [from, to] = endsOf(flight).map(code => spots[code])
   if (from === undefined || to === undefined) return undefined

@@ -1,5 +1,4 @@
-// Death for a store that shares a process with others: its connections end, its storage is free, and nothing that it
-// still does gets out.
+// Simulates the crash of a store within a process: closes its connections, frees its storage, and blocks its output.
 
 import type { MemoryStorage } from 'meldkit/storage/memory'
 import type { Storage, Transport } from 'meldkit/store'
@@ -9,7 +8,7 @@ export interface Mortal {
   readonly transport: Transport
   readonly storage: Storage
   readonly isDead: () => boolean
-  /** What the storage holds stays, for the next life. */
+  /** The stored data stays, for the restart. */
   readonly die: () => Promise<void>
 }
 
@@ -26,7 +25,7 @@ export function mortal(transport: Transport, storage: MemoryStorage): Mortal {
         return stop
       },
     },
-    // The store lives on in memory, and would open it again.
+    // The crashed store is still in memory, and would reopen the storage.
     storage: { ...storage, open: whenFree => (isDead ? never() : storage.open(whenFree)) },
     isDead: () => isDead,
     async die() {

@@ -36,7 +36,7 @@ export async function networkOf(gates: readonly string[], { begin }: Pick<Chroni
   const hub = inProcessHub({ delayMs, reconnectMs: 50 })
   const disks = new Map<Region, MemoryStorage>(regions.map(region => [region, memoryStorage()]))
   const running = new Map<Region, { readonly store: Flights; readonly life: Mortal }>()
-  /** What ends the spans of those that are dead, by name, and of links that are cut, by both names. */
+  /** The functions that end the timeline periods of stopped replicas (by name) and of cut links (by both names). */
   const ends = new Map<string, readonly (() => void)[]>()
 
   async function start(region: Region): Promise<void> {
@@ -47,7 +47,7 @@ export async function networkOf(gates: readonly string[], { begin }: Pick<Chroni
       peers: [life.transport],
       storage: life.storage,
       onError: error => {
-        // What the dead complain about is that they are dead.
+        // Errors of a crashed store are expected.
         if (!life.isDead()) console.error(error)
       },
     })
@@ -78,7 +78,7 @@ export async function networkOf(gates: readonly string[], { begin }: Pick<Chroni
       running.delete(region)
       ends.set(region, [begin(region, 'down', 'killed')])
       await one.life.die()
-      // Ends its timers, and tells whoever waits for it.
+      // Stops its timers, and ends its pending calls.
       void one.store.close().catch(() => undefined)
     },
     async close() {

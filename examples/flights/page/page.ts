@@ -10,11 +10,11 @@ import { worldOf } from './world'
 
 /** How often something happens, and how often it is shown. */
 const [tickMs, showMs] = [100, 250]
-/** Nothing is made up for in one leap. */
+/** Limits how much time one tick catches up on. */
 const leapMsMax = 250
 /**
- * A tab in the background is woken once a second or less, and so late answers would look like a cut. Its time stands
- * still, until the stores have heard each other again.
+ * A background tab is woken at most once a second, so late answers would look like a partition. The simulation pauses
+ * until the stores have exchanged messages again.
  */
 const wakeMs = 1500
 /** Minutes of the records in a second. */
@@ -76,6 +76,6 @@ setInterval(() => {
   last = now()
 }, tickMs)
 setInterval(show, showMs)
-// What a person has done is seen at once.
+// Shows the effect of a click at once.
 document.addEventListener('click', show)
 show()

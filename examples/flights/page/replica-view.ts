@@ -1,4 +1,4 @@
-// The panel of one replica: its map, and each datum with its guarantee and what can be said of it now.
+// The panel of one replica: its map, and each field with its guarantee and status.
 
 import type { Region } from '../regions'
 import type { PageData } from './data'
@@ -7,7 +7,6 @@ import { mapView } from './map-view'
 import { type Row, rowsOf } from './rows'
 import type { World } from './world'
 
-/** A panel. */
 export interface ReplicaView {
   readonly node: HTMLElement
   readonly show: (now: number) => void
@@ -18,7 +17,7 @@ interface RowView {
   readonly show: (row: Row) => void
 }
 
-/** What a person can do about a datum, beside its title. */
+/** The buttons beside the titles of fields. */
 const actions: { readonly [title: string]: readonly [text: string, act: (world: World, region: Region) => void] } = {
   'Watch list': ['move here', (world, region) => world.dispatcher.send(region)],
   Briefing: ['write', (world, region) => world.brief(region)],
@@ -56,7 +55,7 @@ export function replicaView(region: Region, world: World, data: PageData): Repli
   }
 }
 
-/** What each guarantee promises, for those who point at its name. */
+/** The tooltips of the guarantees. */
 const promises: Readonly<Record<Row['guarantee'], string>> = {
   weak: 'Visible immediately. Expires after 4 s without an update.',
   eventual: 'Works offline; all replicas end up with the same value.',

@@ -1,5 +1,4 @@
-// What a replica's panel says, as data: a row for each guarantee, with the value that is shown there and how far it can
-// be trusted.
+// The content of a replica's panel: a row for each guarantee, with its value and status.
 
 import type { Guarantee } from 'meldkit'
 import { endsOf, nameOf } from '../aircraft'
@@ -19,7 +18,7 @@ export interface Status {
   readonly text: string
 }
 
-/** One datum, or several alike. */
+/** One field, or several similar ones. */
 export interface Row {
   readonly guarantee: Guarantee
   readonly title: string
@@ -29,14 +28,14 @@ export interface Row {
   readonly cells?: readonly Cell[]
 }
 
-/** A gate as one replica was told. */
+/** A gate as one replica last read it. */
 export interface Cell {
   readonly name: string
   readonly text: string
   readonly tone: Tone | 'free'
 }
 
-/** From this age on somebody's positions are not called live. */
+/** Positions of this age no longer count as live. */
 export const liveMs = 1000
 
 /** The rows of a living replica, the weakest guarantee first. */
@@ -59,7 +58,7 @@ function positionsRow({ positions }: Flights, others: readonly Region[], now: nu
   return { guarantee: 'weak', title: 'Aircraft', lines: [`${shown} in the air`], status: positionsStatus(ages) }
 }
 
-/** How old the others' positions are; undefined for those of whom none are shown. */
+/** Describes the age of the peers' positions. The age is undefined for a peer without any. */
 export function positionsStatus(ages: readonly (readonly [name: string, ageMs: number | undefined])[]): Status {
   const gone = ages.filter(([, age]) => age === undefined).map(([name]) => name)
   const old = ages.filter(([, age]) => age !== undefined && age > liveMs)
@@ -125,7 +124,7 @@ function watchedRow(region: Region, { value }: Flights, dispatcher: DispatcherSt
   return { guarantee: 'session', title: 'Watch list', lines, status }
 }
 
-/** Whether the user is here, waits here for flights seen elsewhere, or would have to. */
+/** Describes whether the user is here, and whether this replica lacks flights that the user has seen. */
 export function watchedStatus(isHere: boolean, missing: number, waitsMs: number | undefined): Status {
   if (isHere && waitsMs !== undefined) return { tone: 'old', text: `user waits, ${secondsText(waitsMs)}` }
   if (isHere) return { tone: 'good', text: 'user is here' }
@@ -143,7 +142,6 @@ function delaysRow({ delays }: Flights): Row {
   return { guarantee: 'bounded', title: 'Mean delay', lines, status: delaysStatus(kind, stalenessMs) }
 }
 
-/** What the bound says. */
 export function delaysStatus(kind: 'fresh' | 'tooStale', ageMs: number | undefined): Status {
   if (kind === 'fresh') return { tone: 'good', text: `fresh, ${secondsText(ageMs ?? 0)} at most` }
   return { tone: 'old', text: ageMs === undefined ? 'stale, age unknown' : `stale, ${secondsText(ageMs)} old` }
@@ -154,7 +152,7 @@ function briefingRow(asked: Asked<string> | undefined): Row {
   return { guarantee: 'quorum', title: 'Briefing', lines: [text], status: briefingStatus(asked) }
 }
 
-/** Who answered a read, or that too few did. */
+/** Names the replicas that answered a read, or reports that too few did. */
 export function briefingStatus(asked: Asked<unknown> | undefined): Status {
   if (asked === undefined) return { tone: 'open', text: 'asking' }
   const { outcome } = asked
@@ -179,7 +177,7 @@ function gatesRow(region: Region, { gates, desks }: World): Row {
 
 const gateTones = { asked: 'open', assigned: 'good', refused: 'bad', failed: 'bad', unknown: 'open' } as const
 
-/** What came of the latest request; what was assigned before says nothing where the gates cannot be read now. */
+/** Describes the latest request. An earlier assignment is not shown while the gates cannot be read. */
 export function gatesStatus(request: Pick<Request, 'flight' | 'answer'> | undefined, isAnswered: boolean): Status {
   if (!isAnswered && (request === undefined || request.answer === 'assigned' || request.answer === 'refused'))
     return { tone: 'bad', text: 'read failed' }

@@ -48,7 +48,7 @@ export function timelineView(world: World): TimelineView {
   })
   const chart = element('div', 'chart', surface, element('p', 'legend', ...key))
   const node = element('section', 'history', chart, words)
-  // Asked for at each turn, it would make the browser lay out the page at each turn.
+  // Cached, because reading it would force a layout on every update.
   let width = 0
   new ResizeObserver(([entry]) => {
     width = entry?.contentRect.width ?? 0
@@ -111,7 +111,7 @@ function scale(now: number, x: Place, isNarrow: boolean): readonly Node[] {
   })
 }
 
-/** The latest things that a person would want to be told; that gates are assigned is no news. */
+/** Lists the latest notable events. Successful gate assignments are routine, and left out. */
 function tell(list: HTMLElement, happenings: readonly Happening[], now: number): void {
   const latest = happenings.filter(({ kind }) => kind !== 'assigned').slice(-wordsMax)
   while (list.childElementCount > latest.length) list.lastElementChild?.remove()

@@ -1,4 +1,4 @@
-// What happens when: the tasks that become due as time goes on, and the flights under way.
+// Plays the records over time: the tasks that are due, and the flights in the air.
 
 import { doneOf, followedMax, nameOf } from '../aircraft'
 import type { Flight } from '../flight'

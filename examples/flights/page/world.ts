@@ -1,4 +1,4 @@
-// Everything of the page but its looks: three replicas at work on the records, whose time runs at a chosen speed.
+// The model behind the page: three replicas that process the records at a chosen speed.
 
 import { nameOf } from '../aircraft'
 import { type Region, regions, regionsBy } from '../regions'
@@ -25,7 +25,7 @@ export interface World {
   readonly tick: (passedMs: number) => void
   /** How many minutes of the records pass in a second; 0 while it is paused. */
   readonly setSpeed: (minutes: number) => void
-  /** Writes the briefing anew, from one replica. */
+  /** Writes a new briefing at one replica. */
   readonly brief: (region: Region) => void
   readonly kill: (region: Region) => Promise<void>
   readonly start: (region: Region) => Promise<void>
@@ -34,11 +34,11 @@ export interface World {
 
 const minuteMs = 60_000
 /**
- * How often positions are said, and how often one of the replicas asks, in real time; how often one writes a briefing,
- * in that of the records. They take turns, since two who ask for the same gate at the same moment hinder each other.
+ * The intervals for publishing positions and for polling (real time), and for briefings (simulated time). Replicas take
+ * turns, because concurrent operations on one gate contend.
  */
 const [sayMs, askMs, briefMs] = [250, 1000, 120 * minuteMs]
-/** So many flights depart before the page begins: nobody wants to look at an empty night. */
+/** These flights depart before the page starts, so that the map is not empty. */
 const firstFlights = 15
 
 /** Opens the stores, and begins. `now` is a clock that only goes forward. */
@@ -56,7 +56,7 @@ export async function worldOf({ flights, spots }: PageData, now: () => number): 
   let speed = 10
   let [saidMs, askedMs, asking, briefedAt] = [0, 0, 0, 0]
   const last: Partial<Record<Region, string>> = {}
-  /** Those whose figures were fresh once, and what ends the time in which they are not. */
+  /** The replicas whose figures have been fresh, each with the function that ends its current stale period. */
   const fresh = new Map<Region, (() => void) | undefined>()
 
   function brief(region: Region): void {
@@ -125,7 +125,7 @@ export async function worldOf({ flights, spots }: PageData, now: () => number): 
     kill: network.kill,
     async start(region) {
       await network.start(region)
-      // What it was writing when it died may be known to others.
+      // Peers may have received the writes that were in progress when it crashed.
       await network.store(region)?.synced({ deadline: '2s' })
       desks[region].restarted()
     },

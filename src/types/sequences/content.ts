@@ -98,7 +98,9 @@ export function mayLose(seenByOther: Seen, seenBySide: Seen): boolean {
   return !touchesOnlyNamed(seenByOther) || seenBySide.names === true
 }
 
-/** Writes a list of tuples. It avoids `writer.list`, which the check for removal-only changes takes for new elements. */
+/**
+ * Writes a list of tuples. It avoids `writer.list`, which the check for removal-only changes takes for new elements.
+ */
 export function writeTuples<Row>(writer: Writer, rows: readonly Row[], write: (row: Row, index: number) => void): void {
   writer.beginList(rows.length)
   for (let i = 0; i < rows.length; i++) {

@@ -65,7 +65,9 @@ export function eachStanding<C extends Content>(
   })
 }
 
-/** Returns the subset of `elements` with a logged deletion that is not revoked, not above `limit`, and passes `test`. */
+/**
+ * Returns the subset of `elements` with a logged deletion that is not revoked, not above `limit`, and passes `test`.
+ */
 export function stillDeleted<C extends Content>(
   state: SequenceState<C>,
   elements: CausalContext,

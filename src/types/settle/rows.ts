@@ -86,7 +86,9 @@ function rebaseEdit(type: AnyCrdt, delta: Row, was: Row, now: Row, change: Rebas
   return joinDeltas(type, rebased, type.bottom.with(0, [dotEntry(id, counter, 0, undefined)]))
 }
 
-/** Rebases each part of a row or tree node. Its marks or moves inherit no removals, because no write replaces them all. */
+/**
+ * Rebases each part of a row or tree node. Its marks or moves inherit no removals, because no write replaces them all.
+ */
 export function rebaseContent(type: AnyCrdt, delta: Row, was: Row, now: Row, { rebase }: Rebasing): Row | undefined {
   return mapParts(type, delta, [was, now], (child, part, [old, next], step) =>
     step === 0 ? withoutVoid(marksIn(delta), marksIn(was), marksIn(now)) : rebase(child, part, old, next),

@@ -116,7 +116,9 @@ export function undoMovable(
     restored.note(nameOf(slot), nameOf(reposition(list, key, leftOf(slot), slot.stamp, replaced)))
   }
 
-  /** Returns the old slot itself. After a compaction, or in a copy of the list, the nearest left neighbour stands in. */
+  /**
+   * Returns the old slot itself. After a compaction, or in a copy of the list, the nearest left neighbour stands in.
+   */
   function leftOf(slot: Dot): Left {
     if (pathTo(slotsOf(scope.peek()), slot)) return slot
     for (let index = elementIndex(before, slot) - 1; index >= 0; index--) {

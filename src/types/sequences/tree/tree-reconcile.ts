@@ -86,7 +86,9 @@ function arrangeRow(
   return nodes
 }
 
-/** Validates the whole forest before any edit, and collects its `ids`. After a throw, `path` leads to the invalid node. */
+/**
+ * Validates the whole forest before any edit, and collects its `ids`. After a throw, `path` leads to the invalid node.
+ */
 function readForest(
   { child }: TreeKind,
   before: Shape,

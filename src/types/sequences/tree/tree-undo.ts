@@ -156,8 +156,8 @@ export function undoTree(
   }
 
   /**
-   * Deletes nodes that the change created or restored, children first, unless they were moved or have got children. They
-   * keep their content.
+   * Deletes nodes that the change created or restored, children first, unless they were moved or have got children.
+   * They keep their content.
    */
   function undoCreations(made: readonly Op[]): void {
     const going = new Map<NodeId, Op>()
