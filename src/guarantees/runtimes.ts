@@ -35,3 +35,9 @@ export const runtimes: { readonly [Name in Guarantee]: RuntimeEntry } = {
   },
   bounded: { code: /* @__PURE__ */ lazy('bounded data', () => import('./bounded/handle')), part: 'age' },
 }
+
+/** Needed by `callsOf`, by actions, and by any node that receives a call. */
+export const callsCode = /* @__PURE__ */ lazy('calls', () => import('./actions/handle-caller'))
+
+/** @throws NotLoadedError */
+export const runtimeOf = (guarantee: Guarantee): Runtime => runtimes[guarantee].code.get().runtime

@@ -53,18 +53,18 @@ export type FieldsOf<S, G extends 'eventual' | 'causal'> = {
 }
 
 /** The runtime form of `ClassOf`. Returns undefined for weak, quorum and strong fields. */
-export function classOf(datum: Guaranteed): 'eventual' | 'causal' | undefined {
-  if ('over' in datum) return datum.over
-  switch (datum.guarantee) {
-    case 'eventual':
-    case 'causal':
-      return datum.guarantee
-    case 'session':
-      return 'causal'
-    default:
-      return undefined
-  }
+export function classOf(field: Guaranteed): 'eventual' | 'causal' | undefined {
+  if ('over' in field) return field.over
+  const { guarantee } = field
+  if (guarantee === 'session') return 'causal'
+  return guarantee === 'eventual' || guarantee === 'causal' ? guarantee : undefined
 }
+
+/** Computes one value for eventual data, and then one for causal data. */
+export const byClass = <Value>(make: (of: 'eventual' | 'causal') => Value): Record<'eventual' | 'causal', Value> => ({
+  eventual: make('eventual'),
+  causal: make('causal'),
+})
 
 /** @deprecated Values have plain types. Remove this type. */
 export type ReadUnder<_G extends Guarantee> = unknown

@@ -6,7 +6,6 @@
 import { duration } from '../core/base/duration'
 import { type OperationId, operationId } from '../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
-import type { Timed } from '../guarantees/membership/round-trips'
 import type { NodeReply, NodeRequest } from '../node/node-event'
 import type { Unreachable } from '../schema/facts'
 import type { StoreContext } from './context'
@@ -15,7 +14,7 @@ import type { ReplyListener } from './host'
 import { soon } from './platform'
 import { type ConnectionWatch, connectionWatch, membersMs, type Needed, unreached, withCause } from './reach'
 import type { AskOptions } from './receipt'
-import { checkDeadline, type Wait } from './waiters'
+import { checkDeadline, notStarted, type Wait } from './waiters'
 
 export interface Question {
   readonly request: NodeRequest & { readonly key?: string }
@@ -40,11 +39,13 @@ export async function askMembers(
   context.assertOpen()
   checkDeadline(options.deadline)
   context.questions ??= questions(context)
-  return (context.questions as Questions).ask(question, options)
+  const isPatient = options.deadline !== undefined || question.otherwise === 'queue'
+  const watch = isPatient ? undefined : connectionWatch(context, question.needed)
+  return (context.questions as Questions).ask(question, options, watch).finally(watch?.stop)
 }
 
 interface Questions extends ReplyListener {
-  readonly ask: (question: Question, options: AskOptions) => Promise<Outcome<NodeReply>>
+  readonly ask: (question: Question, options: AskOptions, watch?: ConnectionWatch) => Promise<Outcome<NodeReply>>
 }
 
 function questions(store: StoreContext): Questions {
@@ -52,25 +53,13 @@ function questions(store: StoreContext): Questions {
   const slots = new FewMap<OperationId, Slot[]>()
   let [asked, unknowns] = [0, 0]
 
-  async function ask(question: Question, options: AskOptions): Promise<Outcome<NodeReply>> {
-    const isPatient = options.deadline !== undefined || question.otherwise === 'queue'
-    const watch = isPatient ? undefined : connectionWatch(store, question.needed)
-    try {
-      return await askWatched(question, options, watch)
-    } finally {
-      watch?.stop()
-    }
-  }
-
-  async function askWatched(
+  async function ask(
     question: Question,
     options: AskOptions,
     watch: ConnectionWatch | undefined,
   ): Promise<Outcome<NodeReply>> {
     const { request, isRead, otherwise, needed, instead } = question
-    // A retried operation may have taken effect in its earlier attempt.
-    const notBegun = (reason: string) =>
-      isRead || options.operation === undefined ? failed(reason) : unknown(options.operation, reason)
+    const notBegun = (reason: string) => notStarted(isRead ? undefined : options.operation, reason)
     if (options.signal?.aborted === true) return notBegun('The signal was aborted before the operation started.')
     if (instead !== undefined) return instead()
     // The member decides if only some fields of a group are read-only.
@@ -96,7 +85,7 @@ function questions(store: StoreContext): Questions {
     // A register remembers one result per writer. After an unknown outcome a new writer id is used, so a retry still
     // finds that result.
     const operation = options.operation ?? operationId(`${name}:${shell.state.life + unknowns}`, ++asked)
-    const timed: NodeRequest & Timed =
+    const timed: NodeRequest & { readonly deadlineAtMs?: number } =
       given === undefined ? request : { ...request, deadlineAtMs: startMs + duration(given) }
     const again = () => store.currentNode().shell.ask(operation, timed, true)
     const slot: Slot = { outcome: undefined, isRead, again: isQueued ? again : undefined }
@@ -123,11 +112,12 @@ function questions(store: StoreContext): Questions {
   /** Cancels the retries of an operation. If the node replies `failed`, the operation has had no effect. */
   function end(operation: OperationId): Outcome<NodeReply> | undefined {
     const request = { kind: 'end', of: operation } as const
+    const cancel = () => store.currentNode().shell.request(request)
     try {
-      return store.currentNode().shell.request(request)
+      return cancel()
     } catch {
       // A recipe has aborted the signal in the middle of a step.
-      soon(() => store.currentNode().shell.request(request))
+      soon(cancel)
       return undefined
     }
   }

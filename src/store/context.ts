@@ -6,19 +6,23 @@
  */
 
 import type { CausalContext } from '../clocks/causal-context'
+import type { ReplicaId } from '../clocks/replica-id'
 import { InvariantError, invariant, show } from '../core/base/error'
 import type { OperationId } from '../core/base/operation-id'
-import type { EngineRelay } from '../guarantees/eventual/engine'
-import type { EngineStrong } from '../guarantees/strong/engine'
-import type { NodeRequest, ReplicatedRequest } from '../node/node-event'
+import type { Outcome } from '../core/base/outcome'
+import type { Moment } from '../core/base/protocol'
+import type { NodeReply, NodeRequest, ReplicatedRequest } from '../node/node-event'
 import type { DataClass } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import type { Preview } from './access/rule-check'
 import type { Peers } from './connections/peers'
+import type { StrongEngine } from './engine-adapter'
 import type { StoreHost } from './host'
 import type { Disk, UndoRecords } from './persistence/disk'
+import type { AskOptions, ReachedOptions } from './receipt'
 import type { Shell } from './shell'
-import type { Waiters } from './waiters'
+import type { RelayStatus } from './status/status'
+import type { Wait, Waiters } from './waiters'
 import type { Watchers } from './watchers'
 
 /** One instance of a store's node. A store starts another when it takes over a storage. */
@@ -27,6 +31,25 @@ export interface NodeInstance {
   readonly shell: Shell
   readonly peers: Peers
   readonly disk: Disk
+}
+
+/** The stream of a relay engine, as receipts, bounded reads and the status use it. */
+export interface RelayStream {
+  readonly status: () => RelayStatus
+  /** Returns true if the stream has the change with this writer and counter. */
+  readonly hasDot: (of: DataClass, id: ReplicaId, counter: number) => boolean
+  /** Returns the latest time at which the store is known to have everything that the stream had. */
+  readonly provenAt: () => Pick<Moment, 'wallMs' | 'monotonicMs'> | undefined
+  /** Returns true if the store has caught up with the stream, and the stream has all local changes. */
+  readonly isEqual: () => boolean
+}
+
+/** The registers of a strong engine. Their content is opaque here, because only the strong guarantee interprets it. */
+export interface EngineRegisters {
+  readonly engine: StrongEngine
+  ask(request: { readonly keys: readonly string[] }, options: AskOptions): Promise<Outcome<NodeReply>>
+  /** Reads a register from a read replica. Undefined if the engine has none. */
+  copies?(key: string, options: object): Promise<Outcome<{ readonly value: never; readonly token: string }>>
 }
 
 export interface StoreContext extends StoreHost {
@@ -48,9 +71,9 @@ export interface StoreContext extends StoreHost {
   /** Makes a request that a part answers in the same step. Throws if it fails. */
   readonly take: <Request extends NodeRequest = ReplicatedRequest>(request: NoInfer<Request>) => void
   /** Set if an engine stores the strong data instead of the members. */
-  readonly strong: EngineStrong | undefined
+  readonly strong: EngineRegisters | undefined
   /** Set if an engine syncs the eventual and causal data. */
-  readonly relay: EngineRelay | undefined
+  readonly relay: RelayStream | undefined
   /**
    * Returns a sentence about the last refused connection, or ''. Errors include it, since few applications set
    * `onRefused`.
@@ -67,6 +90,19 @@ export interface StoreContext extends StoreHost {
   beforeQueuedCall?: () => void
   /** Set by the first undo history. Called after each local change, before any listener. */
   onChange?: (of: DataClass, before: NodeState) => void
+}
+
+/** The context behind each store, keyed by its `status` method, which copies and proxies of the store share. */
+export const storeContexts: WeakMap<object, StoreContext> = /* @__PURE__ */ new WeakMap()
+
+/** Waits for a condition within the caller's limits. Throws if the store is closed. Rejects for an invalid deadline. */
+export function waitFor<T>(
+  context: StoreContext,
+  { deadline, signal }: ReachedOptions,
+  wait: Wait<T>,
+): Promise<Outcome<T>> {
+  context.assertOpen()
+  return context.waiters.wait({ ...wait, deadline, signal })
 }
 
 /** Wraps a recipe to capture its error for the caller, because the node turns errors into replies. */
@@ -93,10 +129,12 @@ export function unheard<T>(given: T): T {
   return given
 }
 
+export const isThenable = (given: unknown): given is PromiseLike<unknown> =>
+  typeof (given as { readonly then?: unknown } | null | undefined)?.then === 'function'
+
 /** Throws an `InvariantError` with the code `argument` for a promise. */
 export function refusePromise(given: unknown, message: string): void {
-  if (typeof (unheard(given) as { readonly then?: unknown } | null | undefined)?.then !== 'function') return
-  throw new InvariantError('argument', message)
+  if (isThenable(unheard(given))) throw new InvariantError('argument', message)
 }
 
 /** `call` is what was called, such as `note.change`. */

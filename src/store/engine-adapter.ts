@@ -11,6 +11,7 @@
  * - It serves one store, which closes it. A client that the application passed in stays open.
  * - After `close`, which may be called twice, every call is `failed` and no listener is called.
  */
+import { utf8Length } from '../codec/value-writer'
 import { invariant, show } from '../core/base/error'
 import type { Failed, Ok } from '../core/base/outcome'
 
@@ -289,11 +290,18 @@ export function engineName(store: string, part: 'strong' | 'stream' | 'weak', na
   return key
 }
 
-function utf8Length(text: string): number {
-  let length = 0
-  for (const character of text) {
-    const code = character.codePointAt(0) as number
-    length += code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4
-  }
-  return length
+/** Batching and snapshot options of a relay engine's stream. */
+export interface RelayOptions {
+  /**
+   * The time for which changes are batched, in milliseconds. It grows up to tenfold above 20 changes per millisecond.
+   * Default: 5.
+   */
+  readonly gatherMs?: number
+  /**
+   * The bytes of messages after which a snapshot is written, but at least twice the size of the last snapshot. Default:
+   * 1 MiB.
+   */
+  readonly snapshotBytes?: number
+  /** The number of messages after which a snapshot is written. Default: 2,000. */
+  readonly snapshotMessages?: number
 }

@@ -7,7 +7,6 @@ import { engineWeak } from '../guarantees/weak/engine'
 import { changeFilterOf } from './access/rules'
 import type { StoreContext } from './context'
 import type { StoreOptions } from './options'
-import { fieldsWith } from './plan'
 import type { EnginesStatus } from './status/status'
 
 export { checkEngines } from './options'
@@ -30,34 +29,15 @@ export function enginesOf(
   context: StoreContext & { readonly close: () => Promise<void> },
   versions: OtherVersions,
 ): StoreEngines {
-  const { options, plan, clock, random, waiters, onError, refusals } = context
+  const { options, plan, clock, random, waiters, onError } = context
   const { translator } = versions
-  const parts = { plan, clock, random, context, translator }
-  const { engine = {}, store = 'meldkit', limits = {}, stream = {} } = options
+  const { engine = {}, store = 'meldkit', canApply } = options
   const writer = () => `${context.self()}:${context.state().life}`
-  const strong = engine.strong && engineStrong({ ...parts, engine: engine.strong, store, waiters, writer })
-  const changeFilter = options.canApply && changeFilterOf(options.canApply, onError, plan)
-  // Three heartbeats per staleness limit, like the polls of members.
-  const provenMs = Math.floor(Math.min(...fieldsWith(plan, 'bounded').map(({ datum }) => datum.stalenessMs)) / 3)
-  const relay =
-    engine.relay &&
-    engineRelay({
-      ...parts,
-      provenMs: Number.isFinite(provenMs) ? Math.max(1, provenMs) : undefined,
-      engine: engine.relay,
-      store,
-      limits,
-      options: stream,
-      changeFilter,
-      refused(reason) {
-        const label = engine.relay?.label ?? ''
-        refusals.log(label, reason)
-        refusals.tell(label, reason)
-      },
-      settled: () => context.settled(),
-      onError,
-    })
-  const weak = engine.cache && engineWeak({ ...parts, engine: engine.cache, store, changeFilter })
+  const parts = { plan, clock, random, translator, store, waiters, writer }
+  const changeFilter = canApply && changeFilterOf(canApply, onError, plan)
+  const strong = engine.strong && engineStrong({ ...parts, engine: engine.strong })
+  const relay = engine.relay && engineRelay(context, engine.relay, store, changeFilter, translator)
+  const weak = engine.cache && engineWeak(context, engine.cache, store, changeFilter)
   return {
     strong,
     relay,

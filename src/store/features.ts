@@ -2,6 +2,7 @@
  * The code that a store loads only when an option or an event needs it. That of guarantees is listed in
  * `guarantees/runtimes.ts`.
  */
+import { callsCode } from '../guarantees/runtimes'
 import { lazy } from './lazy'
 import { rowsCode } from './rows-code'
 
@@ -18,7 +19,7 @@ export const features = {
   backup: /* @__PURE__ */ lazy('backups', () => import('./persistence/backup')),
   offer: /* @__PURE__ */ lazy('offer', () => import('../node/replicated/offer')),
   members: /* @__PURE__ */ lazy('members', () => import('../guarantees/membership/handle')),
-  calls: /* @__PURE__ */ lazy('calls', () => import('../guarantees/actions/handle-caller')),
+  calls: callsCode,
   // Loaded by the step of a node
   translator: /* @__PURE__ */ lazy('other schema versions', () => import('./type-code')),
   ranges: /* @__PURE__ */ lazy('comparing large replicas', () => import('../node/sync/ranges/ranges')),

@@ -70,3 +70,15 @@ export class FewSet<Item> extends FewMap<Item, true> {
     return this.keys()
   }
 }
+
+/** Sets an entry and makes it the newest. If the map then has more than `sizeMax` entries, the oldest is dropped. */
+export function setNewest<Key, Value>(
+  map: FewMap<Key, Value> | Map<Key, Value>,
+  key: Key,
+  value: Value,
+  sizeMax = Infinity,
+): void {
+  map.delete(key)
+  map.set(key, value)
+  if (map.size > sizeMax) map.delete(map.keys().next().value as Key)
+}

@@ -17,16 +17,19 @@ export class InboundQueue<Event> {
   #isScheduled = false
   #isPaused = false
   #isStopped = false
+  readonly #clock: Clock
+  readonly #take: (event: Event) => void
+  readonly #rest: () => void
 
   /**
    * @param take is called with each event; it must not throw.
    * @param rest is called after each slice.
    */
-  constructor(
-    private readonly clock: Clock,
-    private readonly take: (event: Event) => void,
-    private readonly rest: () => void,
-  ) {}
+  constructor(clock: Clock, take: (event: Event) => void, rest: () => void) {
+    this.#clock = clock
+    this.#take = take
+    this.#rest = rest
+  }
 
   push(event: Event): void {
     if (this.#isStopped) return
@@ -57,20 +60,20 @@ export class InboundQueue<Event> {
   }
 
   #slice(): void {
-    const { clock } = this
+    const clock = this.#clock
     const events = this.#events
     this.#isScheduled = false
     const endMs = clock.monotonicMs() + sliceMs
     for (let event = events.first(); event !== undefined && !this.#isPaused; event = events.first()) {
       try {
-        this.take(event)
+        this.#take(event)
       } finally {
         // An event is never repeated because one of its effects has thrown.
         if (!this.#isPaused) events.shift()
       }
       if (clock.monotonicMs() >= endMs) break
     }
-    this.rest()
+    this.#rest()
     this.#schedule()
   }
 
@@ -82,7 +85,7 @@ export class InboundQueue<Event> {
       if (due) for (const run of due) run()
     } else if (!this.#isScheduled && !this.#isPaused) {
       this.#isScheduled = true
-      ;(this.clock.afterTurn ?? afterTurn)(() => this.#slice())
+      ;(this.#clock.afterTurn ?? afterTurn)(() => this.#slice())
     }
   }
 }

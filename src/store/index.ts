@@ -21,7 +21,7 @@ export {
 } from '../guarantees/actions/handle-actions'
 export type { CallOptions, PendingCall } from '../guarantees/actions/handle-options'
 export type { Age, BoundedHandle, BoundedRead, Fresh, TooStale } from '../guarantees/bounded/handle'
-export type { RelayOptions } from '../guarantees/eventual/engine-timing'
+
 export type { LocalHandle, LocalRows, RowOf } from '../guarantees/eventual/handle'
 export type { LiveHandle, LiveValue } from '../guarantees/live/handle'
 export type { StoreMembers, StoreMembersValue } from '../guarantees/membership/handle'
@@ -81,6 +81,7 @@ export {
   type RelayEngine,
   type RelayInspector,
   type RelayListener,
+  type RelayOptions,
   type RelaySnapshot,
   type StrongEngine,
 } from './engine-adapter'

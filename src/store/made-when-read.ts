@@ -60,3 +60,12 @@ export function propertiesOf(target: object): { readonly [name: string]: Propert
   })
   return Object.fromEntries(entries)
 }
+
+/** Returns a proxy that calls `listener` before each read of a property. */
+export const onAccess = <T extends object>(target: T, listener: (name: string) => void): T =>
+  new Proxy(target, {
+    get(_, name) {
+      listener(String(name))
+      return Reflect.get(target, name)
+    },
+  })

@@ -4,7 +4,7 @@
 
 import type { Self } from '../core/base/protocol'
 import { membershipPart } from '../guarantees/membership/part'
-import { runtimes } from '../guarantees/runtimes'
+import { runtimeOf, runtimes } from '../guarantees/runtimes'
 import type { ChangeFilter } from '../node/change-filter'
 import type { NodeMachine, OwnPart } from '../node/node'
 import { node } from '../node/node'
@@ -88,16 +88,16 @@ export function topologyOf({ peers = [], authorize, canApply, engine, actions }:
   }
 }
 
-function filtered({ initial, partsIn, step }: NodeMachine, changeFilter: ChangeFilter): NodeMachine {
+function filtered(machine: NodeMachine, changeFilter: ChangeFilter): NodeMachine {
   return {
-    initial,
-    partsIn,
+    initial: machine.initial,
+    partsIn: machine.partsIn,
     step(state, event) {
       // A filter may change another store.
       const outer = stepping
       stepping = changeFilter
       try {
-        return step(state, event)
+        return machine.step(state, event)
       } finally {
         stepping = outer
       }
@@ -111,27 +111,26 @@ function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
   const { description, translator } = versionsOf(plan)
   const schema = schemaPart(description, translator, how.isVolatile)
   const made = new Map<string, Part>([[schema.name, schema]])
+  function makePart(name: string): Part | undefined {
+    if (name === 'recovery') return features.recovery.get().recoveryPart(options, keysOf(plan.agreed))
+    if (name === 'rows') return features.rows.get().rowsPartOf(plan, how.onDemand, options, replicatedCode)
+    if (name === 'calls' || name === 'actions') return features.calls.get().partOf(name, options)
+    const owner = name === 'strong rows' ? 'strong' : name
+    const guarantee = (Object.keys(runtimes) as Guarantee[]).find(each => runtimes[each].part === owner)
+    return guarantee && runtimeOf(guarantee).part?.(fieldsWith(plan, guarantee), options, name)
+  }
+
   function findPart(name: string): Part | undefined {
     const known = made.get(name)
     if (known !== undefined) return known
-    const owner = name === 'strong rows' ? 'strong' : name
-    const guarantee = (Object.keys(runtimes) as Guarantee[]).find(each => runtimes[each].part === owner)
-    const part =
-      name === 'recovery'
-        ? features.recovery.get().recoveryPart(options, keysOf(plan.agreed))
-        : name === 'rows'
-          ? features.rows.get().rowsPartOf(plan, how.onDemand, options, replicatedCode)
-          : name === 'calls' || name === 'actions'
-            ? features.calls.get().partOf(name, options)
-            : guarantee && runtimes[guarantee].code.get().runtime.part?.(fieldsWith(plan, guarantee), options, name)
+    const part = makePart(name)
     if (part !== undefined) made.set(name, part)
     return part
   }
   const own = plan.guarantees.flatMap(name => runtimes[name].part ?? []).flatMap(name => findPart(name) ?? [])
   const parts = [membershipPart(options.sync?.isReliable === true, changeFilter, epochs), ...own]
   const { datum } = plan.agreed[0] ?? {}
-  const live =
-    datum && runtimes[datum.guarantee].code.get().runtime.livePart?.(keysOf(plan.agreed), options.groups ?? {})
+  const live = datum && runtimeOf(datum.guarantee).livePart?.(keysOf(plan.agreed), options.groups ?? {})
   if (live !== undefined) {
     made.set(live.name, live)
     parts.push(live, findPart('recovery') as Part)

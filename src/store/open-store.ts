@@ -49,7 +49,7 @@ export class OpenStore implements StoreContext, ReportSource {
   readonly supervisor: Supervisor
   readonly engines: StoreEngines | undefined
   readonly strong: StoreContext['strong']
-  readonly relay: StoreContext['relay']
+  readonly relay: StoreEngines['relay']
   declare readonly preview?: Preview
   declare onChange?: NonNullable<StoreContext['onChange']>
   declare beforeQueuedCall?: () => void
@@ -79,7 +79,7 @@ export class OpenStore implements StoreContext, ReportSource {
     this.waiters = new Waiters(this.clock)
     this.supervisor = new Supervisor(this)
     this.engines = options.engine && features.engines.get().enginesOf(this, versionsOf(plan))
-    this.strong = this.engines?.strong
+    this.strong = this.engines?.strong as StoreContext['strong']
     this.relay = this.engines?.relay
     if (options.rules && !options.authorize)
       this.preview = options.rules.preview(this, rejection => this.refusals.rejected(rejection))
@@ -103,7 +103,7 @@ export class OpenStore implements StoreContext, ReportSource {
   }
 
   refusal(): string {
-    const reason = this.supervisor.instance.peers.lastRefusal
+    const reason = this.currentNode().peers.lastRefusal
     return reason === undefined ? '' : ` The last connection was refused: ${sentence(reason)}`
   }
 
@@ -116,7 +116,7 @@ export class OpenStore implements StoreContext, ReportSource {
     const guarded = guard(this.rights.guarded(this.preview?.checked(of, recipe) ?? recipe))
     const now = this.clock.wallMs()
     const request: ReplicatedRequest = { kind: 'change', of, recipe: guarded.recipe as never, now, undoes }
-    const { shell } = this.supervisor.instance
+    const { shell } = this.currentNode()
     const before = shell.state
     const operation = operationOf(shell.request(request, now), guarded.thrown())
     this.onChange?.(of, before)
@@ -126,7 +126,7 @@ export class OpenStore implements StoreContext, ReportSource {
 
   take(request: NodeRequest): void {
     this.assertOpen()
-    operationOf(this.supervisor.instance.shell.request(request))
+    operationOf(this.currentNode().shell.request(request))
   }
 
   /** Called when the refusals or the permissions of this store have changed. */

@@ -4,12 +4,12 @@
  * `open-store.ts` holds its parts, and `verbs.ts` implements the methods of the open store.
  */
 
-import { runtimes } from '../guarantees/runtimes'
+import { runtimeOf, runtimes } from '../guarantees/runtimes'
 import type { Schema } from '../schema/schema'
 import { layoutOf } from '../types/layout'
 import type { CheckedSchema } from './checked-schema'
 import { features } from './features'
-import type { Loadable } from './lazy'
+import { type Loadable, loadAll, notLoaded } from './lazy'
 import { planOf } from './make-plan'
 import { OpenStore } from './open-store'
 import { checkOptions, type StoreOptions } from './options'
@@ -67,13 +67,12 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
   const onError = given.onError ? quietly(given.onError) : reportQuietly
   // Nothing is added to the copy: V8 would give each a hidden class of its own.
   const copy = { ...given }
-  const missing = codeFor(plan, copy).filter(code => !code.isLoaded())
-  if (missing.length > 0) await Promise.all(missing.map(code => code.load()))
+  const missing = notLoaded(codeFor(plan, copy))
+  if (missing.length > 0) await loadAll(missing)
   if (copy.engine !== undefined) features.engines.get().checkEngines(copy)
   const observed = copy.observer && features.observer.get()
   const options = observed?.observedOptions(copy, onError) ?? copy
-  for (const name of plan.guarantees)
-    runtimes[name].code.get().runtime.check?.(fieldsWith(plan, name), plan, options.members ?? [])
+  for (const name of plan.guarantees) runtimeOf(name).check?.(fieldsWith(plan, name), plan, options.members ?? [])
   const context = new OpenStore(plan, options, onError)
   const begin = async (): Promise<void> => {
     await context.supervisor.begin(room)
@@ -98,20 +97,21 @@ export const codeForPeers: readonly Loadable[] = [
 /** The code that a store needs from its start. */
 function codeFor({ guarantees, agreed, fields }: Plan, options: StoreOptions): readonly Loadable[] {
   const { engine, observer, authorize, canApply, actions, onDemand } = options
+  // Outside browsers, loading is cheap. Loading early keeps `import` and peers from waiting, even under fake timers.
+  const isEager = !isDownloaded()
   return [
-    ...guarantees.map(name => runtimes[name].code),
-    // Outside browsers, loading is cheap. Loading early keeps `import` and peers from waiting, even under fake timers.
-    ...(isDownloaded() ? [] : [everyType, features.offer, ...(options.peers?.length ? codeForPeers : [])]),
-    ...(engine?.relay ? codeForPeers : []),
+    guarantees.map(name => runtimes[name].code),
     // Streams, recipes and `canApply` read records of other versions, and cannot wait for code.
-    ...(engine?.relay || agreed.some(({ type }) => layoutOf(type)[1]) ? [everyType] : []),
-    ...(agreed.length > 0 ? [features.recovery] : []),
-    ...(engine === undefined ? [] : [features.engines]),
-    ...(observer === undefined ? [] : [features.observer]),
-    ...(authorize || canApply ? [features.rules] : []),
-    ...(actions ? [actions.code] : []),
-    ...(onDemand || (!isDownloaded() && fields.some(({ type }) => type.isKeyed)) ? [features.rows] : []),
-  ]
+    (isEager || engine?.relay || agreed.some(({ type }) => layoutOf(type)[1])) && everyType,
+    isEager && features.offer,
+    ((isEager && options.peers?.length) || engine?.relay) && codeForPeers,
+    agreed.length > 0 && features.recovery,
+    engine !== undefined && features.engines,
+    observer && features.observer,
+    (authorize || canApply) && features.rules,
+    actions?.code,
+    (onDemand || (isEager && fields.some(({ type }) => type.isKeyed))) && features.rows,
+  ].flatMap(code => code || [])
 }
 
 const reportQuietly = /* @__PURE__ */ quietly(reportError)

@@ -72,3 +72,6 @@ export function keysOf(fields: readonly Field[]): readonly string[] {
 export function containsType({ tag, children }: AnyCrdt, wanted: string): boolean {
   return tag === wanted || children.some(([, child]) => containsType(child, wanted))
 }
+
+export const fieldByLabel = ({ fields }: Plan, label: string): Field | undefined =>
+  fields.find(field => field.label === label)

@@ -97,13 +97,16 @@ export function logWarning(text: unknown): void {
   here.console?.warn(text)
 }
 
-/** Wraps `onError` so that it never throws, because its callers must finish their work. */
-export function quietly(onError: (error: unknown) => void): (error: unknown) => void {
-  return error => {
+/** Wraps a callback of the application so that it never throws, because its caller must finish its work. */
+export function quietly<Args extends unknown[]>(
+  callback: (...args: Args) => void,
+  onError: (error: unknown) => void = reportError,
+): (...args: Args) => void {
+  return (...args) => {
     try {
+      callback(...args)
+    } catch (error) {
       onError(error)
-    } catch (thrown) {
-      reportError(thrown)
     }
   }
 }
@@ -112,3 +115,10 @@ export function quietly(onError: (error: unknown) => void): (error: unknown) => 
 export function isDownloaded(): boolean {
   return ('document' in here || 'importScripts' in here) && !here.setImmediate?.clock
 }
+
+/** Reads both clocks. */
+export const momentOf = (clock: Clock) => ({ wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() })
+
+/** Resolves after `ms` milliseconds. With `holds`, it keeps the process alive. */
+export const sleep = (clock: Clock, ms: number, holds = false): Promise<void> =>
+  new Promise(resolve => clock.after(ms, resolve, holds))

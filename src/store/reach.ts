@@ -5,6 +5,7 @@
 
 import { votersOf } from '../node/members'
 import type { StoreContext } from './context'
+import { alarm } from './timers'
 
 /** How many members an operation needs. Undefined if it needs a majority, which any member can ask for a client. */
 export type Needed = ((members: readonly string[]) => number) | undefined
@@ -20,10 +21,11 @@ const checkMs = 50
 
 /** Returns why a store reaches too few members; undefined if it reaches enough, or if the node has a better answer. */
 export function unreached(store: StoreContext, needed: Needed): string | undefined {
-  const { name: self, shell, peers } = store.currentNode()
-  const { members, isRemoved } = shell.state
-  if (store.isWaitedFor && members.epoch === 0)
-    return `${peers.names.size === 0 ? 'Not connected. ' : ''}No peer has sent the list of members.${store.refusal()}`
+  const { self, members, isRemoved } = store.state()
+  if (store.isWaitedFor && members.epoch === 0) {
+    const prefix = store.currentNode().peers.names.size === 0 ? 'Not connected. ' : ''
+    return `${prefix}No peer has sent the list of members.${store.refusal()}`
+  }
   const away = absentMembers(store)
   if (away.length === 0 || isRemoved) return undefined
   const { length } = members.members
@@ -63,11 +65,7 @@ export interface ConnectionWatch {
 export function connectionWatch(store: StoreContext, needed: Needed): ConnectionWatch {
   const { clock, waiters } = store
   let sinceMs: number | undefined
-  let cancel: (() => void) | undefined
-  const check = (): void => {
-    cancel = undefined
-    waiters.settle()
-  }
+  const recheck = alarm(clock, () => waiters.settle())
   return {
     isOver() {
       if (unreached(store, needed) === undefined) {
@@ -75,29 +73,26 @@ export function connectionWatch(store: StoreContext, needed: Needed): Connection
         return false
       }
       sinceMs ??= clock.monotonicMs()
-      cancel ??= clock.after(checkMs, check, false)
+      recheck.set(checkMs)
       return clock.monotonicMs() - sinceMs >= patienceMs(store)
     },
-    stop: () => cancel?.(),
+    stop: recheck.cancel,
   }
 }
 
 /** Returns how long it is worth waiting for connections, as they are now. */
 export function patienceMs(store: StoreContext): number {
-  const { name: self, shell, peers } = store.currentNode()
-  const { members } = shell.state
+  const { self, members } = store.state()
   const transports = store.options.peers ?? []
   const dialers = transports.filter(({ role }) => role === 'client')
-  const links = [...peers.links.all]
+  const links = [...store.currentNode().peers.links.all]
   const open = links.filter(({ stage }) => stage === 'open')
   if (open.length < links.length) return connectingMs
-  const [isRefused, dialed] = [
-    store.refusals.problem() !== undefined,
-    open.filter(link => link.connection.isIncoming === false),
-  ]
-  if (!isRefused && dialers.filter(each => each.hasFailed?.() === false).length > dialed.length) return connectingMs
+  const isRefused = store.refusals.problem() !== undefined
+  const dialed = open.filter(link => link.connection.isIncoming === false).length
+  if (!isRefused && dialers.filter(each => each.hasFailed?.() === false).length > dialed) return connectingMs
   const failures = dialers.filter(each => each.hasFailed?.()).length
-  const hasFailed = isRefused || (failures > 0 && failures + dialed.length >= dialers.length)
+  const hasFailed = isRefused || (failures > 0 && failures + dialed >= dialers.length)
   // Other members may still dial this one, and a server may still send the list of members.
   const mayCome =
     members.epoch === 0 ? open.length > 0 : votersOf(members).includes(self) && dialers.length < transports.length

@@ -74,8 +74,10 @@ export class Shell {
   #isSettling = false
   #isStopped = false
   readonly #timers: Timers
+  readonly #host: StoreHost
 
-  constructor(private readonly host: StoreHost) {
+  constructor(host: StoreHost) {
+    this.#host = host
     this.#timers = new Timers(host.clock, (timer, detail) => this.#happen({ kind: 'timer', timer, detail }))
     this.inbound = new InboundQueue<Inbound>(
       host.clock,
@@ -99,8 +101,8 @@ export class Shell {
   }
 
   /** Makes a request that is answered in the same step, such as a change. */
-  request(request: NodeRequest, wallMs: number = this.host.clock.wallMs()): Outcome<NodeReply> | undefined {
-    const { clock, random } = this.host
+  request(request: NodeRequest, wallMs: number = this.#host.clock.wallMs()): Outcome<NodeReply> | undefined {
+    const { clock, random } = this.#host
     const monotonicMs = clock.monotonicMs()
     const effects = this.#step({ kind: 'request', operation: atOnce, request, wallMs, monotonicMs, random: random() })
     this.#schedule()
@@ -145,7 +147,7 @@ export class Shell {
 
   /** Completes the event in place, which is safe because each caller creates its own object. */
   #stepNow(happening: Happening): void {
-    const { clock, random } = this.host
+    const { clock, random } = this.#host
     const event = happening as Mutable<NodeEvent>
     event.wallMs = clock.wallMs()
     event.monotonicMs = clock.monotonicMs()
@@ -184,7 +186,7 @@ export class Shell {
       this.#stepNow(happening)
     } catch (error) {
       if (error instanceof NotLoadedError) this.#suspend(error, () => this.#happen(happening))
-      else this.host.onError(error)
+      else this.#host.onError(error)
     }
     this.#schedule()
   }
@@ -200,14 +202,14 @@ export class Shell {
         this.#suspend(error, () => this.inbound.resume())
         return
       }
-      this.host.onError(error)
+      this.#host.onError(error)
     }
     if (typeof inbound !== 'function' && inbound.kind === 'connected') this.#peers.met(inbound.peer)
     this.#drain()
   }
 
   #suspend(missing: NotLoadedError, resume: () => void): void {
-    this.suspended ??= suspended(this.host.clock, this.host.onError)
+    this.suspended ??= suspended(this.#host.clock, this.#host.onError)
     this.suspended.add(missing, resume)
   }
 
@@ -221,7 +223,7 @@ export class Shell {
     this.#isSettling = false
     if (this.#isStopped) return
     this.#drain()
-    this.host.settled()
+    this.#host.settled()
   }
 
   #drain(): void {
@@ -235,7 +237,7 @@ export class Shell {
   }
 
   #run(effect: NodeEffect): void {
-    const { host } = this
+    const host = this.#host
     const peers = this.#peers
     switch (effect.kind) {
       case 'send':

@@ -7,6 +7,7 @@
  */
 
 import { invariant } from '../core/base/error'
+import type { NodeRequest } from '../node/node-event'
 import { classes } from '../node/node-message'
 import { heldElsewhere } from '../node/outbox/queries'
 import type { StorageSession, WaitingForLock } from './adapter'
@@ -18,7 +19,8 @@ import { saved, startInstance } from './node-instance'
 import { isVote, messageOf, trialKey } from './persistence/disk'
 import { checkMembership, keepName, nameBeside, newName, storedName } from './persistence/own-name'
 import { earlyRoom, isEarly, type OwnRoom, roomNameIn, roomRecord, storedRoom } from './persistence/own-room'
-import { followPage, type PageHost } from './persistence/page-lifecycle'
+import type { PageEvent } from './persistence/page-events'
+
 import { unsavedError } from './persistence/unsaved'
 import { afterTurn, soon } from './platform'
 import type { StorageStatus } from './status/status'
@@ -29,11 +31,14 @@ const diskMsMax = 10_000
 const retryMsMin = 100
 const retryMsMax = 30_000
 
-export class Supervisor implements OwnRoom, PageHost {
+export class Supervisor implements OwnRoom {
   /** The instance that runs now. It is set once `begin` has resolved. */
   instance!: NodeInstance
   room: string | undefined
-  isAway = false
+  /** True after the user has left the page, perhaps permanently. Nothing is opened then. */
+  #isAway = false
+  /** The requests that restore the presence that was removed on leaving the page. */
+  #withdrawn: readonly NodeRequest[] | undefined
   /** The name of this store once it is known: without `replica` the storage may have one. */
   #own: string | undefined
   #waiting: WaitingForLock | undefined
@@ -49,10 +54,12 @@ export class Supervisor implements OwnRoom, PageHost {
   /** The reason why the storage could not be used after it became free, or could not be reopened. */
   #refused: string | undefined
   readonly #unsubscribe: () => void
+  readonly #host: StoreHost
 
-  constructor(private readonly host: StoreHost) {
+  constructor(host: StoreHost) {
+    this.#host = host
     this.#own = host.options.replica
-    this.#unsubscribe = followPage(host.page, this)
+    this.#unsubscribe = host.page.subscribe(event => this.#followPage(event))
   }
 
   /**
@@ -77,7 +84,7 @@ export class Supervisor implements OwnRoom, PageHost {
 
   /** Saves as much as possible, and closes the connections and the storage. */
   async end(): Promise<void> {
-    const { plan, onError } = this.host
+    const { plan, onError } = this.#host
     this.#isEnding = true
     this.#unsubscribe()
     this.#cancelRetry()
@@ -103,11 +110,11 @@ export class Supervisor implements OwnRoom, PageHost {
     last.shell.stop()
     const unsaved = unsavedError(plan, last, this.storage(), elsewhere)
     if (unsaved !== undefined) onError(unsaved)
-    await this.#atMost(last.disk.close().catch(nothing))
+    await this.#atMost(closeQuietly(last.disk))
   }
 
   storage(): StorageStatus {
-    const { storage } = this.host.options
+    const { storage } = this.#host.options
     if (storage === undefined) return { kind: 'memory' }
     const { label } = storage
     if (this.#waiting !== undefined) return { kind: 'waiting', label }
@@ -117,10 +124,10 @@ export class Supervisor implements OwnRoom, PageHost {
 
   /** A write failed. The instance goes on in memory until the storage takes writes again. */
   failed(): void {
-    this.host.settled()
+    this.#host.settled()
     if (this.#isResting()) return
     this.#cancelRetry()
-    this.#cancelRetry = this.host.clock.after(this.#retryMs, () => this.enqueue(() => this.#regain()), false)
+    this.#cancelRetry = this.#host.clock.after(this.#retryMs, () => this.#enqueue(() => this.#regain()), false)
     this.#retryMs = Math.min(this.#retryMs * 2, retryMsMax)
   }
 
@@ -132,43 +139,83 @@ export class Supervisor implements OwnRoom, PageHost {
   }
 
   #dials(): boolean | undefined {
-    return this.host.options.peers?.some(({ role }) => role === 'client')
+    return this.#host.options.peers?.some(({ role }) => role === 'client')
   }
 
-  enqueue(run: () => Promise<void>): void {
-    this.#changing = this.#changing.then(run).catch(this.host.onError)
+  #enqueue(run: () => Promise<void>): void {
+    this.#changing = this.#changing.then(run).catch(this.#host.onError)
   }
 
-  async goOn(): Promise<void> {
+  /**
+   * When the user leaves the page, the store removes its presence, sends and saves pending changes, and closes its
+   * connections and storage. An open WebSocket, channel, lock or database would block the back/forward cache, and
+   * another tab may need the storage. A restored page reopens them all. Workers receive no such events.
+   */
+  #followPage(event: PageEvent): void {
+    const { shell, peers, disk }: Partial<NodeInstance> = this.instance ?? {}
+    const isLeaving = event === 'hide' && !this.#isAway
+    if (isLeaving) {
+      this.#isAway = true
+      // This is synchronous, because the page may never run again.
+      this.#withdrawn = shell?.resumeRequests()
+      shell?.quit()
+      void peers?.pause()
+      // The final write is only assumed to succeed, so it must not be acknowledged to peers.
+      peers?.mute()
+      this.#enqueue(() => this.#release())
+    }
+    if (isLeaving || (event === 'freeze' && this.#isAway)) {
+      // This may be the last code to run. Unwritten data would be lost, and the frozen page would keep the lock.
+      this.#stopWaiting()
+      disk?.closeNow(() => shell?.write())
+    } else if (event === 'show' && this.#isAway) {
+      this.#isAway = false
+      for (const request of this.#withdrawn ?? []) shell?.request(request)
+      this.#enqueue(() => this.#resume())
+    }
+  }
+
+  /** Closes whatever could not be closed synchronously when the page was left. */
+  async #release(): Promise<void> {
+    const { instance } = this
+    if (!this.#isAway || instance === undefined) return
+    this.#stopWaiting()
+    await instance.peers.pause()
+    await saved(instance)
+    if (this.#isAway) await instance.disk.close()
+  }
+
+  /** Reopens the storage of a restored page, and reconnects. */
+  async #resume(): Promise<void> {
     const before = this.instance
-    this.stopWaiting()
-    if (this.host.options.storage !== undefined) await this.#regain(true)
+    this.#stopWaiting()
+    if (this.#host.options.storage !== undefined) await this.#regain(true)
     // Without a storage, or while it cannot be had, the same instance goes on.
     if (before === this.instance) await this.#connect(before, retryMsMin)
   }
 
   /** Returns true while nothing may be opened. */
   #isResting(): boolean {
-    return this.#isEnding || this.isAway
+    return this.#isEnding || this.#isAway
   }
 
   /** Limits the wait for a disk that does not respond. */
   #atMost(work: Promise<void> | undefined): Promise<void> {
     let cancel = nothing
     const late = new Promise<void>(resolve => {
-      cancel = this.host.clock.after(diskMsMax, resolve, true)
+      cancel = this.#host.clock.after(diskMsMax, resolve, true)
     })
     return Promise.race([work, late]).finally(cancel)
   }
 
-  stopWaiting(): void {
+  #stopWaiting(): void {
     this.#waiting?.cancel()
     this.#waiting = undefined
   }
 
   /** Returns the name of the next instance, which is temporary while another store holds the storage. */
   #nameOf(session: StorageSession | undefined): string {
-    const { plan, options, random } = this.host
+    const { plan, options, random } = this.#host
     const { replica, members = [] } = options
     if (this.#waiting !== undefined) return this.#own === undefined ? newName(random) : nameBeside(this.#own, random)
     const stored = session && (storedName(session) ?? this.#own ?? memberName(session, members))
@@ -179,7 +226,8 @@ export class Supervisor implements OwnRoom, PageHost {
 
   /** Starts an instance, which replaces the current one. */
   #start(session: StorageSession | undefined): void {
-    const { host, instance } = this
+    const { instance } = this
+    const host = this.#host
     const stored = session && storedRoom(session, this.room, host.options)
     const name = this.#nameOf(session)
     const next = startInstance(host, name, session, this, instance?.shell.state)
@@ -207,12 +255,12 @@ export class Supervisor implements OwnRoom, PageHost {
       peers.mute()
       shell.quit()
     }
-    const nowMs = this.host.clock.monotonicMs()
+    const nowMs = this.#host.clock.monotonicMs()
     const known = shell.parts().flatMap(part => part.handOver?.(shell.state, nowMs) ?? [])
     shell.stop()
     this.instance = next
     for (const request of [...known, ...withdrawn]) next.shell.request(request)
-    this.host.questions?.ended('The store restarted. Retry with the same operation id.')
+    this.#host.questions?.ended('The store restarted. Retry with the same operation id.')
   }
 
   /** Releases the storage if the instance cannot start. */
@@ -224,7 +272,7 @@ export class Supervisor implements OwnRoom, PageHost {
         this.#start(session)
       })
     } catch (error) {
-      await session?.close().catch(nothing)
+      await closeQuietly(session)
       throw error
     }
     const { shell, disk } = this.instance
@@ -248,15 +296,15 @@ export class Supervisor implements OwnRoom, PageHost {
       await next.peers.start()
     } catch (error) {
       // Reports only the first failure.
-      if (againMs === retryMsMin) this.host.onError(error)
-      const again = () => this.enqueue(() => this.#connect(next, Math.min(againMs * 2, retryMsMax)))
-      this.#cancelConnect = this.host.clock.after(againMs, again, false)
+      if (againMs === retryMsMin) this.#host.onError(error)
+      const again = () => this.#enqueue(() => this.#connect(next, Math.min(againMs * 2, retryMsMax)))
+      this.#cancelConnect = this.#host.clock.after(againMs, again, false)
     }
   }
 
   /** Opens the storage, or queues for its lock and returns undefined. */
   async #take(): Promise<StorageSession | undefined> {
-    const opened = await this.host.options.storage?.open(session => this.enqueue(() => this.#freed(session)))
+    const opened = await this.#host.options.storage?.open(session => this.#enqueue(() => this.#freed(session)))
     if (opened === undefined || 'records' in opened) return opened
     this.#waiting = opened
     return undefined
@@ -269,7 +317,7 @@ export class Supervisor implements OwnRoom, PageHost {
       await this.#replace(session)
     } catch (error) {
       this.#refuse(error)
-      this.host.settled()
+      this.#host.settled()
     }
   }
 
@@ -277,14 +325,14 @@ export class Supervisor implements OwnRoom, PageHost {
   #refuse(error: unknown): void {
     const isNew = this.#refused === undefined
     this.#refused = messageOf(error)
-    if (isNew) this.host.onError(error)
+    if (isNew) this.#host.onError(error)
   }
 
   /** @param isRestored true after a page's return. No write has failed then, so only this can report the problem. */
   async #regain(isRestored = false): Promise<void> {
     if (this.#isResting()) return
     this.#cancelRetry()
-    await this.instance.disk.close().catch(nothing)
+    await closeQuietly(this.instance.disk)
     try {
       const session = await this.#take()
       if (session !== undefined) await tryOut(session)
@@ -303,7 +351,7 @@ export class Supervisor implements OwnRoom, PageHost {
    */
   async #lastTry(): Promise<void> {
     await this.instance.disk.close()
-    const session = await this.host.options.storage?.open()
+    const session = await this.#host.options.storage?.open()
     if (session === undefined || !('records' in session)) return
     if (this.#isOver) {
       await session.close()
@@ -317,6 +365,8 @@ export class Supervisor implements OwnRoom, PageHost {
 
 const nothing = (): void => {}
 
+const closeQuietly = (open: Pick<StorageSession, 'close'> | undefined) => open?.close().catch(nothing)
+
 /**
  * Only members keep votes. Any other storage loses nothing under a new name, since changes are found by their own ids.
  */
@@ -329,7 +379,7 @@ async function tryOut(session: StorageSession): Promise<void> {
     await session.write([{ key: trialKey, value: new Uint8Array(1) }])
     await session.write([{ key: trialKey, value: undefined }])
   } catch (error) {
-    await session.close().catch(nothing)
+    await closeQuietly(session)
     throw error
   }
 }

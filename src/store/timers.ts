@@ -25,15 +25,17 @@ interface Running {
  */
 export class Timers {
   readonly #running = new FewMap<string, Running>()
+  readonly #clock: Clock
+  readonly #fire: (timer: string, detail: unknown) => void
 
-  constructor(
-    private readonly clock: Clock,
-    private readonly fire: (timer: string, detail: unknown) => void,
-  ) {}
+  constructor(clock: Clock, fire: (timer: string, detail: unknown) => void) {
+    this.#clock = clock
+    this.#fire = fire
+  }
 
   /** Sets a timer, in place of one of the same name. */
   set(timer: string, afterMs: number, detail?: unknown): void {
-    const dueMs = this.clock.monotonicMs() + afterMs
+    const dueMs = this.#clock.monotonicMs() + afterMs
     const at = this.#running.get(timer)
     if (at !== undefined && at.wakeMs <= dueMs) {
       at.dueMs = dueMs
@@ -54,7 +56,7 @@ export class Timers {
   }
 
   #start(timer: string, dueMs: number, afterMs: number, detail: unknown): void {
-    const stop = this.clock.after(afterMs, () => this.#wake(timer), false)
+    const stop = this.#clock.after(afterMs, () => this.#wake(timer), false)
     this.#running.set(timer, { dueMs, wakeMs: dueMs, detail, stop })
   }
 
@@ -65,7 +67,7 @@ export class Timers {
     const leftMs = at.dueMs - at.wakeMs
     // The remaining time counts from the scheduled wake time, not from the actual one.
     if (leftMs > 0) this.#start(timer, at.dueMs, leftMs, at.detail)
-    else this.fire(timer, at.detail)
+    else this.#fire(timer, at.detail)
   }
 }
 
@@ -96,4 +98,35 @@ export function repeating(clock: After, ms: number, run: () => void): () => void
   const interval = intervalsOf(clock).get(ms) ?? [clock, ms]
   intervalsOf(clock).set(ms, interval)
   return onTick(interval, run)
+}
+
+/** A timer that fires at the earliest of the requested times. It does not keep the process alive. */
+export interface Alarm {
+  /** Fires within `ms`, and synchronously for 0. An earlier time stays in force. */
+  readonly set: (ms: number) => void
+  readonly cancel: () => void
+}
+
+export function alarm(clock: Clock, fire: () => void): Alarm {
+  let dueMs = Infinity
+  let stop: (() => void) | undefined
+  const cancel = (): void => {
+    stop?.()
+    dueMs = Infinity
+  }
+  const ring = (): void => {
+    dueMs = Infinity
+    fire()
+  }
+  return {
+    cancel,
+    set(ms) {
+      const atMs = clock.monotonicMs() + ms
+      if (dueMs <= atMs) return
+      cancel()
+      dueMs = atMs
+      if (ms > 0) stop = clock.after(ms, ring, false)
+      else ring()
+    },
+  }
 }

@@ -3,24 +3,23 @@
 import { type CausalContext, contextLeq, contextsDisjoint } from '../clocks/causal-context'
 import { duration } from '../core/base/duration'
 import { invariant, named, show } from '../core/base/error'
+import { memoByIdentity, once } from '../core/base/memo'
 import type { OperationId } from '../core/base/operation-id'
-import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
+import { failed, type Outcome, ok } from '../core/base/outcome'
 import { weakerReads } from '../development/weaker-reads'
+import { shownIn } from '../guarantees/eventual/handle'
 import type { StoreMembers, StoreMembersValue } from '../guarantees/membership/handle'
 import type { RecoveryRequest } from '../guarantees/recovery/part'
-import { runtimes, strongCode } from '../guarantees/runtimes'
+import { runtimeOf, strongCode } from '../guarantees/runtimes'
 import { classes, type DataClass } from '../node/node-message'
 import { shownOf } from '../node/outbox/context'
 import { awaitsServer, countPending, knownBy, unsentDots } from '../node/outbox/queries'
 import type { Schema } from '../schema/schema'
-import { fieldView } from '../types/contract'
-import type { StructState } from '../types/struct'
 import { sentence } from './connections/refusals'
-import type { StoreContext } from './context'
+import { type StoreContext, storeContexts, waitFor } from './context'
 import { features } from './features'
-import type { Lazy } from './lazy'
-import { NotLoadedError, suspended, withCode } from './lazy'
-import { type Makers, madeWhenRead } from './made-when-read'
+import { type Loadable, loadAll, NotLoadedError, notLoaded, suspended, withCode } from './lazy'
+import { type Makers, madeWhenRead, onAccess } from './made-when-read'
 import type { OpenStore } from './open-store'
 import { exported, imported } from './persistence/exported'
 import type { Plan } from './plan'
@@ -29,26 +28,19 @@ import type { AskOptions, ReachedOptions } from './receipt'
 import { receiptFor, receiptOfOperation } from './receipts'
 import type { StoreStatus } from './status/status'
 import type { ExportOptions, StoreVerbs } from './store'
-import { checkDeadline } from './waiters'
-
-/** The context behind each store, by its `status`, which copies and proxies of the store share. */
-export const storeContexts: WeakMap<object, StoreContext> = /* @__PURE__ */ new WeakMap()
+import { notStarted } from './waiters'
 
 /** Stores with the same plan share a factory, and so their getters. */
-const makers = /* @__PURE__ */ new WeakMap<Plan, (context: OpenStore) => StoreVerbs<Schema>>()
+const factoryOf = /* @__PURE__ */ memoByIdentity((plan: Plan) =>
+  madeWhenRead<OpenStore, StoreVerbs<Schema>>(shownBy, { ...verbs, ...handlesOf(plan) }),
+)
 
-export function storeOf(context: OpenStore): StoreVerbs<Schema> {
-  const { plan } = context
-  const make =
-    makers.get(plan) ?? madeWhenRead<OpenStore, StoreVerbs<Schema>>(shownBy, { ...verbs, ...handlesOf(plan) })
-  makers.set(plan, make)
-  return make(context)
-}
+export const storeOf = (context: OpenStore): StoreVerbs<Schema> => factoryOf(context.plan)(context)
 
 function handlesOf({ fields }: Plan): { readonly [name: string]: (context: OpenStore) => object } {
   return Object.fromEntries(
     shownFields(fields).map(field => {
-      const { runtime } = runtimes[field.datum.guarantee].code.get()
+      const runtime = runtimeOf(field.datum.guarantee)
       return [field.label, context => Object.freeze(runtime.handle(context, field))]
     }),
   )
@@ -85,7 +77,7 @@ const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
   },
   subscribeStatus: context => context.watchers.watch(() => context.status()).subscribe,
   synced: context => options => synced(context, options),
-  members: context => membersOf(context),
+  members: membersOf,
   export: context => (options?: ExportOptions) => exported(context, options),
   import: context => bytes => importWithCode(context, bytes, 'join'),
   offer: context => bytes => importWithCode(context, bytes, 'offer'),
@@ -127,16 +119,20 @@ function importWithCode(context: OpenStore, bytes: Uint8Array, how: 'join' | 'of
   }
 }
 
+/**
+ * Returns true for the store's own properties, and for `then`, which would make it look like a promise. `permit` stays
+ * allowed, because some programs had such a field before the method existed.
+ */
+export const isReserved = (name: string): boolean =>
+  name === 'value' || name === 'then' || (name !== 'permit' && Object.hasOwn(verbs, name))
+
 /** Runs a transaction. The error for an invalid value names the fields that the recipe had used until then. */
 function changeAll(context: StoreContext, of: DataClass, recipe: (edit: object) => unknown): OperationId | undefined {
-  const used = new Set<string | symbol>()
-  const get = (edit: object, name: string | symbol): unknown => {
-    used.add(name)
-    return Reflect.get(edit, name)
-  }
+  const used = new Set<string>()
+
   return named(
-    () => [...used].map(String).join(' or '),
-    () => context.change(of, (edit: object) => recipe(new Proxy(edit, { get }))),
+    () => [...used].join(' or '),
+    () => context.change(of, (edit: object) => recipe(onAccess(edit, name => used.add(name)))),
   )
 }
 
@@ -145,12 +141,10 @@ function storeValue(context: StoreContext): () => { readonly [name: string]: nev
   let last: readonly unknown[] = []
   let value: { readonly [name: string]: never } = {}
   return () => {
-    const now = [shownOf(context.state(), 'eventual').state, shownOf(context.state(), 'causal').state]
+    const now = classes.map(of => shownOf(context.state(), of).state)
     if (now.every((part, i) => part === last[i])) return value
     last = now
-    const entries = shownFields(context.plan.local).map(({ label, of, at }) => {
-      return [label, fieldView(context.plan[of], shownOf(context.state(), of).state as StructState, at)] as const
-    })
+    const entries = shownFields(context.plan.local).map(field => [field.label, shownIn(context, field)] as const)
     const isSame = entries.every(([name, part]) =>
       Object.is((value as { readonly [name: string]: unknown })[name], part),
     )
@@ -163,23 +157,20 @@ const proxies = /* @__PURE__ */ new WeakMap<object, object>()
 
 /** Wraps `store.value` during a strong update, so that reading a field logs a warning. */
 function reportedValue<V extends object>({ local }: Plan, value: V): V {
-  const get = (value: object, name: string | symbol): unknown => {
-    const place = local.find(place => place.label === name)
-    if (place !== undefined) weakerReads.read?.(place.label, place.datum.guarantee)
-    return Reflect.get(value, name)
+  const report = (name: string): void => {
+    const field = local.find(({ label }) => label === name)
+    if (field !== undefined) weakerReads.read?.(name, field.datum.guarantee)
   }
-  const proxy = proxies.get(value) ?? new Proxy(value, { get })
+  const proxy = proxies.get(value) ?? onAccess(value, report)
   proxies.set(value, proxy)
   return proxy as V
 }
 
-async function synced(context: OpenStore, { deadline, signal }: ReachedOptions = {}): Promise<Outcome<StoreStatus>> {
-  context.assertOpen()
-  checkDeadline(deadline)
+async function synced(context: OpenStore, options: ReachedOptions = {}): Promise<Outcome<StoreStatus>> {
   // A refused connection is retried, so it may still be accepted before the deadline.
-  const isPatient = deadline !== undefined || signal !== undefined
+  const isPatient = options.deadline !== undefined || options.signal !== undefined
   let isAnswered: (() => boolean) | undefined
-  return context.waiters.wait<StoreStatus>({
+  return waitFor<StoreStatus>(context, options, {
     check() {
       if (context.imports?.isWaiting()) return undefined
       isAnswered ??= ownChanges(context)
@@ -191,18 +182,16 @@ async function synced(context: OpenStore, { deadline, signal }: ReachedOptions =
       return isStranded ? failed('Changes have not reached the server, and this store has no peers.') : undefined
     },
     over(reason) {
-      const { from, missing } = context.firstSync()
+      const { from, missing, isDone } = context.firstSync()
       if (from === undefined) return failed(`No peer has responded.${context.refusal()} ${reason}`)
       const problem = context.refusals.problem()
       if (problem !== undefined) return failed(`The connection is refused: ${sentence(problem)} ${reason}`)
-      if (context.firstSync().isDone)
+      if (isDone)
         return failed(`${countPending(context.state(), context.plan)} changes have not reached the server. ${reason}`)
       const isNewer = context.status().peers[from]?.needsUpgrade === true
       const why = isNewer ? ' They use a newer schema. Update this application.' : ''
       return failed(`${missing} writes of ${from} have not arrived.${why} ${reason}`)
     },
-    deadline,
-    signal,
   })
 }
 
@@ -217,27 +206,23 @@ const answerMs = 2000
 function ownChanges(context: OpenStore): () => boolean {
   const before = classes.map(of => shownOf(context.state(), of).seen)
   let isLate = false
-  let isWaiting = false
+
+  const giveUp = (): void => {
+    isLate = true
+    context.waiters.settle()
+  }
+  const startTimer = once(() => context.clock.after(answerMs, giveUp, false))
   return () => {
     const state = context.state()
     if (awaitsServer(state))
       return classes.every((of, i) => contextsDisjoint(before[i] as CausalContext, unsentDots(state, context.plan, of)))
     const { from = '' } = context.firstSync()
     const isAcknowledged = classes.every((of, i) => {
-      const peer = context.state()[of].sync.peers.get(from)
+      const peer = state[of].sync.peers.get(from)
       return peer === undefined || contextLeq(before[i] as CausalContext, knownBy(state, of, from, peer.seen))
     })
     if (isAcknowledged || isLate || !context.currentNode().peers.names.has(from)) return true
-    if (!isWaiting)
-      context.clock.after(
-        answerMs,
-        () => {
-          isLate = true
-          context.waiters.settle()
-        },
-        false,
-      )
-    isWaiting = true
+    startTimer()
     return false
   }
 }
@@ -249,7 +234,7 @@ function membersOf(context: StoreContext): StoreMembers {
     options: AskOptions = {},
   ): Promise<Outcome<StoreMembersValue>> => {
     // The members are a register of strong data.
-    const missing = [strongCode, features.members].filter(code => !code.isLoaded())
+    const missing = notLoaded([strongCode, features.members])
     const left = missing.length === 0 ? ok(options) : await loadWithin(context, missing, options)
     return left.kind === 'ok' ? features.members.get().changeMembers(context, add, remove, left.value) : left
   }
@@ -269,18 +254,17 @@ function membersOf(context: StoreContext): StoreMembers {
 /** Loads the code of an operation within its deadline. Resolves to its options with the time that is left. */
 async function loadWithin(
   context: StoreContext,
-  missing: readonly Lazy<unknown>[],
+  missing: readonly Loadable[],
   options: AskOptions,
 ): Promise<Outcome<AskOptions>> {
   context.assertOpen()
-  const { deadline, signal, operation } = options
+  const { deadline, operation } = options
   const endMs = deadline === undefined ? undefined : context.clock.monotonicMs() + duration(deadline)
-  const over = (reason: string): Outcome<never> =>
-    operation === undefined ? failed(reason) : unknown(operation, reason)
+  const over = (reason: string) => notStarted(operation, reason)
   const left = (): AskOptions =>
     endMs === undefined ? options : { ...options, deadline: Math.max(0, endMs - context.clock.monotonicMs()) }
   let outcome: Outcome<AskOptions> | undefined
-  void Promise.all(missing.map(code => code.load()))
+  void loadAll(missing)
     .then(
       () => ok(left()),
       (error: Error) => over(error.message),
@@ -289,5 +273,5 @@ async function loadWithin(
       outcome = result
       context.waiters.settle()
     })
-  return context.waiters.wait({ check: () => outcome, over, deadline, signal })
+  return waitFor(context, options, { check: () => outcome, over })
 }

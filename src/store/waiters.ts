@@ -2,8 +2,10 @@
  * The pending promises of a store, such as receipts and operations. Each has a condition, checked after every batch of
  * events.
  */
+
 import { type Duration, duration } from '../core/base/duration'
-import type { Outcome } from '../core/base/outcome'
+import type { OperationId } from '../core/base/operation-id'
+import { failed, type Outcome, unknown } from '../core/base/outcome'
 import { sharedListener } from '../core/base/shared-listener'
 import type { AbortSignalLike } from '../quorum/protocols/run-operation'
 import { FewMap, FewSet } from './few'
@@ -50,8 +52,11 @@ export class Waiters {
   readonly #all = new FewSet<Waiting>()
   #byBound: FewMap<Bound, FewSet<Waiting>> | undefined
   #release: (() => void) | undefined
+  readonly #clock: Clock
 
-  constructor(private readonly clock: Clock) {}
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
 
   wait<T>({ check, over, deadline, signal, bound = usualBound }: Wait<T>): Promise<Outcome<T>> {
     return new Promise(resolve => {
@@ -72,7 +77,7 @@ export class Waiters {
       const aborted = () => waiting.end('The signal was aborted.')
       const ms = deadline === undefined ? undefined : duration(deadline)
       const late = () => done(check() ?? over(`Timed out after ${ms} ms.`))
-      const cancel = ms === undefined ? undefined : this.clock.after(ms, late, true)
+      const cancel = ms === undefined ? undefined : this.#clock.after(ms, late, true)
       let unsubscribe: (() => void) | undefined
       all.add(waiting)
       alike.add(waiting)
@@ -99,7 +104,7 @@ export class Waiters {
 
   #hold(): void {
     this.#release?.()
-    this.#release = this.#all.size === 0 ? undefined : this.clock.after(holdMs, () => this.#hold(), true)
+    this.#release = this.#all.size === 0 ? undefined : this.#clock.after(holdMs, () => this.#hold(), true)
   }
 }
 
@@ -107,3 +112,7 @@ export class Waiters {
 export function checkDeadline(deadline: Duration | undefined): void {
   if (deadline !== undefined) duration(deadline)
 }
+
+/** The outcome of an operation that never started. A retry is `unknown`, since its first attempt may have succeeded. */
+export const notStarted = (retried: OperationId | undefined, reason: string): Outcome<never> =>
+  retried === undefined ? failed(reason) : unknown(retried, reason)

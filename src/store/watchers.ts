@@ -44,9 +44,12 @@ interface Group {
 export class Watchers {
   readonly #groups = new FewSet<Group>()
   #hasHadSync = false
+  readonly #onError: (error: unknown) => void
 
   /** @param onError receives what a listener throws. The other listeners are still called. */
-  constructor(private readonly onError: (error: unknown) => void) {}
+  constructor(onError: (error: unknown) => void) {
+    this.#onError = onError
+  }
 
   watch<T>(read: () => T): Watched<T> {
     // Most of what can be watched never is.
@@ -98,7 +101,7 @@ export class Watchers {
         try {
           each.listener(value)
         } catch (error) {
-          this.onError(error)
+          this.#onError(error)
         }
       }
   }

@@ -8,7 +8,7 @@ import { action, actionsOf, callsOf, open, rulesOf } from 'meldkit/store'
 import { broadcastChannel } from 'meldkit/transport/broadcast-channel'
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
-import { storeContexts } from '../../src/store/verbs'
+import { storeContexts } from '../../src/store/context'
 import { A1, actions, callsTo, contentOf, empty, holdMs, oneSale, queue, schema, type World, withShop } from './shop'
 
 const day = 24 * 60 * 60 * 1000

@@ -1,9 +1,8 @@
 /** The part that answers calls in a store without actions. */
 
-import { send } from '../../node/effects'
 import type { Part } from '../../node/part'
 import { isFollowUp } from './ids'
-import { type ActionsMessage, actionsCodec, type CallsMessage, doubt, failure } from './messages'
+import { type ActionsMessage, actionsCodec, doubt, failure, sendAnswers } from './messages'
 
 const reason = 'The server has no actions. Pass the option actions to rooms or open.'
 
@@ -20,7 +19,7 @@ export function absentPart(): Part<{ hadActions: boolean }, ActionsMessage> {
       // until the server has actions again.
       if (ask === undefined || isFollowUp(ask.operation) || (context.hadActions && ask.isQueued)) return
       const answers = [{ operation: ask.operation, ...(context.hadActions ? doubt : failure)(reason) }]
-      send<CallsMessage>(context, from, { to: 'calls', answers, dots: undefined, handed: undefined })
+      sendAnswers(context, from, answers)
     },
   }
 }

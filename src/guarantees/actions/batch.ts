@@ -7,24 +7,32 @@
 
 import { emptyContext } from '../../clocks/causal-context'
 import { show } from '../../core/base/error'
-import { champEach, champGet, emptyChamp } from '../../core/collections/champ'
-import { send } from '../../node/effects'
+import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { isAlone, votersOf } from '../../node/members'
 import { classes } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
 import type { Mutable } from '../../node/part'
 import { rowsHooks } from '../../node/rows/hooks'
+import { byClass } from '../../schema/schema'
 import { abstains } from '../membership/operations'
 import { releaseRegisters } from '../strong/direct'
-import { addFollowUp, endFollowUp, type FollowUp, type FollowUps, type Invocation, withOutgoing } from './follow-ups'
+import { addFollowUp, endFollowUp, type FollowUp, type FollowUps, type Invocation } from './follow-ups'
 import { isFollowUp } from './ids'
-import { type Ask, bytesIn, type CallsMessage, doubt, failure, type Result, valueBytesMax } from './messages'
+import { type Ask, bytesIn, doubt, failure, type Result, sendAnswers, valueBytesMax } from './messages'
 import { changedRegisters } from './registers'
 import { findResult, forgetExpired, hasCaller, type KeptResult, keepResult, type Results, saveResults } from './results'
 import { type Draft, draftOf, runAction } from './run'
 import { withoutFirst } from './schedule'
 import { publishStaged, writeStaged } from './staging'
-import type { ActionsContext, ActionsSettings, ActionsState, CallerRights, Reply, Staged } from './state'
+import {
+  type ActionsContext,
+  type ActionsSettings,
+  type ActionsState,
+  type CallerRights,
+  type Reply,
+  type Staged,
+  updateActions,
+} from './state'
 import { takeCalls } from './waiting'
 
 /** The maximum number of calls in a batch, and of follow-ups. It bounds how long a batch blocks the process. */
@@ -65,7 +73,7 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
     const reply = replies.get(from) ?? { answers: [], hasEdits: false }
     const result = answer(batch, rights, ask, reply)
     if (result === undefined) return false
-    reply.answers.push({ operation: ask.operation, kind: result.kind, value: result.value })
+    reply.answers.push({ operation: ask.operation, ...result })
     replies.set(from, reply)
     return true
   })
@@ -76,7 +84,7 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
   if (context.token > token)
     for (const of of classes) writeStaged(context, settings.replicated[of], replicas[of], deltas[of])
   releaseRegisters(context, settings.keys, changedRegisters(registers))
-  const before = { results: context.actions.results, followUps: context.actions.followUps }
+  const before = context.actions
   const staged: Staged = { token: context.token, deltas, replies, ended, before }
   context.actions = { ...state, staged }
   if (staged.token <= context.saved) publish(context, settings, staged)
@@ -94,7 +102,7 @@ function run(batch: Batch, invocation: Invocation, user: Ask['user'], isLimited:
 /** Ends the follow-ups that other rooms have answered, and returns them. Then it starts those that are due. */
 function runFollowUps(batch: Batch, state: Mutable<ActionsState>): readonly FollowUp[] {
   const { context, followUps } = batch
-  const [ended, outgoing]: [FollowUp[], FollowUp[]] = [[], []]
+
   const answered: [FollowUp, Result][] = []
   champEach(state.answered, (result, operation) => {
     const followUp = champGet(followUps.outgoing, operation)
@@ -107,15 +115,11 @@ function runFollowUps(batch: Batch, state: Mutable<ActionsState>): readonly Foll
     due.push(followUps.scheduled.item)
     followUps.scheduled = withoutFirst(followUps.scheduled)
   }
-  for (const [followUp, result] of answered.sort(([a], [b]) => a.order - b.order)) {
-    finish(batch, followUp, result)
-    ended.push(followUp)
-  }
+  for (const [followUp, result] of answered.sort(([a], [b]) => a.order - b.order)) finish(batch, followUp, result)
   for (const followUp of due)
     if (followUp.room === undefined) finish(batch, followUp, run(batch, followUp, followUp.user, false))
-    else outgoing.push(followUp)
-  followUps.outgoing = withOutgoing(followUps, outgoing, []).outgoing
-  return ended
+    else followUps.outgoing = champSet(followUps.outgoing, followUp.operation, followUp)
+  return answered.map(([followUp]) => followUp)
 }
 
 /** Nobody waits for a follow-up, so a failure that `orElse` does not handle goes to `onError`. */
@@ -179,13 +183,14 @@ function shownTo(rights: CallerRights, { result, action, owner, read }: KeptResu
 /** Makes a batch visible, once it is saved. */
 export function publish(context: ActionsContext, settings: ActionsSettings, { deltas, replies, ended }: Staged): void {
   for (const of of classes) if (deltas[of] !== undefined) publishStaged(context, settings.replicated[of], deltas[of])
-  const all = { eventual: deltas.eventual?.seen ?? emptyContext(), causal: deltas.causal?.seen ?? emptyContext() }
+  const all = byClass(of => deltas[of]?.seen ?? emptyContext())
   for (const [peer, { answers, hasEdits }] of replies)
     for (let from = 0; from < answers.length; from += answersMax) {
       const [some, dots] = [answers.slice(from, from + answersMax), hasEdits ? all : undefined]
       for (const of of dots ? classes : []) rowsHooks(context)?.mention(context, peer, of, all[of])
-      send<CallsMessage>(context, peer, { to: 'calls', answers: some, dots, handed: undefined })
+      sendAnswers(context, peer, some, dots)
     }
-  const { actions } = context
-  context.actions = { ...actions, staged: undefined, followUps: withOutgoing(actions.followUps, [], ended) }
+  const followUps = { ...context.actions.followUps }
+  for (const { operation } of ended) followUps.outgoing = champDelete(followUps.outgoing, operation)
+  updateActions(context, { staged: undefined, followUps })
 }

@@ -27,6 +27,7 @@ import {
   isDurable,
   loadCalls,
   noCalls,
+  releaseWeight,
   removeEntry,
   setEntry,
   storeEntry,
@@ -40,6 +41,7 @@ import {
   callsCodec,
   failure,
   type Result,
+  sendAnswers,
   windowWeight,
 } from './messages'
 import { routeOf } from './route'
@@ -129,19 +131,18 @@ function take(context: CallsContext, options: NodeOptions, call: Call): void {
 const tabsOf = ({ outbox }: StepContext): readonly string[] =>
   outbox.role === 'follower' ? [...outbox.contacts].flatMap(([name, { event }]) => (event.isTab ? [name] : [])) : []
 
-function tell(context: CallsContext, tab: string, { ask, result }: Entry): void {
+function sendToTab(context: CallsContext, tab: string, { ask, result }: Entry): void {
   const answers = result === undefined ? [] : [{ operation: ask.operation, ...result }]
-  send<CallsMessage>(context, tab, { to: 'calls', answers, dots: undefined, handed: result ? undefined : ask })
+  sendAnswers(context, tab, answers, undefined, result ? undefined : ask)
 }
 
 function finish(context: CallsContext, options: NodeOptions, entry: Entry, result: Result): void {
-  const { calls } = context
-  if (entry.result === undefined && entry.position < calls.unsent) calls.sentWeight -= entry.weight
+  releaseWeight(context, entry)
   const finished = { ...entry, ask: { ...entry.ask, args: undefined }, after: undefined, result }
   if (isDurable(entry) && !options.isVolatile) storeEntry(context, finished)
   else setEntry(context, finished)
   if (entry.isShared && isDurable(entry) && result.kind !== 'unknown')
-    for (const tab of tabsOf(context)) tell(context, tab, finished)
+    for (const tab of tabsOf(context)) sendToTab(context, tab, finished)
 }
 
 function takeAnswers(context: CallsContext, options: NodeOptions, answers: readonly Answer[]): void {
@@ -176,12 +177,12 @@ const hasEdits = (context: StepContext, { dots }: CallsMessage): boolean =>
 function receiveHanded(context: CallsContext, options: NodeOptions, tab: string, ask: Ask): void {
   const known = entryOf(context.calls, ask.operation)
   const call = { ask, timeMs: context.moment.wallMs, isShared: true, isSent: true, result: undefined }
-  if (known?.result !== undefined && known.result.kind !== 'unknown') tell(context, tab, known)
+  if (known?.result !== undefined && known.result.kind !== 'unknown') sendToTab(context, tab, known)
   else if (ask.mode !== 'look') {
     if (ask.isQueued && (!options.isVolatile || known !== undefined)) take(context, options, call)
   } else if (known !== undefined && known.result === undefined && isDurable(known)) {
     setEntry(context, { ...known, isShared: true })
-    tell(context, tab, known)
+    sendToTab(context, tab, known)
   }
 }
 
@@ -193,20 +194,19 @@ function forget({ calls }: CallsContext, peer: string): void {
 function timerOut(context: CallsContext, options: NodeOptions, name: CallsTimer[1]): void {
   const { calls } = context
   if (name === 'ack') sendToServer(context, undefined)
-  else if (name === 'early')
-    for (const { answers } of takeEarly(context, calls.early.length)) takeAnswers(context, options, answers)
+  else if (name === 'early') takeEarly(context, options, calls.early.length)
   else if (calls.sentWeight === 0 || calls.server === undefined) calls.resends = undefined
   else {
-    calls.resends = (calls.resends ?? 0) + 1
-    setTimer(context, ['calls', 'resend'], resendMs << Math.min(3, calls.resends))
+    scheduleResend(context, (calls.resends ?? 0) + 1)
     if (!context.outbox.contacts.get(calls.server)?.isSlow) rewind(context)
   }
 }
 
-function takeEarly({ calls }: CallsContext, count: number): readonly CallsMessage[] {
-  const { early } = calls
-  calls.early = early.slice(count)
-  return early.slice(0, count)
+/** Applies the first `count` of the results that were waiting for their edits. */
+function takeEarly(context: CallsContext, options: NodeOptions, count: number): void {
+  const { early } = context.calls
+  context.calls.early = early.slice(count)
+  for (const { answers } of early.slice(0, count)) takeAnswers(context, options, answers)
 }
 
 function rewind({ calls }: CallsContext): void {
@@ -235,8 +235,7 @@ function advance(context: CallsContext, options: NodeOptions): void {
   }
   const waits = calls.early.findIndex(message => !hasEdits(context, message))
   if (waits !== 0 && calls.early.length > 0) {
-    for (const { answers } of takeEarly(context, waits < 0 ? calls.early.length : waits))
-      takeAnswers(context, options, answers)
+    takeEarly(context, options, waits < 0 ? calls.early.length : waits)
     if (waits < 0) cancelTimer(context, ['calls', 'early'])
   }
   if (!options.isVolatile) storeCalls(context)
@@ -276,9 +275,11 @@ function handCalls(context: CallsContext, options: NodeOptions, tab: string): vo
   for (; position < calls.end; position++) {
     const entry = champGet(calls.entries, position)
     if (entry === undefined || entry.result !== undefined) continue
-    if (entry.ask.mode !== 'look' && !(options.isVolatile && entry.isShared && isDurable(entry))) continue
-    if (entry.ask.mode !== 'look' && isBehindChanges(context, options, entry, tab)) break
-    tell(context, tab, entry)
+    if (entry.ask.mode !== 'look') {
+      if (!(options.isVolatile && entry.isShared && isDurable(entry))) continue
+      if (isBehindChanges(context, options, entry, tab)) break
+    }
+    sendToTab(context, tab, entry)
   }
   if (position !== calls.unhanded.get(tab)) calls.unhanded = new Map(calls.unhanded).set(tab, position)
 }
@@ -293,7 +294,10 @@ function sendCalls(context: CallsContext, options: NodeOptions): void {
     calls.sentWeight += entry.weight
     sendToServer(context, entry.ask)
   }
-  if (calls.sentWeight === 0 || calls.resends !== undefined) return
-  calls.resends = 0
-  setTimer(context, ['calls', 'resend'], resendMs)
+  if (calls.sentWeight !== 0 && calls.resends === undefined) scheduleResend(context, 0)
+}
+
+function scheduleResend(context: CallsContext, resends: number): void {
+  context.calls.resends = resends
+  setTimer(context, ['calls', 'resend'], resendMs << Math.min(3, resends))
 }

@@ -5,10 +5,9 @@ import { type OperationId, operationIdParts } from '../../core/base/operation-id
 import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
-import type { DataClass } from '../../node/node-message'
-import type { NodeState } from '../../node/node-state'
 import type { Mutable, StepContext } from '../../node/part'
 import { flag, number, optional, recordOf } from '../../node/wire/formats'
+import { byClass } from '../../schema/schema'
 import { isFollowUp } from './ids'
 import { type Ask, askFormat, type CallsMessage, type Dots, type Result, resultFormat, weightOf } from './messages'
 import { encodeRecord, readRecords } from './records'
@@ -67,15 +66,19 @@ export interface WithCalls {
 /** A step with its own copy of the calls, which it changes in place. */
 export type CallsContext = StepContext & { calls: Mutable<Calls> }
 
+const cursorsAt = (position: number) => ({
+  oldest: position,
+  unfinished: position,
+  unstored: position,
+  unsent: position,
+  end: position,
+})
+
 export const noCalls = (): Calls => ({
   entries: emptyChamp(),
   positions: emptyChamp(),
-  oldest: 0,
-  unfinished: 0,
-  unstored: 0,
-  unsent: 0,
+  ...cursorsAt(0),
   unhanded: new Map(),
-  end: 0,
   server: undefined,
   sentWeight: 0,
   resends: undefined,
@@ -124,24 +127,25 @@ export function storeEntry(context: CallsContext, entry: Entry): void {
   setEntry(context, { ...entry, token: persist(context, prefix + entry.ask.operation, encodeRecord(format, entry)) })
 }
 
-function changesOf(node: Pick<NodeState, 'outbox' | DataClass>): Dots {
-  const dotsOf = (of: DataClass) => node.outbox[of].follower?.outbox.dots ?? emptyContext()
-  return { eventual: dotsOf('eventual'), causal: dotsOf('causal') }
-}
-
 /** Appends a call, behind the changes that the store has now. */
 export function addEntry(context: CallsContext, call: Call, position = context.calls.end, token?: number): void {
-  const { ask, timeMs, isShared, isSent, result } = call
-  const after = result === undefined ? changesOf(context) : undefined
-  setEntry(context, { ask, timeMs, isShared, isSent, result, position, after, token, weight: weightOf(ask) })
+  const { ask, result } = call
+  const after =
+    result === undefined ? byClass(of => context.outbox[of].follower?.outbox.dots ?? emptyContext()) : undefined
+  setEntry(context, { ...call, position, after, token, weight: weightOf(ask) })
   context.calls.positions = champSet(context.calls.positions, ask.operation as string, position)
   context.calls.end = position + 1
+}
+
+/** Stops counting a call against the window of calls in flight. */
+export function releaseWeight({ calls }: CallsContext, entry: Entry): void {
+  if (entry.result === undefined && entry.position < calls.unsent) calls.sentWeight -= entry.weight
 }
 
 export function removeEntry(context: CallsContext, entry: Entry): void {
   const { calls } = context
   if (entry.token !== undefined) persist(context, prefix + entry.ask.operation, undefined)
-  if (entry.result === undefined && entry.position < calls.unsent) calls.sentWeight -= entry.weight
+  releaseWeight(context, entry)
   calls.entries = champDelete(calls.entries, entry.position)
   calls.positions = champDelete(calls.positions, entry.ask.operation as string)
 }
@@ -173,8 +177,7 @@ export function loadCalls(context: CallsContext, start: NodeStart): void {
   const found = readRecords(context, start, prefix, format)
   for (const [name, stored] of found) if (stored === undefined) persist(context, prefix + name, undefined)
   const all = found.flatMap(([, stored]) => stored ?? []).sort((a, b) => a.position - b.position)
-  const first = all[0]?.position ?? 0
-  Object.assign(context.calls, { oldest: first, unfinished: first, unstored: first, unsent: first, end: first })
+  Object.assign(context.calls, cursorsAt(all[0]?.position ?? 0))
   for (const stored of all)
     addEntry(context, { ...stored, isSent: true }, Math.max(stored.position, context.calls.end), 0)
 }

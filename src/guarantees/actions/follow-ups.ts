@@ -4,7 +4,7 @@
 
 import type { Json } from '../../codec/value'
 import type { OperationId } from '../../core/base/operation-id'
-import { type Champ, champDelete, champEntries, champSet, emptyChamp } from '../../core/collections/champ'
+import { type Champ, champEntries, emptyChamp } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
 import type { Mutable, StepContext } from '../../node/part'
@@ -85,13 +85,6 @@ export function addFollowUp(context: StepContext, draft: Draft, planned: Planned
 export function endFollowUp(context: StepContext, draft: Draft, { operation, bytes }: FollowUp): void {
   persist(context, followUpPrefix + operation, undefined)
   draft.bytes -= bytes
-}
-
-export function withOutgoing(followUps: FollowUps, added: readonly FollowUp[], ended: readonly FollowUp[]): FollowUps {
-  let { outgoing } = followUps
-  for (const each of added) outgoing = champSet(outgoing, each.operation, each)
-  for (const each of ended) outgoing = champDelete(outgoing, each.operation)
-  return { ...followUps, outgoing }
 }
 
 /** Returns all records, for a backup. */

@@ -15,7 +15,8 @@ import { newName } from '../../store/persistence/own-name'
 import { soon } from '../../store/platform'
 import { patienceMs } from '../../store/reach'
 import type { ReachedOptions } from '../../store/receipt'
-import { checkDeadline } from '../../store/waiters'
+import { alarm } from '../../store/timers'
+import { checkDeadline, notStarted } from '../../store/waiters'
 import { absentPart } from './absent-part'
 import { type Calls, type Entry, entriesFrom, entryOf, type WithCalls } from './calls'
 import { type CallsRequest, callsPart } from './calls-part'
@@ -41,7 +42,7 @@ export interface Caller {
 
 /** How long a call waits for its server if it was sent before, or if the two are still comparing their data. */
 const reconnectMs = 30_000
-const lookMs = 50
+const pollMs = 50
 
 const none: readonly PendingCall[] = /* @__PURE__ */ Object.freeze([])
 
@@ -53,7 +54,8 @@ function newCaller(context: StoreContext): Caller {
   const callers = new Map<boolean, { name: string; startMs: number; count: number }>()
   let [entries, pending]: [Calls['entries'] | undefined, readonly PendingCall[]] = [undefined, none]
 
-  let isLooking = false
+  /** Transports emit no event for a failed connection attempt, so waiting calls poll them on one shared timer. */
+  const recheck = alarm(clock, () => waiters.settle())
 
   const callsNow = (): Calls | undefined => context.state<Partial<WithCalls>>().calls
   const request = (asked: CallsRequest): void =>
@@ -101,15 +103,9 @@ function newCaller(context: StoreContext): Caller {
     return entry?.isSent === false ? failed(reason) : unknown(operation, reason)
   }
 
-  /** Transports emit no event for a failed connection attempt, so waiting calls poll them on one shared timer. */
-  function lookLater(): void {
-    if (isLooking) return
-    isLooking = true
-    const look = (): void => {
-      isLooking = false
-      waiters.settle()
-    }
-    clock.after(lookMs, look, false)
+  function unanswered(): readonly Entry[] {
+    const calls = callsNow()
+    return calls ? [...entriesFrom(calls, calls.unfinished)].filter(({ result }) => result === undefined) : []
   }
 
   function wait(ask: Ask, { deadline, signal }: ReachedOptions): Promise<Outcome<unknown>> {
@@ -123,7 +119,7 @@ function newCaller(context: StoreContext): Caller {
       if (route.server !== undefined || (deadline !== undefined && !route.isFinal)) return undefined
       const waitedMs = clock.monotonicMs() - (awayMs as number)
       if (route.isFinal || waitedMs >= limitMs(context, entry?.isSent === true)) return giveUp(ask, '')
-      lookLater()
+      recheck.set(pollMs)
       return undefined
     }
     return waiters.wait({ check, over: why => giveUp(ask, why), deadline, signal })
@@ -141,10 +137,8 @@ function newCaller(context: StoreContext): Caller {
         return `${action}: the arguments have ${bytesIn(args)} bytes, and a call carries at most ${valueBytesMax}. Keep large data in a field.`
       })
       if (operation !== undefined) checkOperation(action, operation)
-      if (signal?.aborted) {
-        const reason = 'The signal was aborted before the call started.'
-        return Promise.resolve(operation === undefined ? failed(reason) : unknown(operation, reason))
-      }
+      if (signal?.aborted)
+        return Promise.resolve(notStarted(operation, 'The signal was aborted before the call started.'))
       const isQueued = otherwise === 'queue'
       if (isQueued) context.beforeQueuedCall?.()
       const ask: Ask = {
@@ -169,8 +163,8 @@ function newCaller(context: StoreContext): Caller {
       if (calls === undefined || calls.entries === entries) return pending
       entries = calls.entries
       const before = new Map(pending.map(each => [each.operation, each]))
-      const now = [...entriesFrom(calls, calls.unfinished)]
-        .filter(({ ask, result }) => ask.mode === 'run' && result === undefined)
+      const now = unanswered()
+        .filter(({ ask }) => ask.mode === 'run')
         .map(
           ({ ask: { operation, action, args }, timeMs }) =>
             before.get(operation) ?? { operation, action, args, timeMs },
@@ -178,11 +172,7 @@ function newCaller(context: StoreContext): Caller {
       if (now.length !== pending.length || now.some((each, i) => each !== pending[i])) pending = Object.freeze(now)
       return pending
     },
-    countQueued() {
-      const calls = callsNow()
-      const open = calls ? [...entriesFrom(calls, calls.unfinished)] : []
-      return open.filter(({ ask, result }) => ask.isQueued && result === undefined).length
-    },
+    countQueued: () => unanswered().filter(({ ask }) => ask.isQueued).length,
     acknowledge: operation => request({ kind: 'acknowledge', operation }),
   }
 }

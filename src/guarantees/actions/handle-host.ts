@@ -7,12 +7,11 @@ import type { OwnPart } from '../../node/node'
 import type { Part } from '../../node/part'
 import { everything, type Grant } from '../../store/connections/grant'
 import type { NodeInstance, StoreContext } from '../../store/context'
-import { features } from '../../store/features'
-import type { OpenStore } from '../../store/open-store'
 import { membersFor } from '../../store/persistence/own-name'
-import { roomNameIn } from '../../store/persistence/own-room'
+import { type OwnRoom, roomNameIn } from '../../store/persistence/own-room'
 import { fieldsWith, shownFields } from '../../store/plan'
 import { withProofs } from '../recovery/proofs'
+import { callsCode } from '../runtimes'
 import { digestOf } from '../strong/results'
 import { actionsPart, type RunMessage } from './part'
 import type { ActionsHost, CallerRights } from './state'
@@ -30,7 +29,7 @@ export const roomLinks: WeakMap<object, RoomLink> = /* @__PURE__ */ new WeakMap(
 
 /** Resolves once the codecs of calls are loaded too. */
 export async function loaded(): Promise<{ readonly serve: typeof serve }> {
-  await features.calls.load()
+  await callsCode.load()
   return { serve }
 }
 
@@ -72,7 +71,13 @@ function checkPlace({ plan, options }: StoreContext, name: string): void {
 /** @throws InvariantError `argument` if the options of the store do not allow actions. */
 function serve(
   definitions: ActionsHost['definitions'],
-  { host: context, name, peers, shell, disk }: NodeInstance & { readonly host: OpenStore },
+  {
+    host: context,
+    name,
+    peers,
+    shell,
+    disk,
+  }: NodeInstance & { readonly host: StoreContext & { readonly supervisor: OwnRoom } },
 ): OwnPart {
   const { plan, options } = context
   const link = options.peers && roomLinks.get(options.peers)

@@ -2,14 +2,15 @@
 
 import { checkValue } from '../../codec/check-value'
 import { invariant, named, show } from '../../core/base/error'
+import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
-import { failed, type Outcome, unknown } from '../../core/base/outcome'
-import type { StoreContext } from '../../store/context'
-import { features } from '../../store/features'
+import type { Outcome } from '../../core/base/outcome'
+import { type StoreContext, storeContexts } from '../../store/context'
 import type { ReachedOptions } from '../../store/receipt'
 import type { StoreStatus } from '../../store/status/status'
-import { storeContexts } from '../../store/verbs'
+import { notStarted } from '../../store/waiters'
 import type { Subscribe } from '../../store/watchers'
+import { callsCode } from '../runtimes'
 import type { Action, Actions } from './declared'
 import type { Caller } from './handle-caller'
 import type { CallOptions, PendingCall } from './handle-options'
@@ -41,7 +42,7 @@ export type Calls<A extends Actions> = CallsVerbs<PendingCallOf<A>> & {
   ) => Promise<Outcome<ResultOf<A['byName'][Name]>>>
 }
 
-const made = /* @__PURE__ */ new WeakMap<StoreContext, object>()
+const callsIn = /* @__PURE__ */ memoByIdentity(newCalls)
 
 /**
  * Returns the functions that call the actions of a store's server. A store always has the same ones.
@@ -69,32 +70,30 @@ const made = /* @__PURE__ */ new WeakMap<StoreContext, object>()
 export function callsOf<A extends Actions>(store: { readonly status: () => StoreStatus }): Calls<A> {
   const context = storeContexts.get(store?.status)
   invariant(context !== undefined, 'argument', () => `callsOf: expected an open store, got ${show(store)}.`)
-  if (!made.has(context)) made.set(context, newCalls(context))
-  return made.get(context) as Calls<A>
+  return callsIn(context) as Calls<A>
 }
 
 function newCalls(context: StoreContext): object {
-  const { calls: code } = features
   const none: readonly PendingCall[] = []
   let loading = 0
 
   /** Calls keep their order while the code loads. */
   async function use<T>(work: (caller: Caller) => Promise<Outcome<T>>, id?: OperationId): Promise<Outcome<T>> {
-    if (loading > 0 || !code.isLoaded()) {
+    if (loading > 0 || !callsCode.isLoaded()) {
       loading++
       try {
-        await code.load()
+        await callsCode.load()
       } catch (error) {
-        return id === undefined ? failed((error as Error).message) : unknown(id, (error as Error).message)
+        return notStarted(id, (error as Error).message)
       } finally {
         loading--
       }
     }
-    return work(code.get().callerFor(context))
+    return work(callsCode.get().callerFor(context))
   }
 
   const pending = (): readonly PendingCall[] => {
-    const now = code.isLoaded() ? code.get().callerFor(context).pending() : none
+    const now = callsCode.isLoaded() ? callsCode.get().callerFor(context).pending() : none
     return now.length === 0 ? none : now
   }
   const known: Record<string, unknown> = Object.assign(Object.create(null), {
@@ -116,7 +115,7 @@ function newCalls(context: StoreContext): object {
       return use(caller => caller.call(action, args, { ...options, user }), options.operation)
     }
   // A page that goes offline later needs the code for its first queued call.
-  code.load().catch(() => {})
+  callsCode.load().catch(() => {})
   return new Proxy(known, {
     get(_, name) {
       if (name === 'pending') return pending()

@@ -6,8 +6,9 @@ import { sizeOfValue } from '../../codec/size-writer'
 import type { Json } from '../../codec/value'
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
+import { send } from '../../node/effects'
 import type { DataClass } from '../../node/node-message'
-import type { MessageCodec } from '../../node/part'
+import type { MessageCodec, StepContext } from '../../node/part'
 import { readText, writeText } from '../../node/wire/blobs'
 import { type Format, flag, listOf, oneOf, optional, recordOf } from '../../node/wire/formats'
 import { isCallId } from './ids'
@@ -51,6 +52,16 @@ export interface CallsMessage {
   readonly answers: readonly Answer[]
   readonly dots: Dots | undefined
   readonly handed: Ask | undefined
+}
+
+export function sendAnswers(
+  step: StepContext,
+  peer: string,
+  answers: readonly Answer[],
+  dots?: Dots,
+  handed?: Ask,
+): void {
+  send<CallsMessage>(step, peer, { to: 'calls', answers, dots, handed })
 }
 
 /** The maximum size of arguments, and of a result. */

@@ -11,7 +11,14 @@ import { followUpRecords, loadFollowUps, noFollowUps } from './follow-ups'
 import { isFollowUp } from './ids'
 import type { ActionsMessage, Result } from './messages'
 import { acknowledge, loadResults, noResults, resultRecords, saveResults } from './results'
-import type { ActionsContext, ActionsHost, ActionsSettings, ActionsState, WithActions } from './state'
+import {
+  type ActionsContext,
+  type ActionsHost,
+  type ActionsSettings,
+  type ActionsState,
+  updateActions,
+  type WithActions,
+} from './state'
 import { addCall, dropCalls } from './waiting'
 
 /**
@@ -44,17 +51,16 @@ export function actionsPart(
     requests: ['answered', 'save'],
     initial: { actions: emptyState() },
     start(context, event) {
-      const loaded = { results: loadResults(context, event), followUps: loadFollowUps(context, event) }
-      context.actions = { ...context.actions, ...loaded }
+      updateActions(context, { results: loadResults(context, event), followUps: loadFollowUps(context, event) })
     },
     request(context, { request }) {
       const { actions } = context
       // Acknowledgements wait for a write that is needed anyway.
-      if (request.kind === 'save') context.actions = { ...actions, results: saveResults(context, actions.results) }
+      if (request.kind === 'save') updateActions(context, { results: saveResults(context, actions.results) })
       else if (champGet(actions.followUps.outgoing, request.operation as string) !== undefined) {
         const isEnding = actions.staged?.ended.some(({ operation }) => operation === request.operation)
         if (!isEnding)
-          context.actions = { ...actions, answered: champSet(actions.answered, request.operation, request.result) }
+          updateActions(context, { answered: champSet(actions.answered, request.operation, request.result) })
       }
     },
     message(context: ActionsContext, from, message) {
@@ -62,7 +68,7 @@ export function actionsPart(
       else if (isReady(context, settings)) runBatch(context, settings)
     },
     timer(context) {
-      context.actions = { ...context.actions, timedMs: undefined }
+      updateActions(context, { timedMs: undefined })
     },
     saved(context: ActionsContext, token) {
       const { staged } = context.actions
@@ -77,7 +83,7 @@ export function actionsPart(
       const { followUps, timedMs } = context.actions
       const atMs = followUps.scheduled?.atMs
       if (atMs !== undefined && atMs !== timedMs && atMs > context.moment.wallMs) {
-        context.actions = { ...context.actions, timedMs: atMs }
+        updateActions(context, { timedMs: atMs })
         setTimer(context, ['actions'], Math.min(timerMsMax, atMs - context.moment.wallMs))
       }
       const { outgoing } = (before as unknown as WithActions).actions.followUps
@@ -133,7 +139,7 @@ function forget(context: WithActions, peer: string): void {
 /** Returns true if calls or follow-ups wait for a batch. */
 function hasWork(context: ActionsContext, settings: ActionsSettings): boolean {
   const { waiting, unseen, end, answered, followUps } = context.actions
-  const isDue = answered.size > 0 || (followUps.scheduled?.atMs ?? Number.POSITIVE_INFINITY) <= context.moment.wallMs
+  const isDue = answered.size > 0 || (followUps.scheduled?.atMs ?? Infinity) <= context.moment.wallMs
   if ((waiting.size === 0 && !isDue) || settings.isStopped()) return false
   return pauseOf(context) === undefined || unseen < end
 }

@@ -103,11 +103,15 @@ function put(draft: Draft, key: string, bytes: Uint8Array | null): void {
   draft.unsaved = champSet(draft.unsaved, key, bytes)
 }
 
+function scheduleExpiry(draft: Draft, name: string): void {
+  draft.expiries = withItem(draft.expiries, name, startOf(name) + rememberedMs)
+}
+
 function callerIn(draft: Draft, name: string): Caller {
   const known = champGet(draft.callers, name)
   if (known !== undefined) return known
   draft.bytes += entryBytes
-  draft.expiries = withItem(draft.expiries, name, startOf(name) + rememberedMs)
+  scheduleExpiry(draft, name)
   return { floor: 0, results: emptyChamp() }
 }
 
@@ -137,7 +141,7 @@ export function acknowledge(draft: Draft, operation: OperationId): void {
   if (caller === undefined || number <= caller.floor) return
   raiseFloor(draft, name, number)
   // `forgetExpired` skips unacknowledged follow-ups, so the expiry is scheduled again.
-  if (isFollowUp(name)) draft.expiries = withItem(draft.expiries, name, startOf(name) + rememberedMs)
+  if (isFollowUp(name)) scheduleExpiry(draft, name)
 }
 
 function raiseFloor(draft: Draft, name: string, floor: number): void {

@@ -11,6 +11,7 @@ import { bytesOf, itemProblem } from '../../node/sync/item-size'
 import { change } from '../../replica/change'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
+import { byClass } from '../../schema/schema'
 import { type AnyCrdt, fieldView } from '../../types/contract'
 import type { StructState } from '../../types/struct'
 import type { Invocation, Planned } from './follow-ups'
@@ -33,7 +34,7 @@ export function draftOf(context: ActionsContext): Draft {
   const copy = (of: DataClass): Replica<AnyCrdt> =>
     replicaOf(writerIn(context, of, context.life + 1), context[of].sync.replica, emptyDeltaLog())
   return {
-    replicas: { eventual: copy('eventual'), causal: copy('causal') },
+    replicas: byClass(copy),
     deltas: {},
     registers: registersOf(context),
     elsewhere: {},
@@ -49,7 +50,7 @@ export interface Ran {
 
 /** The edits of one action, before the size limits are checked. */
 interface Edits {
-  readonly classes: { [Of in DataClass]?: readonly [Replica<AnyCrdt>, Delta<AnyCrdt>] }
+  readonly classes: (readonly [of: DataClass, after: Replica<AnyCrdt>, delta: Delta<AnyCrdt>])[]
   readonly strong: FieldEdit[]
 }
 
@@ -208,7 +209,7 @@ function withEdits(
   draft: Draft,
   work: (edit: object) => void,
 ): Edits {
-  const edits: Edits = { classes: {}, strong: [] }
+  const edits: Edits = { classes: [], strong: [] }
   const mutators = new Map<ActionField | DataClass, unknown>()
   const edit = byField(context, settings, field =>
     field.of === undefined ? mutators.get(field) : Reflect.get(mutators.get(field.of) as object, field.label),
@@ -230,7 +231,7 @@ function withEdits(
     }
     if (typeof scope === 'string') {
       const made = change(settings.replicated[scope].type, draft.replicas[scope], recipe, options)
-      if (made[0] !== draft.replicas[scope]) edits.classes[scope] = made
+      if (made[0] !== draft.replicas[scope]) edits.classes.unshift([scope, ...made])
       return
     }
     const made = editStrong(draft.registers, scope, recipe)
@@ -243,9 +244,7 @@ function withEdits(
 /** Throws if the edits exceed a limit. Returns about the bytes that they add. */
 function checkEdits(context: ActionsContext, { replicated }: ActionsSettings, draft: Draft, edits: Edits): number {
   let growth = edits.strong.reduce((sum, { bytes }) => sum + bytes / 2, 0)
-  for (const of of classes) {
-    const [after, delta] = edits.classes[of] ?? []
-    if (after === undefined || delta === undefined) continue
+  for (const [of, after, delta] of edits.classes) {
     const { type } = replicated[of]
     draft.elsewhere[of] ??= elsewhere(context, of)
     const grown = { type, before: draft.replicas[of], after, delta, elsewhere: draft.elsewhere[of] }
@@ -261,12 +260,10 @@ function checkEdits(context: ActionsContext, { replicated }: ActionsSettings, dr
  */
 function keepEdits({ replicated }: ActionsSettings, draft: Draft, edits: Edits): boolean {
   keepStrong(draft.registers, edits.strong)
-  for (const of of classes) {
-    const [after, delta] = edits.classes[of] ?? []
-    if (after === undefined || delta === undefined) continue
+  for (const [of, after, delta] of edits.classes) {
     const earlier = draft.deltas[of]
     draft.replicas[of] = after
     draft.deltas[of] = earlier === undefined ? delta : merge(replicated[of].type, earlier, delta)
   }
-  return classes.some(of => edits.classes[of] !== undefined)
+  return edits.classes.length > 0
 }

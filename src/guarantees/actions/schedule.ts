@@ -18,7 +18,7 @@ function merged<Item>(a: Schedule<Item>, b: Schedule<Item>): Schedule<Item> {
   if (b.atMs < a.atMs || (b.atMs === a.atMs && b.order < a.order)) return merged(b, a)
   const rest = merged(a.right, b)
   const [left, right] = (a.left?.rank ?? 0) < (rest?.rank ?? 0) ? [rest, a.left] : [a.left, rest]
-  return { atMs: a.atMs, order: a.order, item: a.item, rank: (right?.rank ?? 0) + 1, left, right }
+  return { ...a, rank: (right?.rank ?? 0) + 1, left, right }
 }
 
 export const withItem = <Item>(schedule: Schedule<Item>, item: Item, atMs: number, order = 0): Schedule<Item> =>

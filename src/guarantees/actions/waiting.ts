@@ -10,9 +10,11 @@ type Draft = Mutable<ActionsState>
 /** A weight counts 4 KB for each call, of which it takes a fraction in memory. */
 const bytesOf = ({ weight }: Waiting): number => 2 * (weight - 3900)
 
+const loadOf = ({ loads }: Draft, peer: string): Load => champGet(loads, peer) ?? { positions: emptyChamp(), weight: 0 }
+
 /** Drops a call that waits already, and those beyond twice a caller's window. The caller sends them again. */
 export function addCall(draft: Draft, from: string, ask: Ask): void {
-  const { positions, weight: before } = champGet(draft.loads, from) ?? { positions: emptyChamp(), weight: 0 }
+  const { positions, weight: before } = loadOf(draft, from)
   const waiting = { from, ask, weight: weightOf(ask) }
   if (before > 2 * windowWeight || champGet(positions, ask.operation as string) !== undefined) return
   const load = { positions: champSet(positions, ask.operation as string, draft.end), weight: before + waiting.weight }
@@ -24,7 +26,7 @@ export function addCall(draft: Draft, from: string, ask: Ask): void {
 function remove(draft: Draft, position: number): void {
   const waiting = champGet(draft.waiting, position) as Waiting
   const { from, ask } = waiting
-  const load = champGet(draft.loads, from) as Load
+  const load = loadOf(draft, from)
   const left = { positions: champDelete(load.positions, ask.operation as string), weight: load.weight - waiting.weight }
   draft.loads = left.positions.size === 0 ? champDelete(draft.loads, from) : champSet(draft.loads, from, left)
   draft.waiting = champDelete(draft.waiting, position)
@@ -48,6 +50,5 @@ export function takeCalls(draft: Draft, isPaused: boolean, count: number, end: (
 }
 
 export function dropCalls(draft: Draft, peer: string): void {
-  const load = champGet(draft.loads, peer)
-  if (load !== undefined) champEach(load.positions, position => remove(draft, position))
+  champEach(loadOf(draft, peer).positions, position => remove(draft, position))
 }

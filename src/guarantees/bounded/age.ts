@@ -2,12 +2,14 @@
  * Computes the maximum staleness of a node's data from the members' answers to its polls. `part.ts` sends the polls.
  */
 
-import { type CausalContext, countDots, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { countDots, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import type { Moment } from '../../core/base/protocol'
 import { votersOf } from '../../node/members'
 import type { DataClass } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
 import type { WithAges } from './state'
+
+type PolledNode = Pick<NodeState, 'self' | 'members'> & WithAges & Partial<Pick<NodeState, 'aheadMs'>>
 
 export type Now = Pick<Moment, 'wallMs' | 'monotonicMs'>
 
@@ -26,8 +28,8 @@ const setBackMsMin = 1000
  * Returns true if the wall clock was set back since it led the monotonic clock by `aheadMs`. The machine may also have
  * slept meanwhile, and then neither clock shows the elapsed time.
  */
-export function isSetBack(aheadMs: number, { wallMs, monotonicMs }: Now): boolean {
-  return wallMs - monotonicMs < aheadMs - setBackMsMin
+export function isSetBack(aheadMs: number | undefined, { wallMs, monotonicMs }: Now): boolean {
+  return aheadMs !== undefined && wallMs - monotonicMs < aheadMs - setBackMsMin
 }
 
 /**
@@ -36,29 +38,17 @@ export function isSetBack(aheadMs: number, { wallMs, monotonicMs }: Now): boolea
  *
  * A sole member is never stale. A node that knows no members cannot prove any age.
  */
-export function ageIn(
-  state: Pick<NodeState, 'self' | 'members'> & WithAges & Partial<Pick<NodeState, 'aheadMs'>>,
-  of: DataClass,
-  now: Now,
-): number | undefined {
+export function ageIn(state: PolledNode, of: DataClass, now: Now): number | undefined {
   const { members, aheadMs } = state
-  if (members.members.length === 0 || (aheadMs !== undefined && isSetBack(aheadMs, now))) return undefined
-  let ageMs = 0
-  for (const name of othersIn(state)) {
-    const at = state.ages[of].members.get(name)?.proven
-    if (at === undefined) return undefined
-    ageMs = Math.max(ageMs, passedMs(at, now))
-  }
-  return ageMs
+  if (members.members.length === 0 || isSetBack(aheadMs, now)) return undefined
+  const ageMs = Math.max(0, ...othersIn(state).map(name => memberAge(state, of, name, now)))
+  return ageMs < Infinity ? ageMs : undefined
 }
 
-/** Returns the other members whose data of `boundMs` ago is proven to have arrived. */
-export function provenBy(state: NodeState & WithAges, of: DataClass, now: Now, boundMs: number): readonly string[] {
-  if (isSetBack(state.aheadMs, now)) return []
-  return othersIn(state).filter(name => {
-    const at = state.ages[of].members.get(name)?.proven
-    return at !== undefined && passedMs(at, now) <= boundMs
-  })
+/** Returns the time since this node last had everything that a member had. Infinite without a valid proof. */
+export function memberAge({ ages, aheadMs }: PolledNode, of: DataClass, name: string, now: Now): number {
+  const at = ages[of].members.get(name)?.proven
+  return at === undefined || isSetBack(aheadMs, now) ? Infinity : passedMs(at, now)
 }
 
 /** Returns the members except this node, including those that are being added. */
@@ -69,10 +59,10 @@ export function othersIn({ self, members }: Pick<NodeState, 'self' | 'members'>)
 /** Counts the writes that members are known to have and this node lacks. O(m w) for m members and w writers. */
 export function missingWrites(state: NodeState & WithAges, of: DataClass): number {
   const { replica, peers } = state[of].sync
-  let missing: CausalContext = { ids: [], values: [] }
+  let missing = emptyContext()
   for (const name of othersIn(state)) {
-    const told = state.ages[of].members.get(name)?.open.at(-1)?.lacking
-    for (const has of [peers.get(name)?.seen, told])
+    const announced = state.ages[of].members.get(name)?.open.at(-1)?.lacking
+    for (const has of [peers.get(name)?.seen, announced])
       if (has !== undefined) missing = joinContexts(missing, subtractContexts(has, replica.seen))
   }
   return countDots(missing)

@@ -10,16 +10,16 @@ import { failed, ok } from '../../core/base/outcome'
 import { weakerReads } from '../../development/weaker-reads'
 import type { DataClass } from '../../node/node-message'
 import type { Bounded } from '../../schema/fields/bounded'
-import type { StoreContext } from '../../store/context'
+import { type StoreContext, waitFor } from '../../store/context'
 import type { LocalField } from '../../store/plan'
-import type { Clock } from '../../store/platform'
+import { momentOf } from '../../store/platform'
 import type { ReachedOptions, Receipt } from '../../store/receipt'
 import type { Runtime } from '../../store/runtime'
-import { checkDeadline } from '../../store/waiters'
+import { alarm } from '../../store/timers'
 import type { Subscribe } from '../../store/watchers'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import { localChange, localReader } from '../eventual/handle'
-import { ageIn, missingWrites, type Now, othersIn, passedMs, provenBy } from './age'
+import { ageIn, memberAge, missingWrites, type Now, othersIn, passedMs } from './age'
 import { agePart } from './part'
 import type { WithAges } from './state'
 
@@ -99,7 +99,7 @@ export interface BoundedHandle<T extends AnyCrdt, Otherwise extends 'fail' | 'se
    * import { open } from 'meldkit/store'
    *
    * const store = await open({ price: bounded(lwwRegister(5), { staleness: '5s' }) }, { replica: 'a', members: ['a'] })
-   * const unsubscribe = store.price.subscribe(price => console.log(price.kind === 'fresh' ? price.value : 'unavailable'))
+   * const unsubscribe = store.price.subscribe(read => console.log(read.kind === 'fresh' ? read.value : 'stale'))
    * unsubscribe()
    * ```
    */
@@ -108,9 +108,7 @@ export interface BoundedHandle<T extends AnyCrdt, Otherwise extends 'fail' | 'se
 
 /** A cached read, with its latest age measurement. */
 interface Shown {
-  readonly kind: 'fresh' | 'tooStale'
-  readonly value: unknown
-  readonly read: unknown
+  readonly read: Age & { readonly kind: 'fresh' | 'tooStale'; readonly value?: unknown }
   measured: Measured
 }
 
@@ -121,7 +119,7 @@ interface Measured extends Now {
 
 export const runtime: Runtime<Bounded<AnyCrdt>> = {
   part(fields) {
-    // Eventual and causal data are each polled for the strictest limit among their fields.
+    // The polling interval follows the strictest limit among the eventual fields, and among the causal ones.
     const bounds: { [Of in DataClass]?: number } = {}
     for (const { datum } of fields)
       bounds[datum.over] = Math.min(bounds[datum.over] ?? datum.stalenessMs, datum.stalenessMs)
@@ -142,7 +140,8 @@ function boundedHandle<T extends AnyCrdt>(
   const countMissing = missingCounter(context, of)
   let last: Shown | undefined
 
-  const now = (): Now => ({ wallMs: context.clock.wallMs(), monotonicMs: context.clock.monotonicMs() })
+  const now = (): Now => momentOf(context.clock)
+  const subscriptions = new Set<() => void>()
 
   function look(): Read {
     const at = now()
@@ -151,42 +150,40 @@ function boundedHandle<T extends AnyCrdt>(
     const isFresh = ageMs !== undefined && ageMs <= stalenessMs && measured.missing <= versions
     const isServed = otherwise === 'serve' && (ageMs ?? Number.MAX_SAFE_INTEGER) <= serveMs
     const [kind, value] = [isFresh ? 'fresh' : 'tooStale', isFresh || isServed ? readPlain() : undefined] as const
-    if (last === undefined || last.kind !== kind || !Object.is(last.value, value))
-      last = shownOf(kind, value, measured, isFresh || otherwise === 'serve', now)
+    if (last?.read.kind !== kind || !Object.is(last.read.value, value))
+      last = shownOf(isFresh || otherwise === 'serve' ? { kind, value } : { kind }, measured, now)
     else last.measured = measured
     // Notifies subscribers when the limit passes. Until then, only an event can change the read.
-    if (ageMs !== undefined && (isFresh || isServed)) time.wakeIn((isFresh ? stalenessMs : serveMs) - ageMs + 1)
+    if (subscriptions.size > 0 && ageMs !== undefined && (isFresh || isServed))
+      expiry.set((isFresh ? stalenessMs : serveMs) - ageMs + 1)
     return last.read as Read
   }
 
   const watched = context.watchers.watch(look)
-  const time = timeKeeper(context.clock, () => context.watchers.tell())
+  const expiry = alarm(context.clock, () => context.watchers.tell())
 
   return {
     get value() {
       weakerReads.read?.(place.label, 'bounded')
       return look()
     },
-    async fresh({ deadline, signal } = {}) {
-      context.assertOpen()
-      checkDeadline(deadline)
-      return context.waiters.wait<Value<T>>({
+    fresh: async (options = {}) =>
+      waitFor<Value<T>>(context, options, {
         check() {
           const read = look()
           return read.kind === 'fresh' ? ok(read.value) : undefined
         },
         over: reason => tooStale(context, of, now(), stalenessMs, reason),
-        deadline,
-        signal,
-      })
-    },
+      }),
     change,
     subscribe(listener, options) {
-      const [stop, rest] = [watched.subscribe(listener, options), time.keep()]
+      const unsubscribe = watched.subscribe(listener, options)
+      subscriptions.add(unsubscribe)
       look()
       return () => {
-        stop()
-        rest()
+        unsubscribe()
+        subscriptions.delete(unsubscribe)
+        if (subscriptions.size === 0) expiry.cancel()
       }
     },
   }
@@ -203,8 +200,9 @@ function ageOf(context: StoreContext, of: DataClass, at: Now): number | undefine
 }
 
 /** Creates a read whose age keeps growing while the application holds it. */
-function shownOf(kind: Shown['kind'], value: unknown, measured: Measured, hasValue: boolean, now: () => Now): Shown {
-  const age: Age = {
+function shownOf(content: Omit<Shown['read'], keyof Age>, measured: Measured, now: () => Now): Shown {
+  const read = {
+    ...content,
     get stalenessMs() {
       const { ageMs } = shown.measured
       return ageMs === undefined ? undefined : ageMs + passedMs(shown.measured, now())
@@ -213,8 +211,7 @@ function shownOf(kind: Shown['kind'], value: unknown, measured: Measured, hasVal
       return shown.measured.missing
     },
   }
-  const read = Object.defineProperties(hasValue ? { kind, value } : { kind }, Object.getOwnPropertyDescriptors(age))
-  const shown: Shown = { kind, value, read: Object.freeze(read), measured }
+  const shown: Shown = { read: Object.freeze(read), measured }
   return shown
 }
 
@@ -232,60 +229,16 @@ function missingCounter(context: StoreContext, of: DataClass): () => number {
 }
 
 function tooStale(context: StoreContext, of: DataClass, now: Now, boundMs: number, reason: string) {
-  const others = othersIn(context.state())
-  const by = provenBy(context.state<WithAges>(), of, now, boundMs)
+  const state = context.state<WithAges>()
+  const { relay } = context
+  const others = othersIn(state)
+  const by = others.filter(name => memberAge(state, of, name, now) <= boundMs)
   const silent = others.filter(name => !by.includes(name))
-  const why =
-    context.state().members.members.length === 0
-      ? context.relay === undefined
-        ? 'No members are known. Open the store with the members option.'
-        : `No response from the engine ${context.relay.status().label}.`
-      : silent.length > 0
-        ? `Still waiting for changes or a response from ${silent.join(', ')}.`
-        : 'Too many writes are missing.'
-  return failed(`${why} ${reason}`, { needed: others.length, got: by.length, by })
-}
-
-/** A timer that runs only while it has subscribers. */
-export interface TimeKeeper {
-  /** Wakes within `ms`. An earlier timer is kept, because the woken reader schedules the next one. */
-  readonly wakeIn: (ms: number) => void
-  /** Enables the timer until the returned function is called. */
-  readonly keep: () => () => void
-}
-
-interface Timer {
-  readonly dueMs: number
-  readonly stop: () => void
-}
-
-export function timeKeeper(clock: Clock, wake: () => void): TimeKeeper {
-  let keeping = 0
-  let timer: Timer | undefined
-
-  function stop(): void {
-    timer?.stop()
-    timer = undefined
+  const cause = (): string => {
+    if (silent.length > 0) return `Still waiting for changes or a response from ${silent.join(', ')}.`
+    if (state.members.members.length > 0) return 'Too many writes are missing.'
+    if (relay) return `No response from the engine ${relay.status().label}.`
+    return 'No members are known. Open the store with the members option.'
   }
-
-  return {
-    wakeIn(ms) {
-      const dueMs = clock.monotonicMs() + ms
-      if (keeping === 0 || (timer !== undefined && timer.dueMs <= dueMs)) return
-      stop()
-      const wakeUp = (): void => {
-        timer = undefined
-        wake()
-      }
-      timer = { dueMs, stop: clock.after(ms, wakeUp, false) }
-    },
-    keep() {
-      let isKept = true
-      keeping++
-      return () => {
-        if (isKept && --keeping === 0) stop()
-        isKept = false
-      }
-    },
-  }
+  return failed(`${cause()} ${reason}`, { needed: others.length, got: by.length, by })
 }

@@ -19,8 +19,17 @@ import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
 import { readFlag } from '../../node/wire/blobs'
 import { askFor } from '../membership/part'
 import { ageIn, isSetBack, othersIn } from './age'
-import type { AgeContext, AgeMessage, Bounds, WithAges } from './state'
-import { emptyAge, emptyAges, withAnswer, withGrowth, withQuestion } from './state'
+import {
+  type AgeContext,
+  type AgeMessage,
+  type AgeState,
+  type Bounds,
+  emptyAge,
+  type WithAges,
+  withAnswer,
+  withGrowth,
+  withPoll,
+} from './state'
 
 /** The longest polling interval while the data is stale. */
 const againMs = 1000
@@ -29,7 +38,7 @@ const againMs = 1000
 export function agePart(bounds: Bounds): Part<WithAges, AgeMessage, NodeRequest, readonly ['age', DataClass]> {
   return {
     name: 'age',
-    initial: { ages: emptyAges() },
+    initial: { ages: { eventual: emptyAge(), causal: emptyAge() } },
     codec: ageCodec,
     start(context) {
       for (const of of classes) askLater(context, of, bounds[of])
@@ -54,8 +63,8 @@ function askAges(context: AgeContext, bounds: Bounds, peer?: string): void {
 function ask(context: AgeContext, of: DataClass, peer?: string): void {
   const names = othersIn(context).filter(name => peer === undefined || name === peer)
   if (names.length === 0) return
-  const [number, age] = withQuestion(context.ages[of], context.moment)
-  context.ages = { ...context.ages, [of]: age }
+  setAge(context, of, withPoll(context.ages[of], context.moment))
+  const number = context.ages[of].count
   const asker = sessionOf(context[of].sync)
   for (const name of names) send<AgeMessage>(context, name, { to: 'age', kind: 'ask', of, asker, number })
 }
@@ -63,8 +72,7 @@ function ask(context: AgeContext, of: DataClass, peer?: string): void {
 /** Discards all proofs and polls again if the wall clock was set back, because their age is then unknown. */
 function doubtAges(context: AgeContext, bounds: Bounds, before: NodeState): void {
   if (before.life === 0 || !isSetBack(before.aheadMs, context.moment)) return
-  const { eventual, causal } = context.ages
-  context.ages = { eventual: emptyAge(eventual.count), causal: emptyAge(causal.count) }
+  for (const of of classes) setAge(context, of, emptyAge(context.ages[of].count))
   askAges(context, bounds)
 }
 
@@ -79,32 +87,34 @@ function askLater(context: AgeContext, of: DataClass, boundMs: number | undefine
 }
 
 function receiveAge(context: AgeContext, from: string, message: AgeMessage): void {
-  const { of, asker, number } = message
+  const { of, asker } = message
   const { sync } = context[of]
   if (message.kind === 'ask') {
     // Omits the changes that the peer is known to have, so an idle member answers with a few bytes.
     const has = subtractContexts(sync.replica.seen, hasIn(syncWith(context, of, from), from, asker))
-    send<AgeMessage>(context, from, { to: 'age', kind: 'answer', of, asker, number, epoch: context.members.epoch, has })
+    send<AgeMessage>(context, from, { ...message, kind: 'answer', epoch: context.members.epoch, has })
   } else if (asker !== sessionOf(sync)) note(context, 'answer to an earlier instance dropped')
   // A later epoch may have members that this node does not know, and so has not polled.
   else if (message.epoch > context.members.epoch) askFor(context, from)
   else if (othersIn(context).includes(from))
-    context.ages = { ...context.ages, [of]: withAnswer(context.ages[of], from, message, sync.replica.seen) }
+    setAge(context, of, withAnswer(context.ages[of], from, message, sync.replica.seen))
 }
 
 /** Changes that arrived in this step may complete a pending answer. */
 function followAges(context: AgeContext, before: NodeState): void {
   for (const of of classes) {
     const { replica } = context[of].sync
-    if (replica === before[of].sync.replica) continue
-    const age = withGrowth(context.ages[of], replica.seen)
-    if (age !== context.ages[of]) context.ages = { ...context.ages, [of]: age }
+    if (replica !== before[of].sync.replica) setAge(context, of, withGrowth(context.ages[of], replica.seen))
   }
+}
+
+function setAge(context: AgeContext, of: DataClass, age: AgeState): void {
+  if (age !== context.ages[of]) context.ages = { ...context.ages, [of]: age }
 }
 
 export const ageCodec: MessageCodec<AgeMessage> = {
   write: writeAge,
-  read: (from, _, kind) => readAge(from, kind === 'ask'),
+  read: readAge,
 }
 
 function writeAge({ head }: BlobWriter, message: AgeMessage): void {
@@ -116,10 +126,9 @@ function writeAge({ head }: BlobWriter, message: AgeMessage): void {
   writeContext(head, message.has)
 }
 
-function readAge(from: BlobReader, isAsk: boolean): AgeMessage {
+function readAge(from: BlobReader, _: unknown, kind: string | undefined): AgeMessage {
   const { head } = from
   const of = readFlag(from) ? 'causal' : 'eventual'
-  const [asker, number] = [head.uint(), head.uint()]
-  if (isAsk) return { to: 'age', kind: 'ask', of, asker, number }
-  return { to: 'age', kind: 'answer', of, asker, number, epoch: head.uint(), has: readContext(head) }
+  const poll = { to: 'age', kind: 'ask', of, asker: head.uint(), number: head.uint() } as const
+  return kind === 'ask' ? poll : { ...poll, kind: 'answer', epoch: head.uint(), has: readContext(head) }
 }

@@ -5,7 +5,6 @@
  */
 
 import { type CausalContext, contextLeq, subtractContexts } from '../../clocks/causal-context'
-import { once } from '../../core/base/memo'
 import type { Moment } from '../../core/base/protocol'
 import type { DataClass } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
@@ -44,26 +43,15 @@ const askedMax = 64
 /** The maximum number of pending answers per member. Beyond it, a new answer replaces the last one. */
 const openMax = 8
 
-const nothingSaid: MemberAge = { proven: undefined, open: [] }
-
-const noMembers: ReadonlyMap<string, MemberAge> = /* @__PURE__ */ new Map()
-
 /** Pass the previous `count`, so that late answers to earlier polls match no new poll. */
 export function emptyAge(count = 0): AgeState {
-  return { count, asked: [], members: noMembers }
+  return { count, asked: [], members: new Map() }
 }
 
-export const emptyAges: () => Readonly<Record<DataClass, AgeState>> = /* @__PURE__ */ once(() => {
-  return { eventual: emptyAge(), causal: emptyAge() }
-})
-
-/** Records a poll, and returns its number with the new state. */
-export function withQuestion(
-  { count, asked, members }: AgeState,
-  { wallMs, monotonicMs }: Moment,
-): readonly [number, AgeState] {
-  const number = count + 1
-  return [number, { count: number, asked: [...asked.slice(1 - askedMax), { number, wallMs, monotonicMs }], members }]
+/** Records a poll, whose number is the new `count`. */
+export function withPoll(age: AgeState, { wallMs, monotonicMs }: Moment): AgeState {
+  const count = age.count + 1
+  return { ...age, count, asked: [...age.asked.slice(1 - askedMax), { number: count, wallMs, monotonicMs }] }
 }
 
 /** Records a member's answer. Returns the same state if the poll is unknown, or a later one is already proven. */
@@ -74,10 +62,9 @@ export function withAnswer(
   seen: CausalContext,
 ): AgeState {
   const at = age.asked.find(asked => asked.number === number)
-  const { proven, open } = age.members.get(name) ?? nothingSaid
+  const { proven, open = [] } = age.members.get(name) ?? {}
   if (at === undefined || (proven !== undefined && proven.number >= number)) return age
-  const others = open.filter(answer => answer.at.number !== number)
-  const kept = others.length < openMax ? others : others.slice(0, openMax - 1)
+  const kept = open.filter(answer => answer.at.number !== number).slice(0, openMax - 1)
   const next = [...kept, { at, lacking: subtractContexts(has, seen) }].sort((a, b) => a.at.number - b.at.number)
   return withMember(age, name, settled({ proven, open: next }, seen))
 }
@@ -92,8 +79,8 @@ export function withGrowth(age: AgeState, seen: CausalContext): AgeState {
   return next
 }
 
-function withMember({ count, asked, members }: AgeState, name: string, member: MemberAge): AgeState {
-  return { count, asked, members: new Map(members).set(name, member) }
+function withMember(age: AgeState, name: string, member: MemberAge): AgeState {
+  return { ...age, members: new Map(age.members).set(name, member) }
 }
 
 /** The newest complete answer supersedes all earlier ones, even those that wait for changes lost in a crash. */

@@ -5,9 +5,12 @@
  * from it has missed their first parts. All readers drop an incomplete message at the same stream position, and its
  * sender then resends it.
  */
+
+import { concatBytes } from '../../codec/byte-values'
 import { DecodeError } from '../../codec/decode-error'
 import { sizeMaxDefault } from '../../codec/format'
 import { type BlobReader, type BlobWriter, readBlobs, readText, withBlobs, writeText } from '../../node/wire/blobs'
+import { bytes as blob, type Format, listOf, recordOf, number as uint } from '../../node/wire/formats'
 
 /** A message, or a part of one. */
 export interface Part {
@@ -47,7 +50,7 @@ export function cut(
 export function encodePart(part: Part): Uint8Array {
   return withBlobs(to => {
     to.head.uint(mark)
-    writePart(to, part)
+    partFormat.write(to, part)
   })
 }
 
@@ -56,22 +59,27 @@ export function decodePart(bytes: Uint8Array): Part {
   return readBlobs(bytes, {}, from => {
     const came = from.head.uint()
     if (came !== mark) from.head.refuse('a message of a store', came)
-    return readPart(from)
+    return partFormat.read(from)
   })
 }
 
-function writePart(to: BlobWriter, { from, number, at, count, bytes }: Part): void {
-  writeText(to, from)
-  for (const n of [number, at, count]) to.head.uint(n)
-  to.blob(bytes)
+const partFields = /* @__PURE__ */ recordOf<Part>({
+  from: { write: writeText, read: readText },
+  number: uint,
+  at: uint,
+  count: uint,
+  bytes: blob,
+})
+
+const partFormat: Format<Part> = {
+  ...partFields,
+  read(from) {
+    const part = partFields.read(from)
+    return part.at < part.count ? part : from.head.refuse(`a part before ${part.count}`, part.at)
+  },
 }
 
-function readPart(from: BlobReader): Part {
-  const { head } = from
-  const part = { from: readText(from), number: head.uint(), at: head.uint(), count: head.uint(), bytes: from.blob() }
-  if (part.at >= part.count) head.refuse(`a part before ${part.count}`, part.at)
-  return part
-}
+const pendingFormat = /* @__PURE__ */ listOf(recordOf<Begun>({ age: uint, parts: listOf(partFormat) }))
 
 /** The first parts of a message. */
 export interface Begun {
@@ -83,11 +91,10 @@ export interface Begun {
 /** The reassembly buffer for incomplete messages. */
 export interface Assembly {
   /** By sender, oldest first. */
-  readonly pending: ReadonlyMap<string, Begun>
+  readonly pending: Map<string, Begun>
   /** Adds a part, and returns the message if it is now complete. Throws `DecodeError` if it would be too large. */
   readonly take: (part: Part) => Uint8Array | undefined
-  /** Drops all incomplete messages. */
-  readonly clear: () => void
+
   readonly write: (to: BlobWriter, more?: readonly Begun[]) => void
   readonly read: (from: BlobReader) => void
 }
@@ -106,40 +113,19 @@ export function assembly(): Assembly {
       // Ignores a duplicate, and a part whose predecessors are missing.
       if (at !== before.length) return undefined
       const parts = [...before, part]
-      const size = sizeOf(parts)
+      const size = parts.reduce((sum, { bytes }) => sum + bytes.length, 0)
       if (size > sizeMaxDefault) throw new DecodeError('limit', 0, `a message of at most ${sizeMaxDefault} bytes`, size)
       begun.set(from, { parts, age: before.length === 0 ? 0 : (known?.age ?? 0) })
       if (parts.length < count) return undefined
       begun.delete(from)
       return joined(parts)
     },
-    clear: () => begun.clear(),
-    write(to, more = []) {
-      to.head.list([...begun.values(), ...more], ({ parts, age }) => {
-        to.head.uint(age)
-        to.head.list(parts, part => writePart(to, part))
-      })
-    },
+    write: (to, more = []) => pendingFormat.write(to, [...begun.values(), ...more]),
     read(from) {
       begun.clear()
-      from.head.list(() => {
-        const age = from.head.uint()
-        const parts = from.head.list(() => readPart(from))
-        if (parts[0] !== undefined) begun.set(parts[0].from, { parts, age })
-      })
+      for (const each of pendingFormat.read(from)) if (each.parts[0]) begun.set(each.parts[0].from, each)
     },
   }
 }
 
-const sizeOf = (parts: readonly Part[]): number => parts.reduce((sum, { bytes }) => sum + bytes.length, 0)
-
-/** Concatenates the bytes of parts. */
-export function joined(parts: readonly Part[]): Uint8Array {
-  const whole = new Uint8Array(sizeOf(parts))
-  let at = 0
-  for (const { bytes } of parts) {
-    whole.set(bytes, at)
-    at += bytes.length
-  }
-  return whole
-}
+export const joined = (parts: readonly Part[]): Uint8Array => concatBytes(parts.map(({ bytes }) => bytes))

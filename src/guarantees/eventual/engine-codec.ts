@@ -9,6 +9,7 @@ import { classes } from '../../node/node-message'
 import { type BlobReader, type BlobWriter, readBlobs, withBlobs } from '../../node/wire/blobs'
 import { decode, encode } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
+import { byClass } from '../../schema/schema'
 import type { Plan } from '../../store/plan'
 import type { AnyCrdt, Schemas, VersionReader } from '../../types/contract'
 import { type Layout, recordOutline } from '../../types/layout'
@@ -81,14 +82,11 @@ export function streamCodec(
     decode(bytes, more) {
       failedAt = undefined
       const blobs = readBlobs(bytes, limits, from => {
-        const both = { eventual: from.blob(), causal: from.blob() }
+        const encoded = byClass(() => from.blob())
         more(from)
-        return both
+        return encoded
       })
-      const [eventual, causal] = classes.map(of =>
-        blobs[of].length === 0 ? undefined : decodeClass(plan[of], blobs[of]),
-      )
-      return { eventual, causal }
+      return byClass(of => (blobs[of].length === 0 ? undefined : decodeClass(plan[of], blobs[of])))
     },
     failedAtFieldOf(held) {
       // Several fields may share one descriptor.

@@ -5,13 +5,9 @@
 
 import { type CausalContext, contextsDisjoint, joinContexts } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../../node/node-message'
+import { byClass } from '../../schema/schema'
 
 export type ClassDots = Readonly<Record<DataClass, CausalContext>>
-
-export const both = <Value>(make: (of: DataClass) => Value): Record<DataClass, Value> => ({
-  eventual: make('eventual'),
-  causal: make('causal'),
-})
 
 interface Turn {
   readonly sender: string
@@ -54,7 +50,7 @@ export function withTurn(
 /** Adds a hold of unknown age. */
 export function withOldHold(turns: Turns, dots: ClassDots, nowMs: number): Turns {
   const before = turns.old !== undefined && turns.old.dueMs > nowMs ? turns.old.dots : dots
-  return { ...turns, old: { dots: both(of => joinContexts(before[of], dots[of])), dueMs: nowMs + 2 * readMs } }
+  return { ...turns, old: { dots: byClass(of => joinContexts(before[of], dots[of])), dueMs: nowMs + 2 * readMs } }
 }
 
 /** Returns true if a server must not announce a hold yet, because one of unknown age may still be open. */

@@ -77,7 +77,7 @@ export function streamLayouts(
       recorded = names.flatMap(name => {
         const layout = byName.get(name) ?? read(name)
         if (layout !== undefined) byName.set(name, layout)
-        return layout === undefined ? [] : [layout]
+        return layout ? [layout] : []
       })
       if (byName.size === size) return false
       for (const name of byName.keys())

@@ -18,12 +18,13 @@ import type { Notice } from '../../node/outbox/messages'
 import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
 import { readBlobs, withBlobs } from '../../node/wire/blobs'
 import { deltaOf } from '../../replica/replica'
-import type { Clock } from '../../store/platform'
+import { byClass } from '../../schema/schema'
+import type { StoreContext } from '../../store/context'
 import type { Assembly, Begun, Part } from './engine-chunks'
 import { cut } from './engine-chunks'
 import type { StreamCodec } from './engine-codec'
-import { both, type ClassDots, mustWait, type Turns, withOldHold, withTurn } from './engine-holds'
-import type { Taker, taking } from './engine-receive'
+import { type ClassDots, mustWait, type Turns, withOldHold, withTurn } from './engine-holds'
+import type { taking } from './engine-receive'
 import type { EngineStream, StreamContent } from './engine-stream'
 
 const prefix = 'notice:'
@@ -35,7 +36,10 @@ export interface StreamNotices {
   /** Returns true if the stream lacks a void or a hold of this server. */
   readonly isDue: () => boolean
   /** Returns the messages that must precede the next content, and a function to call once the stream has them. */
-  readonly lacking: (number: number) => readonly [messages: readonly Uint8Array[], done: () => void]
+  readonly lacking: (
+    number: number,
+    messageBytesMax: number,
+  ) => readonly [messages: readonly Uint8Array[], done: () => void]
   /** Throws `DecodeError`. */
   readonly read: (part: Part, isCaughtUp: boolean) => void
   /** Returns the voids of the snapshot that was just read. */
@@ -47,10 +51,6 @@ export interface StreamNotices {
 }
 
 export interface NoticeParts {
-  readonly context: Taker
-  readonly clock: Clock
-  readonly engine: { readonly messageBytesMax: number }
-  readonly self: string
   readonly begun: Assembly
   readonly codec: StreamCodec
   readonly held: EngineStream
@@ -58,25 +58,22 @@ export interface NoticeParts {
   readonly isEnding: () => boolean
 }
 
-const noDots = (): ClassDots => both(emptyContext)
+const hasAny = (dots: ClassDots): boolean => classes.some(of => hasDots(dots[of]))
+
+const noDots = (): ClassDots => byClass(emptyContext)
 
 function writeBoth({ head }: BlobWriter, dots: ClassDots): void {
   for (const of of classes) writeContext(head, dots[of])
 }
 
-const readBoth = ({ head }: BlobReader): ClassDots => ({ eventual: readContext(head), causal: readContext(head) })
+const readBoth = ({ head }: BlobReader): ClassDots => byClass(() => readContext(head))
 
-export function streamNotices({
-  context,
-  clock,
-  engine,
-  self,
-  begun,
-  codec,
-  held,
-  takeIn,
-  isEnding,
-}: NoticeParts): StreamNotices {
+export function streamNotices(
+  context: StoreContext,
+  self: string,
+  { begun, codec, held, takeIn, isEnding }: NoticeParts,
+): StreamNotices {
+  const { clock } = context
   const sender = prefix + self
   /** The voids that the stream is known to have. */
   let voids = noDots()
@@ -90,24 +87,24 @@ export function streamNotices({
 
   /** Returns the holds to announce now. */
   function newHolds(): ClassDots | undefined {
-    const unsent = both(of => context.state().outbox[of].servers.waiting.filter(({ round }) => round > sentRound))
+    const unsent = byClass(of => context.state().outbox[of].servers.waiting.filter(({ round }) => round > sentRound))
     if (classes.every(of => unsent[of].length === 0)) return undefined
-    const holds = both(of => unsent[of].reduce((all, { dots }) => joinContexts(all, dots), emptyContext()))
+    const holds = byClass(of => unsent[of].reduce((all, { dots }) => joinContexts(all, dots), emptyContext()))
     return mustWait(turns, holds, clock.monotonicMs()) ? undefined : holds
   }
 
   function record(more: ClassDots, versions: StreamContent): void {
-    voids = both(of => joinContexts(voids[of], more[of]))
+    voids = byClass(of => joinContexts(voids[of], more[of]))
     held.joins(versions)
   }
 
-  function lacking(number: number): ReturnType<StreamNotices['lacking']> {
+  function lacking(number: number, messageBytesMax: number): ReturnType<StreamNotices['lacking']> {
     const holds = newHolds()
     if (holds === undefined && !hasNewVoids()) return [[], () => {}]
-    const own = both(ownVoids)
+    const own = byClass(ownVoids)
     // If one server accepted a change that another rejected, content has changed under known ids. So the full state is
     // sent.
-    const versions = both(of =>
+    const versions = byClass(of =>
       haveSameDisputes(joinContexts(own[of], voids[of]), voids[of])
         ? undefined
         : deltaOf(context.state()[of].sync.replica),
@@ -116,7 +113,7 @@ export function streamNotices({
     const bytes = codec.encode(versions, to => {
       writeBoth(
         to,
-        both(of => (versions[of] ? own[of] : subtractContexts(own[of], voids[of]))),
+        byClass(of => (versions[of] ? own[of] : subtractContexts(own[of], voids[of]))),
       )
       writeBoth(to, holds ?? noDots())
       to.head.uint(round)
@@ -125,7 +122,7 @@ export function streamNotices({
       record(own, versions)
       sentRound = round
     }
-    return [cut(sender, number, bytes, engine.messageBytesMax, 1), done]
+    return [cut(sender, number, bytes, messageBytesMax, 1), done]
   }
 
   function noteHold(from: string, holds: ClassDots, round: number, isCaughtUp: boolean): void {
@@ -151,7 +148,7 @@ export function streamNotices({
       if (!isEnding()) takeIn(versions, news)
       for (const of of classes) if (hasDots(holds[of])) tell({ kind: 'hold', of, dots: holds[of] })
     }
-    if (classes.some(of => hasDots(holds[of]))) noteHold(part.from, holds, round, isCaughtUp)
+    if (hasAny(holds)) noteHold(part.from, holds, round, isCaughtUp)
     record(news, versions)
   }
 
@@ -165,7 +162,7 @@ export function streamNotices({
       return bytes && voids
     },
     forSnapshot() {
-      if (!classes.some(of => hasDots(voids[of]))) return []
+      if (!hasAny(voids)) return []
       return [
         {
           parts: [{ from: snapshotKey, number: 0, at: 0, count: 2, bytes: withBlobs(to => writeBoth(to, voids)) }],

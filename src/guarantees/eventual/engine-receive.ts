@@ -6,58 +6,44 @@ import { authoredDots } from '../../clocks/initial-writer'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { InvariantError } from '../../core/base/error'
 import { type ChangeFilter, incomingOf } from '../../node/change-filter'
-import type { ReplicatedRequest } from '../../node/node-event'
 import type { DataClass } from '../../node/node-message'
 import { classes } from '../../node/node-message'
-import type { NodeState } from '../../node/node-state'
 import { hasDots } from '../../node/outbox/ledger'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf } from '../../replica/replica'
-import type { Plan } from '../../store/plan'
+import type { StoreContext } from '../../store/context'
 import type { AnyCrdt } from '../../types/contract'
 import type { StreamContent } from './engine-stream'
 
 const andLater = ', and so are all later ones until this store restarts'
 
-export interface Taker {
-  readonly state: () => NodeState
-  readonly take: (request: Extract<ReplicatedRequest, { kind: 'join' | 'relayed' }>) => void
-}
-
-export interface TakingParts {
-  readonly context: Taker
-  readonly label: string
-  readonly plan: Pick<Plan, DataClass>
-  readonly changeFilter: ChangeFilter | undefined
-  readonly refused: (reason: string) => void
-}
-
 /**
  * Returns a function that applies a message: first the ids of rejected changes (`voids`), then its content. Forbidden
  * content is reported, and its writer is blocked if it has only one. The function throws only if the store is closed.
  */
-export function taking({
-  context,
-  label,
-  plan,
-  changeFilter,
-  refused,
-}: TakingParts): (content: StreamContent, voids?: Readonly<Record<DataClass, CausalContext>>) => void {
+export function taking(
+  context: StoreContext,
+  label: string,
+  changeFilter: ChangeFilter | undefined,
+  refused: (reason: string) => void,
+): (content: StreamContent, voids?: Readonly<Record<DataClass, CausalContext>>) => void {
+  const { plan } = context
   const forbidden = new Set<ReplicaId>()
 
   function reasonAgainst(of: DataClass, delta: Delta<AnyCrdt>, news: readonly ReplicaId[]): string | undefined {
-    const { id, seen } = context.state()[of].sync.replica
+    const { replica } = context.state()[of].sync
+    const { id, seen } = replica
     if (highestOf(delta.seen, id) > highestOf(seen, id))
       return `A message has changes that ${id} never made. It is forged, or two stores use the same name.`
     const known = news.find(writer => forbidden.has(writer))
     if (known !== undefined) return `Changes of ${known} are rejected${andLater}.`
-    const { replica } = context.state()[of].sync
+
     const reason = changeFilter?.(incomingOf(of, label, plan[of], replica, merge(plan[of], deltaOf(replica), delta)))
     if (reason === undefined) return undefined
     // The change stays in the stream, and the writer's later changes would depend on it.
-    const guilty = news.length === 1 ? news : []
-    for (const writer of guilty) forbidden.add(writer)
-    return `Changes of ${news.join(', ')} are rejected${guilty.length > 0 ? andLater : ''}. ${reason}`
+    const hasOneWriter = news.length === 1
+    if (hasOneWriter) forbidden.add(news[0] as ReplicaId)
+    return `Changes of ${news.join(', ')} are rejected${hasOneWriter ? andLater : ''}. ${reason}`
   }
 
   function take(of: DataClass, delta: Delta<AnyCrdt> | undefined, voids: CausalContext | undefined): void {

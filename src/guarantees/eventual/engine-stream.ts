@@ -4,6 +4,7 @@
  * The content is kept as a state that shares its structure with the replica. A diff of the two finds the missing
  * changes, however long ago they were equal. `engine.ts` publishes and reads the messages.
  */
+
 import {
   type CausalContext,
   contextLeq,
@@ -14,24 +15,26 @@ import {
   joinContexts,
 } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
-import type { DataClass } from '../../node/node-message'
-import type { SyncView } from '../../node/sync/sync'
+import { classes, type DataClass } from '../../node/node-message'
+import { changesFrom } from '../../node/sync/queries'
 import { diff, loggedChanges } from '../../replica/diff'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf, emptyDelta, type Replica } from '../../replica/replica'
-import type { Plan } from '../../store/plan'
+import { byClass } from '../../schema/schema'
+import type { StoreContext } from '../../store/context'
 import type { AnyCrdt } from '../../types/contract'
-import type { StreamWriters } from './engine-writers'
 
 /** A delta or a full state, for eventual and for causal data. Undefined means empty. */
-export type StreamContent = { readonly [of in DataClass]: Delta<AnyCrdt> | undefined }
+export type StreamContent = { readonly [of in DataClass]?: Delta<AnyCrdt> | undefined }
 
 /** The known content of a stream. */
 export interface EngineStream {
+  /** The other stores that write to the stream. Changes that came from them are left for them to publish. */
+  readonly writers: Set<string>
   /** Returns `now` if this store must publish changes, and `later` if another store is expected to publish them. */
   readonly isBehind: () => 'no' | 'later' | 'now'
   /** Returns the changes that the stream lacks, and the states that it will hold once it has them. */
-  readonly lacking: () => { readonly content: StreamContent; readonly versions: StreamContent }
+  readonly lacking: () => readonly [content: StreamContent, versions: StreamContent]
   /** Records content of the stream that the local replicas have already merged. */
   readonly holds: (content: StreamContent) => void
   /** Records full states in the stream. Their content may differ under known change ids. */
@@ -42,18 +45,24 @@ export interface EngineStream {
   readonly versions: () => StreamContent
 }
 
-const classes = ['eventual', 'causal'] as const
+/** The progress of scanning the change log, which starts over when the node restarts with a new `session`. */
+interface Scan {
+  readonly session: number
+  /** The number of the first change that was not scanned yet. */
+  readonly next: number
+  /** The changes to publish immediately, unless the stream has them by now. */
+  readonly due: CausalContext
+}
 
-export function engineStream(
-  plan: Plan,
-  view: (of: DataClass) => SyncView<AnyCrdt>,
-  { isDue }: Pick<StreamWriters, 'isDue'>,
-): EngineStream {
-  const replica = (of: DataClass): Replica<AnyCrdt> => view(of).replica
-  const nothing = { eventual: emptyDelta<AnyCrdt>(plan.eventual), causal: emptyDelta<AnyCrdt>(plan.causal) }
-  const held = { ...nothing }
+export function engineStream(context: StoreContext): EngineStream {
+  const { plan } = context
+  const replica = (of: DataClass): Replica<AnyCrdt> => context.state()[of].sync.replica
+  const empty = () => byClass(of => emptyDelta<AnyCrdt>(plan[of]))
+  const writers = new Set<string>()
+  const scans: { [of in DataClass]?: Scan } = {}
+  let held = empty()
   /** Caches the last version that was fully in the stream, because most batches change nothing. */
-  const equal: { [of in DataClass]?: CausalContext | undefined } = {}
+  let equal: { [of in DataClass]?: CausalContext | undefined } = {}
 
   function isLacking(of: DataClass): boolean {
     const { seen } = replica(of)
@@ -69,21 +78,30 @@ export function engineStream(
     return kind === 'delta' ? delta : diff(plan[of], replica(of), held[of])
   }
 
+  /** Returns true if the stream lacks a change that no other store is about to publish. */
   function isNow(of: DataClass): boolean {
-    const { id, seen } = replica(of)
+    const { sync } = context.state()[of]
+    const { session } = sync
+    const { id, seen } = sync.replica
+    const published = held[of].seen
+    const last = scans[of]?.session === session ? scans[of] : { next: 1, due: emptyContext() }
+    const { changes, isWhole, next } = changesFrom(sync, last.next)
+    let due = isWhole ? last.due : seen
+    for (const { from, delta } of changes)
+      if (!(from && writers.has(from)) && !contextLeq(delta.seen, published)) due = joinContexts(due, delta.seen)
+    const isDue = !contextLeq(due, published)
+    scans[of] = { session, next, due: isDue ? due : emptyContext() }
     // The second check finds earlier local changes that the engine has lost.
-    return isDue(of, view(of), held[of].seen) || highestOf(seen, id) > highestOf(held[of].seen, id)
+    return isDue || highestOf(seen, id) > highestOf(published, id)
   }
 
   return {
+    writers,
     isBehind() {
       const lacking = classes.filter(isLacking)
       return lacking.some(isNow) ? 'now' : lacking.length > 0 ? 'later' : 'no'
     },
-    lacking: () => ({
-      content: { eventual: lackingOf('eventual'), causal: lackingOf('causal') },
-      versions: { eventual: deltaOf(replica('eventual')), causal: deltaOf(replica('causal')) },
-    }),
+    lacking: () => [byClass(lackingOf), byClass(of => deltaOf(replica(of)))],
     holds(content) {
       for (const of of classes) {
         const more = content[of]
@@ -102,10 +120,8 @@ export function engineStream(
       }
     },
     forget() {
-      for (const of of classes) {
-        held[of] = nothing[of]
-        equal[of] = undefined
-      }
+      held = empty()
+      equal = {}
     },
     hasDot: (of, id, counter) => hasSeen(held[of].seen, id, counter),
     versions: () => ({ ...held }),

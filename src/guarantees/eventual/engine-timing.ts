@@ -5,78 +5,18 @@
  * If that store fails, the snapshot is due again after a quarter of the interval. Of two snapshots, the engine keeps
  * the later.
  */
-import type { Clock } from '../../store/platform'
+import type { RelayOptions } from '../../store/engine-adapter'
 
-const nowMs = 5
+const gatherMsDefault = 5
 /** Each message has a fixed cost, so a message with more changes than this stretches the next wait, up to tenfold. */
 const manyChanges = 100
 const stretchMax = 10
 /** The minimum wait for changes that another store should publish. With jitter, usually only one store steps in. */
-const laterMs = 1000
+export const laterMs = 1000
 
-/** The timer for the next message. */
-export interface Gathering {
-  /** Schedules a message. */
-  readonly begin: (when: 'now' | 'later') => void
-  /** Records that a message with this many changes is being sent. */
-  readonly sent: (changes: number) => void
-  /** Cancels the scheduled message. */
-  readonly end: () => void
-}
-
-/** Calls `due` when it is time for a message, perhaps within `begin`. */
-export function gatheringOf(
-  clock: Clock,
-  random: () => number,
-  { gatherMs = nowMs }: RelayOptions,
-  due: () => void,
-): Gathering {
-  let timer: { readonly dueMs: number; readonly cancel: () => void } | undefined
-  let nextMs = 0
-
-  function end(): void {
-    timer?.cancel()
-    timer = undefined
-  }
-
-  return {
-    begin(when) {
-      const now = clock.monotonicMs()
-      const dueMs = when === 'now' ? Math.max(nextMs, now) : now + laterMs + (random() % laterMs)
-      if (timer !== undefined && timer.dueMs <= dueMs) return
-      end()
-      if (dueMs <= now) {
-        due()
-        return
-      }
-      const ring = () => {
-        timer = undefined
-        due()
-      }
-      timer = { dueMs, cancel: clock.after(dueMs - now, ring, false) }
-    },
-    sent(changes) {
-      nextMs = clock.monotonicMs() + gatherMs * Math.min(Math.max(changes / manyChanges, 1), stretchMax)
-    },
-    end,
-  }
-}
-
-/** Batching and snapshot options of a relay engine's stream. */
-export interface RelayOptions {
-  /**
-   * The time for which changes are batched, in milliseconds. It grows up to tenfold above 20 changes per millisecond.
-   * Default: 5.
-   */
-  readonly gatherMs?: number
-  /**
-   * The bytes of messages after which a snapshot is written, but at least twice the size of the last snapshot. Default:
-   * 1 MiB.
-   */
-  readonly snapshotBytes?: number
-  /** The number of messages after which a snapshot is written. Default: 2,000. */
-  readonly snapshotMessages?: number
-}
+/** Returns the pause after a message with this many changes. */
+export const pauseAfter = (changes: number, { gatherMs = gatherMsDefault }: RelayOptions): number =>
+  gatherMs * Math.min(Math.max(changes / manyChanges, 1), stretchMax)
 
 /** Counts the messages and bytes since the last snapshot. */
 export interface SnapshotDuty {

@@ -7,34 +7,28 @@
  */
 
 import { DecodeError } from '../../codec/decode-error'
-import type { Limits } from '../../codec/format'
 import { InvariantError } from '../../core/base/error'
+import type { ChangeFilter } from '../../node/change-filter'
 import { backOffMs } from '../../quorum/protocols/round'
+import type { RelayStream, StoreContext } from '../../store/context'
 import type { EnginePosition, RelayEngine, RelaySnapshot } from '../../store/engine-adapter'
 import { engineName } from '../../store/engine-adapter'
-import type { Plan } from '../../store/plan'
-import { afterTurn, type Clock } from '../../store/platform'
+import { fieldsWith } from '../../store/plan'
+import { afterTurn, momentOf, sleep } from '../../store/platform'
 import type { RelayStatus } from '../../store/status/status'
+import { alarm } from '../../store/timers'
 import type { Translator } from '../../types/versions/version-reader'
 import type { Now } from '../bounded/age'
 import { assembly, cut, decodePart, type Part } from './engine-chunks'
 import { isDamage, problemOf, streamCodec } from './engine-codec'
 import { isLayoutPart, streamLayouts } from './engine-layouts'
 import { isNoticePart, streamNotices } from './engine-notices'
-import { type TakingParts, taking } from './engine-receive'
+import { taking } from './engine-receive'
 import { countOf, type EngineStream, engineStream, type StreamContent } from './engine-stream'
-import { gatheringOf, type RelayOptions, snapshotDuty } from './engine-timing'
-import { streamWriters } from './engine-writers'
+import { laterMs, pauseAfter, snapshotDuty } from './engine-timing'
 
 /** The stream of a store. */
-export interface EngineRelay extends Pick<EngineStream, 'hasDot'> {
-  readonly status: () => RelayStatus
-  /**
-   * Returns the send time of the last message that was read back. The store has all that the stream had at that time.
-   */
-  readonly provenAt: () => Now | undefined
-  /** Returns true if the store has caught up with the stream, and the stream has all local changes. */
-  readonly isEqual: () => boolean
+export interface EngineRelay extends RelayStream {
   /**
    * Starts to follow. Resolves once the stream was read to its end, has a problem, or takes too long.
    * Rejects with code `schema` if it has another type for a field.
@@ -44,25 +38,6 @@ export interface EngineRelay extends Pick<EngineStream, 'hasDot'> {
   readonly look: () => void
   /** Tries briefly to send the remaining changes, and closes the engine. */
   readonly end: () => Promise<void>
-}
-
-export interface EngineRelayParts extends Omit<TakingParts, 'label'> {
-  /** `self`: the name of the store. */
-  readonly context: TakingParts['context'] & { readonly self: () => string }
-  readonly engine: RelayEngine
-  readonly store: string
-  readonly plan: Plan
-  readonly translator: () => Translator
-  readonly clock: Clock
-  readonly random: () => number
-  readonly limits: Limits
-  readonly options: RelayOptions
-  /** The interval of the heartbeats that prove freshness. Undefined without bounded fields. */
-  readonly provenMs: number | undefined
-  /** Called when receipts or the status may have changed. */
-  readonly settled: () => void
-  /** Receives a `schema` error that is found after `begin` has settled. */
-  readonly onError: (error: unknown) => void
 }
 
 /** The deadlines for a message and for a snapshot. */
@@ -77,7 +52,10 @@ const lastMs = 3_000
 /** How long `open` waits for the types of the stream. */
 const checkMs = 1_000
 
-const nothing: StreamContent = { eventual: undefined, causal: undefined }
+/** Bounds the memory for stores that restart under new names. */
+const writersMax = 1000
+
+const nothing: StreamContent = {}
 
 function schemaError(label: string, what: string): InvariantError {
   return new InvariantError(
@@ -87,34 +65,46 @@ function schemaError(label: string, what: string): InvariantError {
 }
 
 /** Follows the stream of a store, and writes to it. */
-export function engineRelay(parts: EngineRelayParts): EngineRelay {
-  const { engine, plan, clock, random, limits, options, context, settled } = parts
-  const stream = engineName(parts.store, 'stream')
+export function engineRelay(
+  context: StoreContext,
+  engine: RelayEngine,
+  store: string,
+  changeFilter: ChangeFilter | undefined,
+  translator: () => Translator,
+): EngineRelay {
+  const { plan, clock, random, refusals } = context
+  const { limits = {}, stream: options = {} } = context.options
+  const stream = engineName(store, 'stream')
+  const boundsMs = fieldsWith(plan, 'bounded').map(field => field.datum.stalenessMs)
   /** The sender prefix of this store's messages. The store's name follows it. */
   const self = `${random()}-${random()} `
-  const writers = streamWriters()
-  const held = engineStream(plan, of => context.state()[of].sync, writers)
-  const takeIn = taking({ ...parts, label: engine.label })
+  const held = engineStream(context)
+  const takeIn = taking(context, engine.label, changeFilter, refused)
   const begun = assembly()
   const layouts = streamLayouts(plan, begun, engine)
-  const codec = streamCodec(plan, limits, layouts, parts.translator)
-  const notices = streamNotices({ context, clock, engine, self, begun, codec, held, takeIn, isEnding: () => isEnding })
+  const codec = streamCodec(plan, limits, layouts, translator)
+  const notices = streamNotices(context, self, { begun, codec, held, takeIn, isEnding: () => isEnding })
   const duty = snapshotDuty(options)
-  const gathering = gatheringOf(clock, random, options, () => {
+  const sendTimer = alarm(clock, () => {
     const behind = isBehind()
-    if (behind === 'later') writers.clear()
+    // The stores that should have published these changes did not. Each counts again from its next message.
+    if (behind === 'later') held.writers.clear()
     if (behind !== 'no') void attempt(send)
   })
   let status: RelayStatus = { label: engine.label, isConnected: false, isCaughtUp: false, problem: undefined }
-  let [isEnding, isSending, isOver, isToldOfSnapshot, isLastOwn] = [false, false, false, true, false]
+  let [isEnding, isSending, isOver] = [false, false, false]
+  /** True from writing a snapshot until a message has announced it to the other stores. */
+  let hasNewSnapshot = false
   let [sent, readBack, gaps] = [0, 0, 0]
   /** The first message sent since subscribing. An earlier one may be in the snapshot, and never be read back. */
   let firstSince = 1
   let unfollow = () => {}
   let upTo: EnginePosition | undefined
   let sliceEndMs = 0
+  /** The earliest time of the next message. Changes are batched until then. */
+  let nextSendMs = 0
   /** The send time of the latest message. */
-  let sentAt = clockNow()
+  let sentAt = momentOf(clock)
   /** The content of that message, which saves decoding it when it is read back. */
   let own: { readonly number: number; readonly read: () => ReturnType<typeof read> } | undefined
   let provenAt: Now | undefined
@@ -126,17 +116,19 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   let blocked: InvariantError | DecodeError | undefined
   /** The status text for `blocked`, set once the end of the stream is reached. */
   let blockedProblem: string | undefined
-  let checking: { readonly resolve: () => void; readonly reject: (error: unknown) => void } | undefined
+  /** Settles `begin`, and rejects it if there is an error. Undefined once it has settled. */
+  let settleBegin: ((error?: unknown) => void) | undefined
 
   const isBehind = (): ReturnType<EngineStream['isBehind']> => (notices.isDue() ? 'now' : held.isBehind())
 
-  function clockNow(): Now {
-    return { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() }
+  function refused(reason: string): void {
+    refusals.log(engine.label, reason)
+    refusals.tell(engine.label, reason)
   }
 
   function endCheck(): void {
-    checking?.resolve()
-    checking = undefined
+    settleBegin?.()
+    settleBegin = undefined
   }
 
   function become(change: Partial<RelayStatus>): void {
@@ -146,9 +138,9 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
       ...(blockedProblem !== undefined && { problem: blockedProblem, isConnected: false }),
     }
     if (status.isCaughtUp || status.problem !== undefined) endCheck()
-    settled()
+    context.settled()
   }
-  const pause = (ms: number, holds = false) => new Promise<void>(resolve => void clock.after(ms, resolve, holds))
+  const append = (message: Uint8Array) => engine.publish(stream, message, { deadlineMs: messageMs })
 
   /** Loads the snapshot, if there is one, and follows what comes after it. */
   async function join(): Promise<void> {
@@ -169,7 +161,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
         return
       }
       become({ problem: loaded.reason, isConnected: false })
-      await pause(backOffMs(failureMs, failures, random()))
+      await sleep(clock, backOffMs(failureMs, failures, random()))
     }
   }
 
@@ -181,7 +173,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     gaps++
     held.forget()
     notices.forget()
-    begun.clear()
+    begun.pending.clear()
     layouts.update()
     upTo = undefined
     void attempt(async () => {
@@ -232,7 +224,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     const problem = isUnknown ? problemOf(error) : error.message
     if (problem === blockedProblem) return
     blockedProblem = problem
-    const report = checking?.reject ?? parts.onError
+    const report = settleBegin ?? context.onError
     if (!isUnknown) report(error)
     // A store that is not caught up writes no content.
     become({ isCaughtUp: status.isCaughtUp && isUnknown })
@@ -242,19 +234,19 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     if (isOver) return
     await attempt(async () => {
       let part: Part | undefined
-      isLastOwn = false
+
       try {
         part = decodePart(bytes)
         hear(part)
       } catch (error) {
         if (error instanceof DecodeError && (isDamage(error) || isStray(error, part)))
-          parts.refused(`The stream holds an invalid message. ${error.message}`)
+          refused(`The stream holds an invalid message. ${error.message}`)
         else blockAt(error)
       }
       if (blocked !== undefined) return
       upTo = position
       // A closing store no longer applies what it reads, so its snapshot would lack that.
-      if (duty.read(bytes.length) && isLastOwn && !isEnding) void attempt(save)
+      if (duty.read(bytes.length) && part?.from.startsWith(self) && !isEnding) void attempt(save)
       look()
     })
     if (clock.monotonicMs() < sliceEndMs) return
@@ -272,7 +264,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
 
   function hear(part: Part): void {
     const isOwn = part.from.startsWith(self)
-    isLastOwn = isOwn
+
     if (isNoticePart(part) && blocked === undefined) {
       notices.read(part, status.isCaughtUp)
       return
@@ -282,7 +274,10 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
       if (updateLayouts() && blocked !== undefined) gap()
       return
     }
-    if (!isOwn) writers.add(part.from.slice(part.from.indexOf(' ') + 1))
+    if (!isOwn) {
+      if (held.writers.size >= writersMax) held.writers.clear()
+      held.writers.add(part.from.slice(part.from.indexOf(' ') + 1))
+    }
     if (whole === undefined) return
     if (isOwn) readBack = part.number
     if (blocked !== undefined) {
@@ -295,35 +290,34 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
       if (!status.isCaughtUp && part.number >= firstSince) {
         blockedProblem = undefined
         // Claims the types at once. If this is lost, the first message with content repeats it.
-        for (const each of layouts.renewal()) void engine.publish(stream, each, { deadlineMs: messageMs })
+        for (const each of layouts.renewal()) void append(each)
         become({ isCaughtUp: true, isConnected: true, problem: undefined })
-      } else if (parts.provenMs !== undefined) settled()
+      } else if (boundsMs.length > 0) context.settled()
     }
-    const { content, hasSnapshot } = isOwn && own?.number === part.number ? own.read() : read(whole)
+    const [content, hasSnapshot] = isOwn && own?.number === part.number ? own.read() : read(whole)
     if (!isOwn && !isEnding) takeIn(content)
     // This includes the store's own messages. A snapshot up to here must have them, even before `publish` resolves.
     held.holds(content)
     if (hasSnapshot) duty.saved(undefined)
   }
 
-  function read(whole: Uint8Array) {
+  function read(whole: Uint8Array): readonly [StreamContent, hasSnapshot: boolean] {
     let hasSnapshot = false
     const content = codec.decode(whole, from => {
       hasSnapshot = from.head.uint() === 1
     })
-    return { content, hasSnapshot }
+    return [content, hasSnapshot]
   }
 
   async function save(): Promise<void> {
     if (upTo === undefined) return
-    const snapshot = {
-      upTo,
-      bytes: codec.encode(held.versions(), to => begun.write(to, [...layouts.forSnapshot(), ...notices.forSnapshot()])),
-    }
-    const outcome = await engine.saveSnapshot(stream, snapshot, { deadlineMs: snapshotMs })
+    const bytes = codec.encode(held.versions(), to =>
+      begun.write(to, [...layouts.forSnapshot(), ...notices.forSnapshot()]),
+    )
+    const outcome = await engine.saveSnapshot(stream, { upTo, bytes }, { deadlineMs: snapshotMs })
     if (outcome.kind !== 'ok') return
-    duty.saved(snapshot.bytes.length)
-    isToldOfSnapshot = false
+    duty.saved(bytes.length)
+    hasNewSnapshot = true
     void send()
   }
 
@@ -333,21 +327,21 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     isSending = true
     for (let failures = 1; !isOver; failures++) {
       // The missing changes are unknown until the stream is read. An empty message marks its end.
-      const { content, versions } = status.isCaughtUp ? held.lacking() : { content: nothing, versions: nothing }
+      const [content, versions] = status.isCaughtUp ? held.lacking() : [nothing, nothing]
       const count = countOf(content)
-      gathering.sent(count)
-      const isTelling = !isToldOfSnapshot
+      nextSendMs = clock.monotonicMs() + pauseAfter(count, options)
+      const hasSnapshot = hasNewSnapshot
       const gapsBefore = gaps
       const isKnown = () => gaps === gapsBefore
-      sentAt = clockNow()
-      const body = codec.encode(content, to => to.head.uint(isTelling ? 1 : 0))
-      own = { number: ++sent, read: () => ({ content: isKnown() ? versions : content, hasSnapshot: isTelling }) }
-      const [before, noticed] = status.isCaughtUp ? notices.lacking(sent) : [[], undefined]
+      sentAt = momentOf(clock)
+      const body = codec.encode(content, to => to.head.uint(hasSnapshot ? 1 : 0))
+      own = { number: ++sent, read: () => [isKnown() ? versions : content, hasSnapshot] }
+      const [before, noticed] = status.isCaughtUp ? notices.lacking(sent, engine.messageBytesMax) : [[], undefined]
       const layout = count + before.length > 0 && readBack >= describedAt ? layouts.renewal() : []
       const problem = await publish(sent, [...layout, ...before], body)
       if (problem === undefined) {
         if (layout.length > 0 && isKnown()) describedAt = sent
-        if (isTelling) isToldOfSnapshot = true
+        if (hasSnapshot) hasNewSnapshot = false
         // After a gap, even an acknowledged message may be lost. If it is not, it will be read again.
         if (isKnown()) {
           noticed?.()
@@ -357,7 +351,7 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
         continue
       }
       become({ problem })
-      await pause(backOffMs(failureMs, failures, random()))
+      await sleep(clock, backOffMs(failureMs, failures, random()))
     }
     isSending = false
     become({ problem: undefined })
@@ -368,14 +362,14 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
   async function publish(number: number, before: readonly Uint8Array[], body: Uint8Array): Promise<string | undefined> {
     const messages = cut(`${self}${context.self()}`, number, body, engine.messageBytesMax)
     for (const each of [...before, ...messages]) {
-      const outcome = await engine.publish(stream, each, { deadlineMs: messageMs })
+      const outcome = await append(each)
       if (outcome.kind !== 'ok' && readBack < number) return outcome.reason
     }
     // All readers drop a message whose parts are too far apart, so only reading it back confirms it.
     const endMs = clock.monotonicMs() + snapshotMs
     while (messages.length > 1 && readBack < number && number >= firstSince && !isOver) {
       if (clock.monotonicMs() > endMs) return 'A large message did not appear in the stream in time.'
-      await pause(failureMs)
+      await sleep(clock, failureMs)
     }
     return undefined
   }
@@ -385,18 +379,19 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     notices.reportSaved()
     if (isSending) return
     const behind = isBehind()
-    if (behind === 'no') gathering.end()
-    else gathering.begin(behind)
+    if (behind === 'no') sendTimer.cancel()
+    else
+      sendTimer.set(behind === 'now' ? Math.max(0, nextSendMs - clock.monotonicMs()) : laterMs + (random() % laterMs))
   }
 
   /** Sends heartbeats. Reading one back proves how fresh the data is. */
   function prove(everyMs: number): void {
-    const again = () => {
+    const beat = () => {
       if (isOver) return
       if (provenAt === undefined || clock.monotonicMs() - provenAt.monotonicMs >= everyMs) void attempt(send)
       prove(everyMs)
     }
-    clock.after(everyMs, again, false)
+    clock.after(everyMs, beat, false)
   }
 
   /** Stops reading at a message that is too large or has a newer format, because later messages may depend on it. */
@@ -418,11 +413,12 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
     look,
     async begin() {
       const checked = new Promise<void>((resolve, reject) => {
-        checking = { resolve, reject }
+        settleBegin = error => (error ? reject(error) : resolve())
       })
       const cancel = clock.after(checkMs, endCheck, true)
       void attempt(join)
-      if (parts.provenMs !== undefined) prove(parts.provenMs)
+      // Three heartbeats per staleness limit, like the polls of members.
+      if (boundsMs.length > 0) prove(Math.max(1, Math.floor(Math.min(...boundsMs) / 3)))
       await checked.finally(cancel)
     },
     async end() {
@@ -431,10 +427,10 @@ export function engineRelay(parts: EngineRelayParts): EngineRelay {
       while (status.problem === undefined && held.isBehind() === 'now' && clock.monotonicMs() < endMs) {
         if (status.isCaughtUp) void attempt(send)
         // Nothing else may keep the process alive until `close` resolves.
-        await pause(2, true)
+        await sleep(clock, 2, true)
       }
       isOver = true
-      gathering.end()
+      sendTimer.cancel()
       unfollow()
       await engine.close()
     },

@@ -188,6 +188,6 @@ export function localReader<T extends AnyCrdt>(context: StoreContext, place: Loc
   return () => shownIn(context, place)
 }
 
-function shownIn<T extends AnyCrdt>(context: StoreContext, { of, at }: LocalField): Value<T> {
+export function shownIn<T extends AnyCrdt>(context: StoreContext, { of, at }: LocalField): Value<T> {
   return fieldView(context.plan[of], shownOf(context.state(), of).state as StructState, at) as Value<T>
 }

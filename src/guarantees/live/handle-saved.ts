@@ -4,13 +4,13 @@
 
 import { DecodeError } from '../../codec/decode-error'
 import { InvariantError } from '../../core/base/error'
-import { mapOutcome, type Outcome } from '../../core/base/outcome'
+import type { Outcome } from '../../core/base/outcome'
 import { isAlone } from '../../node/members'
 import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
 import type { AskOptions } from '../../store/receipt'
 import type { RegisterValue } from '../strong/register-value'
-import { type KeepRequest, lastValueOf, type WithLastValues } from './last-values'
+import { lastValueOf, type WithLastValues } from './last-values'
 
 /** A field's value as entries that can be saved. */
 export interface Saveable<V> {
@@ -27,29 +27,15 @@ export function isSaved(context: StoreContext, field: Field): boolean {
   )
 }
 
-/** Reads a field for its subscribers, and saves the result. */
-export async function readAndSave<V>(
-  context: StoreContext,
-  field: Field,
-  { read, show }: Saveable<V>,
-  options: AskOptions,
-): Promise<Outcome<V>> {
-  return mapOutcome(await read(options), data => {
-    const value = show(data)
-    if (isSaved(context, field)) context.take<KeepRequest>({ kind: 'keep', field: field.name, data })
-    return value
-  })
-}
-
 /** Returns the value that was saved before a reload; undefined if there is none that this schema can read. */
 export function savedValue<V>(
   context: StoreContext,
   field: Field,
   { show }: Saveable<V>,
-): { readonly value: V } | undefined {
+): { readonly kind: 'stale'; readonly value: V } | undefined {
   const data = lastValueOf(context.state<WithLastValues>(), field.name)
   try {
-    return data && { value: show(data) }
+    return data && { kind: 'stale', value: show(data) }
   } catch (error) {
     if (error instanceof InvariantError || error instanceof DecodeError) return undefined
     throw error

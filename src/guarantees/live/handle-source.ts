@@ -31,19 +31,20 @@ const checkMs = answerMs / 2
 export function sourceOf(context: StoreContext, field: Field): Source {
   const { strong } = context
   return strong && field.datum.guarantee === 'strong'
-    ? engineSource(context, strong, field)
+    ? engineSource(context, strong as EngineStrong, field)
     : memberSource(context, field)
 }
 
 function memberSource(context: StoreContext, { key, name: field }: Field): Source {
+  const voters = () => votersOf(context.state().members)
   let silent: readonly string[] = []
-  const waitMs = (leastMs: number) => answerWaitMs(context.state(), votersOf(context.state().members), 0, leastMs)
+  const waitMs = (leastMs: number) => answerWaitMs(context.state(), voters(), 0, leastMs)
   context.take<LiveRequest>({ kind: 'watch', key, field })
   const stopChecks = repeating(context.clock, checkMs, () => {
     const { links } = context.currentNode().peers
     const nowMs = context.clock.monotonicMs()
     const quietFor = (ms: number): readonly string[] =>
-      votersOf(context.state().members).filter(name => nowMs - (links.to(name)?.heardMs ?? nowMs) >= ms)
+      voters().filter(name => nowMs - (links.to(name)?.heardMs ?? nowMs) >= ms)
     for (const name of quietFor(answerMs)) links.to(name)?.write('ping')
     const before = silent
     silent = quietFor(answerMs + checkMs + waitMs(checkMs))
@@ -68,7 +69,7 @@ function engineSource({ clock, watchers }: StoreContext, strong: EngineStrong, {
   const keys = [strong.nameOf(key)]
   let revision: string | undefined
   let problem: string | undefined = `The engine ${strong.engine.label} has not answered yet.`
-  let heardMs = Number.NEGATIVE_INFINITY
+  let heardMs = -Infinity
   let isAsking = false
 
   function heard(now: string | undefined, reason?: string): void {

@@ -1,12 +1,13 @@
 /** The live value of a strong or quorum field. It is read again after each sign that it may be outdated. */
 
-import { failed, type Outcome } from '../../core/base/outcome'
+import { failed, mapOutcome, type Outcome } from '../../core/base/outcome'
 import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
 import type { AskOptions } from '../../store/receipt'
 import type { Subscribe } from '../../store/watchers'
-import { readAndSave, type Saveable, savedValue } from './handle-saved'
+import { isSaved, type Saveable, savedValue } from './handle-saved'
 import { sourceOf } from './handle-source'
+import type { KeepRequest } from './last-values'
 
 /** The last known value of a strong or quorum field. It is up to date only if `kind` is `current`. */
 export type LiveValue<V> =
@@ -63,7 +64,13 @@ export function withLive<V>(
   methods: object,
   saveable: Saveable<V>,
 ): LiveHandle<V> {
-  const read: Read<V> = options => readAndSave(context, field, saveable, options)
+  // Saves each value that is read for subscribers, so that it can be shown after a reload.
+  const read: Read<V> = async options =>
+    mapOutcome(await saveable.read(options), data => {
+      const value = saveable.show(data)
+      if (isSaved(context, field)) context.take<KeepRequest>({ kind: 'keep', field: field.name, data })
+      return value
+    })
   let follower: Follower<V> | undefined
   let shown: LiveValue<V> = pending
   let count = 0
@@ -71,10 +78,7 @@ export function withLive<V>(
   /** A tab finds the saved value when it takes over the storage. */
   const earlier = (): LiveValue<V> => {
     const node = context.currentNode()
-    if (saved?.node !== node) {
-      const found = savedValue(context, field, saveable)
-      saved = { node, value: found ? { kind: 'stale', value: found.value } : pending }
-    }
+    if (saved?.node !== node) saved = { node, value: savedValue(context, field, saveable) ?? pending }
     return saved.value
   }
   const orSaved = (live: LiveValue<V>): LiveValue<V> => {
@@ -123,11 +127,11 @@ interface Follower<V> {
 function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: LiveValue<V>): Follower<V> {
   const { clock, watchers } = context
   const source = sourceOf(context, field)
-  let last = first.kind === 'pending' ? undefined : { value: first.value }
+  let last: { readonly value: V } | undefined = first.kind === 'pending' ? undefined : first
   /** The mark at which the last read began, if it has succeeded. */
   let readAt: string | undefined
   let failure: string | undefined
-  let [pageEvents, failures, endedMs] = [0, 0, Number.NEGATIVE_INFINITY]
+  let [pageEvents, failures, endedMs] = [0, 0, -Infinity]
   let isReading = false
   let cancel = (): void => {}
   const mark = (): string => `${context.isClosed} ${pageEvents} ${source.mark()}`
@@ -147,7 +151,7 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
     isReading = false
     if (ends.length === 0) return
     endedMs = clock.monotonicMs()
-    if (outcome.kind === 'ok') [last, readAt, failure, failures] = [{ value: outcome.value }, at, undefined, 0]
+    if (outcome.kind === 'ok') [last, readAt, failure, failures] = [outcome, at, undefined, 0]
     else [readAt, failure, failures] = [undefined, outcome.reason, failures + 1]
     if (mark() !== at) readAfter(pauseMs)
     else if (failures > 0) readAfter(Math.min(pauseMs * 2 ** failures, pauseMsMax))
@@ -178,7 +182,7 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
       if (last === undefined) return failure === undefined ? pending : { kind: 'pending', reason: failure }
       const reason = context.isClosed ? 'The store is closed.' : (source.problem() ?? failure)
       if (reason !== undefined) return { kind: 'stale', value: last.value, reason }
-      return readAt === mark() ? { kind: 'current', value: last.value } : { kind: 'stale', value: last.value }
+      return { kind: readAt === mark() ? 'current' : 'stale', value: last.value } as LiveValue<V>
     },
   }
 }

@@ -89,19 +89,20 @@ export function livePart(
       reply(context, operation, ok({ kind: 'changed', operation: undefined }))
     },
     message(context, from, { kind, key }) {
-      const watch = context.live.get(key) ?? unwatched
-      if (kind === 'unwatch') update(context, key, { ...watch, peers: listed(watch.peers, from, false) })
+      if (kind === 'unwatch') setListed(context, key, 'peers', from, false)
       else if (kind === 'watch' && mayWatch(context, from, key)) {
-        update(context, key, { ...watch, peers: listed(watch.peers, from, true) })
-        tell(context, [from], 'changed', key)
-      } else if (kind === 'changed' && isMember(context, from) && hasReaders(context, watch))
-        notify(context, key, { ...watch, sources: listed(watch.sources, from, true) })
+        setListed(context, key, 'peers', from, true)
+        sendTo(context, [from], 'changed', key)
+      } else if (kind === 'changed' && isMember(context, from)) {
+        const watch = watchOf(context, key)
+        if (hasReaders(context, watch)) notify(context, key, { ...watch, sources: listed(watch.sources, from, true) })
+      }
     },
     connected(context, { peer }) {
       dropHiddenValues(context)
       for (const [key, watch] of context.live) {
-        if (isMember(context, peer) && hasReaders(context, watch)) tell(context, [peer], 'watch', key)
-        if (watch.peers.includes(peer)) tell(context, [peer], 'changed', key)
+        if (isMember(context, peer) && hasReaders(context, watch)) sendTo(context, [peer], 'watch', key)
+        if (watch.peers.includes(peer)) sendTo(context, [peer], 'changed', key)
       }
     },
     disconnected(context, peer, isRenewed) {
@@ -116,7 +117,7 @@ export function livePart(
     },
     membersChanged(context) {
       for (const [key, watch] of context.live) {
-        if (hasReaders(context, watch)) tell(context, votersOf(context.members), 'watch', key)
+        if (hasReaders(context, watch)) sendTo(context, votersOf(context.members), 'watch', key)
         notify(context, key, { ...watch, sources: [] })
       }
     },
@@ -132,13 +133,19 @@ export function livePart(
 
 /** A field gets its first subscriber, or loses its last. */
 export function watchField(context: Context, key: string, field: string, isOn: boolean): void {
-  const watch = context.live.get(key) ?? unwatched
-  update(context, key, { ...watch, fields: listed(watch.fields, field, isOn) })
+  setListed(context, key, 'fields', field, isOn)
+}
+
+const watchOf = ({ live }: WithLive, key: string): Watch => live.get(key) ?? unwatched
+
+function setListed(context: Context, key: string, list: 'fields' | 'peers', name: string, isIn: boolean): void {
+  const watch = watchOf(context, key)
+  update(context, key, { ...watch, [list]: listed(watch[list], name, isIn) })
 }
 
 /** Returns true if this node learns of changes of a key: it is a member, or one sends it notices. */
 export function isWatching(node: NodeState & WithLive, key: string): boolean {
-  return isMember(node, node.self) || (node.live.get(key)?.sources.length ?? 0) > 0
+  return isMember(node, node.self) || watchOf(node, key).sources.length > 0
 }
 
 const isMember = ({ members }: Pick<NodeState, 'members'>, name: string): boolean => votersOf(members).includes(name)
@@ -148,7 +155,7 @@ function listed(names: readonly string[], name: string, isIn: boolean): readonly
   return isIn ? [...names, name] : names.filter(other => other !== name)
 }
 
-function tell(context: Context, peers: readonly string[], kind: LiveMessage['kind'], key: string): void {
+function sendTo(context: Context, peers: readonly string[], kind: LiveMessage['kind'], key: string): void {
   // The key of a filter is U+0001 and its id.
   const message = key[0] === '\u0001' ? { to: selectionsPart, kind, names: [key.slice(1)] } : { to: 'live', kind, key }
   for (const peer of peers) if (peer !== context.self) send<typeof message>(context, peer, message)
@@ -162,8 +169,8 @@ function hasReaders(context: Context, { fields, peers }: Watch): boolean {
 /** Stores a watch. This node watches the members while it has readers. */
 function update(context: Context, key: string, watch: Watch): void {
   const isRead = hasReaders(context, watch)
-  if (isRead !== hasReaders(context, context.live.get(key) ?? unwatched))
-    tell(context, votersOf(context.members), isRead ? 'watch' : 'unwatch', key)
+  if (isRead !== hasReaders(context, watchOf(context, key)))
+    sendTo(context, votersOf(context.members), isRead ? 'watch' : 'unwatch', key)
   const live = new Map(context.live)
   if (watch.fields.length + watch.peers.length === 0) live.delete(key)
   else live.set(key, isRead ? watch : { ...watch, sources: [] })
@@ -180,5 +187,5 @@ function notify(
   to: readonly string[] = watch.peers.filter(name => !isMember(context, name)),
 ): void {
   update(context, key, { ...watch, notices: watch.notices + 1 })
-  tell(context, to, 'changed', key)
+  sendTo(context, to, 'changed', key)
 }

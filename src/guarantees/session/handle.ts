@@ -9,7 +9,7 @@ import { InvariantError } from '../../core/base/error'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import { shownOf } from '../../node/outbox/context'
 import type { SessionToken } from '../../schema/fields/session-token'
-import type { StoreContext } from '../../store/context'
+import { type StoreContext, waitFor } from '../../store/context'
 import type { LocalField } from '../../store/plan'
 import type { ReachedOptions, Receipt } from '../../store/receipt'
 import type { Runtime } from '../../store/runtime'
@@ -83,10 +83,11 @@ function sessionHandle<T extends AnyCrdt>(context: StoreContext, place: LocalFie
   const change = localChange<T>(context, place)
   const read = localReader<T>(context, place)
   return {
-    async read({ token, deadline, signal } = {}) {
+    async read(options = {}) {
+      const { token, deadline } = options
       context.assertOpen()
       checkDeadline(deadline)
-      const here = await arrived(context, token, { deadline, signal })
+      const here = await (token === undefined ? ok(undefined) : arrived(context, token, options))
       if (here.kind !== 'ok') return here
       // The token and the value must come from the same state, so nothing is awaited between them.
       const next = tokenNow(context)
@@ -107,27 +108,20 @@ function sessionHandle<T extends AnyCrdt>(context: StoreContext, place: LocalFie
 const sessionReads: Bound = { what: 'session reads', most: 10_000 }
 
 /** Waits until this replica has all changes that a token covers. */
-async function arrived(
-  context: StoreContext,
-  token: SessionToken | undefined,
-  options: Pick<Parameters<StoreContext['waiters']['wait']>[0], 'deadline' | 'signal'>,
-): Promise<Outcome<undefined>> {
-  if (token === undefined) return ok(undefined)
+function arrived(context: StoreContext, token: SessionToken, options: ReachedOptions): Promise<Outcome<undefined>> {
+  let checked: CausalContext | undefined
   // Throws immediately for an invalid token.
-  missingIn(context.state(), token)
-  // Checking a token is O(length) and many reads may wait, so it is checked only after new changes.
-  let known: CausalContext | undefined
-  const isHere = (): boolean => {
-    const { seen } = shownOf(context.state(), 'causal')
-    const isKnown = seen === known
-    known = seen
-    return !isKnown && missingIn(context.state(), token) === 0
-  }
-  return context.waiters.wait<undefined>({
-    check: () => (isHere() ? ok(undefined) : undefined),
-    over: reason => failed(`${textOf(missingIn(context.state(), token))} ${reason}`),
+  let missing = missingIn(context.state(), token)
+  return waitFor(context, options, {
+    check() {
+      const { seen } = shownOf(context.state(), 'causal')
+      // Checking a token is O(length) and many reads may wait, so it is checked only after new changes.
+      if (seen !== checked) missing = missingIn(context.state(), token)
+      checked = seen
+      return missing === 0 ? ok(undefined) : undefined
+    },
+    over: reason => failed(`${textOf(missing)} ${reason}`),
     bound: sessionReads,
-    ...options,
   })
 }
 

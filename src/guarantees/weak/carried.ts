@@ -7,8 +7,7 @@
 import { memoByIdentity } from '../../core/base/memo'
 import { type KnownVersion, versionOfPeer } from '../../node/schema/state'
 import type { FieldTiming, WeakNews } from './codec'
-import type { WeakContext, WeakDatum, WeakState, WeakTimes } from './state'
-import { datumOlderBy, datumWith, emptyDatum, weakWith } from './state'
+import { ageField, emptyDatum, updateWeak, type WeakContext, type WeakState, type WeakTimes } from './state'
 
 const fieldsMax = 64
 /** For all carried fields together. */
@@ -25,15 +24,12 @@ export function repeatDelayOf({ expireMs, repeatDelayMs = Math.floor(expireMs / 
   return repeatDelayMs
 }
 
-/**
- * Returns the state with a carried field; undefined if there are too many. Of two timings, whatever delivers more is
- * used.
- */
-export function withCarried(state: WeakState, name: string, sent: FieldTiming | undefined): WeakState | undefined {
-  const { fields, data } = state
+/** Adds or updates a carried field, unless there are too many. Of two timings, whichever delivers more is used. */
+export function carryField(context: WeakContext, name: string, sent: FieldTiming | undefined): void {
+  const { fields, data } = context.weak
   const at = fields.findIndex(field => field.name === name)
   const known = fields[at]
-  if (known !== undefined && sent === undefined) return state
+  if (known !== undefined && sent === undefined) return
   const timing = { name, ...(sent ?? assumed), writersMax: slotsMax, isCarried: true }
   const before = known ?? timing
   const field: WeakTimes = {
@@ -43,14 +39,13 @@ export function withCarried(state: WeakState, name: string, sent: FieldTiming | 
     repeatDelayMs: Math.min(timing.repeatDelayMs, repeatDelayOf(before)),
     isRepeated: timing.isRepeated && before.isRepeated,
   }
-  if (known === undefined)
-    return fields.filter(({ isCarried }) => isCarried).length < fieldsMax
-      ? weakWith(state, { fields: [...fields, field], data: [...data, emptyDatum()] })
-      : undefined
-  const next = weakWith(state, { fields: fields.map(other => (other === known ? field : other)) })
-  // A slot's age is derived from `untilMs` and `expireMs`, and must not change with the timing.
-  const ms = known.expireMs - field.expireMs
-  return ms === 0 ? next : datumWith(next, at, datumOlderBy(data[at] as WeakDatum, ms))
+  if (known !== undefined) {
+    updateWeak(context, { fields: fields.map(other => (other === known ? field : other)) })
+    // A slot's age is derived from `untilMs` and `expireMs`, and must not change with the timing.
+    const ms = known.expireMs - field.expireMs
+    if (ms !== 0) ageField(context, at, ms)
+  } else if (fields.filter(({ isCarried }) => isCarried).length < fieldsMax)
+    updateWeak(context, { fields: [...fields, field], data: [...data, emptyDatum()] })
 }
 
 /** Returns the number of slots in all carried fields. */
@@ -59,10 +54,10 @@ export function carriedSlots({ fields, data }: WeakState): number {
 }
 
 /** Forgets the carried fields that have no slot left. */
-export function withoutEmpty(state: WeakState): WeakState {
-  const { fields, data } = state
+export function dropEmptyFields(context: WeakContext): void {
+  const { fields, data } = context.weak
   const isKept = (_: unknown, at: number): boolean => !fields[at]?.isCarried || data[at]?.slots.size !== 0
-  return fields.every(isKept) ? state : weakWith(state, { fields: fields.filter(isKept), data: data.filter(isKept) })
+  if (!fields.every(isKept)) updateWeak(context, { fields: fields.filter(isKept), data: data.filter(isKept) })
 }
 
 const weakNamesOf = /* @__PURE__ */ memoByIdentity(

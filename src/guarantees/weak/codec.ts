@@ -15,7 +15,8 @@ import { memoByIdentity } from '../../core/base/memo'
 import type { MessageCodec } from '../../node/part'
 import type { SyncSession } from '../../node/sync/sync-message'
 import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
-import { readFlag, readText, writeText } from '../../node/wire/blobs'
+import { readText, writeText } from '../../node/wire/blobs'
+import { flag, listOf, recordOf, number as uint } from '../../node/wire/formats'
 
 /** The maximum size of a value. It is small, because values are resent periodically to all peers. */
 export const contentBytesMax = 4096
@@ -60,35 +61,39 @@ function readSlot(head: ByteReader): SaidSlot {
   return { writer, stamp, beat, ageMs, content }
 }
 
+const text = { write: writeText, read: readText }
+const names = /* @__PURE__ */ listOf(text)
+const timingsFormat = /* @__PURE__ */ listOf(
+  /* @__PURE__ */ recordOf<FieldTiming>({
+    name: text,
+    expireMs: uint,
+    gatherMs: uint,
+    repeatDelayMs: uint,
+    isRepeated: flag,
+  }),
+)
+
 function writeWeak(to: BlobWriter, { session, by, number, spare, need, news, timings }: WeakMessage): void {
   for (const part of [session, by]) to.head.uint(part)
   if (timings !== undefined) {
     // No message has the number 0.
     to.head.uint(0)
-    to.head.list(timings, ({ name, expireMs, gatherMs, repeatDelayMs, isRepeated }) => {
-      writeText(to, name)
-      for (const part of [expireMs, gatherMs, repeatDelayMs, isRepeated ? 1 : 0]) to.head.uint(part)
-    })
+    timingsFormat.write(to, timings)
   }
   to.head.uint(number)
-  for (const names of [spare, need]) to.head.list(names, name => writeText(to, name))
+  names.write(to, spare)
+  names.write(to, need)
   to.blob(encodeNews(news))
 }
 
 function readWeak(from: BlobReader, limits: Limits): WeakMessage {
   const { head } = from
-  const names = () => head.list(() => readText(from))
+
   const [session, by, first] = [head.uint(), head.uint(), head.uint()]
-  const timings = first === 0 ? head.list(() => readTiming(from)) : undefined
-  const [number, spare, need] = [first || head.uint(), names(), names()]
+  const timings = first === 0 ? timingsFormat.read(from) : undefined
+  const [number, spare, need] = [first || head.uint(), names.read(from), names.read(from)]
   const message: WeakMessage = { to: 'weak', session, by, number, spare, need, news: decodeNews(from.blob(), limits) }
   return timings === undefined ? message : { ...message, timings }
-}
-
-function readTiming(from: BlobReader): FieldTiming {
-  const { head } = from
-  const [name, expireMs, gatherMs, repeatDelayMs] = [readText(from), head.uint(), head.uint(), head.uint()]
-  return { name, expireMs, gatherMs, repeatDelayMs, isRepeated: readFlag(from) }
 }
 
 export const weakCodec: MessageCodec<WeakMessage> = {

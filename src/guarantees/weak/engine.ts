@@ -6,20 +6,17 @@
  * updated ages.
  */
 
-import { InvariantError } from '../../core/base/error'
-import { champGet } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../node/change-filter'
+import type { Weak, WeakType } from '../../schema/fields/weak'
 import type { StoreContext } from '../../store/context'
 import type { CacheEngine } from '../../store/engine-adapter'
 import { engineName } from '../../store/engine-adapter'
-import type { Plan } from '../../store/plan'
-import { fieldsWith } from '../../store/plan'
-import type { Clock } from '../../store/platform'
+import { type Field, fieldsWith } from '../../store/plan'
+import { sleep } from '../../store/platform'
 import type { SaidSlot, WeakRequest } from './codec'
 import { decodeNews, encodeNews } from './codec'
 import { liveNews } from './send'
-import type { WeakDatum, WeakSlot, WeakTimes, WithWeak } from './state'
-import { isLater } from './state'
+import { isLater, ownSlot, type WeakSlot, type WithWeak } from './state'
 
 export interface EngineWeak {
   readonly begin: () => void
@@ -29,120 +26,101 @@ export interface EngineWeak {
   readonly end: () => Promise<void>
 }
 
-export interface EngineWeakParts {
-  readonly engine: CacheEngine
-  readonly store: string
-  readonly plan: Plan
-  readonly clock: Clock
-  readonly context: Pick<StoreContext, 'state' | 'take'>
-  readonly changeFilter: ChangeFilter | undefined
-}
-
 /** Only the next update waits for a cache call. */
 const deadline = { deadlineMs: 1_000 }
 /** A cache without notifications is polled ten times per expiry period, within these bounds. */
-const lookMs = { least: 50, most: 1_000 }
+const pollMsMin = 50
+const pollMsMax = 1000
 
-interface Datum extends WeakTimes {
-  readonly at: number
-  readonly key: string
-  readonly slots: EngineSlots
-  /** This store's slot at the last check. */
-  said: WeakSlot | undefined
-  isWriting: boolean
-  writtenMs: number
-}
-
-export function engineWeak({ engine, store, plan, clock, context, changeFilter }: EngineWeakParts): EngineWeak {
-  const data = fieldsWith(plan, 'weak').map(({ name, at, datum }): Datum => {
-    const place = { ...datum, name, at }
-    const slots = engineSlots(place.name, place.expireMs, engine.valueBytesMax)
-    const writtenMs = Number.NEGATIVE_INFINITY
-    return { ...place, key: engineName(store, 'weak', place.name), slots, said: undefined, isWriting: false, writtenMs }
-  })
-  const ends: (() => void)[] = []
+export function engineWeak(
+  context: StoreContext,
+  engine: CacheEngine,
+  store: string,
+  changeFilter: ChangeFilter | undefined,
+): EngineWeak {
+  const { plan, clock } = context
   let isOver = false
 
-  function hear({ name, slots }: Datum, value: Uint8Array | undefined): void {
-    if (isOver) return
-    const { self } = context.state<WithWeak>()
-    const news = slots.read(value, clock.monotonicMs()).filter(({ writer, content }) => {
-      const change = { of: 'weak', from: engine.label, writers: [writer], data: [name] } as const
-      return writer === self || !changeFilter?.({ ...change, value: { [name]: content } })
-    })
-    if (news.length === 0) return
-    try {
-      context.take<WeakRequest>({ kind: 'hear', news: [{ datum: name, slots: news }] })
-    } catch (error) {
+  function syncField({ name, at, datum: { expireMs, gatherMs } }: Field<Weak<WeakType>>): EngineWeak {
+    const key = engineName(store, 'weak', name)
+    const entry = engineSlots(name, expireMs, engine.valueBytesMax)
+    const current = () => ownSlot(context.state<WithWeak>(), at)
+    const isOwn = (field: string, writer: string) => field === name && writer === context.self()
+    /** This store's slot as it was last written, or is about to be. */
+    let published: WeakSlot | undefined
+    let isWriting = false
+    let writtenMs = -Infinity
+    let unsubscribe: (() => void) | undefined
+
+    function receive(value: Uint8Array | undefined): void {
+      if (isOver) return
+      const slots = entry.read(value, clock.monotonicMs()).filter(({ writer, content }) => {
+        const value = { [name]: content }
+        return (
+          isOwn(name, writer) ||
+          !changeFilter?.({ of: 'weak', from: engine.label, writers: [writer], data: [name], value })
+        )
+      })
       // A closing store may still write to the cache, but accepts no more values.
-      if (!(error instanceof InvariantError) || error.code !== 'closed') throw error
+      if (slots.length > 0 && !context.isClosed)
+        context.take<WeakRequest>({ kind: 'hear', news: [{ datum: name, slots }] })
     }
-  }
 
-  async function write(datum: Datum): Promise<void> {
-    datum.isWriting = true
-    datum.writtenMs = clock.monotonicMs()
-    await engine.update(
-      datum.key,
-      before => datum.slots.write(before, ownOf(datum), clock.monotonicMs()),
-      2 * datum.expireMs,
-      deadline,
-    )
-    datum.isWriting = false
-  }
+    function withOwnSlot(before: Uint8Array | undefined): Uint8Array {
+      const nowMs = clock.monotonicMs()
+      return entry.write(before, liveNews(context.state<WithWeak>(), nowMs, isOwn)[0]?.slots[0], nowMs)
+    }
 
-  function ownSlot({ at }: Datum): WeakSlot | undefined {
-    const { weak, self } = context.state<WithWeak>()
-    return champGet((weak.data[at] as WeakDatum).slots, self)
-  }
+    const write = () => engine.update(key, withOwnSlot, 2 * expireMs, deadline)
 
-  function ownOf({ name }: Datum): readonly SaidSlot[] {
-    const state = context.state<WithWeak>()
-    const isOwn = (datum: string, writer: string) => datum === name && writer === state.self
-    return liveNews(state, clock.monotonicMs(), isOwn).flatMap(({ slots }) => slots)
-  }
-
-  /** Writes this store's slot if it has changed, at most once per `gatherMs`. */
-  function say(datum: Datum): void {
-    const said = ownSlot(datum)
-    if (isOver || said === datum.said || datum.isWriting) return
-    datum.said = said
-    const waitMs = datum.writtenMs + datum.gatherMs - clock.monotonicMs()
-    datum.isWriting = true
-    const due = async () => {
+    /** Writes this store's slot whenever it has changed, at most once per `gatherMs`. */
+    async function publish(): Promise<void> {
+      isWriting = true
+      published = current()
+      const waitMs = writtenMs + gatherMs - clock.monotonicMs()
+      if (waitMs > 0) await sleep(clock, waitMs)
       if (isOver) return
       // The write includes the changes made during the wait.
-      datum.said = ownSlot(datum)
-      await write(datum)
-      say(datum)
+      published = current()
+      writtenMs = clock.monotonicMs()
+      await write()
+      isWriting = false
+      look()
     }
-    if (waitMs <= 0) void due()
-    else clock.after(waitMs, () => void due(), false)
+
+    function look(): void {
+      if (!isOver && !isWriting && current() !== published) void publish()
+    }
+
+    return {
+      look,
+      async begin() {
+        const pollMs = Math.min(Math.max(expireMs / 10, pollMsMin), pollMsMax)
+        unsubscribe = await engine.listen?.([key], (_, value) => receive(value))
+        // Notifications miss earlier values and may be lost, so even a listening store polls.
+        while (!isOver) {
+          receive(await engine.get(key, deadline))
+          await sleep(clock, unsubscribe ? Math.max(pollMs, expireMs / 3) : pollMs)
+        }
+      },
+      async end() {
+        unsubscribe?.()
+        if (published) await write()
+      },
+    }
   }
 
-  async function listen(datum: Datum): Promise<void> {
-    const everyMs = Math.min(Math.max(datum.expireMs / 10, lookMs.least), lookMs.most)
-    const end = await engine.listen?.([datum.key], (_, value) => hear(datum, value))
-    if (end !== undefined) ends.push(end)
-    // Notifications miss earlier values and may be lost, so even a listening store polls.
-    while (!isOver) {
-      hear(datum, await engine.get(datum.key, deadline))
-      const ms = end === undefined ? everyMs : Math.max(everyMs, datum.expireMs / 3)
-      await new Promise<void>(resolve => void clock.after(ms, resolve, false))
-    }
-  }
-
+  const fields = fieldsWith(plan, 'weak').map(syncField)
   return {
     begin() {
-      for (const datum of data) void listen(datum)
+      for (const field of fields) field.begin()
     },
     look() {
-      for (const datum of data) say(datum)
+      for (const field of fields) field.look()
     },
     async end() {
       isOver = true
-      for (const end of ends) end()
-      await Promise.all(data.filter(({ said }) => said !== undefined).map(write))
+      await Promise.all(fields.map(field => field.end()))
       await engine.close()
     },
   }
@@ -155,7 +133,7 @@ interface EngineSlots {
   /**
    * Merges this store's slots into an entry, and drops expired ones. If the entry is too large, the newest slots stay.
    */
-  readonly write: (before: Uint8Array | undefined, own: readonly SaidSlot[], nowMs: number) => Uint8Array
+  readonly write: (before: Uint8Array | undefined, own: SaidSlot | undefined, nowMs: number) => Uint8Array
 }
 
 /** @param expireMs how long a slot is shown; it is kept twice as long, so that late copies are known to be old. */
@@ -166,9 +144,9 @@ function engineSlots(datum: string, expireMs: number, valueBytesMax: number): En
   function aged(slot: SaidSlot, nowMs: number): SaidSlot {
     const { writer, stamp, beat, ageMs } = slot
     const known = born.get(writer)
-    const isSame = known !== undefined && known.stamp === stamp && known.beat === beat
+    const isSame = known?.stamp === stamp && known.beat === beat
     const bornMs = isSame ? Math.min(known.bornMs, nowMs - ageMs) : nowMs - ageMs
-    if (!isSame || bornMs < known.bornMs) born.set(writer, { ...slot, bornMs })
+    born.set(writer, { ...slot, bornMs })
     return { ...slot, ageMs: nowMs - bornMs }
   }
 
@@ -188,17 +166,14 @@ function engineSlots(datum: string, expireMs: number, valueBytesMax: number): En
     read,
     write(before, own, nowMs) {
       const slots = new Map(read(before, nowMs).map(slot => [slot.writer, slot]))
-      for (const slot of own) {
-        const there = slots.get(slot.writer)
-        if (there === undefined || !isLater(there, slot)) slots.set(slot.writer, slot)
-      }
+      const stored = own && slots.get(own.writer)
+      if (own && !(stored && isLater(stored, own))) slots.set(own.writer, own)
       let left: readonly SaidSlot[] = [...slots.values()].sort((a, b) => a.ageMs - b.ageMs)
-      let bytes = encodeNews([{ datum, slots: left }])
-      while (bytes.length > valueBytesMax && left.length > 1) {
+      for (;;) {
+        const bytes = encodeNews([{ datum, slots: left }])
+        if (bytes.length <= valueBytesMax || left.length <= 1) return bytes
         left = left.slice(0, left.length >> 1)
-        bytes = encodeNews([{ datum, slots: left }])
       }
-      return bytes
     },
   }
 }

@@ -6,7 +6,6 @@ import type { Json } from '../../codec/value'
 import { valuesEqual } from '../../codec/value'
 import { InvariantError, invariant, named } from '../../core/base/error'
 import { once } from '../../core/base/memo'
-import { champGet } from '../../core/collections/champ'
 import { weakerReads } from '../../development/weaker-reads'
 import type { Weak, WeakType } from '../../schema/fields/weak'
 import type { StoreContext } from '../../store/context'
@@ -19,8 +18,7 @@ import type { Presence } from '../../types/presence'
 import type { WeakRequest } from './codec'
 import { contentBytes, contentBytesMax } from './codec'
 import { weakPart } from './part'
-import type { WeakDatum, WithWeak } from './state'
-import { latestOf, type Shown, type ShownSlot, shownOf } from './state'
+import { fieldAt, latestOf, ownSlot, type ShownSlot, shownOf, type WeakDatum, type WithWeak } from './state'
 
 /** The value of a weak field: for `presence` a map by replica name, for a register its value. */
 export type WeakValue<T extends WeakType> = T extends Presence<infer V> ? ReadonlyMap<string, V> : Value<T>
@@ -158,7 +156,7 @@ function weakHandle<T extends WeakType>(context: StoreContext, place: WeakField)
 function preview(context: StoreContext, { label, at, type }: WeakField, content: Json): void {
   const shown = (value: Json | undefined): unknown =>
     value === undefined || type.lens?.values === undefined ? value : type.lens.values.to(value)
-  const own = () => champGet((context.state<WithWeak>().weak.data[at] as WeakDatum).slots, context.self())?.content
+  const own = () => ownSlot(context.state<WithWeak>(), at)?.content
   context.preview?.check(
     label,
     () => shown(own()),
@@ -201,23 +199,25 @@ function checked(value: Json): Json {
 
 /** Returns a function that reads the value. The result keeps its identity until the value changes. */
 function reader(context: StoreContext, { at, type }: WeakField): () => unknown {
-  const initial = type.tag === 'presence' ? undefined : type.view(type.bottom as never)
+  const isPresence = type.tag === 'presence'
+  const migration = type.lens?.values
+  const initial = isPresence ? undefined : type.view(type.bottom as never)
   let known: WeakDatum['slots'] | undefined
-  let shown: Shown = { slots: [], untilMs: 0 }
-  let slots = shown.slots
+  let untilMs = 0
+  let slots: readonly ShownSlot[] = []
   let map = mapOf(slots)
   return () => {
-    const datum = context.state<WithWeak>().weak.data[at] as WeakDatum
+    const datum = fieldAt(context.state<WithWeak>(), at)
     const nowMs = context.clock.monotonicMs()
-    if (datum.slots !== known || nowMs >= shown.untilMs) {
+    if (datum.slots !== known || nowMs >= untilMs) {
       const next = shownOf(datum, nowMs)
       const before = slots
-      slots = type.lens?.values === undefined ? next.slots : converted(next.slots, before, type.lens.values.to)
-      if (type.tag === 'presence' && !isSame(slots, before)) map = mapOf(slots)
+      slots = migration ? converted(next.slots, before, migration.to) : next.slots
+      if (isPresence && !isSame(slots, before)) map = mapOf(slots)
       known = datum.slots
-      shown = next
+      untilMs = next.untilMs
     }
-    return type.tag === 'presence' ? map : latestOf(slots, initial)
+    return isPresence ? map : latestOf(slots, initial)
   }
 }
 

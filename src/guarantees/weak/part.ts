@@ -7,21 +7,34 @@
 
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, ok } from '../../core/base/outcome'
-import { champDelete, champEach, champGet } from '../../core/collections/champ'
+import { champDelete, champEach } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../node/change-filter'
 import { reply } from '../../node/effects'
 import type { NodeState } from '../../node/node-state'
 import type { Part } from '../../node/part'
 import { peersOf, syncWith } from '../../node/replicated/partial-state'
-import { withoutEmpty } from './carried'
+import { dropEmptyFields } from './carried'
 import type { WeakMessage, WeakRequest } from './codec'
 import { weakCodec } from './codec'
 import { foundBy, giveUpLost, loseWriter, missedBy, showItself } from './lost-writers'
 import { repeat, say } from './publish'
 import { nobody, receiveNews, receiveWeak } from './receive'
 import { liveNews, sendNews, wake, write } from './send'
-import type { WeakContext, WeakTimes, WithWeak } from './state'
-import { datumOlderBy, emptyWeak, never, peerWith, saidBy, type WeakDatum, weakWith, withoutOld } from './state'
+import {
+  ageField,
+  emptyWeak,
+  expireSlots,
+  never,
+  nowIn,
+  ownSlot,
+  peerOf,
+  saidBy,
+  updatePeer,
+  updateWeak,
+  type WeakContext,
+  type WeakTimes,
+  type WithWeak,
+} from './state'
 
 /** If the wall clock gains this much on the monotonic clock between two steps, the machine has slept. */
 const sleepMsMin = 1000
@@ -91,20 +104,18 @@ function requestWeak(
   reply(context, operation, ok({ kind: 'said' }))
 }
 
-function isShown({ weak, self }: WeakContext, at: number): boolean {
-  return champGet((weak.data[at] as WeakDatum).slots, self)?.content !== undefined
-}
+const isShown = (context: WeakContext, at: number): boolean => ownSlot(context, at)?.content !== undefined
 
 /** Sends all live slots to a peer that is new or has restarted. */
 function meet(context: WeakContext, name: string): void {
   const life = syncWith(context, 'eventual', name).peers.get(name)?.out?.life
-  if (life === undefined || champGet(context.weak.peers, name)?.life === life) return
+  if (life === undefined || peerOf(context, name)?.life === life) return
   const peer = { life, heard: 0, spared: new Set<string>(), told: new Set<string>() }
-  context.weak = peerWith(context.weak, name, peer)
+  updatePeer(context, name, peer)
   // A restarted peer does not renew or remove the values of its previous instance.
   loseWriter(context, name)
   foundBy(context, name)
-  const news = liveNews(context, context.moment.monotonicMs)
+  const news = liveNews(context, nowIn(context))
   if (news.length > 0) write(context, name, peer, { news })
   wake(context)
 }
@@ -114,13 +125,13 @@ function lose(context: WeakContext, name: string): void {
   loseWriter(context, name)
   missedBy(context, name)
   wake(context)
-  if (champGet(context.weak.peers, name) === undefined) return
-  context.weak = weakWith(context.weak, { peers: champDelete(context.weak.peers, name) })
+  if (peerOf(context, name) === undefined) return
+  updateWeak(context, { peers: champDelete(context.weak.peers, name) })
   champEach(context.weak.peers, (peer, other) => {
     if (!peer.told.has(name)) return
     const told = new Set(peer.told)
     told.delete(name)
-    context.weak = peerWith(context.weak, other, peer, { told })
+    updatePeer(context, other, peer, { told })
     write(context, other, peer, { need: [name] })
   })
 }
@@ -130,19 +141,17 @@ function countSleep(context: WeakContext, before: NodeState): void {
   const { wallMs, monotonicMs } = context.moment
   const sleptMs = wallMs - monotonicMs - before.aheadMs
   if (before.life === 0 || isIdle(context) || sleptMs < sleepMsMin) return
-  context.weak = weakWith(context.weak, { data: context.weak.data.map(datum => datumOlderBy(datum, sleptMs)) })
+  for (const at of context.weak.fields.keys()) ageField(context, at, sleptMs)
   wake(context)
 }
 
 /** Sends heartbeats, expires old slots and flushes pending updates. */
 function tickWeak(context: WeakContext): void {
-  const { monotonicMs: nowMs } = context.moment
-  context.weak = weakWith(context.weak, { wakeMs: never })
+  const nowMs = nowIn(context)
+  updateWeak(context, { wakeMs: never })
   repeat(context)
-  context.weak.fields.forEach(({ expireMs }, at) => {
-    context.weak = withoutOld(context.weak, at, expireMs, nowMs)
-  })
-  context.weak = withoutEmpty(context.weak)
+  for (const at of context.weak.fields.keys()) expireSlots(context, at)
+  dropEmptyFields(context)
   giveUpLost(context)
   showItself(context)
   if (context.weak.sendMs <= nowMs) sendNews(context)

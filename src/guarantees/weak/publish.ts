@@ -2,11 +2,9 @@
 
 import { hlcAhead, hlcTick, type Stamp } from '../../clocks/hlc'
 import { type Json, valuesEqual } from '../../codec/value'
-import { champEach, champGet } from '../../core/collections/champ'
+import { champEach } from '../../core/collections/champ'
 import { stampTime } from '../../node/steady-clock'
-import { sendBy } from './send'
-import type { WeakContext } from './state'
-import { datumWith, never, slotWith, type WeakDatum, type WeakTimes } from './state'
+import { fieldAt, never, ownSlot, shareSlot, timingAt, updateField, type WeakContext } from './state'
 
 /** A clock that shows a time before 2025 was never set. */
 const earliestMs = 1_735_689_600_000
@@ -22,20 +20,18 @@ const aheadMsMax = 315_360_000_000
  */
 export function say(context: WeakContext, at: number, content: Json | undefined, heard = 0): void {
   const { monotonicMs: nowMs, random } = context.moment
-  const { expireMs, gatherMs, isRepeated } = context.weak.fields[at] as WeakTimes
+  const { expireMs, isRepeated } = timingAt(context, at)
   const isHeld = isRepeated && content !== undefined
-  const stamp = nextStamp(context.weak.data[at] as WeakDatum, timeOf(context), heard)
-  const said = champGet((context.weak.data[at] as WeakDatum).slots, context.self)
+  const stamp = nextStamp(context, at, heard)
+  const said = ownSlot(context, at)
   const same = valuesEqual(said?.content, content) ? said?.content : content
   // A value that is republished only to outrank an old copy keeps its expiry time.
   const isOld = heard > 0 && said !== undefined && content !== undefined
   const untilMs = isHeld ? never : isOld ? said.untilMs : nowMs + expireMs
   // Breaks the tie if a clock always starts at the same time, so that two runs use the same timestamp.
   const beat = random % 0x100000
-  const slot = { stamp, beat, content: same, untilMs, from: context.self }
-  context.weak = slotWith(context.weak, at, expireMs, context.self, slot)
-  context.weak = datumWith(context.weak, at, { repeatMs: isHeld ? nowMs + pauseMs(expireMs, random) : never })
-  sendBy(context, Math.max(nowMs, context.weak.sentMs + gatherMs))
+  shareSlot(context, at, context.self, { stamp, beat, content: same, untilMs, from: context.self })
+  updateField(context, at, { repeatMs: isHeld ? nowMs + pauseMs(expireMs, random) : never })
 }
 
 /** Sends the due heartbeats. Those that are nearly due share the message. */
@@ -43,18 +39,15 @@ export function repeat(context: WeakContext): void {
   const { monotonicMs: nowMs, random } = context.moment
   if (context.weak.data.every(({ repeatMs }) => nowMs < repeatMs)) return
   context.weak.fields.forEach(({ expireMs }, at) => {
-    const { slots, repeatMs } = context.weak.data[at] as WeakDatum
-    const own = champGet(slots, context.self)
-    if (own === undefined || nowMs + expireMs / 12 < repeatMs) return
-    const { stamp, beat, content, untilMs, from } = own
+    const own = ownSlot(context, at)
+    if (own === undefined || nowMs + expireMs / 12 < fieldAt(context, at).repeatMs) return
     // The clock was far ahead and has been corrected. Peers rejected the old timestamp.
-    if (isTooFar(stamp, timeOf(context))) {
-      say(context, at, content)
+    if (isTooFar(context, own.stamp)) {
+      say(context, at, own.content)
       return
     }
-    context.weak = slotWith(context.weak, at, expireMs, context.self, { stamp, beat: beat + 1, content, untilMs, from })
-    context.weak = datumWith(context.weak, at, { repeatMs: nowMs + pauseMs(expireMs, random) })
-    sendBy(context, nowMs)
+    shareSlot(context, at, context.self, { ...own, beat: own.beat + 1 }, 0)
+    updateField(context, at, { repeatMs: nowMs + pauseMs(expireMs, random) })
   })
 }
 
@@ -63,25 +56,21 @@ function pauseMs(expireMs: number, random: number): number {
   return Math.ceil(expireMs / 4 + (expireMs / 6) * (random / 4_294_967_296))
 }
 
-/** Returns the wall time, corrected by the clocks of peers. */
-export function timeOf({ clock, moment }: WeakContext): number {
-  return stampTime(clock, moment, moment.wallMs)
+/** Returns the wall time, corrected by the clocks of peers and limited to plausible years. */
+function timeOf({ clock, moment }: WeakContext): number {
+  return Math.max(earliestMs, Math.min(stampTime(clock, moment, moment.wallMs), latestMs))
 }
 
 /** Returns a timestamp after `heard` and all slots, ignoring timestamps so far ahead that peers reject them. */
-function nextStamp({ slots }: WeakDatum, wallMs: number, heard: number): number {
+function nextStamp(context: WeakContext, at: number, heard: number): number {
   let last = heard
-  champEach(slots, ({ stamp }) => {
-    if (stamp > last && !isTooFar(stamp, wallMs)) last = stamp
+  champEach(fieldAt(context, at).slots, ({ stamp }) => {
+    if (stamp > last && !isTooFar(context, stamp)) last = stamp
   })
-  return hlcTick(last as Stamp, plausible(wallMs))
+  return hlcTick(last as Stamp, timeOf(context))
 }
 
 /** Returns true if a timestamp is further ahead than a wrong clock could explain. */
-export function isTooFar(stamp: number, wallMs: number): boolean {
-  return hlcAhead(stamp as Stamp, plausible(wallMs)) > aheadMsMax
-}
-
-function plausible(wallMs: number): number {
-  return Math.max(earliestMs, Math.min(wallMs, latestMs))
+export function isTooFar(context: WeakContext, stamp: number): boolean {
+  return hlcAhead(stamp as Stamp, timeOf(context)) > aheadMsMax
 }

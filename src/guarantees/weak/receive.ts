@@ -7,26 +7,31 @@
  */
 
 import { valuesEqual } from '../../codec/value'
-import { champDelete, champEach, champEntries, champGet } from '../../core/collections/champ'
+import { champDelete, champEach, champEntries } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../node/change-filter'
 import { note } from '../../node/effects'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
-import { carriedSlots, repeatDelayOf, withCarried } from './carried'
+import { carriedSlots, carryField, repeatDelayOf } from './carried'
 import type { FieldTiming, SaidSlot, WeakMessage, WeakNews } from './codec'
-import { hearItself, urgentBeats } from './lost-writers'
-import { isTooFar, say, timeOf } from './publish'
-import { liveNews, newsFor, saidOf, sendBy, wake, write } from './send'
-import type { WeakContext } from './state'
+import { urgentBeats } from './lost-writers'
+import { isTooFar, say } from './publish'
+import { liveNews, newsFor, saidOf, wake, write } from './send'
 import {
-  datumWith,
+  fieldAt,
   isLater,
-  peerWith,
-  slotWith,
-  type WeakDatum,
+  keepSlot,
+  nowIn,
+  peerOf,
+  shareSlot,
+  slotOf,
+  timingAt,
+  updateField,
+  updatePeer,
+  updateWeak,
+  type WeakContext,
   type WeakPeer,
   type WeakSlot,
   type WeakTimes,
-  weakWith,
 } from './state'
 
 /** The maximum number of writers that a peer can exclude from forwarding. */
@@ -47,7 +52,7 @@ export function receiveWeak(
   message: WeakMessage,
 ): void {
   const { session, by, number, spare, need } = message
-  const peer = champGet(context.weak.peers, from)
+  const peer = peerOf(context, from)
   if (
     peer === undefined ||
     peer.life !== session ||
@@ -57,7 +62,7 @@ export function receiveWeak(
     note(context, 'weak message dropped')
     return
   }
-  context.weak = peerWith(context.weak, from, peer, { heard: number, spared: sparedOf(peer, spare, need) })
+  updatePeer(context, from, peer, { heard: number, spared: sparedOf(peer, spare, need) })
   const back = receiveNews(
     context,
     changeFilter,
@@ -66,7 +71,7 @@ export function receiveWeak(
     message.timings,
   )
   if (need.length > 0) {
-    const { monotonicMs: nowMs } = context.moment
+    const nowMs = nowIn(context)
     // A slot that came from this peer, or whose writer is disconnected here too, does not prove that the writer is
     // alive.
     const isNeeded = (_: string, writer: string, slot: WeakSlot) =>
@@ -97,13 +102,13 @@ export function receiveNews(
   for (const { datum, slots } of news) {
     const { fields, data } = context.weak
     const isDeclared = fields.some(({ name, isCarried }) => name === datum && !isCarried)
-    const state = isDeclared ? context.weak : withCarried(context.weak, datum, timingOf?.get(datum))
-    if (state === undefined) continue
-    context.weak = state
+    if (!isDeclared) carryField(context, datum, timingOf?.get(datum))
+    const state = context.weak
     const at = state.fields.findIndex(({ name }) => name === datum)
+    if (at < 0) continue
     for (const said of slots) hear(context, changeFilter, at, from, said, back)
     // Only an accepted value may add a field or change its timing.
-    if (!isDeclared && context.weak.data === state.data) context.weak = weakWith(context.weak, { fields, data })
+    if (!isDeclared && context.weak.data === state.data) updateWeak(context, { fields, data })
   }
   return back
 }
@@ -117,15 +122,15 @@ function hear(
   back: Back,
 ): void {
   const { writer } = said
-  const { monotonicMs: nowMs } = context.moment
-  if (isTooFar(said.stamp, timeOf(context))) {
+  const nowMs = nowIn(context)
+  if (isTooFar(context, said.stamp)) {
     note(context, 'weak stamp too far ahead')
     return
   }
-  const { name, expireMs } = context.weak.fields[at] as WeakTimes
-  const known = champGet((context.weak.data[at] as WeakDatum).slots, writer)
+  const { name, expireMs } = timingAt(context, at)
+  const known = slotOf(context, at, writer)
   const isNews = known === undefined || isLater(said, known)
-  const direct = writer === from ? undefined : champGet(context.weak.peers, writer)
+  const direct = writer === from ? undefined : peerOf(context, writer)
   if (direct !== undefined) {
     back.spare.add(writer)
     // The writer may have restarted and forgotten its latest timestamp.
@@ -135,7 +140,11 @@ function hear(
     else takeIn(context, changeFilter, at, from, said, known)
   } else if (writer !== context.self && isLater(known, said)) {
     back.news.push({ datum: name, slots: [saidOf(writer, known, expireMs, nowMs)] })
-  } else if (writer === from) hearItself(context, at, writer, known)
+  } else if (writer === from) {
+    // The writer has confirmed its value directly. That ends its grace period, and ties the value to its connection.
+    const { lostMs: _, ...confirmed } = known
+    keepSlot(context, at, writer, { ...confirmed, from })
+  }
 }
 
 function takeIn(
@@ -146,9 +155,9 @@ function takeIn(
   said: SaidSlot,
   known?: WeakSlot,
 ): void {
-  const field = context.weak.fields[at] as WeakTimes
-  const { name, expireMs, gatherMs } = field
-  const { monotonicMs: nowMs } = context.moment
+  const field = timingAt(context, at)
+  const { name, expireMs } = field
+  const nowMs = nowIn(context)
   const { writer, stamp, beat, ageMs } = said
   const untilMs = nowMs + expireMs - ageMs
   if (untilMs + expireMs <= nowMs) return
@@ -166,19 +175,19 @@ function takeIn(
   const isOver = untilMs <= nowMs
   // Equal content keeps its identity.
   const content = isOver ? undefined : valuesEqual(known?.content, said.content) ? known?.content : said.content
-  context.weak = slotWith(context.weak, at, expireMs, writer, { stamp, beat, content, untilMs, from })
+
   // A plain heartbeat can wait, and share a message with those of other writers.
   const isRepeated = stamp === known?.stamp && content === known.content && beat < known.beat + urgentBeats
-  sendBy(context, isRepeated ? nowMs + repeatDelayOf(field) : Math.max(nowMs, context.weak.sentMs + gatherMs))
+  shareSlot(context, at, writer, { stamp, beat, content, untilMs, from }, isRepeated ? repeatDelayOf(field) : undefined)
 }
 
 /** Returns true if another writer fits. Evicts a tombstone if necessary. */
 function hasRoom(context: WeakContext, at: number, { writersMax, isCarried }: WeakTimes): boolean {
-  const { slots } = context.weak.data[at] as WeakDatum
+  const { slots } = fieldAt(context, at)
   if ((isCarried ? carriedSlots(context.weak) : slots.size) < writersMax) return true
   for (const [writer, { content }] of champEntries(slots)) {
     if (content !== undefined) continue
-    context.weak = datumWith(context.weak, at, { slots: champDelete(slots, writer) })
+    updateField(context, at, { slots: champDelete(slots, writer) })
     return true
   }
   return false
@@ -186,13 +195,13 @@ function hasRoom(context: WeakContext, at: number, { writersMax, isCarried }: We
 
 /** Sends the reply. After a redundant forward, it lists all directly connected writers, to prevent further ones. */
 function answer(context: WeakContext, to: string, { spare, news }: Back): void {
-  const peer = champGet(context.weak.peers, to)
+  const peer = peerOf(context, to)
   if (peer === undefined || (spare.size === 0 && news.length === 0)) return
-  const names = new Set(spare)
+
   if ([...spare].some(writer => !peer.told.has(writer)))
     champEach(context.weak.peers, (_, name) => {
-      if (name !== to) names.add(name)
+      if (name !== to) spare.add(name)
     })
-  context.weak = peerWith(context.weak, to, peer, { told: new Set([...peer.told, ...names]) })
-  write(context, to, peer, { spare: [...names], news })
+  updatePeer(context, to, peer, { told: new Set([...peer.told, ...spare]) })
+  write(context, to, peer, { spare: [...spare], news })
 }

@@ -5,15 +5,24 @@
  * opts out after its first redundant copy, so a full mesh forwards nothing.
  */
 
-import { champEach, champGet, emptyChamp } from '../../core/collections/champ'
+import { champEach, emptyChamp } from '../../core/collections/champ'
 import { send, setTimer } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import type { NodeState } from '../../node/node-state'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
 import { timingsFor } from './carried'
 import type { SaidSlot, WeakMessage, WeakNews } from './codec'
-import type { WeakContext, WithWeak } from './state'
-import { never, type WeakDatum, type WeakPeer, type WeakSlot, weakWith } from './state'
+import {
+  fieldAt,
+  never,
+  nowIn,
+  slotOf,
+  updateWeak,
+  type WeakContext,
+  type WeakPeer,
+  type WeakSlot,
+  type WithWeak,
+} from './state'
 
 /** The maximum number of slots in a message. */
 const portionMax = 1000
@@ -31,30 +40,18 @@ export function saidOf(writer: string, slot: WeakSlot, expireMs: number, nowMs: 
   return { writer, stamp, beat, ageMs: untilMs === never ? 0 : Math.max(0, nowMs + expireMs - untilMs), content }
 }
 
+type SlotFilter = (field: string, writer: string, slot: WeakSlot) => boolean
+
 type OfNode = Pick<NodeState, 'self'> & WithWeak
 
 /**
  * Returns the unexpired slots, for a new peer, a cache or the next node instance. It includes tombstones, so that
  * receivers stop showing removed values.
  */
-export function liveNews(
-  { self, weak }: OfNode,
-  nowMs: number,
-  isWanted: (datum: string, writer: string, slot: WeakSlot) => boolean = () => true,
-): readonly WeakNews[] {
-  return weak.fields.flatMap(({ name, expireMs }, at): readonly WeakNews[] => {
-    const slots: SaidSlot[] = []
-    champEach((weak.data[at] as WeakDatum).slots, (slot, writer) => {
-      if (slot.untilMs > nowMs && mayTell(self, writer, slot) && isWanted(name, writer, slot))
-        slots.push(saidOf(writer, slot, expireMs, nowMs))
-    })
-    return slots.length === 0 ? [] : [{ datum: name, slots }]
-  })
-}
-
-/** A node does not forward copies of its own old values, because peers would treat them as current. */
-function mayTell(self: string, writer: string, { from }: WeakSlot): boolean {
-  return writer !== self || from === self
+export function liveNews(node: OfNode, nowMs: number, isWanted: SlotFilter = () => true): readonly WeakNews[] {
+  return newsOf(
+    collect(node, nowMs, 'slots', (field, writer, slot) => slot.untilMs > nowMs && isWanted(field, writer, slot)),
+  )
 }
 
 /** Sends to one peer, split into several messages if necessary. */
@@ -70,7 +67,7 @@ export function write(context: WeakContext, to: string, { life: by }: WeakPeer, 
     send<WeakMessage>(context, to, timings.length === 0 ? message : { ...message, timings })
     spare = need = []
   }
-  context.weak = weakWith(context.weak, { number })
+  updateWeak(context, { number })
 }
 
 /** Omits the updates of fields that the peer cannot read. */
@@ -87,7 +84,7 @@ function portionsOf(news: readonly WeakNews[]): readonly (readonly WeakNews[])[]
   )
 }
 
-/** An unsent update, and the peer that it came from. */
+/** A slot to send, and the peer that it came from. */
 interface Fresh {
   readonly datum: string
   readonly slot: SaidSlot
@@ -96,10 +93,10 @@ interface Fresh {
 
 /** Sends each peer the pending updates, except those that it sent itself or receives directly from their writer. */
 export function sendNews(context: WeakContext): void {
-  const { monotonicMs: nowMs } = context.moment
-  const fresh = freshOf(context, nowMs)
-  context.weak = weakWith(context.weak, {
-    data: context.weak.data.map(({ slots, changeMs, repeatMs }) => ({ slots, news: emptyChamp(), changeMs, repeatMs })),
+  const nowMs = nowIn(context)
+  const fresh = collect(context, nowMs, 'news', () => true)
+  updateWeak(context, {
+    data: context.weak.data.map(field => ({ ...field, news: emptyChamp() })),
     sentMs: nowMs,
     sendMs: never,
   })
@@ -113,17 +110,19 @@ export function sendNews(context: WeakContext): void {
   })
 }
 
-function freshOf({ self, weak }: OfNode, nowMs: number): readonly Fresh[] {
-  const fresh: Fresh[] = []
-  weak.fields.forEach(({ name: datum, expireMs }, at) => {
-    const { slots, news } = weak.data[at] as WeakDatum
-    champEach(news, (_, writer) => {
-      const slot = champGet(slots, writer)
-      if (slot === undefined || !mayTell(self, writer, slot)) return
-      fresh.push({ datum, slot: saidOf(writer, slot, expireMs, nowMs), from: slot.from })
+/** Returns the wanted slots among all `slots`, or among the unsent `news`. */
+function collect(node: OfNode, nowMs: number, among: 'slots' | 'news', isWanted: SlotFilter): readonly Fresh[] {
+  const found: Fresh[] = []
+  node.weak.fields.forEach(({ name, expireMs }, at) => {
+    champEach<string, unknown>(fieldAt(node, at)[among], (_, writer) => {
+      const slot = slotOf(node, at, writer)
+      // A node does not forward copies of its own old values, because peers would treat them as current.
+      if (slot === undefined || (writer === node.self && slot.from !== writer)) return
+      if (isWanted(name, writer, slot))
+        found.push({ datum: name, slot: saidOf(writer, slot, expireMs, nowMs), from: slot.from })
     })
   })
-  return fresh
+  return found
 }
 
 function newsOf(fresh: readonly Fresh[]): readonly WeakNews[] {
@@ -136,17 +135,12 @@ function newsOf(fresh: readonly Fresh[]): readonly WeakNews[] {
   return Array.from(data, ([datum, slots]) => ({ datum, slots }))
 }
 
-/** Schedules the pending updates to be sent no later than `dueMs`. */
-export function sendBy(context: WeakContext, dueMs: number): void {
-  if (dueMs < context.weak.sendMs) context.weak = weakWith(context.weak, { sendMs: dueMs })
-}
-
 /** Sets the timer for the earliest deadline. A timer that fires too early is set again. */
 export function wake(context: WeakContext): void {
   const { data, lostMs, missingMs, sendMs, wakeMs } = context.weak
   const firstMs = Math.min(lostMs, missingMs, sendMs)
   const dueMs = data.reduce((first, { changeMs, repeatMs }) => Math.min(first, changeMs, repeatMs), firstMs)
   if (dueMs >= wakeMs) return
-  context.weak = weakWith(context.weak, { wakeMs: dueMs })
-  setTimer(context, ['weak'], Math.max(0, dueMs - context.moment.monotonicMs))
+  updateWeak(context, { wakeMs: dueMs })
+  setTimer(context, ['weak'], Math.max(0, dueMs - nowIn(context)))
 }

@@ -92,7 +92,7 @@ export interface WeakState {
 }
 
 /** The time of an event that is not scheduled. */
-export const never: number = Number.POSITIVE_INFINITY
+export const never: number = Infinity
 
 export function emptyDatum(): WeakDatum {
   return { slots: emptyChamp(), news: emptyChamp(), changeMs: never, repeatMs: never }
@@ -107,37 +107,66 @@ export const emptyWeak = /* @__PURE__ */ memoByIdentity((fields: readonly WeakTi
     missing: new Set(),
     missingMs: never,
     number: 0,
-    sentMs: Number.NEGATIVE_INFINITY,
+    sentMs: -Infinity,
     sendMs: never,
     wakeMs: never,
   }
 })
 
-export function weakWith(state: WeakState, parts: Partial<WeakState>): WeakState {
-  const { fields, data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs } = state
-  return Object.assign({ fields, data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs }, parts)
+/** Replaces parts of the state. The properties are listed so that all states share one hidden class. */
+export function updateWeak(context: WithWeak, parts: Partial<WeakState>): void {
+  const { fields, data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs } = context.weak
+  context.weak = Object.assign(
+    { fields, data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs },
+    parts,
+  )
 }
 
-export function datumWith(state: WeakState, at: number, parts: Partial<WeakDatum>): WeakState {
-  const { slots, news, changeMs, repeatMs } = state.data[at] as WeakDatum
-  const datum = Object.assign({ slots, news, changeMs, repeatMs }, parts)
-  return weakWith(state, { data: state.data.map((other, i) => (i === at ? datum : other)) })
+export const fieldAt = ({ weak }: WithWeak, at: number): WeakDatum => weak.data[at] as WeakDatum
+
+export const timingAt = ({ weak }: WithWeak, at: number): WeakTimes => weak.fields[at] as WeakTimes
+
+export const slotOf = (node: WithWeak, at: number, writer: string): WeakSlot | undefined =>
+  champGet(fieldAt(node, at).slots, writer)
+
+export const ownSlot = (node: Pick<NodeState, 'self'> & WithWeak, at: number): WeakSlot | undefined =>
+  slotOf(node, at, node.self)
+
+export const peerOf = ({ weak }: WithWeak, name: string): WeakPeer | undefined => champGet(weak.peers, name)
+
+export function updateField(context: WithWeak, at: number, parts: Partial<WeakDatum>): void {
+  const { slots, news, changeMs, repeatMs } = fieldAt(context, at)
+  const next = Object.assign({ slots, news, changeMs, repeatMs }, parts)
+  updateWeak(context, { data: context.weak.data.map((other, i) => (i === at ? next : other)) })
 }
 
-export function peerWith(state: WeakState, name: string, peer: WeakPeer, parts: Partial<WeakPeer> = {}): WeakState {
+export function updatePeer(context: WithWeak, name: string, peer: WeakPeer, parts?: Partial<WeakPeer>): void {
   const { life, heard, spared, told } = peer
-  return weakWith(state, { peers: champSet(state.peers, name, Object.assign({ life, heard, spared, told }, parts)) })
+  updateWeak(context, {
+    peers: champSet(context.weak.peers, name, Object.assign({ life, heard, spared, told }, parts)),
+  })
 }
 
-/** Stores a slot, and marks it to be sent. */
-export function slotWith(state: WeakState, at: number, expireMs: number, writer: string, slot: WeakSlot): WeakState {
-  const { slots, news, changeMs } = state.data[at] as WeakDatum
-  return datumWith(state, at, {
+/** Stores a slot without sending it to peers. */
+export function keepSlot(context: WithWeak, at: number, writer: string, slot: WeakSlot): void {
+  updateField(context, at, { slots: champSet(fieldAt(context, at).slots, writer, slot) })
+}
+
+/** Stores a slot, and schedules it to be sent within `delayMs`. By default, it waits for the field's batching interval. */
+export function shareSlot(context: WeakContext, at: number, writer: string, slot: WeakSlot, delayMs?: number): void {
+  const { slots, news, changeMs } = fieldAt(context, at)
+  const { expireMs, gatherMs } = timingAt(context, at)
+  const nowMs = nowIn(context)
+  const sendMs = delayMs === undefined ? Math.max(nowMs, context.weak.sentMs + gatherMs) : nowMs + delayMs
+  updateField(context, at, {
     slots: champSet(slots, writer, slot),
     news: champSet(news, writer, true),
     changeMs: Math.min(changeMs, changeOf(slot, expireMs)),
   })
+  if (sendMs < context.weak.sendMs) updateWeak(context, { sendMs })
 }
+
+export const nowIn = ({ moment }: WeakContext): number => moment.monotonicMs
 
 export function isLater(a: SaidOrder, b: SaidOrder): boolean {
   return a.stamp === b.stamp ? a.beat > b.beat : a.stamp > b.stamp
@@ -149,18 +178,21 @@ function changeOf({ content, untilMs }: WeakSlot, expireMs: number): number {
 }
 
 /** Ages all slots by `ms`. A value that this node keeps alive does not expire, but its heartbeat is due earlier. */
-export function datumOlderBy({ slots, news, changeMs, repeatMs }: WeakDatum, ms: number): WeakDatum {
+export function ageField(context: WithWeak, at: number, ms: number): void {
+  const { slots, changeMs, repeatMs } = fieldAt(context, at)
   let older = slots
   champEach(slots, (slot, writer) => {
     older = champSet(older, writer, { ...slot, untilMs: slot.untilMs - ms })
   })
-  return { slots: older, news, changeMs: changeMs - ms, repeatMs: repeatMs - ms }
+  updateField(context, at, { slots: older, changeMs: changeMs - ms, repeatMs: repeatMs - ms })
 }
 
 /** Turns expired values into tombstones, and drops old tombstones. */
-export function withoutOld(state: WeakState, at: number, expireMs: number, nowMs: number): WeakState {
-  const datum = state.data[at] as WeakDatum
-  if (nowMs < datum.changeMs) return state
+export function expireSlots(context: WeakContext, at: number): void {
+  const datum = fieldAt(context, at)
+  const { expireMs } = timingAt(context, at)
+  const nowMs = nowIn(context)
+  if (nowMs < datum.changeMs) return
   let { slots } = datum
   let changeMs = never
   champEach(datum.slots, (slot, writer) => {
@@ -173,7 +205,7 @@ export function withoutOld(state: WeakState, at: number, expireMs: number, nowMs
     if (slot.content !== left.content) slots = champSet(slots, writer, left)
     changeMs = Math.min(changeMs, changeOf(left, expireMs))
   })
-  return datumWith(state, at, { slots, changeMs })
+  updateField(context, at, { slots, changeMs })
 }
 
 export interface WithWeak {
@@ -208,13 +240,11 @@ export function shownOf(datum: WeakDatum, nowMs: number): Shown {
 
 /** Returns the latest value of all writers, or `initial` if there is none. The last writer name breaks ties. O(n). */
 export function latestOf(slots: readonly ShownSlot[], initial: unknown): unknown {
-  const [first, ...others] = slots
-  if (first === undefined) return initial
-  return others.reduce((last, slot) => (slot.stamp >= last.stamp ? slot : last), first).content
+  return slots.length === 0 ? initial : slots.reduce((last, slot) => (slot.stamp >= last.stamp ? slot : last)).content
 }
 
 /** Returns this node's value, if the running instance wrote it. */
-export function saidBy({ self, weak }: Pick<NodeState, 'self'> & WithWeak, at: number): Json | undefined {
-  const own = champGet((weak.data[at] as WeakDatum).slots, self)
-  return own?.from === self ? own.content : undefined
+export function saidBy(node: Pick<NodeState, 'self'> & WithWeak, at: number): Json | undefined {
+  const own = ownSlot(node, at)
+  return own?.from === node.self ? own.content : undefined
 }

@@ -21,9 +21,7 @@ import { keyHash } from '../../quorum/systems/key-hash'
 /** An opaque string that records what a session has seen. `read` and `change` of a session field return one. */
 export type SessionToken = Brand<string, 'SessionToken'>
 
-/**
- * The number of the last change that a session has seen of a writer, by the hash of the writer's id, ascending by hash.
- */
+/** For each writer, the hash of its id and the counter of the last change that the session has seen. */
 type Entries = readonly (readonly [hash: number, counter: number])[]
 
 const version = 1
@@ -67,19 +65,12 @@ export function sessionToken(text: string): SessionToken {
  * ```
  */
 export function joinTokens(a: SessionToken, b: SessionToken): SessionToken {
-  const joined = new Map(entriesOf(a))
-  for (const [hash, counter] of entriesOf(b)) joined.set(hash, Math.max(counter, joined.get(hash) ?? 0))
-  return textOf(joined)
+  return textOf([...entriesOf(a), ...entriesOf(b)])
 }
 
 /** Encodes a version vector as a token. */
 export function tokenOf({ ids, values }: VersionVector): SessionToken {
-  const entries = new Map<number, number>()
-  for (const [i, id] of ids.entries()) {
-    const hash = hashOf(id)
-    entries.set(hash, Math.max(values[i] as number, entries.get(hash) ?? 0))
-  }
-  return textOf(entries)
+  return textOf(ids.map((id, i) => [hashOf(id), values[i] as number]))
 }
 
 /**
@@ -90,15 +81,9 @@ export function tokenOf({ ids, values }: VersionVector): SessionToken {
  */
 export function writersMissing(token: SessionToken, seen: CausalContext): number {
   const known = idsByHash(seen.ids)
-  const isHere = (id: ReplicaId, counter: number): boolean => prefixOf(seen, id) >= counter
-  let missing = 0
-  for (const [hash, counter] of entriesOf(token)) {
-    const ids = known.get(hash)
-    // After a hash collision, every matching writer must have reached the counter. A needless wait is safer than a
-    // stale read.
-    if (ids === undefined || !ids.every(id => isHere(id, counter))) missing++
-  }
-  return missing
+  // After a hash collision, every matching writer must have reached the counter. Waiting is safer than a stale read.
+  return entriesOf(token).filter(([hash, counter]) => !known.get(hash)?.every(id => prefixOf(seen, id) >= counter))
+    .length
 }
 
 /** The writers of a context by the hashes of their ids. */
@@ -114,7 +99,10 @@ function hashOf(id: ReplicaId): number {
   return (high >>> 11) * 4_294_967_296 + (low >>> 0)
 }
 
-function textOf(entries: ReadonlyMap<number, number>): SessionToken {
+/** Encodes the highest counter of each hash. */
+function textOf(all: Entries): SessionToken {
+  const entries = new Map<number, number>()
+  for (const [hash, counter] of all) entries.set(hash, Math.max(counter, entries.get(hash) ?? 0))
   const writer = byteWriter()
   writer.uint(version)
   let last = 0
@@ -141,10 +129,10 @@ function entriesOf(text: string): Entries {
   const reader = byteReader(bytes, 0, end)
   if (reader.uint() !== version) reader.refuse(`version ${version} of a session token`, text, 'version')
   let last = -1
-  const entries = reader.list((i): readonly [number, number] => {
+  const entries = reader.list((): readonly [number, number] => {
     const hash = reader.after(Math.max(0, last))
     const counter = reader.uint()
-    const isRight = (i === 0 || hash > last) && hash <= Number.MAX_SAFE_INTEGER && counter > 0 && counter <= counterMax
+    const isRight = hash > last && hash <= Number.MAX_SAFE_INTEGER && counter > 0 && counter <= counterMax
     if (!isRight) reader.refuse(form, text)
     last = hash
     return [hash, counter]

@@ -3,7 +3,8 @@
 import { InvariantError, show } from '../../core/base/error'
 import { type Grant, includes } from '../connections/grant'
 import type { LinkedPeer } from '../connections/link-events'
-import { FewMap } from '../few'
+import { FewMap, setNewest } from '../few'
+import { onAccess } from '../made-when-read'
 import type { Plan } from '../plan'
 import { shownFields } from '../plan'
 import { isGranting } from './access'
@@ -34,19 +35,20 @@ export class Rights {
   grant: Grant | undefined
   /** By the label of the connection: a server may have another name after each start. */
   readonly #servers = new FewMap<string, ServerRights>()
+  readonly #host: RightsHost
 
-  constructor(private readonly host: RightsHost) {}
+  constructor(host: RightsHost) {
+    this.#host = host
+  }
 
   /** Records the permissions that a peer has granted this store. */
   follow(peer: LinkedPeer): void {
     if (!isGranting(peer)) return
     const { name, label, received } = peer
-    const { host } = this
+    const host = this.#host
     const servers = this.#servers
     const denied = received === undefined ? none : deniedIn(host.plan, received)
-    servers.delete(label)
-    servers.set(label, { name, denied })
-    if (servers.size > serversMax) servers.delete(servers.keys().next().value as string)
+    setNewest(servers, label, { name, denied }, serversMax)
     const next = denied.filter(field => [...servers.values()].every(server => server.denied.includes(field)))
     if (next.join('\n') !== this.readOnly.join('\n')) this.readOnly = Object.freeze(next)
     this.grant = received
@@ -71,11 +73,7 @@ export class Rights {
   /** Wraps a recipe so that it throws when it uses a read-only field. */
   guarded<R>(recipe: (edit: never) => R): (edit: never) => R {
     if (this.readOnly.length === 0) return recipe
-    const get = (edit: object, name: string | symbol): unknown => {
-      this.check([String(name)])
-      return Reflect.get(edit, name)
-    }
-    return edit => recipe(new Proxy<object>(edit, { get }) as never)
+    return edit => recipe(onAccess(edit, name => this.check([name])))
   }
 }
 
@@ -83,7 +81,7 @@ const none: readonly string[] = []
 
 function deniedIn({ written, agreed }: Plan, { write, strong }: Grant): readonly string[] {
   return shownFields([
-    ...written.filter(place => !includes(write, place.name)),
-    ...agreed.filter(place => !includes(strong, place.name)),
-  ]).map(place => place.label)
+    ...written.filter(field => !includes(write, field.name)),
+    ...agreed.filter(field => !includes(strong, field.name)),
+  ]).map(field => field.label)
 }

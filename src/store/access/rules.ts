@@ -6,6 +6,7 @@ import { checkValue } from '../../codec/check-value'
 import { hashWriter } from '../../codec/hash-writer'
 import { holdsDate } from '../../codec/json-bytes'
 import { isPlainObject, valuesEqual } from '../../codec/value'
+import { utf8Length } from '../../codec/value-writer'
 import { invariant, named, show } from '../../core/base/error'
 import type { Actions } from '../../guarantees/actions/declared'
 import { type OtherVersions, valueIn } from '../../guarantees/strong/field-data'
@@ -21,10 +22,9 @@ import type { Hello } from '../connections/hello'
 import type { Admission, LinkedPeer } from '../connections/link-events'
 import type { NodeLinks } from '../connections/links'
 import { refusePromise } from '../context'
-import { FewMap, FewSet } from '../few'
+import { FewMap, FewSet, setNewest } from '../few'
 import type { StoreOptions } from '../options'
-import type { Plan } from '../plan'
-import { labelOf } from '../plan'
+import { fieldByLabel, labelOf, type Plan } from '../plan'
 import type { Clock } from '../platform'
 import type { Access, RowAccess } from './access'
 import { ruledChange } from './rule-check'
@@ -64,46 +64,42 @@ export class RuledAccess implements Access {
   #count = 0
   #hasReadFailed = false
   /** The kinds of data (eventual, causal) for which a forbidden server change was already reported. */
-  #apart: FewSet<string> | undefined
+  #stalled: FewSet<string> | undefined
+  readonly #parts: AccessParts
+  readonly #peers: AccessPeers
+  readonly #versions: OtherVersions | undefined
 
-  constructor(
-    private readonly parts: AccessParts,
-    private readonly peers: AccessPeers,
-    private readonly versions?: OtherVersions,
-  ) {
+  constructor(parts: AccessParts, peers: AccessPeers, versions?: OtherVersions) {
+    this.#parts = parts
+    this.#peers = peers
+    this.#versions = versions
     const { authorize, canApply, rules } = parts.options
     checkReadRules(rules, parts.plan)
     const allows = canApply && changeFilterOf(canApply, parts.onError, parts.plan)
     this.gate = authorize && gateOf((connection, hello) => this.#admitted(authorize, connection, hello))
-    this.changeFilter = (came, isOfRights = false) => this.#problemOf(came, isOfRights, allows)
+    this.changeFilter = (incoming, isOfRights = false) => this.#problemOf(incoming, isOfRights, allows)
   }
 
   follow({ name, given, role }: LinkedPeer, isNew: boolean): void {
-    const { peers } = this
+    const peers = this.#peers
     const known = this.#known
     const last = known.get(name)
     const before = last !== undefined && peers.isUnmet(name) ? last.before : none
-    known.delete(name)
-    known.set(name, { given, role, before: isNew && last !== undefined ? [...before, last.given] : before })
+    setNewest(known, name, { given, role, before: isNew && last !== undefined ? [...before, last.given] : before })
     if (++this.#count % goneMax > 0) return
     // Only disconnected peers are evicted, so a flood of new names cannot displace a connected one.
     for (const gone of [...known.keys()].filter(name => !peers.names.has(name)).slice(0, -goneMax)) known.delete(gone)
   }
 
   rowsOf({ name, given, role }: LinkedPeer): RowAccess | undefined {
-    const { options, plan, onError } = this.parts
+    const { options, plan, onError } = this.#parts
     const rules = options.rules?.readers
     if (!rules?.size || given === undefined) return undefined
     // Servers hold all rows, and apply the rules to their own clients.
-    if (given.forward || role === 'server' || (given.members && this.peers.members().includes(name))) return undefined
+    if (given.forward || role === 'server' || (given.members && this.#isMember(name))) return undefined
     const { user } = given
     const ruled = plan.fields.filter(field => rules.has(field.label) && includes(given.read, field.name))
-    const failed = (error: unknown): false => {
-      // A rule that fails for one row mostly fails for thousands.
-      if (!this.#hasReadFailed) onError(error)
-      this.#hasReadFailed = true
-      return false
-    }
+
     const readerOf =
       (label: string, rule = rules.get(label)) =>
       (key: string, row: unknown) => {
@@ -112,7 +108,10 @@ export class RuledAccess implements Access {
           if (typeof answer === 'object') refusePromise(answer, `The read rule of ${label} must be synchronous.`)
           return answer === true
         } catch (error) {
-          return failed(error)
+          // A rule that fails for one row usually fails for thousands.
+          if (!this.#hasReadFailed) onError(error)
+          this.#hasReadFailed = true
+          return false
         }
       }
     const readers = new Map(ruled.map(field => [field.name, readerOf(field.label)]))
@@ -123,11 +122,7 @@ export class RuledAccess implements Access {
 
   permit(links: NodeLinks, peer: string, permissions: Permissions | boolean): void {
     const given =
-      permissions === true
-        ? everything
-        : permissions === false
-          ? undefined
-          : checkedGrant(permissions, 'permit got', this.parts.plan, this.parts.options.actions)
+      permissions === true ? everything : permissions === false ? undefined : this.#grant(permissions, 'permit got')
     const known = this.#known.get(peer)
     if (given === undefined && known !== undefined) this.#known.set(peer, { ...known, given })
     invariant(permit(links, peer, given), 'argument', () => {
@@ -145,19 +140,27 @@ export class RuledAccess implements Access {
     return new Promise<Admission>(resolve => resolve(authorize(connection, hello)))
       .then(answer => this.#admission(answer, name))
       .catch(error => {
-        this.parts.onError(error)
+        this.#parts.onError(error)
         return false
       })
+  }
+
+  #grant(permissions: unknown, from: string): Grant {
+    return checkedGrant(permissions, from, this.#parts.plan, this.#parts.options.actions)
+  }
+
+  #isMember(name: string): boolean {
+    return this.#peers.members().includes(name)
   }
 
   #admission(answer: unknown, name: string): Admission {
     if (typeof answer === 'boolean' || typeof answer === 'string') return answer
     if (isRefusal(answer)) return checkedRefusal(answer)
-    const grant = checkedGrant(answer, 'authorize returned', this.parts.plan, this.parts.options.actions)
+    const grant = this.#grant(answer, 'authorize returned')
     // Unless `authorize` checks names, one user could otherwise push another off the server.
-    const present = this.peers.names.has(name) ? this.#known.get(name)?.given?.user : undefined
+    const present = this.#peers.names.has(name) ? this.#known.get(name)?.given?.user : undefined
     if (present !== undefined && !valuesEqual(present, grant.user)) return `another user is connected as ${name}`
-    return grant.members || !this.peers.members().includes(name)
+    return grant.members || !this.#isMember(name)
       ? grant
       : `the name ${name} is that of a member, and needs the permission members`
   }
@@ -166,34 +169,34 @@ export class RuledAccess implements Access {
    * Returns true if a peer is trusted to name the authors of its changes: it has `forward`, or is a member or server
    * with full access.
    */
-  #isBelieved(name: string, { given = everything, role }: KnownPeer): boolean {
-    return given.forward || (given === everything && (role === 'server' || this.peers.members().includes(name)))
+  #isTrusted(name: string, { given = everything, role }: KnownPeer): boolean {
+    return given.forward || (given === everything && (role === 'server' || this.#isMember(name)))
   }
 
   /** @param allows `canApply`, if there is one. */
-  #problemOf(came: FilteredChange, isOfRights: boolean, allows: ChangeFilter | undefined): string | undefined {
-    const { options, plan } = this.parts
-    const change = came.of === 'strong' ? inFields(came, plan, this.versions) : came
+  #problemOf(incoming: FilteredChange, isOfRights: boolean, allows: ChangeFilter | undefined): string | undefined {
+    const { options, plan } = this.#parts
+    const change = incoming.of === 'strong' ? inFields(incoming, plan, this.#versions) : incoming
     const peer = this.#known.get(change.from)
-    const grants = [peer?.given, ...(peer !== undefined && this.peers.isUnmet(change.from) ? peer.before : [])]
+    const grants = [peer?.given, ...(peer !== undefined && this.#peers.isUnmet(change.from) ? peer.before : [])]
     const may = isOfRights && change.of === 'strong' && change.data.length === 0 ? canChangeAgreed : canChange
     const isAllowed =
       options.authorize === undefined || grants.every(grant => grant !== undefined && may(grant, change))
     if (!isAllowed) return `There is no permission to change ${migrated(change, plan).data.join(', ') || 'this'}.`
     if (isOfRights) return undefined
-    const isBelieved = peer !== undefined && this.#isBelieved(change.from, peer)
+    const isTrusted = peer !== undefined && this.#isTrusted(change.from, peer)
     // Other servers have applied the rules to the changes of their clients.
-    const broken = isBelieved ? undefined : this.#brokenRule(change, peer?.given?.user)
+    const broken = isTrusted ? undefined : this.#brokenRule(change, peer?.given?.user)
     if (broken !== undefined || allows === undefined) return broken
     const writers = [...new Set([...change.writers, change.from])]
-    const reason = allows(isBelieved ? change : { ...change, writers })
-    if (reason !== undefined && peer?.role === 'server') this.#tellApart(migrated(change, plan))
+    const reason = allows(isTrusted ? change : { ...change, writers })
+    if (reason !== undefined && peer?.role === 'server') this.#reportStall(migrated(change, plan))
     return reason
   }
 
   /** Returns the reason of the first rule that a change breaks. A rule that throws rejects it. */
   #brokenRule(stored: FilteredChange, user: unknown): string | undefined {
-    const { options, plan, clock, onError } = this.parts
+    const { options, plan, clock, onError } = this.#parts
     if (options.rules === undefined || options.authorize === undefined) return undefined
     const { of, data, value, before = () => undefined } = migrated(stored, plan)
     try {
@@ -217,11 +220,11 @@ export class RuledAccess implements Access {
   }
 
   /** A server never undoes its change, so syncing stalls. Without this error, it would stall silently. */
-  #tellApart({ of, from, data }: IncomingChange): void {
-    this.#apart ??= new FewSet()
-    if (this.#apart.has(of) || (of !== 'eventual' && of !== 'causal')) return
-    this.#apart.add(of)
-    this.parts.onError(
+  #reportStall({ of, from, data }: IncomingChange): void {
+    this.#stalled ??= new FewSet()
+    if (this.#stalled.has(of) || (of !== 'eventual' && of !== 'causal')) return
+    this.#stalled.add(of)
+    this.#parts.onError(
       new Error(
         `Store: canApply forbids a change of ${data.join(', ') || 'nothing'} from the server ${show(from)}, so this store stops receiving its ${of} data. Return true for changes from servers, and set canApply on the server.`,
       ),
@@ -232,12 +235,12 @@ export class RuledAccess implements Access {
 /** Splits a strong change into its fields. A group changes as one register, under the group's name. */
 function inFields(change: FilteredChange, { agreed }: Plan, versions: OtherVersions | undefined): FilteredChange {
   const data = change.data.flatMap(key => {
-    const names = agreed.filter(place => place.key === key).map(({ name }) => name)
+    const names = agreed.filter(each => each.key === key).map(({ name }) => name)
     return names.length === 0 ? [key] : names
   })
   const look = (field: string, register: unknown = {}): unknown => {
-    const place = agreed.find(({ name }) => name === field)
-    return place && valueIn(place, register as RegisterValue, versions)
+    const found = agreed.find(({ name }) => name === field)
+    return found && valueIn(found, register as RegisterValue, versions)
   }
   const value = shownBy(data, field => look(field, change.value))
   return { ...change, data, value, before: field => look(field, change.before?.(field)) }
@@ -248,7 +251,7 @@ function migrated(change: FilteredChange, plan: Plan): FilteredChange {
   if (plan.shown.eventual === plan.eventual || change.of === 'members') return change
   const data = [...new Set(change.data.map(name => labelOf(plan, name)))]
   const look = (label: string, stored: FilteredChange['before']): unknown => {
-    const field = plan.fields.find(field => field.label === label)
+    const field = fieldByLabel(plan, label)
     const value = stored?.(field?.name ?? label)
     const values = change.of === 'weak' && value !== undefined ? field?.type.lens?.values : undefined
     return values === undefined ? value : values.to(value)
@@ -273,14 +276,12 @@ const canChangeAgreed = ({ strong, actions = [] }: Grant): boolean =>
   [strong, actions].some(names => names === true || names.length > 0)
 
 /** @throws InvariantError `argument` if a read rule would protect nothing, as after its map was renamed. */
-export function checkReadRules(rules: StoreOptions['rules'], { fields }: Plan): void {
-  const stray = [...(rules?.readers?.keys() ?? [])].find(name => !fields.some(({ label }) => label === name))
+export function checkReadRules(rules: StoreOptions['rules'], plan: Plan): void {
+  const stray = [...(rules?.readers?.keys() ?? [])].find(name => !fieldByLabel(plan, name))
   invariant(stray === undefined, 'argument', () => {
     return `Store: rules has a read rule for ${show(stray)}, and the schema has no such map. Call rulesOf with this schema.`
   })
 }
-
-const forbidden = 'It is forbidden by canApply.'
 
 /**
  * Returns the change filter of a store with this `canApply`. Only `true` allows a change; an error goes to `onError`
@@ -291,28 +292,32 @@ export function changeFilterOf(
   onError: (error: unknown) => void,
   plan?: Plan,
 ): ChangeFilter {
-  const allows = (change: FilteredChange): boolean => {
+  return change => {
     try {
       const { before: _, growth: __, ...shown } = plan ? migrated(change, plan) : change
       const answer: unknown = canApply(shown)
       refusePromise(answer, 'canApply returned a promise, so nothing is applied. Return true or false synchronously.')
-      return answer === true
+      if (answer === true) return undefined
     } catch (error) {
       onError(error)
-      return false
     }
+    return 'It is forbidden by canApply.'
   }
-  return change => (allows(change) ? undefined : forbidden)
 }
 
 /** @throws InvariantError `argument` when it has no reason, or other keys. */
 export function checkedRefusal(given: Refusal): Refusal {
   const { refuse, retry = true, ...others } = given
   const isValid = typeof refuse === 'string' && refuse !== '' && typeof retry === 'boolean'
-  invariant(isValid && Object.keys(others).length === 0, 'argument', () => {
-    return `Permissions: authorize returned ${show(given)}. A refusal looks like { refuse: "Signed out", retry: false }.`
-  })
+  checkPermissions(
+    isValid && Object.keys(others).length === 0,
+    () => `authorize returned ${show(given)}. A refusal looks like { refuse: "Signed out", retry: false }.`,
+  )
   return { refuse, retry }
+}
+
+function checkPermissions(fact: boolean, problem: () => string): asserts fact {
+  invariant(fact, 'argument', () => `Permissions: ${problem()}`)
 }
 
 const known = ['read', 'write', 'strong', 'actions', 'history', 'members', 'forward', 'user']
@@ -329,13 +334,16 @@ const userBytesMax = 4096
  */
 export function checkedGrant(given: unknown, from: string, plan: Plan, declared?: Actions): Grant {
   // Errors, maps and `new Boolean(false)` have no keys either, and must not let anybody in.
-  invariant(isPlainObject(given), 'argument', () => {
-    return `Permissions: ${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. Return true, permissions such as { write: ["notes"] }, false, or a reason for the refusal.`
-  })
+  checkPermissions(
+    isPlainObject(given),
+    () =>
+      `${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. Return true, permissions such as { write: ["notes"] }, false, or a reason for the refusal.`,
+  )
   for (const key of Object.keys(given as object))
-    invariant(known.includes(key), 'argument', () => {
-      return `Permissions: ${from} ${show(given)}, and there is no permission ${show(key)}. The permissions are ${known.join(', ')}.`
-    })
+    checkPermissions(
+      known.includes(key),
+      () => `${from} ${show(given)}, and there is no permission ${show(key)}. The permissions are ${known.join(', ')}.`,
+    )
   const local = plan.written.map(({ label }) => label)
   const agreed = plan.agreed.map(({ label }) => label)
   const { read, history, write, strong, actions, members, forward, user } = given as Permissions
@@ -344,15 +352,14 @@ export function checkedGrant(given: unknown, from: string, plan: Plan, declared?
   checkFields('strong', strong, agreed)
   checkActions(actions, declared)
   for (const [key, flag] of Object.entries({ history, members, forward }))
-    invariant(flag === undefined || typeof flag === 'boolean', 'argument', () => {
-      return `Permissions: ${key} must be true or false, got ${show(flag)}.`
-    })
-  invariant((read as unknown) !== false, 'argument', () => {
-    return 'Permissions: read cannot be false. Return false to refuse the peer.'
-  })
+    checkPermissions(
+      flag === undefined || typeof flag === 'boolean',
+      () => `${key} must be true or false, got ${show(flag)}.`,
+    )
+  checkPermissions((read as unknown) !== false, () => 'read cannot be false. Return false to refuse the peer.')
   const grant = grantOf(given as Permissions, checkedUser(user))
   const stored = (labels: Grant['read']): Grant['read'] =>
-    labels === true || labels.map(label => plan.fields.find(field => field.label === label)?.name ?? label)
+    labels === true || labels.map(label => fieldByLabel(plan, label)?.name ?? label)
   return {
     ...grant,
     ...(Array.isArray(actions) && { actions: [...new Set(actions)].sort() }),
@@ -370,29 +377,30 @@ function checkedUser(user: unknown): unknown {
   )
   // The welcome carries the user before the release of the client is known.
   invariant(!holdsDate(checked), 'value', () => 'Permissions: user cannot hold a Date. Use date.toISOString().')
-  invariant(new TextEncoder().encode(JSON.stringify(checked)).length <= userBytesMax, 'argument', () => {
-    return `Permissions: user has more than ${userBytesMax} bytes as JSON. Return only what rules need, such as an id and a role.`
-  })
+  checkPermissions(
+    utf8Length(JSON.stringify(checked)) <= userBytesMax,
+    () => `user has more than ${userBytesMax} bytes as JSON. Return only what rules need, such as an id and a role.`,
+  )
   return checked
 }
 
 function checkActions(actions: unknown, declared: Actions | undefined): void {
   if (actions === undefined || typeof actions === 'boolean') return
-  invariant(Array.isArray(actions) && actions.every(name => typeof name === 'string'), 'argument', () => {
-    return `Permissions: actions must be true or an array of names, got ${show(actions)}.`
-  })
+  checkPermissions(
+    Array.isArray(actions) && actions.every(name => typeof name === 'string'),
+    () => `actions must be true or an array of names, got ${show(actions)}.`,
+  )
   if (declared !== undefined) checkFields('actions', actions, Object.keys(declared.byName))
 }
 
 function checkFields(key: string, fields: unknown, names: readonly string[]): void {
   if (fields === undefined || typeof fields === 'boolean') return
-  invariant(Array.isArray(fields), 'argument', () => {
-    return `Permissions: ${key} must be true or an array of fields, got ${show(fields)}.`
-  })
+  checkPermissions(Array.isArray(fields), () => `${key} must be true or an array of fields, got ${show(fields)}.`)
   for (const name of fields)
-    invariant(names.includes(name), 'argument', () => {
-      return `Permissions: ${key} cannot list ${show(name)}. It accepts ${names.join(', ') || 'no field of this schema'}.`
-    })
+    checkPermissions(
+      names.includes(name),
+      () => `${key} cannot list ${show(name)}. It accepts ${names.join(', ') || 'no field of this schema'}.`,
+    )
 }
 
 /** Limits a write permission to the readable fields. `true` means all of those. */
@@ -401,19 +409,22 @@ function readable(key: 'write' | 'strong', grant: Grant, names: readonly string[
   if (read === true) return fields
   if (fields === true) return names.filter(name => read.includes(name))
   for (const name of fields)
-    invariant(read.includes(name), 'argument', () => {
-      return `Permissions: ${key} names ${show(name)}, and read does not. Add it to read: a writable field must be readable.`
-    })
+    checkPermissions(
+      read.includes(name),
+      () => `${key} names ${show(name)}, and read does not. Add it to read: a writable field must be readable.`,
+    )
   return fields
 }
 
 /** Registers of one group are changed at once, so a permission for one must cover all that the peer can read. */
 function whole(fields: Grant['strong'], read: Grant['read'], { agreed }: Plan): Grant['strong'] {
   if (fields === true) return fields
-  for (const { label: name, key } of agreed.filter(place => fields.includes(place.label)))
+  for (const { label: name, key } of agreed.filter(each => fields.includes(each.label)))
     for (const other of agreed)
-      invariant(other.key !== key || !includes(read, other.label) || fields.includes(other.label), 'argument', () => {
-        return `Permissions: strong names ${show(name)} without ${show(other.label)}, and the two are in one group. List the whole group.`
-      })
+      checkPermissions(
+        other.key !== key || !includes(read, other.label) || fields.includes(other.label),
+        () =>
+          `strong names ${show(name)} without ${show(other.label)}, and the two are in one group. List the whole group.`,
+      )
   return fields
 }

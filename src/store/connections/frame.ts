@@ -30,12 +30,15 @@ export interface FrameLimits {
 /** Makes the frames of one direction of one connection. O(bytes): each byte is copied once. */
 export class FrameWriter {
   #number = 0
+  readonly #frameBytesMax: number
 
-  constructor(private readonly frameBytesMax: number) {}
+  constructor(frameBytesMax: number) {
+    this.#frameBytesMax = frameBytesMax
+  }
 
   /** Returns the frames for one message, none longer than allowed, to be sent in this order. */
   frames(kind: FrameKind, body: Uint8Array = nothing): Uint8Array[] {
-    const bodyMax = this.frameBytesMax - frameHeaderBytes
+    const bodyMax = this.#frameBytesMax - frameHeaderBytes
     if (body.length <= bodyMax) return [frameOf(kind, this.#number++, body)]
     const frames: Uint8Array[] = []
     let start = 0
@@ -78,8 +81,11 @@ export class FrameReader {
   /** The buffer of an unfinished message. */
   parts: Uint8Array = nothing
   #partsLength = 0
+  readonly #limits: FrameLimits
 
-  constructor(private readonly limits: FrameLimits) {}
+  constructor(limits: FrameLimits) {
+    this.#limits = limits
+  }
 
   /**
    * Takes the next frame. Returns undefined after a part of a message.
@@ -87,10 +93,10 @@ export class FrameReader {
    * @throws DecodeError on anything but the next frame as it was sent. The connection cannot continue after that.
    */
   take(frame: Uint8Array): Received | undefined {
-    const kind = checkFrame(frame, this.#next, this.limits.frameBytesMax)
+    const kind = checkFrame(frame, this.#next, this.#limits.frameBytesMax)
     this.#next = (this.#next + 1) >>> 0
     const body = partOfBytes(frame, frameHeaderBytes)
-    const { messageBytesMax } = this.limits
+    const { messageBytesMax } = this.#limits
     const length = this.#partsLength + body.length
     const isPart = kind === 'part'
     if (isPart && body.length === 0) throw new DecodeError('malformed', frameHeaderBytes, 'a part that is not empty', 0)

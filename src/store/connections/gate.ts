@@ -3,7 +3,9 @@
  *
  * A store loads this with `rules.ts`, which checks the application's answers and enforces them.
  */
+
 import type { Connection } from '../adapter'
+import { isThenable } from '../context'
 import { roomNameIn } from '../persistence/own-room'
 import { encodeGrant, everything, type Grant, grantOf, isRefusal } from './grant'
 import type { Hello } from './hello'
@@ -32,7 +34,7 @@ export function gateOf(authorize?: (connection: Connection, hello: Hello) => Adm
         failed(error)
         return
       }
-      if (isPromise(answer))
+      if (isThenable(answer))
         Promise.resolve(answer)
           .then(answer => decide(link, answer))
           .catch(failed)
@@ -40,9 +42,6 @@ export function gateOf(authorize?: (connection: Connection, hello: Hello) => Adm
     },
   }
 }
-
-const isPromise = (answer: Admission | Promise<Admission>): answer is Promise<Admission> =>
-  typeof (answer as { readonly then?: unknown } | undefined)?.then === 'function'
 
 function decide(link: Link, answer: Admission): void {
   if (answer === true) link.accept(everything)

@@ -57,6 +57,7 @@ export function decodeHello(bytes: Uint8Array, protocol: number): RoomHello {
   return readBody(bytes, reader => {
     const theirs = reader.uint()
     if (theirs !== protocol) throw new DecodeError('version', 0, `protocol ${protocol}`, theirs)
+    const hasMore = () => reader.offset() < bytes.length
     const text = (what: string): string => {
       const at = reader.offset()
       const text = reader.value()
@@ -72,8 +73,8 @@ export function decodeHello(bytes: Uint8Array, protocol: number): RoomHello {
       credentials: text('credentials'),
       life: reader.uint(),
     }
-    const room = reader.offset() < bytes.length && checkedRoom(reader.value())
-    if (reader.offset() < bytes.length) throw new DecodeError('malformed', reader.offset(), 'the end', 'more bytes')
+    const room = hasMore() && checkedRoom(reader.value())
+    if (hasMore()) throw new DecodeError('malformed', reader.offset(), 'the end', 'more bytes')
     return room ? { ...hello, room } : hello
   })
 }

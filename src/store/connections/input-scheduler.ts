@@ -10,11 +10,12 @@ export class InputScheduler {
   #left: number
   #isPlanned = false
   #isRunning = false
+  readonly #bytesMax: number
+  readonly #soon: (run: () => void) => void
 
-  constructor(
-    private readonly bytesMax: number,
-    private readonly soon: (run: () => void) => void,
-  ) {
+  constructor(bytesMax: number, soon: (run: () => void) => void) {
+    this.#bytesMax = bytesMax
+    this.#soon = soon
     this.#left = bytesMax
   }
 
@@ -43,7 +44,7 @@ export class InputScheduler {
       this.#isRunning = false
       // Refills the budget even if nothing is queued, because later input draws on it. That can wait until half is
       // used.
-      if (2 * this.#left < this.bytesMax) this.#plan()
+      if (2 * this.#left < this.#bytesMax) this.#plan()
     }
   }
 
@@ -56,15 +57,15 @@ export class InputScheduler {
     } finally {
       this.#isRunning = false
     }
-    if (this.queue.size > 0 || 2 * this.#left < this.bytesMax) this.#run()
+    if (this.queue.size > 0 || 2 * this.#left < this.#bytesMax) this.#run()
   }
 
   #plan(): void {
     if (this.#isPlanned) return
     this.#isPlanned = true
-    this.soon(() => {
+    this.#soon(() => {
       this.#isPlanned = false
-      this.#left = this.bytesMax
+      this.#left = this.#bytesMax
       this.#run()
     })
   }

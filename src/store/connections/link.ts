@@ -117,14 +117,18 @@ export class Link {
   readonly #stopTicks: () => void
   #cancelDoubt: (() => void) | undefined
   #cancelHandshake: (() => void) | undefined
+  readonly #owner: LinkOwner
+  #stranger: Stranger | undefined
 
-  /** @param stranger counts what the peer sends before it is accepted; undefined for a server, which this store has dialed. */
+  /** @param stranger limits the peer's input until it is accepted. Undefined for a server that this store dialed. */
   constructor(
     readonly connection: Connection,
     readonly setup: LinkSetup,
-    private readonly owner: LinkOwner,
-    private stranger: Stranger | undefined,
+    owner: LinkOwner,
+    stranger: Stranger | undefined,
   ) {
+    this.#owner = owner
+    this.#stranger = stranger
     const { limits, timers, events } = setup
     const { keepAliveMs, handshakeMs } = limits
     const isIncoming = connection.isIncoming === true
@@ -214,7 +218,7 @@ export class Link {
   /** Welcomes the peer with its permissions. Only now may it learn who else is connected. */
   accept(given?: Grant): void {
     if (this.stage !== 'admitting') return
-    const refusal = this.owner.refusalOf(this)
+    const refusal = this.#owner.refusalOf(this)
     if (refusal !== undefined) {
       this.stop(refusal, 'refused')
       return
@@ -222,7 +226,7 @@ export class Link {
     this.given = this.told = given
     const welcome = (): void => {
       this.#forgetStranger()
-      this.#toldRoom = this.owner.roomBeside(this)
+      this.#toldRoom = this.#owner.roomBeside(this)
       this.write('welcome', encodeWelcome(given, this.#toldRoom))
       this.#resume('welcome')
     }
@@ -234,7 +238,7 @@ export class Link {
   /** Closes the link if the peer has another room. Otherwise ensures that the peer knows this node's. */
   compareRooms(): void {
     const theirs = this.#theirRoom
-    const own = this.owner.roomBeside(this, theirs)
+    const own = this.#owner.roomBeside(this, theirs)
     if (own === undefined || own === theirs) return
     if (theirs !== undefined) {
       const [kept, other] = this.isIncoming ? [theirs, own] : [own, theirs]
@@ -275,7 +279,7 @@ export class Link {
     this.#cancelDoubt?.()
     this.#cancelHandshake?.()
     if (!isTheirs) this.connection.close(reason, code)
-    this.owner.closed(this, { reason, code, wasOpen, isFault, isTheirs })
+    this.#owner.closed(this, { reason, code, wasOpen, isFault, isTheirs })
   }
 
   /**
@@ -288,8 +292,8 @@ export class Link {
   }
 
   #forgetStranger(): void {
-    this.stranger?.gone()
-    this.stranger = undefined
+    this.#stranger?.gone()
+    this.#stranger = undefined
   }
 
   /** The heartbeat counts ticks instead of time, so a machine that slept or a busy page pings once before it closes. */
@@ -330,7 +334,7 @@ export class Link {
   #resume(stage: Stage): void {
     if (this.stage === 'closed') return
     this.stage = stage
-    if (this.isWaiting()) this.owner.inputs.waiting(this)
+    if (this.isWaiting()) this.#owner.inputs.waiting(this)
   }
 
   #inboxBytesMax(): number {
@@ -352,7 +356,7 @@ export class Link {
       this.#refuse(`expected a hello of at most ${helloBytesMax} bytes`)
       return
     }
-    const problem = this.stranger?.sent(frame.length)
+    const problem = this.#stranger?.sent(frame.length)
     if (problem !== undefined) {
       this.stop(problem)
       return
@@ -365,7 +369,7 @@ export class Link {
     }
     this.#inbox.push(frame)
     if (this.#isReading && this.#inboxBytes > most / 2) this.#setReading(false)
-    this.owner.inputs.waiting(this)
+    this.#owner.inputs.waiting(this)
   }
 
   /** `received` is undefined after a part of a message. */
@@ -378,22 +382,13 @@ export class Link {
     }
     if (received === undefined) return
     const { kind, body } = received
-    const { setup, owner, name } = this
+    const { setup, name } = this
+    const owner = this.#owner
     const isOpen = this.stage === 'open'
     if (kind === 'message' && isOpen) setup.events.message(name, body, this.codec)
     else if (kind === 'ping') this.write('pong')
-    else if (kind === 'welcome' && this.knowsPermissions === undefined) {
-      this.knowsPermissions = body.length > 0
-      if (this.knowsPermissions) {
-        const { grant, level, room } = decodeWelcome(body)
-        this.received = grant
-        this.level = level
-        this.#theirRoom = room
-        const tables = this.connection.isIncoming === false ? 'once' : 'kept'
-        this.codec = setup.codec(this.level >= 1, this.level >= 2 ? tables : undefined)
-      }
-      this.#open()
-    } else if (kind === 'permissions' && isOpen) {
+    else if (kind === 'welcome' && this.knowsPermissions === undefined) this.#welcomed(body)
+    else if (kind === 'permissions' && isOpen) {
       this.received = decodeGrant(body)
       if (owner.to(name) === this) setup.events.permitted?.(owner.peerOf(name))
     } else if (kind === 'room' && isOpen && this.#theirRoom === undefined) {
@@ -416,17 +411,27 @@ export class Link {
     else gate.admit(this, hello)
   }
 
-  /** Both welcomes have passed. */
-  #open(): void {
+  /** Opens the link, now that both ends have sent their welcome. That of an earlier release has no body. */
+  #welcomed(body: Uint8Array): void {
+    const { setup } = this
+    this.knowsPermissions = body.length > 0
+    if (body.length > 0) {
+      const { grant, level, room } = decodeWelcome(body)
+      this.received = grant
+      this.level = level
+      this.#theirRoom = room
+      const tables = this.connection.isIncoming === false ? 'once' : 'kept'
+      this.codec = setup.codec(level >= 1, level >= 2 ? tables : undefined)
+    }
     // Each of the two may close the link.
-    this.setup.gate?.tell(this)
+    setup.gate?.tell(this)
     if (this.isAccepted()) this.compareRooms()
     if (!this.isAccepted()) return
     this.stage = 'open'
-    this.roundTripMs = this.setup.timers.nowMs() - this.#helloMs
+    this.roundTripMs = setup.timers.nowMs() - this.#helloMs
     this.#cancelHandshake?.()
     this.#cancelHandshake = undefined
     this.#cork()
-    this.owner.opened(this)
+    this.#owner.opened(this)
   }
 }

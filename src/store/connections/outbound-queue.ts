@@ -38,13 +38,16 @@ export class OutboundQueue {
   #leaving: Map<string, number> | undefined
   #cancelPoll: (() => void) | undefined
   #cancelLook: (() => void) | undefined
+  readonly #connection: Connection
+  readonly #timers: Later
+  readonly #pressed: (isSlow: boolean) => void
 
   /** @param pressed is called when the connection has become slow, and when it has caught up. */
-  constructor(
-    private readonly connection: Connection,
-    private readonly timers: Later,
-    private readonly pressed: (isSlow: boolean) => void,
-  ) {}
+  constructor(connection: Connection, timers: Later, pressed: (isSlow: boolean) => void) {
+    this.#connection = connection
+    this.#timers = timers
+    this.#pressed = pressed
+  }
 
   /** Queues the frames of one message and hands over what the connection takes now. */
   push(frames: readonly Uint8Array[]): void {
@@ -53,7 +56,7 @@ export class OutboundQueue {
       this.#longest = 0
       // Fast path: a single frame and an empty queue.
       if (frames.length === 1) {
-        this.connection.send(frames[0] as Uint8Array)
+        this.#connection.send(frames[0] as Uint8Array)
         return
       }
     }
@@ -67,7 +70,7 @@ export class OutboundQueue {
 
   /** Returns the bytes that have not left yet, including those in the connection's own buffer. */
   waitingBytes(): number {
-    return this.#bytes + this.connection.bufferedBytes()
+    return this.#bytes + this.#connection.bufferedBytes()
   }
 
   /**
@@ -80,14 +83,14 @@ export class OutboundQueue {
 
   /** Hands over what the connection takes now, or everything if it is about to close. */
   hand(isLast: boolean): void {
-    const { connection } = this
+    const connection = this.#connection
     while (this.#bytes > 0 && (isLast || connection.bufferedBytes() <= bufferedBytesMax)) {
       const frame = this.#frames.shift() as Uint8Array
       this.#bytes -= frame.length
       connection.send(frame)
     }
     if (this.#bytes === 0) return
-    this.#cancelPoll ??= this.timers.after(pollMs, () => {
+    this.#cancelPoll ??= this.#timers.after(pollMs, () => {
       this.#cancelPoll = undefined
       this.hand(false)
     })
@@ -95,10 +98,10 @@ export class OutboundQueue {
 
   /** Starts backpressure, which then ends by itself. */
   setSlow(isSlow: boolean): void {
-    if (isSlow) this.#cancelLook = this.timers.after(lookMs, () => this.setSlow(this.waitingBytes() > slowBytes / 2))
+    if (isSlow) this.#cancelLook = this.#timers.after(lookMs, () => this.setSlow(this.waitingBytes() > slowBytes / 2))
     if (isSlow === this.isSlow) return
     this.isSlow = isSlow
-    this.pressed(isSlow)
+    this.#pressed(isSlow)
   }
 
   /** Returns false for a long message while most of its first copy still waits. */

@@ -12,7 +12,7 @@ import type { NodeMessage } from '../../node/node-message'
 import type { ConnectionCodec } from '../../node/wire/connection-codec'
 import { type Access, deniedBy, hiddenOf } from '../access/access'
 import type { Connection, TransportHost } from '../adapter'
-import { FewMap, FewSet } from '../few'
+import { FewMap, FewSet, setNewest } from '../few'
 import type { StoreHost } from '../host'
 import { NotLoadedError } from '../lazy'
 import type { StoreLimits } from '../options'
@@ -61,11 +61,12 @@ export class Peers implements LinkEvents, ShellPeers {
   #reached: (Link | undefined)[] | undefined
   #stops: readonly (() => Promise<void>)[] = []
   #hasToldLong = false
+  readonly #host: StoreHost
+  readonly #shell: Shell
 
-  constructor(
-    private readonly host: StoreHost,
-    private readonly shell: Shell,
-  ) {
+  constructor(host: StoreHost, shell: Shell) {
+    this.#host = host
+    this.#shell = shell
     const { limits } = host.options
     this.#limits = limits === undefined ? usualLimits : messageLimits(limits)
   }
@@ -74,7 +75,7 @@ export class Peers implements LinkEvents, ShellPeers {
    * Starts all transports. If one fails, it stops the rest and rejects with that error. It may then be called again.
    */
   async start(): Promise<void> {
-    const { options, random, onError, page } = this.host
+    const { options, random, onError, page } = this.#host
     const { peers = [], authorize } = options
     const host: TransportHost = {
       isGuarded: authorize !== undefined,
@@ -88,7 +89,7 @@ export class Peers implements LinkEvents, ShellPeers {
         }),
     }
     const begun = await Promise.allSettled(peers.map(async transport => transport.start(host)))
-    this.#stops = begun.filter(each => each.status === 'fulfilled').map(each => each.value)
+    this.#stops = begun.flatMap(each => (each.status === 'fulfilled' ? each.value : []))
     const broken = begun.find(each => each.status === 'rejected')
     if (broken === undefined) return
     await this.pause()
@@ -115,7 +116,7 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   members(): readonly string[] {
-    return this.shell.state.members.members
+    return this.#shell.state.members.members
   }
 
   isUnmet(peer: string): boolean {
@@ -132,7 +133,7 @@ export class Peers implements LinkEvents, ShellPeers {
   send(to: string, message: NodeMessage): void {
     const link = this.#linkTo(to)
     if (link === undefined) return
-    const { observer, onError } = this.host
+    const { observer, onError } = this.#host
     const bytes = link.codec.encode(message)
     const { messageBytesMax } = link.setup.limits
     if (bytes.length > messageBytesMax) {
@@ -147,7 +148,7 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   broadcast({ of, to, lives, message }: Extract<NodeEffect, { kind: 'broadcast' }>): void {
-    const { observer } = this.host
+    const { observer } = this.#host
     for (let i = 0; i < to.length; i++) {
       this.#reached ??= new Array(to.length)
       const reached = this.#reached
@@ -167,26 +168,26 @@ export class Peers implements LinkEvents, ShellPeers {
 
   rejected(rejection: Extract<NodeEffect, { kind: 'rejected' }>): void {
     // A client cannot reject the changes of its server.
-    if (!this.known.get(rejection.peer)?.isClient) this.host.rejected(rejection)
+    if (!this.known.get(rejection.peer)?.isClient) this.#host.rejected(rejection)
   }
 
   // The events of the links
 
   failed(error: unknown): void {
-    this.host.onError(error)
+    this.#host.onError(error)
   }
 
   refused(peer: string, reason: string): void {
     this.lastRefusal = reason
-    this.host.refusals.tell(peer, reason)
+    this.#host.refusals.tell(peer, reason)
   }
 
   opened(connection: Connection): void {
-    this.host.refusals.opened(connection)
+    this.#host.refusals.opened(connection)
   }
 
   ended(connection: Connection, end: LinkEnd): void {
-    this.host.refusals.ended(connection, end)
+    this.#host.refusals.ended(connection, end)
   }
 
   connected(peer: LinkedPeer): void {
@@ -199,7 +200,7 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   pressed(peer: string, isSlow: boolean): void {
-    this.shell.inbound.push({ kind: 'pressed', peer, isSlow })
+    this.#shell.inbound.push({ kind: 'pressed', peer, isSlow })
   }
 
   disconnected(peer: string, reason: string, heardMs: number): void {
@@ -207,25 +208,24 @@ export class Peers implements LinkEvents, ShellPeers {
     const last = known.get(peer) as Known
     names.delete(peer)
     this.#reached = undefined
-    known.delete(peer)
-    known.set(peer, { ...last, ended: { reason, heardMs } })
+    setNewest(known, peer, { ...last, ended: { reason, heardMs } })
     for (const name of known.keys()) {
       if (known.size - names.size <= goneMax) break
       if (known.get(name)?.ended && !this.isUnmet(name)) known.delete(name)
     }
-    this.shell.inbound.push({ kind: 'disconnected', peer })
+    this.#shell.inbound.push({ kind: 'disconnected', peer })
   }
 
   message(from: string, bytes: Uint8Array, codec: ConnectionCodec): void {
-    this.host.observer?.transferred?.('received', bytes.length)
+    this.#host.observer?.transferred?.('received', bytes.length)
     try {
       const event = this.#eventOf(from, bytes, codec)
-      if (event !== undefined) this.shell.inbound.push(event)
+      if (event !== undefined) this.#shell.inbound.push(event)
     } catch (error) {
       if (!(error instanceof NotLoadedError)) throw error
       // The message keeps its position in the queue. It is copied, because the transport may reuse its buffer.
       const kept = new Uint8Array(bytes)
-      this.shell.inbound.push(() => this.#lateEventOf(from, kept, codec))
+      this.#shell.inbound.push(() => this.#lateEventOf(from, kept, codec))
     }
   }
 
@@ -257,17 +257,18 @@ export class Peers implements LinkEvents, ShellPeers {
 
   /** Records the permissions of a connection. If they change the synced fields, the node sees a reconnection. */
   #follow(peer: LinkedPeer, isNew: boolean): void {
-    const { plan, rights } = this.host
-    const { inbound } = this.shell
+    const { plan, rights } = this.#host
+    const { inbound } = this.#shell
     const { name, role, hasOutbox, isDialed, given, received } = peer
     this.access?.follow(peer, isNew)
     rights.follow(peer)
     const last = this.known.get(name)
     const rows = this.access?.rowsOf(peer)
-    const hidden = hiddenOf(peer, plan).concat(rows?.markers ?? [])
+    const hiddenFields = hiddenOf(peer, plan)
+    const hidden = hiddenFields.concat(rows?.markers ?? [])
     // The readable rows depend on these, and both sides must start over together.
     const view = JSON.stringify([
-      hiddenOf(peer, plan),
+      hiddenFields,
       [given, received].map(each => [each?.user, each?.forward, each?.members]),
     ])
     const denied = deniedBy(peer, plan)

@@ -28,8 +28,11 @@ export class Strangers {
   /** Those that have sent nothing, the oldest first. */
   readonly #silent = new FewMap<Stranger, (reason: string) => void>()
   #sharedBytes = 0
+  readonly #countMax: number
 
-  constructor(private readonly countMax: number) {}
+  constructor(countMax: number) {
+    this.#countMax = countMax
+  }
 
   /**
    * Adds a peer. If too many wait, the oldest silent one is closed. Returns undefined if all have sent something.
@@ -39,7 +42,7 @@ export class Strangers {
    */
   enter(close: (reason: string) => void, isClient: boolean): Stranger | undefined {
     const silent = this.#silent
-    if (this.count >= this.countMax) {
+    if (this.count >= this.#countMax) {
       const [closeOldest] = silent.values()
       if (closeOldest === undefined) return undefined
       closeOldest('nothing was sent while other clients wait to connect')

@@ -11,7 +11,7 @@ import type { Rejection } from '../access/rule-check'
 import type { Connection } from '../adapter'
 import { FewMap, FewSet } from '../few'
 import type { StoreOptions } from '../options'
-import { type Clock, logWarning } from '../platform'
+import { type Clock, logWarning, quietly } from '../platform'
 import type { LinkEnd } from './link-events'
 
 export interface RefusalsHost {
@@ -50,8 +50,11 @@ export class Refusals {
   readonly #open = new FewMap<Connection, (() => void) | undefined>()
   #loggedRefusals: FewSet<string> | undefined
   #loggedRejections: FewSet<string> | undefined
+  readonly #host: RefusalsHost
 
-  constructor(private readonly host: RefusalsHost) {}
+  constructor(host: RefusalsHost) {
+    this.#host = host
+  }
 
   opened(connection: Connection): void {
     const label = labelOf(connection)
@@ -60,7 +63,7 @@ export class Refusals {
     }
     const isOnTrial = this.#refused.get(label)?.wasOpen
     if (!isOnTrial) accept()
-    this.#open.set(connection, isOnTrial ? this.host.clock.after(acceptedMs, accept, false) : undefined)
+    this.#open.set(connection, isOnTrial ? this.#host.clock.after(acceptedMs, accept, false) : undefined)
   }
 
   ended(connection: Connection, { reason: given, code, wasOpen, isFault, isTheirs }: LinkEnd): void {
@@ -85,12 +88,13 @@ export class Refusals {
 
   /** Calls the application's `onRefused`. */
   tell(from: string, reason: string): void {
-    this.#call(this.host.options.onRefused, escapeControls(from), escapeControls(reason))
+    const { options, onError } = this.#host
+    if (options.onRefused) quietly(options.onRefused, onError)(escapeControls(from), escapeControls(reason))
   }
 
   /** Logs a refusal once, unless the application listens. */
   log(label: string, reason: string, isFinal = false): void {
-    if (this.host.options.onRefused !== undefined) return
+    if (this.#host.options.onRefused !== undefined) return
     this.#loggedRefusals ??= new FewSet()
     logOnce(
       this.#loggedRefusals,
@@ -107,21 +111,22 @@ export class Refusals {
 
   /** Passes a rejected change to `onRejected`, or logs its reason once. */
   rejected(rejection: Rejection): void {
-    const { onRejected } = this.host.options
+    const { onRejected } = this.#host.options
     const reason = escapeControls(rejection.reason)
     if (onRejected !== undefined) {
-      this.#call(onRejected, Object.assign(rejection, { reason }))
+      quietly(() => onRejected?.(Object.assign(rejection, { reason })), this.#host.onError)()
       return
     }
+    const [by, fields] = [escapeControls(rejection.by), escapeControls(rejection.data.join(', '))]
     this.#loggedRejections ??= new FewSet()
     logOnce(
       this.#loggedRejections,
       reason,
       explained(
         'rejected',
-        `"${escapeControls(rejection.by)}" rejected a change of ${escapeControls(rejection.data.join(', '))}: ${sentence(reason)} Pass onRejected to open() to notify the user.`,
-        escapeControls(rejection.by),
-        escapeControls(rejection.data.join(', ')),
+        `"${by}" rejected a change of ${fields}: ${sentence(reason)} Pass onRejected to open() to notify the user.`,
+        by,
+        fields,
         reason,
       ),
     )
@@ -142,15 +147,7 @@ export class Refusals {
 
   #update(): void {
     this.reasons = Object.fromEntries(Array.from(this.#refused.entries(), ([label, { reason }]) => [label, reason]))
-    this.host.changed()
-  }
-
-  #call<Args extends unknown[]>(listener: ((...args: Args) => void) | undefined, ...args: Args): void {
-    try {
-      listener?.(...args)
-    } catch (error) {
-      this.host.onError(error)
-    }
+    this.#host.changed()
   }
 }
 

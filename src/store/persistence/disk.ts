@@ -42,13 +42,18 @@ export class Disk {
   /** True after a failure and after the last write. */
   #isOver = false
   #isReleased = false
+  readonly #node: { readonly saved: (token: number) => void }
+  readonly #host: DiskHost
 
   /** @param node receives the token up to which all that was put will survive a crash. */
   constructor(
     readonly found: StorageSession | undefined,
-    private readonly node: { readonly saved: (token: number) => void },
-    private readonly host: DiskHost,
-  ) {}
+    node: { readonly saved: (token: number) => void },
+    host: DiskHost,
+  ) {
+    this.#node = node
+    this.#host = host
+  }
 
   /** Undefined without a storage. */
   get undo(): UndoRecords | undefined {
@@ -92,7 +97,7 @@ export class Disk {
     // The final write is assumed to succeed. A restored page rewrites whatever the disk lacks.
     if (last !== undefined) for (const [key, value] of this.#gathered()) last.set(key, value)
     this.#changes = this.#token = undefined
-    this.node.saved(token)
+    this.#node.saved(token)
   }
 
   /** Returns true if nothing waits to be written. */
@@ -119,7 +124,7 @@ export class Disk {
     }
     // Includes the write in flight, so the final write is complete even if that one fails.
     this.#last = new Map(under?.changes)
-    if (under !== undefined) this.node.saved(under.upTo)
+    if (under !== undefined) this.#node.saved(under.upTo)
     this.flush()
     // The node starts its next write of eventual or causal data only when the previous one is saved.
     for (let done: number | undefined; done !== this.#latest; ) {
@@ -149,10 +154,10 @@ export class Disk {
     }
     this.writing = this.#under = undefined
     if (this.failure !== undefined) {
-      this.host.failed()
+      this.#host.failed()
       return
     }
-    this.node.saved(upTo)
+    this.#node.saved(upTo)
     this.flush()
   }
 }
@@ -181,10 +186,10 @@ export function recordsOf(
   session: StorageSession | undefined,
 ): Pick<StorageSession, 'records' | 'damaged' | 'uncopiedId'> {
   if (session === undefined) return nothing
-  const records = new Map(session.records)
-  const lost = session.damaged.filter(key => !records.has(key) && isReliedOn(key))
-  for (const key of lost) records.set(key, new Uint8Array())
   const { damaged, uncopiedId } = session
+  const records = new Map(session.records)
+  const lost = damaged.filter(key => !records.has(key) && isReliedOn(key))
+  for (const key of lost) records.set(key, new Uint8Array())
   return { records, damaged: damaged.filter(key => !lost.includes(key)), ...(uncopiedId && { uncopiedId }) }
 }
 

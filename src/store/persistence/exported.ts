@@ -48,21 +48,20 @@ export function exported(context: StoreContext, options?: ExportOptions): Uint8A
   const state = context.state()
   const lacks = lacksIn(context)
   const isStripped = options?.history === false
-  const formOf = (type: AnyCrdt): AnyCrdt =>
-    options?.fieldNames !== false && needsNames(type) ? namedForm(type) : type
-  const parts = classes.map(of => ({
-    of,
-    ...exportedOf(state, context.plan[of], of, isStripped || options?.fieldNames === false),
-  }))
-  const versions = parts.map(({ of, version }) =>
-    encode(formOf(context.plan[of]), isStripped ? withoutHistory(context.plan[of], version) : version),
-  )
+  const hasNames = options?.fieldNames !== false
+  const parts = classes.map(of => {
+    const type = context.plan[of]
+    const form = hasNames && needsNames(type) ? namedForm(type) : type
+    const part = exportedOf(state, type, of, isStripped || !hasNames)
+    return { ...part, form, bytes: encode(form, isStripped ? withoutHistory(type, part.version) : part.version) }
+  })
+  const versions = parts.map(part => part.bytes)
   const data = lacks.length === 0 ? joined(1, versions) : joined(2, [...versions, encodeLacks(lacks)])
   if (!parts.some(({ voids, entries }) => hasDots(voids) || entries.length > 0)) return data
   const outbox = checked(outboxMark, to => {
-    for (const { of, voids, entries } of parts) {
+    for (const { form, voids, entries } of parts) {
       writeContext(to.head, voids)
-      to.blob(encodeEntries(formOf(context.plan[of]), entries, false))
+      to.blob(encodeEntries(form, entries, false))
     }
   })
   return joined(3, [data, outbox])
@@ -137,12 +136,13 @@ export function imported(context: StoreContext, bytes: Uint8Array, how: 'join' |
   const readOutbox: Parameters<typeof opened<Omit<Exported, 'version'>[]>>[2] = from =>
     classes.map(of => ({ voids: readContext(from.head), entries: decodeEntries(plan[of], from.blob(), within) }))
   const pending = hasOutbox ? opened(outer[1], outboxMark, readOutbox, within) : []
-  const [eventual, causal] = classes.map((of, i) => {
+  const both = classes.map((of, i) => {
     const version: Delta<AnyCrdt> = decode(plan[of], parts[i] as Uint8Array, within)
     const exported = pending[i] && { version, ...pending[i] }
     const all = exported?.entries.reduce((all, { delta }) => merge(plan[of], all, delta), version) ?? version
     return { of, version, exported, all }
   }) as [Part, Part]
+  const [eventual, causal] = both
   // Checks both parts for forks and size limits before merging the first, so that the import is atomic.
   const { chains, seen } = shownOf(state, 'causal')
   if (how === 'join') {
@@ -151,8 +151,8 @@ export function imported(context: StoreContext, bytes: Uint8Array, how: 'join' |
     const problem = joinProblem(heldLimits(limits), data, plan, causal.all, eventual.all)
     invariant(problem === undefined, 'argument', () => problem as string)
   }
-  for (const { of, all } of [eventual, causal]) checkRights(context, of, all, how)
-  for (const { of, version, exported, all } of [eventual, causal])
+  for (const { of, all } of both) checkRights(context, of, all, how)
+  for (const { of, version, exported, all } of both)
     context.take(
       how === 'join'
         ? { kind: 'join', of, delta: version, without, ...(exported && { exported }) }
@@ -190,14 +190,12 @@ function checkFields(context: StoreContext, without: readonly string[]): void {
 /** Only a trial merge shows which fields the import would change. */
 function checkRights(context: StoreContext, of: DataClass, delta: Delta<AnyCrdt>, how: 'join' | 'offer'): void {
   if (context.rights.readOnly.length === 0) return
+  const type = context.plan[of]
   const replica = shownOf(context.state(), of)
-  const after =
-    how === 'join'
-      ? merge(context.plan[of], replica, delta)
-      : features.offer.get().offerAgain(context.plan[of], replica, delta)[0]
+  const after = how === 'join' ? merge(type, replica, delta) : features.offer.get().offerAgain(type, replica, delta)[0]
   const seeds = subtractContexts(after.seen, replica.seen).ids.filter(id => isInitialWriter(id))
-  const changed = fieldsAcross(context.plan[of], replica.state, after.state).filter(
+  const changed = fieldsAcross(type, replica.state, after.state).filter(
     ({ name, parts: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
   )
-  context.rights.check([...new Set(changed.map(({ name }) => name))])
+  context.rights.check(changed.map(({ name }) => name))
 }

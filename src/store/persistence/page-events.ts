@@ -70,11 +70,11 @@ function follow(page: PageLike, listener: (event: PageEvent) => void): () => voi
       if (persisted === true) listener('show')
     },
   }
-  const heard = Object.entries(page.document === undefined ? network : listeners)
-  // `freeze` fires on the document and does not bubble, so the window sees it only in the capture phase.
-  const isEarly = (type: string): boolean => type === 'freeze'
-  for (const [type, hear] of heard) page.addEventListener?.(type, hear, isEarly(type))
-  return () => {
-    for (const [type, hear] of heard) page.removeEventListener?.(type, hear, isEarly(type))
+  const forAll = (method: 'addEventListener' | 'removeEventListener'): void => {
+    // `freeze` fires on the document and does not bubble, so the window sees it only in the capture phase.
+    for (const [type, handler] of Object.entries(page.document === undefined ? network : listeners))
+      page[method]?.(type, handler, type === 'freeze')
   }
+  forAll('addEventListener')
+  return () => forAll('removeEventListener')
 }

@@ -13,8 +13,8 @@ import { allEntries } from '../../node/outbox/pages'
 import { isDecided } from '../../node/outbox/pending'
 import { schemasOf } from '../../node/schema/state'
 import { namesHeld } from '../../node/sync/leaf-fields'
+import { storeContexts } from '../context'
 import { labelOf } from '../plan'
-import { storeContexts } from '../verbs'
 import type { StoreStatus } from './status'
 
 /** A change that the server has neither accepted nor rejected yet. */

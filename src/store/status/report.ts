@@ -8,6 +8,7 @@ import { hasDots } from '../../node/outbox/ledger'
 import { awaitsServer, countPending, isConfirmedSynced, knownBy, reachesServer } from '../../node/outbox/queries'
 import { schemaStatus } from '../../node/schema/status'
 import { type NodeStatus, status as nodeStatus } from '../../node/status'
+import { byClass } from '../../schema/schema'
 import type { StructState } from '../../types/struct'
 import type { StoreContext } from '../context'
 import type { StoreEngines } from '../engines'
@@ -78,12 +79,10 @@ function mark(marks: Marks, source: ReportSource, of: DataClass): void {
   if (follower !== undefined && awaitsServer(node)) {
     if (!isConfirmedSynced(node, of)) return
     const [last, confirmed] = [marks.synced, baseOf(node, of).state as StructState]
-    const isPending =
-      follower.hasPending &&
-      !contextLeq(follower.outbox.dots, joinContexts(confirmedOf(node, of).seen, follower.provisional))
-    marks.synced = (hasDots(follower.provisional) ? isPending : follower.hasPending)
-      ? state.map((part, at) => (last?.[at] === part ? part : confirmed[at]))
-      : state
+    const isCovered = () =>
+      contextLeq(follower.outbox.dots, joinContexts(confirmedOf(node, of).seen, follower.provisional))
+    const isPending = follower.hasPending && !(hasDots(follower.provisional) && isCovered())
+    marks.synced = isPending ? state.map((part, at) => (last?.[at] === part ? part : confirmed[at])) : state
     return
   }
   let isSynced = source.relay?.isEqual()
@@ -106,7 +105,7 @@ function statusOf(
   const { members, isMember, isRemoved, peers, damaged, kept } = nodeStatus(state)
   const needsUpgrade = (of: DataClass) =>
     kept.some(key => key.startsWith(`${of}/`)) || [...state[of].sync.peers.values()].some(peer => peer.needsUpgrade)
-  const upgrades = { eventual: needsUpgrade('eventual'), causal: needsUpgrade('causal') }
+  const upgrades = byClass(needsUpgrade)
   const data = shownFields(plan.local).map(({ label, of, at, type }): [string, FieldStatus] => {
     const now = (shownOf(state, of).state as StructState)[at]
     const isAsIn = (then: StructState | undefined) => (then === undefined ? now === type.bottom : then[at] === now)

@@ -13,124 +13,50 @@ export interface InstrumentFacts {
   readonly attributes: readonly string[]
 }
 
+const ofKind =
+  <Kind extends InstrumentFacts['kind']>(kind: Kind) =>
+  (unit: string, description: string, ...attributes: string[]) => ({ kind, unit, description, attributes })
+
+const counter = /* @__PURE__ */ ofKind('counter')
+const histogram = /* @__PURE__ */ ofKind('histogram')
+const gauge = /* @__PURE__ */ ofKind('gauge')
+
+const field = ['meldkit.data.name', 'meldkit.guarantee']
 const outcome = ['meldkit.outcome', 'error.type']
 
 /** All instruments by name. */
 export const instruments = {
-  'meldkit.data.reads': {
-    kind: 'counter',
-    unit: '{read}',
-    description: 'Reads of local values.',
-    attributes: ['meldkit.data.name', 'meldkit.guarantee'],
-  },
-  'meldkit.data.changes': {
-    kind: 'counter',
-    unit: '{change}',
-    description: 'Local changes.',
-    attributes: ['meldkit.data.name', 'meldkit.guarantee'],
-  },
-  'meldkit.operation.duration': {
-    kind: 'histogram',
-    unit: 's',
-    description: 'Duration of asynchronous operations.',
-    attributes: ['meldkit.operation.name', 'meldkit.data.name', 'meldkit.guarantee', ...outcome],
-  },
-  'meldkit.member.rounds': {
-    kind: 'counter',
-    unit: '{round}',
-    description: 'Message rounds for strong and quorum fields.',
-    attributes: ['meldkit.guarantee'],
-  },
-  'meldkit.engine.call.duration': {
-    kind: 'histogram',
-    unit: 's',
-    description: 'Duration of engine calls, including timeouts.',
-    attributes: ['db.system.name', 'db.operation.name', ...outcome],
-  },
-  'meldkit.sync.io': {
-    kind: 'counter',
-    unit: 'By',
-    description: 'Bytes exchanged with peers, without framing.',
-    attributes: ['network.io.direction'],
-  },
-  'meldkit.peer.count': {
-    kind: 'gauge',
-    unit: '{peer}',
-    description: 'Connected peers of all observed stores.',
-    attributes: [],
-  },
-  'meldkit.peer.behind': {
-    kind: 'gauge',
-    unit: '{write}',
-    description: 'Writes not yet confirmed, summed over connected peers.',
-    attributes: [],
-  },
-  'meldkit.peer.ahead': {
-    kind: 'gauge',
-    unit: '{write}',
-    description: 'Writes not yet received, maximum over connected peers.',
-    attributes: [],
-  },
-  'meldkit.rooms.ready': {
-    kind: 'gauge',
-    unit: '1',
-    description: '1 if all observed room servers are ready, otherwise 0.',
-    attributes: [],
-  },
-  'meldkit.rooms.open': {
-    kind: 'gauge',
-    unit: '{room}',
-    description: 'Open rooms.',
-    attributes: [],
-  },
-  'meldkit.rooms.clients': {
-    kind: 'gauge',
-    unit: '{client}',
-    description: 'Connected clients of rooms.',
-    attributes: [],
-  },
-  'meldkit.rooms.unsaved': {
-    kind: 'gauge',
-    unit: '{write}',
-    description: 'Accepted writes that are not saved yet.',
-    attributes: [],
-  },
-  'meldkit.rooms.feeds.behind': {
-    kind: 'gauge',
-    unit: '{room}',
-    description: 'Rooms whose feeds lack changes.',
-    attributes: [],
-  },
-  'meldkit.rooms.memory.usage': {
-    kind: 'gauge',
-    unit: 'By',
-    description: 'Estimated memory of rooms.',
-    attributes: [],
-  },
-  'meldkit.rooms.memory.limit': {
-    kind: 'gauge',
-    unit: 'By',
-    description: 'Budget for the memory of rooms.',
-    attributes: [],
-  },
-  'meldkit.rooms.refusals': {
-    kind: 'counter',
-    unit: '{client}',
-    description: 'Refused clients.',
-    attributes: ['meldkit.refusal.cause'],
-  },
-  'meldkit.rooms.takeovers': {
-    kind: 'counter',
-    unit: '{room}',
-    description: 'Rooms taken over from another process.',
-    attributes: [],
-  },
-  'meldkit.rooms.throttled': {
-    kind: 'counter',
-    unit: '{message}',
-    description: 'Messages delayed by rate limits.',
-    attributes: [],
-  },
+  'meldkit.data.reads': counter('{read}', 'Reads of local values.', ...field),
+  'meldkit.data.changes': counter('{change}', 'Local changes.', ...field),
+  'meldkit.operation.duration': histogram(
+    's',
+    'Duration of asynchronous operations.',
+    'meldkit.operation.name',
+    ...field,
+    ...outcome,
+  ),
+  'meldkit.member.rounds': counter('{round}', 'Message rounds for strong and quorum fields.', 'meldkit.guarantee'),
+  'meldkit.engine.call.duration': histogram(
+    's',
+    'Duration of engine calls, including timeouts.',
+    'db.system.name',
+    'db.operation.name',
+    ...outcome,
+  ),
+  'meldkit.sync.io': counter('By', 'Bytes exchanged with peers, without framing.', 'network.io.direction'),
+  'meldkit.peer.count': gauge('{peer}', 'Connected peers of all observed stores.'),
+  'meldkit.peer.behind': gauge('{write}', 'Writes not yet confirmed, summed over connected peers.'),
+  'meldkit.peer.ahead': gauge('{write}', 'Writes not yet received, maximum over connected peers.'),
+  'meldkit.rooms.ready': gauge('1', '1 if all observed room servers are ready, otherwise 0.'),
+  'meldkit.rooms.open': gauge('{room}', 'Open rooms.'),
+  'meldkit.rooms.clients': gauge('{client}', 'Connected clients of rooms.'),
+  'meldkit.rooms.unsaved': gauge('{write}', 'Accepted writes that are not saved yet.'),
+  'meldkit.rooms.feeds.behind': gauge('{room}', 'Rooms whose feeds lack changes.'),
+  'meldkit.rooms.memory.usage': gauge('By', 'Estimated memory of rooms.'),
+  'meldkit.rooms.memory.limit': gauge('By', 'Budget for the memory of rooms.'),
+  'meldkit.rooms.refusals': counter('{client}', 'Refused clients.', 'meldkit.refusal.cause'),
+  'meldkit.rooms.takeovers': counter('{room}', 'Rooms taken over from another process.'),
+  'meldkit.rooms.throttled': counter('{message}', 'Messages delayed by rate limits.'),
 } as const satisfies { readonly [name: string]: InstrumentFacts }
 
 type Named<Kind extends InstrumentFacts['kind']> = {

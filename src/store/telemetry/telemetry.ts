@@ -7,17 +7,18 @@ import type {
   Attributes,
   BatchObservableResult,
   Histogram,
+  Meter,
   MeterProvider,
+  Observable,
   Span,
   Tracer,
   TracerProvider,
 } from '@opentelemetry/api'
 import * as api from '@opentelemetry/api'
 import { checkPeer } from '../../core/base/peer-version'
-import type { ObservedData, StoreObserver } from '../observer'
+import type { ObservedData, RefusalCause, RoomsStatus, StoreObserver } from '../observer'
 import type { StoreStatus } from '../status/status'
-import { counterOf, gaugeOf, histogramOf } from './instruments'
-import { roomMetrics } from './room-metrics'
+import { counterOf, gaugeOf, histogramOf, totalOf } from './instruments'
 
 /** The OpenTelemetry providers to write to. Default: the globally registered ones. */
 export interface TelemetryOptions {
@@ -56,31 +57,6 @@ export function telemetry(options: TelemetryOptions = {}): StoreObserver {
   const io = counterOf(meter, 'meldkit.sync.io')
   const operations = histogramOf(meter, 'meldkit.operation.duration')
   const calls = histogramOf(meter, 'meldkit.engine.call.duration')
-  const peers = gaugeOf(meter, 'meldkit.peer.count')
-  const behind = gaugeOf(meter, 'meldkit.peer.behind')
-  const ahead = gaugeOf(meter, 'meldkit.peer.ahead')
-  const gauges = [peers, behind, ahead]
-
-  const stores = new Set<() => StoreStatus>()
-
-  /**
-   * Aggregates over all stores. Each tab has its own store name, so a series per store would have unbounded
-   * cardinality.
-   */
-  function observe(result: BatchObservableResult): void {
-    const all = [...stores].flatMap(status => Object.values(status().peers))
-    const connected = all.filter(({ isConnected }) => isConnected)
-    result.observe(peers, connected.length)
-    result.observe(
-      behind,
-      connected.reduce((sum, peer) => sum + peer.behind, 0),
-    )
-    result.observe(
-      ahead,
-      connected.reduce((most, peer) => Math.max(most, peer.ahead), 0),
-    )
-  }
-
   return {
     read: on => reads.add(1, attributesOf(on)),
     changed: on => changes.add(1, attributesOf(on)),
@@ -90,26 +66,78 @@ export function telemetry(options: TelemetryOptions = {}): StoreObserver {
     operation({ name, on }, run) {
       const attributes = { 'meldkit.operation.name': name, ...(on && attributesOf(on)) }
       const title = on === undefined ? name : `${name} ${on.data}`
-      return measured({ tracer, histogram: operations, title, kind: api.SpanKind.INTERNAL, attributes }, run)
+      return measured(tracer, operations, title, { kind: api.SpanKind.INTERNAL, attributes }, run)
     },
     call({ name, label }, run) {
       const system = systemOf(label)
       const attributes = { 'db.system.name': system, 'db.operation.name': name }
-      return measured(
-        { tracer, histogram: calls, title: `${name} ${system}`, kind: api.SpanKind.CLIENT, attributes },
-        run,
-      )
+      return measured(tracer, calls, `${name} ${system}`, { kind: api.SpanKind.CLIENT, attributes }, run)
     },
+    opened: peerMetrics(meter),
     served: roomMetrics(meter),
-    opened(status) {
-      if (stores.size === 0) meter.addBatchObservableCallback(observe, gauges)
-      stores.add(status)
-      return () => {
-        stores.delete(status)
-        if (stores.size === 0) meter.removeBatchObservableCallback(observe, gauges)
-      }
-    },
   }
+}
+
+/** Returns a function that registers a source of statuses. While there are any, `observe` runs at each collection. */
+function collector<Status>(
+  meter: Meter,
+  observables: Observable[],
+  observe: (result: BatchObservableResult, all: readonly Status[]) => void,
+): (status: () => Status) => () => void {
+  const sources = new Set<() => Status>()
+  const collect = (result: BatchObservableResult) =>
+    observe(
+      result,
+      [...sources].map(status => status()),
+    )
+  return status => {
+    if (sources.size === 0) meter.addBatchObservableCallback(collect, observables)
+    sources.add(status)
+    return () => {
+      sources.delete(status)
+      if (sources.size === 0) meter.removeBatchObservableCallback(collect, observables)
+    }
+  }
+}
+
+const sumOf = <Key extends string>(all: readonly Record<NoInfer<Key>, number>[], key: Key): number =>
+  all.reduce((sum, each) => sum + each[key], 0)
+
+/** Aggregates over all stores. Each tab has its own name, so a series per store would have unbounded cardinality. */
+function peerMetrics(meter: Meter) {
+  const count = gaugeOf(meter, 'meldkit.peer.count')
+  const behind = gaugeOf(meter, 'meldkit.peer.behind')
+  const ahead = gaugeOf(meter, 'meldkit.peer.ahead')
+  return collector<StoreStatus>(meter, [count, behind, ahead], (result, stores) => {
+    const peers = stores.flatMap(store => Object.values(store.peers)).filter(peer => peer.isConnected)
+    const aheadMax = peers.reduce((most, peer) => Math.max(most, peer.ahead), 0)
+    result.observe(count, peers.length)
+    result.observe(behind, sumOf(peers, 'behind'))
+    result.observe(ahead, aheadMax)
+  })
+}
+
+/** Sums over all room servers that share an observer. */
+function roomMetrics(meter: Meter) {
+  const ready = gaugeOf(meter, 'meldkit.rooms.ready')
+  const refusals = totalOf(meter, 'meldkit.rooms.refusals')
+  const sums = {
+    rooms: gaugeOf(meter, 'meldkit.rooms.open'),
+    clients: gaugeOf(meter, 'meldkit.rooms.clients'),
+    unsavedWrites: gaugeOf(meter, 'meldkit.rooms.unsaved'),
+    feedsBehind: gaugeOf(meter, 'meldkit.rooms.feeds.behind'),
+    memoryBytes: gaugeOf(meter, 'meldkit.rooms.memory.usage'),
+    memoryBytesMax: gaugeOf(meter, 'meldkit.rooms.memory.limit'),
+    takeovers: totalOf(meter, 'meldkit.rooms.takeovers'),
+    throttled: totalOf(meter, 'meldkit.rooms.throttled'),
+  }
+  return collector<RoomsStatus>(meter, [ready, refusals, ...Object.values(sums)], (result, servers) => {
+    result.observe(ready, Number(servers.every(server => server.isReady)))
+    for (const key of Object.keys(sums) as (keyof typeof sums)[]) result.observe(sums[key], sumOf(servers, key))
+    const byCause = servers.map(server => server.refusals)
+    for (const cause of Object.keys(byCause[0] ?? {}) as RefusalCause[])
+      result.observe(refusals, sumOf(byCause, cause), { 'meldkit.refusal.cause': cause })
+  })
 }
 
 const attributesOf = ({ data, guarantee }: ObservedData): Attributes => ({
@@ -123,17 +151,15 @@ function systemOf(label: string): string {
   return name === 'postgres' ? 'postgresql' : name
 }
 
-interface Measure {
-  readonly tracer: Tracer
-  readonly histogram: Histogram
-  readonly title: string
-  readonly kind: api.SpanKind
-  readonly attributes: Attributes
-}
-
 /** Calls `run` in a new span, and records its duration and outcome. */
-function measured<T>({ tracer, histogram, title, kind, attributes }: Measure, run: () => Promise<T>): Promise<T> {
-  return tracer.startActiveSpan(title, { kind, attributes }, async span => {
+function measured<T>(
+  tracer: Tracer,
+  histogram: Histogram,
+  title: string,
+  options: api.SpanOptions,
+  run: () => Promise<T>,
+): Promise<T> {
+  return tracer.startActiveSpan(title, options, async span => {
     // The clock of stores counts whole milliseconds, and most calls take less.
     const begunMs = performance.now()
     let ending: Attributes = {}
@@ -142,13 +168,11 @@ function measured<T>({ tracer, histogram, title, kind, attributes }: Measure, ru
       ending = endingOf(result, span)
       return result
     } catch (error) {
-      const name = error instanceof Error ? error.name : 'unknown'
-      ending = { 'error.type': name }
       // The error message may contain user data.
-      span.setStatus({ code: api.SpanStatusCode.ERROR, message: name })
+      ending = markFailed(span, error instanceof Error ? error.name : 'unknown')
       throw error
     } finally {
-      histogram.record((performance.now() - begunMs) / 1000, { ...attributes, ...ending })
+      histogram.record((performance.now() - begunMs) / 1000, { ...options.attributes, ...ending })
       span.setAttributes(ending).end()
     }
   })
@@ -156,8 +180,12 @@ function measured<T>({ tracer, histogram, title, kind, attributes }: Measure, ru
 
 /** Returns the attributes of an outcome. Its reason is omitted, because it may contain user data. */
 function endingOf(result: unknown, span: Span): Attributes {
-  const { kind } = (typeof result === 'object' && result !== null ? result : {}) as { readonly kind?: unknown }
-  if (kind !== 'failed' && kind !== 'unknown') return kind === 'ok' ? { 'meldkit.outcome': 'ok' } : {}
-  span.setStatus({ code: api.SpanStatusCode.ERROR, message: kind })
-  return { 'meldkit.outcome': kind, 'error.type': kind }
+  const kind = (result as { readonly kind?: unknown } | undefined)?.kind
+  if (kind !== 'ok' && kind !== 'failed' && kind !== 'unknown') return {}
+  return { 'meldkit.outcome': kind, ...(kind !== 'ok' && markFailed(span, kind)) }
+}
+
+function markFailed(span: Span, type: string): Attributes {
+  span.setStatus({ code: api.SpanStatusCode.ERROR, message: type })
+  return { 'error.type': type }
 }
