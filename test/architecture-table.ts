@@ -7,9 +7,9 @@ export interface Folder {
   readonly also?: RegExp
   /** Rows, or single files (`types/contract`), that this folder may import. */
   readonly mayImport: readonly string[]
-  /** The packages that it may import, each with the file or folder that may; all others are refused. */
+  /** The only packages that it may import, each with the file or folder that may do so. */
   readonly packages?: Readonly<Record<string, string>>
-  /** Whether clocks, timers, randomness and input or output are allowed. */
+  /** True if clocks, timers, randomness and input or output are allowed. */
   readonly impure?: true
   /**
    * Files that may have a class with methods: a server has one for each document, and closures would take several times

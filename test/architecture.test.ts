@@ -1,4 +1,4 @@
-// The structure of src/ is what test/architecture-table.ts says; the rules themselves are tried on bad sources first.
+// Checks src/ against test/architecture-table.ts, and checks that each rule rejects a bad source.
 
 import { describe, expect, test } from 'vitest'
 import { entries, folders } from './architecture-table'
@@ -60,7 +60,7 @@ describe('the rules can fail', () => {
     expect(imports(path, text)).toBe(1)
   })
 
-  test('what the table allows passes', () => {
+  test('imports that the table allows pass', () => {
     expect(imports('clocks/a.ts', "import { b } from '../core/base/b'; import { c } from './c'")).toBe(0)
     expect(imports('replica/a.ts', "import type { Crdt } from '../types/contract'")).toBe(0)
     expect(imports('lab/laws/a.ts', "import fc from 'fast-check'")).toBe(0)
@@ -84,7 +84,7 @@ describe('the rules can fail', () => {
     expect(form(path, text)).toBe(1)
   })
 
-  test('a class that is only a way to allocate passes, unless it is exported or does more', () => {
+  test('a class with only a constructor passes, unless it is exported', () => {
     expect(form('core/base/a.ts', 'class A { constructor(readonly x: number) {} }')).toBe(0)
     expect(form('core/base/a.ts', 'export class A { constructor(readonly x: number) {} }')).toBe(1)
     expect(form('core/base/a.ts', 'class A { constructor(readonly x: number) {} y() { return 1 } }')).toBe(1)

@@ -54,7 +54,7 @@ test('a schedule returns its items by time, and then by order', () => {
   )
 })
 
-/** What a server and a client saved when these records were introduced. */
+/** The records that a server and a client saved when this format was introduced. */
 const pinned: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   server: {
     'actions/later/~q89lng-0.mywplhht/1':

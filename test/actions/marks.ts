@@ -1,4 +1,5 @@
-// Reads and writes the mark that a client keeps of its server.
+// Reads and writes a client's mark: the latest write counter that it has seen of its server, which reveals a restored
+// backup.
 
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import { decodeReport, encodeReport } from '../../src/guarantees/recovery/codec'

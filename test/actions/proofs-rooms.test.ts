@@ -1,4 +1,4 @@
-// The marks of clients that may only call actions, in rooms.
+// In rooms, a client that may only call actions can prove that its server was restored from a backup (see `marks.ts`).
 
 import { memoryEngine } from 'meldkit/engine/memory'
 import { type RoomServerOptions, rooms } from 'meldkit/rooms'

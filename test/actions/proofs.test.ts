@@ -1,4 +1,4 @@
-// The proofs that let a server believe the marks of clients that may only call actions.
+// A server signs the write counters (marks) that it sends, so that clients limited to actions cannot fake a data loss.
 
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import type { Connection } from 'meldkit/store'
@@ -66,7 +66,7 @@ test(
 )
 
 test(
-  'a real mark of the running start stops a process that has gone back in time',
+  'a real mark of the running instance stops a process that was restored from a memory snapshot',
   withShop(async shop => {
     // Equal clocks and random numbers give both servers the same start, as a snapshot of the memory does.
     function start() {
@@ -151,8 +151,7 @@ test('a proof costs 8 bytes, and a record keeps marks with and without one', () 
   expect(decodeReport(encodeReport(report))).toStrictEqual(report)
 })
 
-// The key and the message count up from 0. The paper has the vector for 15 bytes, and the reference implementation the
-// others.
+// The key and the message count up from 0. The vector for 15 bytes is from the paper, the rest from the reference code.
 test.each([
   [0, 0x726fdb47dd0e0e31n],
   [1, 0x74f839c593dc67fdn],

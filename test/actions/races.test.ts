@@ -45,7 +45,7 @@ interface Made {
   readonly tag: string
   readonly operation: OperationId
   readonly outcomes: Outcome<unknown>[]
-  /** True if its client has crashed without a record of it, so that nobody owes it a result. */
+  /** True if its client crashed before saving it, so no result is expected. */
   isLost: boolean
 }
 
@@ -171,7 +171,7 @@ async function race(shop: World, seed: number, served: Actions) {
 type Ended = Awaited<ReturnType<typeof race>>
 const isOk = ({ outcomes }: Made) => outcomes.some(({ kind }) => kind === 'ok')
 
-/** Each returns what violates it. */
+/** Each property returns its violations. */
 const properties = {
   'no seat is sold twice': ({ made, grabbed, seats }: Ended) =>
     [...made.filter(each => each.action === 'buy' && isOk(each)), ...grabbed].filter(

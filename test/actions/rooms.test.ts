@@ -1,4 +1,4 @@
-// Actions in rooms, over real sockets: follow-ups across rooms and in closed ones, every way to store a room, and two
+// Actions in rooms, over real sockets: follow-ups across rooms and in closed ones, every kind of room storage, and two
 // processes.
 
 import { memoryEngine } from 'meldkit/engine/memory'
@@ -84,7 +84,7 @@ test.each<[string, () => Options]>([
   expect([await orders('jazz'), await orders('fest')]).toEqual([['ann A1'], ['ann A1']])
 })
 
-test('a server without authorize lets every client call, and one with a wrong list says so', async () => {
+test('a server without authorize lets every client call, and an invalid list of actions is reported', async () => {
   const { calls } = await (await serve({ authorize: undefined as never })).join('jazz')
   expect(await calls.restock()).toMatchObject({ kind: 'ok' })
   const { join, errors, server } = await serve({ authorize: () => ({ actions: ['by'] }) })

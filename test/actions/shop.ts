@@ -117,7 +117,7 @@ function shopIn(time: VirtualTime, firstSeed: number) {
       }),
     client: (name: string, options: StoreOptions = {}) =>
       start(name, hub.client(name, 'server'), { credentials: name, ...options }),
-    /** Kills a store. Its writes under way are lost, and it sends nothing more. */
+    /** Kills a store. Its pending writes are lost, and it sends nothing more. */
     crash(name: string) {
       const life = stores.get(name)!
       life.isDead = true

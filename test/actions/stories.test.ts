@@ -42,7 +42,7 @@ describe('a call', () => {
   )
 
   test(
-    'that throws changes nothing, also in a batch with others',
+    'that throws changes nothing, even in a batch with other calls',
     withShop(async shop => {
       const { server, calls } = await connected(shop)
       const outcomes = await shop.wait(Promise.all([calls.buy(A1), calls.buy(A1), calls.hold(A1)]))
@@ -204,7 +204,7 @@ describe('permissions', () => {
     ['a lost permission', { user: { id: 'ann' } }, doubt('result is hidden')],
     ['a new role', { user: { id: 'ann', role: 'admin' }, actions: true }, { kind: 'ok', value: { number: 1 } }],
   ])(
-    'a result that was lost on its way, and %s',
+    'a result that was lost in transit, and %s',
     withShop(async (shop, _, permissions, expected) => {
       const { server, calls } = await connected(shop)
       const sale = await withLostResult(shop, () => calls.buy(A1))
@@ -313,7 +313,7 @@ describe('mistakes', () => {
   )
 
   test(
-    'a server without actions says so, and never calls a sale of its past failed',
+    'a server without actions reports that, and never reports an earlier sale as failed',
     withShop(async shop => {
       const plain = await shop.server({ actions: undefined as never })
       const calls = callsTo(await shop.client('ann'))
@@ -579,7 +579,7 @@ describe('the storage of the server', () => {
   )
 
   test(
-    'saves the changes that an action has seen with it, while their own write is under way',
+    'saves an action together with the changes that it has seen, while their own write is in flight',
     withShop(async shop => {
       const { server } = await connected(shop)
       shop.storageOf('server').hold()

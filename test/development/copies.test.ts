@@ -12,7 +12,7 @@ const warn = vi.spyOn(console, 'warn')
 beforeEach(() => void warn.mockReset().mockImplementation(() => {}))
 afterAll(() => warn.mockRestore())
 
-/** Loads a copy that sees `process` as given, after a bundler has replaced what it is told to. */
+/** Loads a bundled copy with the given `process` and the bundler's replacements. */
 async function copyOf<Exports>(
   entry: string,
   process?: unknown,
@@ -35,7 +35,7 @@ async function copyOf<Exports>(
 
 const main = await copyOf<Main>('index.ts')
 
-/** Changes strong data by what it reads; returns how many warnings that gave. */
+/** Reads a weaker field inside a strong update, and returns the number of warnings. */
 async function warningsOf({ open }: Store): Promise<number> {
   const { assume, eventual, pnCounter, register, strong } = main
   const schema = { likes: eventual(pnCounter()), stock: strong(register(1)) }

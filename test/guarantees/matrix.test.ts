@@ -1,4 +1,4 @@
-// The matrix that the docs print is that of a run over this code: it names what there is, and no cell is empty.
+// The guarantee matrix in the docs matches this code, and has no empty cell.
 
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
@@ -7,15 +7,15 @@ import { cellsWrong, effectsMin, type Matrix, namesWrong } from './matrix'
 
 const matrix = JSON.parse(readFileSync(`${root}test/guarantees/matrix.json`, 'utf8')) as Matrix
 
-test('it has every guarantee, fault and checker of the code, and no others (npm run check:nodes -- --write)', () => {
+test('it has exactly the guarantees, faults and checkers of the code (npm run check:nodes -- --write)', () => {
   expect(namesWrong(matrix)).toEqual([])
 })
 
-test('in each cell the fault took effect in enough schedules, or the reason is told why it is outside', () => {
+test('each cell has enough schedules with its fault, or a reason why the fault is out of scope', () => {
   expect(cellsWrong(matrix)).toEqual([])
 })
 
-test('nothing was read that was older than it may be, and the bounds were put to the test', () => {
+test('no read exceeded its staleness limit, and some came close', () => {
   for (const { scenario, oldestMs, boundMs, allowedMs } of matrix.ages) {
     expect(oldestMs, scenario).toBeLessThanOrEqual(allowedMs)
     expect(oldestMs, scenario).toBeGreaterThan(boundMs / 2)

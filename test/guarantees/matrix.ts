@@ -1,6 +1,5 @@
-// The guarantee matrix: guarantee × kind of fault × checker, each cell with the number of schedules in which the fault
-// took effect and the checker found nothing wrong. What a run gives is kept in matrix.json, from which
-// docs/guarantees/matrix.md is made.
+// The guarantee matrix: guarantee × fault × checker. A cell counts the schedules in which the fault took effect and the
+// checker passed. Results are saved in matrix.json, from which docs/guarantees/matrix.md is generated.
 
 import { type Guarantee as DataGuarantee, guarantees } from 'meldkit'
 import type { FaultKind } from 'meldkit/simulate'
@@ -10,29 +9,29 @@ import { scaledMin } from '../support/depth'
 import { type Outside, outside } from './outside'
 import { weaker } from './weaker'
 
-/** Who may change what is promised for data of every guarantee. */
+/** Permissions have their own rows, because they apply to every guarantee. */
 type Guarantee = DataGuarantee | 'permissions'
 const promises = [...Object.keys(guarantees), 'permissions']
 
-/** How often each kind of fault took effect, in schedules that were judged to the end. */
+/** How often each fault took effect, in schedules that were checked to the end. */
 export type Effects = Readonly<Partial<Record<FaultKind, number>>>
 
 export interface MatrixRow {
   readonly guarantee: Guarantee
   readonly checker: string
-  /** The files with the clients whose histories are judged. */
+  /** The files with the clients whose histories are checked. */
   readonly clients: readonly string[]
   readonly schedules: number
   readonly faults: Effects
 }
 
-/** How old something was when it was read, at most. */
+/** The greatest staleness of any read. */
 export interface MatrixAge {
   readonly scenario: string
   readonly guarantee: Guarantee
   readonly schedules: number
   readonly boundMs: number
-  /** The same for somebody whose clock runs right. */
+  /** The same limit, measured by an accurate clock. */
   readonly allowedMs: number
   readonly oldestMs: number
 }
@@ -43,9 +42,7 @@ export interface Matrix {
   readonly rows: readonly MatrixRow[]
   readonly outside: readonly Outside[]
   readonly ages: readonly MatrixAge[]
-  /**
-   * Data held to the promise of the next stronger guarantee: after how many schedules that was found out, on average.
-   */
+  /** The average number of schedules until the next stronger guarantee's checker found a violation. */
   readonly weaker: readonly {
     readonly data: string
     readonly as: string
@@ -55,10 +52,10 @@ export interface Matrix {
   }[]
 }
 
-/** What came of one scenario. */
+/** The results of one scenario. */
 export interface Tally {
   schedules: number
-  /** Without those that ended early, as an operation stayed unanswered that may. */
+  /** Excludes the schedules that ended early at an operation that was allowed to stall. */
   judged: number
   readonly faults: Partial<Record<FaultKind, number>>
   oldestMs: number
@@ -68,7 +65,7 @@ export const emptyTally = (): Tally => ({ schedules: 0, judged: 0, faults: {}, o
 
 /** In how many schedules each fault must have taken effect. */
 export const effectsMin = 200
-/** The same where a schedule has all kinds of data, and takes ten times as long as others. */
+/** Lower for permissions, whose schedules use every guarantee and take ten times as long. */
 const permissionEffectsMin = 25
 
 /** Guarantees with their checkers, as the scenarios have them, the weakest first. */
@@ -114,7 +111,7 @@ const isOutside = ({ outside }: Matrix, row: Pick<MatrixRow, 'guarantee' | 'chec
     ({ guarantee, checker, faults }) => guarantee === row.guarantee && checker === row.checker && faults.includes(kind),
   )
 
-/** The cells that are neither full nor outside of what is promised, and those that are both. */
+/** Returns the cells that are neither full nor out of scope, or are both. */
 export function cellsWrong(matrix: Matrix, schedules = Number.POSITIVE_INFINITY): readonly string[] {
   return matrix.rows.flatMap(row =>
     faultNames.flatMap(kind => {
@@ -127,7 +124,7 @@ export function cellsWrong(matrix: Matrix, schedules = Number.POSITIVE_INFINITY)
   )
 }
 
-/** What the data name and the code does not have, or the other way round. */
+/** Returns the names that occur only in the matrix, or only in the code. */
 export function namesWrong(matrix: Matrix): readonly string[] {
   const differ = (what: string, data: readonly string[], code: readonly string[]) => [
     ...data.filter(name => !code.includes(name)).map(name => `${what}: the code has no ${name}`),

@@ -50,7 +50,7 @@ async function scenarioOf(): Promise<
   return {
     name: 'highest',
     protocol: node as never,
-    // Corruption is for the frames of a connection to find.
+    // Corruption is detected by frame checksums, which the simulator does not run.
     faults: usualFaults.filter(fault => fault !== 'corruption'),
     wire: { encode: message => encodeMessage(message, codecs), decode: bytes => decodeMessage(bytes, {}, codecs) },
     workload: {

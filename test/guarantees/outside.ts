@@ -1,5 +1,4 @@
-// The kinds of faults that are outside of what a checker's promise is made for, each with the reason. All others are in
-// the matrix.
+// The faults that are out of scope for a checker, each with the reason. The matrix covers all other faults.
 
 import { dataLossFaults, type FaultKind } from 'meldkit/simulate'
 

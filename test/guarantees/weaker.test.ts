@@ -1,5 +1,4 @@
-// No check is vacuous: what is promised for the data of a guarantee is found to be untrue of those of the next weaker
-// one.
+// No checker is vacuous: each finds a violation in data of the next weaker guarantee.
 
 import { guarantees } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -10,7 +9,7 @@ test.each(weaker)('$name: $finds', about => {
   expect(nodeGaps(about, 1, about.within).found).toBe(1)
 })
 
-test('each guarantee is told from the next weaker one', () => {
+test('each guarantee is distinguished from the next weaker one', () => {
   const names = Object.keys(guarantees)
   expect(weaker.map(({ data, as }) => [data, as])).toEqual(names.slice(1).map((name, i) => [names[i], name]))
 })

@@ -1,5 +1,5 @@
-// Checks that cannot fail say nothing. So the data of each guarantee are held to the promise of the next stronger one,
-// under the same faults and by the same checker, which must find them out.
+// A check that cannot fail proves nothing. So each guarantee runs against the faults and the checker of the next
+// stronger one, which must find a violation.
 
 import type { Guarantee } from 'meldkit'
 import { casRegisterModel, checkLinearizable } from 'meldkit/check'
@@ -14,12 +14,12 @@ export interface Weaker {
   readonly data: Guarantee
   readonly as: Guarantee
   readonly checker: string
-  /** What the checker finds. */
+  /** The expected violation. */
   readonly finds: string
   readonly scenario: AnyScenario
   /** Within how many schedules it must be found. */
   readonly within: number
-  /** Whether only what clients saw counts. */
+  /** True if operations may stall, so that only the results that clients saw count. */
   readonly mayStall: boolean
 }
 
@@ -30,7 +30,7 @@ const clients = (of: Policy, as: Guarantee & keyof typeof judges, checker: strin
   return { name, data: of, as, checker, finds, scenario, within: 1500, mayStall: !('end' in judge) }
 }
 
-/** While a write goes from copy to copy, who reads one that has it is ahead of who reads another later. */
+/** While a write spreads, one read may see it although a later read of another replica does not. */
 const asStrong: AnyScenario = quorumCluster('quorum data judged as strong', {
   kinds: ['register'],
   declared: { read: 1, write: 'all' },

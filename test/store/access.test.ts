@@ -1,4 +1,4 @@
-// How a store judges what its peers want to change, and what the application is told of it.
+// How a store filters the changes of its peers, and how it reports rejections.
 
 import { eventual, pnCounter, quorum, register, strong } from 'meldkit'
 import type { IncomingChange, StoreOptions } from 'meldkit/store'
@@ -60,7 +60,7 @@ describe('the change filter', () => {
     expect(changeFilter?.(incoming)).toContain('canApply')
   })
 
-  test('tells once for each class that it forbids what a server has, since a server does not give way', () => {
+  test('reports a forbidden change from a server once per guarantee, since a server never undoes it', () => {
     const onError = vi.fn()
     const rules = access({ canApply: () => false }, undefined, onError)
     rules.follow(peer(undefined), true)
@@ -85,7 +85,7 @@ describe('the change filter', () => {
     expect(changeFilter?.(change('quorum', 'votes'))).toContain('votes')
   })
 
-  test('does not let changes of an earlier connection gain by a new one, until the node has taken that in', () => {
+  test('does not apply the wider permissions of a new connection to queued changes of an earlier one', () => {
     let isWaiting = false
     const { follow, changeFilter } = access(undefined, () => isWaiting)
     follow(peer(nothing), true)
@@ -96,7 +96,7 @@ describe('the change filter', () => {
     expect(changeFilter?.(change('eventual', 'cart'))).toBeDefined()
     isWaiting = false
     expect(changeFilter?.(change('eventual', 'cart'))).toBeUndefined()
-    // The same connection is given less and more at once.
+    // On the same connection, new permissions apply immediately.
     follow(peer(nothing), false)
     expect(changeFilter?.(change('eventual', 'cart'))).toBeDefined()
     follow(peer(everything), false)
@@ -104,7 +104,7 @@ describe('the change filter', () => {
     expect(changeFilter?.(change('eventual', 'cart'))).toBeUndefined()
   })
 
-  test('forgets nobody who is connected, however many names others use', () => {
+  test('keeps the permissions of connected peers, however many other names connect', () => {
     const { follow, changeFilter } = access()
     follow(peer(everything), true)
     for (let i = 0; i < 5000; i++) follow(peer(everything, { name: `guest ${i}` }), true)
@@ -113,11 +113,11 @@ describe('the change filter', () => {
     expect(changeFilter?.({ ...change('eventual', 'cart'), from: 'guest 0' })).toBeDefined()
   })
 
-  test('allows nothing to somebody whom authorize has not let in', () => {
+  test('allows nothing to a peer that authorize has not accepted', () => {
     expect(access().changeFilter?.(change('eventual', 'cart'))).toBeDefined()
   })
 
-  test('counts the sender among the writers, unless it is believed', () => {
+  test('counts the sender among the writers, unless it is trusted', () => {
     const seen: (readonly string[])[] = []
     const { follow, changeFilter } = access({
       authorize: () => true,
@@ -139,7 +139,7 @@ describe('the change filter', () => {
   })
 })
 
-test('fields are hidden if one of the two cannot read them, and denied if the other decides about that', () => {
+test('a field is hidden if either end cannot read it, and denied if the peer decides the permissions', () => {
   const reads = (...read: string[]) => ({ ...nothing, read })
   const server = { role: 'server' } as const
   const equal = { role: undefined }
@@ -165,14 +165,14 @@ test('fields are hidden if one of the two cannot read them, and denied if the ot
   }
 })
 
-test('permissions are read as they were written, and nothing else is', () => {
+test('permissions round-trip, and invalid bytes are refused', () => {
   for (const grant of [undefined, everything, { ...nothing, write: ['cart', 'ü'] }])
     expect(decodeGrant(encodeGrant(grant))).toEqual(grant)
   for (const wrong of [true, 1, 'x', [], { read: true, write: [1], strong: [] }])
     expect(() => decodeGrant(encodeGrant(wrong as never))).toThrow('Cannot decode')
 })
 
-test('of two connections of one name with other permissions the newest stays', async () => {
+test('a new connection closes an older one with the same name and different permissions', async () => {
   let answer: object = {}
   const node = testNode(hello('server'), { authorize: () => answer })
   const enter = async () => {
@@ -210,7 +210,7 @@ describe('a rejected change', () => {
     return log
   }
 
-  test('is told to onRejected', () => {
+  test('is passed to onRejected', () => {
     const [onRejected, onError, log] = [vi.fn(), vi.fn(), warnings()]
     refusals({ onRejected }, onError).rejected(rejection)
     expect(onRejected).toHaveBeenCalledWith({ by: 'server', data: ['cart'], reason: 'no\\nway' })

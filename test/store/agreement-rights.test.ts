@@ -1,4 +1,4 @@
-// Who may change strong data, quorum data and the members, where a store judges its peers.
+// Permissions for changing strong data, quorum data and the members.
 
 import { afterEach, describe, expect, test } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
@@ -24,7 +24,7 @@ afterEach(async () => {
 
 type Rule = NonNullable<StoreOptions['canApply']>
 
-/** Servers that have one rule, and a way to open more stores. */
+/** Opens servers that share a rule, and returns a function that opens more stores. */
 async function shop(members: readonly string[], rule: Rule | undefined, schema: Schema = Shop) {
   const hub = inProcessHub({ reconnectMs: 2 })
   const enter = async (replica: string, options: Partial<StoreOptions> = {}): Promise<Store<typeof Shop>> => {
@@ -78,7 +78,7 @@ describe.each([[['a']], [three]])('a client of %j that may not write', members =
     expect(given(await reader.members.list(soon))).toMatchObject({ members })
   })
 
-  test('where canApply is left out everything is allowed', async () => {
+  test('without canApply everything is allowed', async () => {
     const { enter, server } = await shop(members, undefined)
     const client = await enter('client')
     expect(given(await client.stock.update(stock => stock - 1, soon))).toBe(9)
@@ -110,7 +110,7 @@ test('the rule is asked about the fields that change, and about nothing when a c
   expect(given(await server.stock.read(soon))).toBe(4)
 })
 
-test.each([[['a']], [three]])('of a group a client of %j changes what it may, and nothing else', async members => {
+test.each([[['a']], [three]])('a client of %j changes only the permitted fields of a group', async members => {
   const { enter, server } = await shop(members, ({ data }) => data.every(name => name === 'stock'))
   const client = await enter('client')
   given(await server.price.update(() => 5, soon))
@@ -138,7 +138,7 @@ test('clients of three members that sell at the same time sell each piece once',
   expect(given(await server.stock.read(soon))).toBe(0)
 })
 
-test('who may change the members adds a store and removes one, and strong data stay', async () => {
+test('a client with the permission adds and removes members, and strong data survives', async () => {
   const { enter, guard, servers } = await shop(three, ({ from, of }) => from === 'admin' && of === 'members')
   const admin = await enter('admin')
   // The admin may send its update to any member, so the new one needs the rule too.

@@ -64,7 +64,7 @@ test('two servers with one rule share all that their clients write', async () =>
   for (const client of [ann, bob]) {
     await client.synced({ deadline: '20s' })
     const { replica } = client.status()
-    // What is written over, counted twice or removed again leaves no trace of each change.
+    // Overwrites, repeated increments and removals leave no trace of the individual changes.
     for (let i = 0; i < 5; i++) {
       client.title.change(title => title.set(`${replica} ${i}`))
       client.carts.change(carts => carts.at('tea').increment())

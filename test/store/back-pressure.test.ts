@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { OutboundQueue, slowBytes } from '../../src/store/connections/outbound-queue'
 import { testTimers } from './wires'
 
-test('what a port has not told of yet keeps no connection slow', () => {
+test('bytes that a port has not acknowledged yet do not keep a connection slow', () => {
   const timers = testTimers()
   const told: boolean[] = []
   let waiting = slowBytes + 1
@@ -13,7 +13,7 @@ test('what a port has not told of yet keeps no connection slow', () => {
   pressure.setSlow(true)
   timers.pass(1000)
   expect([told, pressure.isSlow]).toEqual([[true], true])
-  // Ports tell every 64 KiB what was taken, and a byte less may be left.
+  // Ports acknowledge every 64 KiB, so one byte less may stay unacknowledged.
   waiting = 64 * 1024 - 1
   timers.pass(1000)
   expect([told, pressure.isSlow]).toEqual([[true, false], false])

@@ -1,4 +1,4 @@
-// Bounded data in real stores: what a reader is told while others write, are out of reach, or while a machine sleeps.
+// Bounded fields in real stores, while peers write, are unreachable, or the machine sleeps.
 
 import { afterEach, describe, expect, test } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
@@ -55,7 +55,7 @@ function world(...members: string[]) {
   }
 }
 
-describe('a bounded datum', () => {
+describe('a bounded field', () => {
   test('is fresh where its store is the only member, and never where no members are known', async () => {
     const [alone, lost] = [await world('a').open('a'), await world().open('b')]
     alone.price.change(price => price.set(5))
@@ -76,7 +76,7 @@ describe('a bounded datum', () => {
     const [a, b] = [await open('a'), await open('b')]
     a.price.change(price => price.set(5))
     expect(b.price.value.kind).toBe('tooStale')
-    // However long the two take to find each other.
+    // Retries until the two stores have connected.
     let early = await b.price.fresh({ deadline: 5 })
     while (early.by?.length === 0) early = await b.price.fresh({ deadline: 5 })
     expect(early).toMatchObject({ kind: 'failed', needed: 2, got: 1, by: ['a'] })
@@ -84,7 +84,7 @@ describe('a bounded datum', () => {
     expect(await b.price.fresh({ deadline: '30s' })).toMatchObject({ kind: 'ok', value: 5 })
   })
 
-  test('is the same object until its kind or value is another, and its age goes on', async () => {
+  test('keeps its identity until its kind or value changes, while its age keeps growing', async () => {
     const { clock, pass } = ownTime()
     const { hub, open } = world('a', 'b')
     const [a, b] = [await open('a', { clock }), await open('b', { clock })]
@@ -101,11 +101,11 @@ describe('a bounded datum', () => {
     hub.heal('a', 'b')
     await pass(1000)
     expect(b.price.value).toMatchObject({ kind: 'fresh', value: 7 })
-    // What was read before is older than what is read now.
+    // An earlier read is older than the current one.
     expect(first.stalenessMs).toBeGreaterThan(1000)
   })
 
-  test('tells listeners when it becomes too old, and when it is fresh again', async () => {
+  test('notifies listeners when it becomes stale, and when it is fresh again', async () => {
     const { clock, pass } = ownTime()
     const { hub, open } = world('a', 'b')
     const [a, b] = [await open('a', { clock }), await open('b', { clock })]
@@ -133,7 +133,7 @@ describe('a bounded datum', () => {
     expect(heard).toHaveLength(count)
   })
 
-  test('is too old after a sleep, also where the monotonic clock slept as well', async () => {
+  test('is stale after a sleep, even if the monotonic clock stopped', async () => {
     const { open } = world('a', 'b')
     const clock = jumpingClock()
     const [, b] = [await open('a'), await open('b', { clock })]
@@ -144,7 +144,7 @@ describe('a bounded datum', () => {
     expect((await b.stock.fresh({ deadline: '30s' })).kind).toBe('ok')
   })
 
-  test('is of an unknown age when the wall clock was set back, perhaps during a sleep, until all have answered again', async () => {
+  test('has an unknown age after the wall clock was set back, until all members have answered again', async () => {
     const { open } = world('a', 'b')
     const clock = jumpingClock()
     const [, b] = [await open('a'), await open('b', { clock })]
@@ -159,13 +159,13 @@ describe('a bounded datum', () => {
   test('counts the writes that are known to be missing', async () => {
     const { hub, open } = world('a', 'b')
     const [a, b] = [
-      // Of two that have rules neither gives way.
+      // If both stores have rules, neither undoes its change.
       await open('a', { canApply: () => true, onRejected() {} }),
       await open('b', { canApply: ({ data }) => !data.includes('likes') }),
     ]
     await b.stock.fresh({ deadline: '30s' })
     for (let i = 0; i < 3; i++) a.likes.change(likes => likes.increment())
-    // What is not let in stays missing, and the bound in versions is of all data of a class.
+    // The rejected change stays missing, and `versions` counts all fields with the same underlying guarantee.
     await until(() => b.stock.value.kind === 'tooStale')
     expect(b.stock.value.missing).toBe(3)
     expect(await b.stock.fresh({ deadline: 10 })).toMatchObject({ kind: 'failed' })

@@ -1,5 +1,4 @@
-// Thirty clients of two servers write while connections break and servers restart from their disks: all have the same
-// in the end.
+// Thirty clients of two servers write while connections break and servers restart from their disks.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -31,7 +30,7 @@ const to = (port: number) => webSocket(`ws://127.0.0.1:${port}`, { WebSocket: So
 
 const shown = ({ likes, notes, tags }: Page) => JSON.stringify([likes.value, notes.value, [...tags.value].sort()])
 
-test('all have the same in the end, each change once', async () => {
+test('all stores converge, and each change applies once', async () => {
   const ports = new Map<string, number>()
   const servers = new Map<string, Page>()
   const start = async (name: string, others: readonly string[] = []) => {

@@ -1,5 +1,4 @@
-// Photos and files as values of a store: they arrive as they are, with few bytes around them, and come back from the
-// disk.
+// Binary values, such as photos, sync and persist unchanged and with little overhead.
 
 import { causal, eventual, list, lwwMap, lwwRegister, quorum, register, strong, weak } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
@@ -36,7 +35,7 @@ async function start(replica: string, options: StoreOptions = {}) {
   return store
 }
 
-/** Bytes that nothing can shorten. */
+/** Incompressible bytes. */
 function noise(size: number): Uint8Array {
   let state = 7
   return Uint8Array.from({ length: size }, () => {
@@ -46,7 +45,7 @@ function noise(size: number): Uint8Array {
 }
 const isSame = (a: Uint8Array | undefined, b: Uint8Array) => a !== undefined && Buffer.compare(a, b) === 0
 
-test('a photo of 2 MB arrives with at most one byte in a hundred around it', async () => {
+test('a photo of 2 MB syncs with at most 1 % overhead', async () => {
   const photo = noise(2_000_000)
   let sentBytes = 0
   const storage = memoryStorage()

@@ -16,7 +16,7 @@ test('only true allows a change', () => {
     expect(changeFilterOf((() => answer) as never, () => {})(change)).toContain('canApply')
 })
 
-test('a promise allows nothing, and onError says so: a promise of false is truthy', () => {
+test('a promise allows nothing although it is truthy, and is reported to onError', () => {
   const onError = vi.fn()
   expect(changeFilterOf((async () => false) as never, onError)(change)).toContain('canApply')
   expect(onError).toHaveBeenCalledWith(expect.objectContaining({ message: expect.stringContaining('synchronously') }))

@@ -1,4 +1,4 @@
-// What a store adds to a change.
+// The overhead that a store adds to a change.
 
 import { expect, test } from 'vitest'
 import { change, eventual, lwwMap, pnCounter, replica } from '../../src/index'
@@ -6,7 +6,7 @@ import { open } from '../../src/store/index'
 import { stepsOfAsync } from '../support/steps'
 import { ownTime, Shop } from './support'
 
-test('a local change and a listener cost no more than some times the change itself', async () => {
+test('a local change with a listener costs a small multiple of the bare change', async () => {
   const { clock } = ownTime()
   const shop = await open(Shop, { replica: 'till-1', clock })
   let told = 0

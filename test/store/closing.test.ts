@@ -1,4 +1,4 @@
-// A store that is closed before everything was saved says so, with what to do, and closes all the same.
+// A store that closes with unsaved changes reports them, with advice, and still closes.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -76,7 +76,7 @@ test('while another tab holds the storage, unless that tab has the changes', asy
   await first.close()
 })
 
-test('what a second tab has is saved when the first has just closed', async () => {
+test('a second tab saves its changes if the first has just closed', async () => {
   const storage = memoryStorage('disk')
   const first = await open(schema, { storage })
   const second = await watched({ storage })
@@ -118,7 +118,7 @@ test('a storage that names itself in its errors is named once, with the whole re
   ])
 })
 
-test('nothing is said when all is saved, and without a storage', async () => {
+test('nothing is reported if everything is saved, or there is no storage', async () => {
   for (const options of [{ storage: memoryStorage() }, {}]) {
     const { store, errors } = await watched(options)
     store.cart.change(cart => cart.add('milk'))

@@ -1,4 +1,4 @@
-// Functions of a store and of its fields can be taken out of it, as React and many programs do: none needs its object.
+// The methods of a store and its handles can be destructured, as in React. None uses `this`.
 
 import { bounded, causal, eventual, lwwMap, pnCounter, presence, register, session, strong, text, weak } from 'meldkit'
 import { open } from 'meldkit/store'

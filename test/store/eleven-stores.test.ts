@@ -21,7 +21,7 @@ const warned = ({ message }: Error) => warnings.push(message)
 beforeEach(() => void process.on('warning', warned))
 afterEach(async () => {
   await Promise.all(opened.splice(0).map(store => store.close()))
-  // Warnings are told in a later turn.
+  // Node emits warnings asynchronously.
   await pause()
   process.off('warning', warned)
   expect(warnings.splice(0)).toEqual([])
@@ -39,7 +39,7 @@ async function listening(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port
 }
 
-/** What a server answers to a request for a WebSocket. */
+/** Resolves to the status code of a WebSocket upgrade request. */
 function answerTo(url: string, protocols: string[] = ['meldkit.1']): Promise<number> {
   return new Promise(resolve => {
     const socket = new WebSocket(url, protocols)
@@ -86,7 +86,7 @@ test('one HTTP server: each serves its path, and nothing of them is left when th
   await new Promise(resolve => http.close(resolve))
 })
 
-test('one HTTP server: a store without a path takes what is for no other, and the newest of two a path', async () => {
+test('one HTTP server: a store without a path is the fallback, and the newest store wins a shared path', async () => {
   const http = createServer()
   const url = `ws://127.0.0.1:${await listening(http)}`
   const serve = (replica: string, path?: string) =>
@@ -120,7 +120,7 @@ test('one channel', async () => {
   await until(() => stores.every(({ visits }) => visits.value === 11))
 })
 
-test('one pool of PostgreSQL: one listener, which goes with the last engine', async () => {
+test('one PostgreSQL pool: one listener, which is removed with the last engine', async () => {
   const noDatabase = async () => {
     throw new Error('no database')
   }

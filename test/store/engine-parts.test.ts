@@ -1,4 +1,4 @@
-// How a store works on the registers of an engine: an engine that is only played.
+// The store's logic for engines, against stubs.
 
 import { expect, test } from 'vitest'
 import { operationId } from '../../src/core/base/operation-id'

@@ -1,4 +1,4 @@
-// What people type on their first day: each mistake is refused at once, with what to write in its place.
+// Typical beginner mistakes fail immediately, with a suggested fix.
 
 import { afterEach, expect, test, vi } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'

@@ -1,4 +1,4 @@
-// Frames tell what was sent, and refuse everything else with a DecodeError.
+// Frames decode to the bytes that were sent. Anything else throws a DecodeError.
 
 import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
@@ -25,7 +25,7 @@ const codeOf = (run: () => unknown): string => {
 }
 
 describe('frames', () => {
-  test('what is read is what was written, and no frame is longer than allowed', () => {
+  test('messages round-trip, and no frame exceeds the limit', () => {
     fc.assert(
       fc.property(bodies, messages => {
         const frames = framesOf(messages)

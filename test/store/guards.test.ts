@@ -1,4 +1,4 @@
-// Strangers at a real server: what they learn, and what they can write into its logs.
+// Unauthorized peers at a real server can neither learn secrets nor forge log lines.
 
 import { addWinsSet, eventual } from 'meldkit'
 import { open, type StoreOptions } from 'meldkit/store'
@@ -39,7 +39,7 @@ async function serve(options: StoreOptions = {}) {
   return { server, url, join }
 }
 
-test('a stranger that says nothing is told nothing', async () => {
+test('a peer that sends nothing receives nothing', async () => {
   const { url } = await serve()
   const heard: unknown[] = []
   const socket = new WebSocket(url, ['meldkit.1'])

@@ -65,7 +65,7 @@ describe('a handle', () => {
     expect(shop.likes.value).toBe(1)
   })
 
-  test('says why it shows what it shows', async () => {
+  test('explains its value with why', async () => {
     const shop = await shopAlone()
     const { operation } = shop.cart.change(cart => cart.add('milk'))
     const [winner] = shop.cart.why(['milk']).winners
@@ -82,7 +82,7 @@ describe('a handle', () => {
 })
 
 describe('listeners', () => {
-  test('are told once a batch, after it, and never for nothing', async () => {
+  test('are called once after each batch, and only if the value changed', async () => {
     const shop = await shopAlone()
     const heard: number[] = []
     const all = vi.fn()
@@ -104,7 +104,7 @@ describe('listeners', () => {
     expect(other).not.toHaveBeenCalled()
   })
 
-  test('one that throws does not disturb the others', async () => {
+  test('one that throws does not affect the rest', async () => {
     const errors: unknown[] = []
     const shop = await shopAlone({ onError: error => errors.push(error) })
     const heard: number[] = []
@@ -118,7 +118,7 @@ describe('listeners', () => {
     expect(errors).toEqual([new Error('mine')])
   })
 
-  test('may end themselves and others in the middle of a batch', async () => {
+  test('can unsubscribe themselves and each other during a batch', async () => {
     const shop = await shopAlone()
     const heard: string[] = []
     const endFirst = shop.likes.subscribe(() => {
@@ -135,7 +135,7 @@ describe('listeners', () => {
     expect(heard).toEqual(['first', 'second', 'second'])
   })
 
-  test('what a listener changes is told after the batch, with one view of both', async () => {
+  test('a change made by a listener is reported after the batch, with consistent values', async () => {
     const shop = await shopAlone()
     const heard: string[] = []
     shop.likes.subscribe(value => {
@@ -148,7 +148,7 @@ describe('listeners', () => {
     expect(heard).toEqual(['a 1', 'b 1', 'a 2', 'b 2', 'a 3', 'b 3'])
   })
 
-  test('one that begins between a change and its batch hears of later changes only', async () => {
+  test('one that subscribes in the middle of a batch is called only for later changes', async () => {
     const shop = await shopAlone()
     const heard: number[] = []
     shop.likes.change(likes => likes.increment())
@@ -159,7 +159,7 @@ describe('listeners', () => {
     expect(heard).toEqual([2])
   })
 
-  test('fit useSyncExternalStore: a snapshot is stable, and another after every call of the listener', async () => {
+  test('fit useSyncExternalStore: a snapshot is stable, and differs after every call of the listener', async () => {
     const shop = await shopAlone()
     let rendered = shop.cart.value
     let renders = 0
@@ -177,7 +177,7 @@ describe('listeners', () => {
 })
 
 describe('a transaction', () => {
-  test('changes several data of a class: all or nothing, one batch, one operation', async () => {
+  test('changes several fields atomically, in one batch and one operation', async () => {
     const shop = await shopAlone()
     const heard: unknown[] = []
     shop.subscribe(({ cart, likes }) => heard.push([cart.size, likes]))
@@ -245,7 +245,7 @@ describe('a schema', () => {
     await expect(open(schema as never, given as never)).rejects.toThrow(message)
   })
 
-  test.each(['', 'a@b', 'a#1', 'x'.repeat(101)])('the name %j is none of a store', async replica => {
+  test.each(['', 'a@b', 'a#1', 'x'.repeat(101)])('the replica name %j is refused', async replica => {
     await expect(open(Shop, { replica })).rejects.toMatchObject({ code: 'replica-id' })
   })
 
@@ -259,7 +259,7 @@ describe('a schema', () => {
 })
 
 describe('strong data', () => {
-  test('are not changed by a function that gives a promise, and say so', async () => {
+  test('refuses an update function that returns a promise', async () => {
     const shop = await open({ stock: strong(register(10)) }, { replica: 'till-1', members: ['till-1'] })
     opened.push(shop)
     const message = 'The function of an update must be synchronous, but it returned a promise.'
@@ -268,7 +268,7 @@ describe('strong data', () => {
     expect(await shop.stock.read()).toMatchObject({ kind: 'ok', value: 10 })
   })
 
-  test('are not lost to a member that no store can be', async () => {
+  test('refuses invalid member names', async () => {
     const shop = await open({ stock: strong(register(10)) }, { replica: 'till-1', members: ['till-1'] })
     opened.push(shop)
     await expect(shop.members.add(['ann@home'])).rejects.toMatchObject({ code: 'replica-id' })
@@ -277,7 +277,7 @@ describe('strong data', () => {
   })
 })
 
-test('a receipt says when nobody can confirm it, since there are no members', async () => {
+test('a receipt reports that there are no members to confirm it', async () => {
   const shop = await open({ likes: eventual(pnCounter()) }, { replica: 'till-1' })
   opened.push(shop)
   const reached = await shop.likes.change(likes => likes.increment()).reached('majority', { deadline: 5 })
@@ -287,7 +287,7 @@ test('a receipt says when nobody can confirm it, since there are no members', as
 })
 
 describe('a closed store', () => {
-  test('refuses every verb with one error, and still shows what it had', async () => {
+  test('throws the same error from every method, and keeps its values readable', async () => {
     const shop = await shopAlone({ members: ['till-1'] })
     const receipt = shop.cart.change(cart => cart.add('milk'))
     const closing = shop.close()
@@ -336,7 +336,7 @@ test('an async recipe is refused at once, and what it does later is no unhandled
   expect(unhandled).not.toHaveBeenCalled()
 })
 
-test('an onError that throws keeps nobody else from being told', async () => {
+test('an onError that throws does not stop other listeners', async () => {
   const reported = vi.spyOn(console, 'error').mockImplementation(() => {})
   const no = () => {
     throw new Error('no')

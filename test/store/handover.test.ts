@@ -1,4 +1,4 @@
-// Which writers a store has after it was closed and opened again.
+// A store that closes cleanly and reopens can keep its writer ids.
 
 import { afterEach, expect, test, vi } from 'vitest'
 import { indexedDbStorage } from '../../src/adapters/storage/indexed-db'
@@ -31,14 +31,14 @@ async function enter(storage: Storage, options: Partial<StoreOptions> = {}): Pro
 }
 
 let made = 0
-/** The writers of the next change of each class. */
+/** Returns the writer ids of the next eventual and the next causal change. */
 function writersOf(store: Shop): readonly unknown[] {
   const next = ++made
   const receipts = [store.cart.change(cart => cart.add(next)), store.log.change(log => log.add(next))]
   return receipts.map(({ operation }) => operation?.split('/')[0])
 }
 
-test('ten starts have one writer for each class, and all they had', async () => {
+test('ten restarts keep the same writers and all data', async () => {
   const storage = uncopied(memoryStorage())
   const names = new Set<unknown>()
   const first = await enter(storage)
@@ -49,7 +49,7 @@ test('ten starts have one writer for each class, and all they had', async () => 
     const store = await enter(storage)
     for (const name of writersOf(store)) names.add(name)
     expect((await store.receipt(operation!).reached('saved')).kind).toBe('ok')
-    // What a writer may still take stays with it.
+    // The writer keeps its quota of the bounded counter.
     if (i < 5) store.seats.change(seats => seats.decrement(1))
     await store.close()
   }
@@ -108,7 +108,7 @@ test('a copy of the records has new writers, and so have storages that can be co
   }
 })
 
-test('a program that knows nothing of it may come between', async () => {
+test('a release without this feature can open the storage in between', async () => {
   const disk = memoryStorage()
   const first = await enter(uncopied(disk))
   const names = writersOf(first)

@@ -1,11 +1,11 @@
-// What stores in which nothing happens cost: one timer for all, and now and then a sign of life.
+// Idle stores cost one shared timer and an occasional heartbeat.
 import { eventual, lwwMap, text } from 'meldkit'
 import { open } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
 import { ownTime } from './support'
 
-test('idle stores share one timer, and know when they have heard each other', async () => {
+test('idle stores share one timer, and track the last message of each peer', async () => {
   const { clock, pass, count } = ownTime()
   let messages = 0
   const observer = { transferred: () => void messages++ }

@@ -1,5 +1,5 @@
-// A write is interrupted at each millisecond of its course, and a store restarts in each possible way: nothing is lost
-// or done twice.
+// Interrupts a write at every millisecond, and restarts a store for every possible cause. Nothing is lost or applied
+// twice.
 
 import type { Outcome } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
@@ -55,7 +55,7 @@ test.each<[string, keyof typeof increments, Setting]>([
       cut()
       const outcome = await wait(writing)
       kinds.add(outcome.kind)
-      // Resuming in vain must not turn "perhaps" into "no".
+      // An unsuccessful retry must not turn `unknown` into `failed`.
       if (outcome.kind === 'unknown')
         for (const end of [{ deadline: 50 }, { signal: AbortSignal.abort() }])
           expect((await wait(increment({ operation: outcome.operation, ...end }))).kind).toBe('unknown')
@@ -106,7 +106,7 @@ describe.each<[string, Restart]>([
       },
   ],
 ])('a store that %s while it is offline', (_, prepare) => {
-  /** `start` makes calls that are under way when the connection ends. */
+  /** `start` makes calls that are in flight when the connection ends. */
   async function offline(stores: Stores, start?: (tab: FullStore) => Promise<unknown>) {
     const { hub, open, pass } = stores
     const server = await open('server', { members: ['server'] })
@@ -159,7 +159,7 @@ describe.each<[string, Restart]>([
   )
 
   test(
-    'goes on with queued calls and those that have not started, and ends the others',
+    'continues queued and unstarted calls, and ends the rest',
     withStores(async stores => {
       const { tab, underWay, restart, reconnect } = await offline(stores, tab =>
         Promise.all([tab.orders.update(n => n + 1), tab.visits.read(), tab.stock.read(), increments.stock(tab)]),
@@ -208,7 +208,7 @@ test(
 )
 
 test(
-  'a client that loses a field tells its neighbour, which still gets that field from the server',
+  'a client that loses a field notifies its neighbor, which still gets that field from the server',
   withStores(async ({ open, hub, pass }) => {
     for (const name of ['limited', 'full']) hub.cut('server', name)
     const server = await open('server', { authorize: (_, { name }) => name === 'full' || { read: ['likes'] } })

@@ -1,4 +1,4 @@
-// A peer that has missed more than fits into a message gets it all the same, in several.
+// A peer that has missed more than one message holds receives it in several.
 
 import { addWinsSet, causal, eventual } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'

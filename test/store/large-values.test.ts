@@ -1,5 +1,4 @@
-// Everything that a change accepts arrives, however much it is; what cannot arrive is refused and named. The rest goes
-// on.
+// Every accepted change syncs, however large. A value too large to send is refused, and other changes continue.
 
 import { causal, eventual, lwwMap, pnCounter, quorum, register, richText, strong, text } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'

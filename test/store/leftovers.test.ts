@@ -1,5 +1,5 @@
-// What a store releases when it closes, when a peer leaves and when a listener unsubscribes. `withStores` also checks
-// the timers.
+// A store releases its resources when it closes, a peer leaves or a listener unsubscribes. `withStores` checks the
+// timers.
 
 import { memoryEngine } from 'meldkit/engine/memory'
 import { memoryStorage } from 'meldkit/storage/memory'
@@ -17,7 +17,7 @@ function changeAll(store: FullStore, n: number): void {
   store.here.change(here => here.set(n))
 }
 
-/** A store with adapters that count what it holds of them, and that can break. */
+/** Opens a store whose adapters count their open resources, and can fail. */
 async function counted({ hub, open, pass, now }: Stores, disk = memoryStorage()) {
   const { page, say, count } = fakePage()
   const state = { transports: 0, isBroken: false, starts: [] as number[], opens: [] as number[] }

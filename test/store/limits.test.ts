@@ -1,5 +1,4 @@
-// A field and a store hold no more than their limits say, whoever makes a change; what is there already stays and can
-// be removed.
+// Size limits apply to local and remote changes. Existing data above a limit stays, and can be removed.
 
 import { addWinsSet, causal, eventual, list, lwwMap, pnCounter, quorum, text } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
@@ -28,7 +27,7 @@ const start = async (options: StoreOptions = {}) => {
 const limits = { fieldBytesMax: 200_000, storeBytesMax: 500_000 }
 const unlimited = { fieldBytesMax: Number.MAX_SAFE_INTEGER, storeBytesMax: Number.MAX_SAFE_INTEGER }
 const letters = (count: number) => 'a'.repeat(count)
-/** The data of a program that was started so many times, and counted each time. */
+/** Returns the export of a counter that this many writers have incremented. */
 const ofManyWriters = async (count: number) => {
   let bytes: Uint8Array | undefined
   for (let i = 0; i < count; i++) {
@@ -43,7 +42,7 @@ const ofManyWriters = async (count: number) => {
 type Opened = Awaited<ReturnType<typeof start>>
 
 describe('a change of this store', () => {
-  test('is refused where the field would take too much, with the field, the size, the limit and the option', async () => {
+  test('is refused above the field limit, and the error names the field, size, limit and option', async () => {
     const store = await start({ limits })
     store.notes.change(notes => notes.insert(0, letters(50_000)))
     const before = store.value
@@ -55,7 +54,7 @@ describe('a change of this store', () => {
     expect(store.notes.value).toHaveLength(60_000)
   })
 
-  test('is refused where all data together would take too much, of both classes', async () => {
+  test('is refused if eventual and causal data together exceed the store limit', async () => {
     const store = await start({ limits })
     store.notes.change(notes => notes.insert(0, letters(90_000)))
     store.story.change(story => story.insert(0, letters(90_000)))
@@ -64,7 +63,7 @@ describe('a change of this store', () => {
     expect(store.tags.value.size).toBe(0)
   })
 
-  test('may come in any number of steps: small ones count, too', async () => {
+  test('counts towards the limit however small it is', async () => {
     const store = await start({ limits })
     const fill = () => {
       for (let i = 0; i < 5000; i++) store.files.change(files => files.set(`key ${i}`, 'some text'))
@@ -123,23 +122,20 @@ describe('a store that holds more than its limits', () => {
     ],
   ]
 
-  test.each(fill)(
-    'opens with %s, takes removals of this store and of others, and nothing more',
-    async (_, add, remove, addMore) => {
-      const storage = memoryStorage('large')
-      const before = await open(schema, { replica: 'server', storage, limits: unlimited })
-      add(before)
-      await before.close()
-      const hub = inProcessHub({ reconnectMs: 1 })
-      const server = await start({ replica: 'server', storage, limits, peers: [hub.transport('server')] })
-      expect(() => addMore(server)).toThrow(/would take/)
-      const client = await start({ replica: 'client', limits: unlimited, peers: [hub.transport('client')] })
-      await client.synced()
-      remove(client)
-      expect(await client.synced()).toMatchObject({ kind: 'ok' })
-      await until(() => JSON.stringify(server.value) === JSON.stringify(client.value))
-    },
-  )
+  test.each(fill)('opens with %s, and accepts only removals, local or remote', async (_, add, remove, addMore) => {
+    const storage = memoryStorage('large')
+    const before = await open(schema, { replica: 'server', storage, limits: unlimited })
+    add(before)
+    await before.close()
+    const hub = inProcessHub({ reconnectMs: 1 })
+    const server = await start({ replica: 'server', storage, limits, peers: [hub.transport('server')] })
+    expect(() => addMore(server)).toThrow(/would take/)
+    const client = await start({ replica: 'client', limits: unlimited, peers: [hub.transport('client')] })
+    await client.synced()
+    remove(client)
+    expect(await client.synced()).toMatchObject({ kind: 'ok' })
+    await until(() => JSON.stringify(server.value) === JSON.stringify(client.value))
+  })
 
   test('is made smaller by its own removals', async () => {
     const storage = memoryStorage('large')
@@ -193,7 +189,7 @@ describe('a change of a peer without limits', () => {
     expect(server.export().length).toBeLessThan(200_000)
   })
 
-  test('is rejected where it names more writers than a store takes, which can write itself all the same', async () => {
+  test('is rejected if it has too many writers, and the store itself can still write', async () => {
     const hub = inProcessHub({ reconnectMs: 1 })
     const onRefused = vi.fn()
     const server = await start({

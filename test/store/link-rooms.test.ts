@@ -1,4 +1,4 @@
-// What connections exchange about rooms, frame by frame.
+// How connections exchange room names, frame by frame.
 
 import { expect, test } from 'vitest'
 import { type FrameKind, FrameWriter } from '../../src/store/connections/frame'

@@ -1,4 +1,4 @@
-// The handshake, who is spoken to over which connection, and what hostile or silent peers can do to others: nothing.
+// The handshake, the choice between connections, and isolation from hostile or silent peers.
 
 import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
@@ -13,7 +13,7 @@ const frames = (from: Hello) => {
   const writer = new FrameWriter(64_000)
   return { writer, hello: () => writer.frames('hello', encodeHello(from))[0]!, of: writer.frames.bind(writer) }
 }
-/** A stranger who has said hello and welcome. */
+/** Connects a scripted peer that has sent its hello and welcome. */
 function guest(node: TestNode, self: Hello, isIncoming?: boolean) {
   const end = testEnd(node, 'test', isIncoming)
   const { of, hello } = frames(self)
@@ -25,7 +25,7 @@ function guest(node: TestNode, self: Hello, isIncoming?: boolean) {
 }
 
 describe('the handshake', () => {
-  test('two nodes of one store connect, and messages pass both ways', () => {
+  test('two nodes of one store connect, and messages pass in both directions', () => {
     const a = testNode(hello('a'))
     const b = testNode(hello('b'))
     const ends = connect(a, b)
@@ -39,7 +39,7 @@ describe('the handshake', () => {
     expect(a.links.peers()).toEqual([{ name: 'b', life: 1, label: 'test', isDialed: false, hasOutbox: true }])
   })
 
-  test('a program that knows only after and soon sends by the name of the peer', () => {
+  test('links works with only the timers after and soon, and sends by peer name', () => {
     const { after, soon } = testTimers()
     const events = { connected() {}, disconnected() {}, message() {} }
     const a = { ...testNode(hello('a')), links: links({ self: hello('a'), events, timers: { after, soon } }) }
@@ -54,7 +54,7 @@ describe('the handshake', () => {
     expect(b.told).toEqual(['+a 1', 'a: 1'])
   })
 
-  test('a hello is read as it was written, and nothing else is', () => {
+  test('a hello round-trips, and invalid bytes are refused', () => {
     const self = hello('a', { life: 2 ** 53 - 1, credentials: 'token ü' })
     expect(decodeHello(encodeHello(self), 1)).toEqual(self)
     fc.assert(
@@ -82,7 +82,7 @@ describe('the handshake', () => {
     expect(node.told).toEqual([expect.stringContaining('refused')])
   })
 
-  test('authorize may refuse, with its own words, now or later', async () => {
+  test('authorize can refuse with a reason, synchronously or later', async () => {
     const node = testNode(hello('a'), {
       authorize: (_, { credentials }) =>
         credentials === 'good' ? true : credentials === 'late' ? Promise.resolve('too late') : false,
@@ -114,7 +114,7 @@ describe('the handshake', () => {
     expect(node.failures).toEqual([new Error('no token')])
   })
 
-  test('nothing is taken from a peer before it is let in', async () => {
+  test('no message of a peer is processed before it is accepted', async () => {
     let letIn: (answer: boolean) => void = () => {}
     const node = testNode(hello('a'), { authorize: () => new Promise(resolve => (letIn = resolve)) })
     const { end, send, of } = guest(node, hello('b'))
@@ -126,7 +126,7 @@ describe('the handshake', () => {
     expect(end.closed).toBeUndefined()
   })
 
-  test('who says nothing, or never lets us in, is given up', () => {
+  test('the handshake times out if the peer is silent, or never accepts', () => {
     const node = testNode(hello('a'))
     const silent = testEnd(node)
     const half = testEnd(node)
@@ -138,8 +138,8 @@ describe('the handshake', () => {
   })
 })
 
-describe('which connection is spoken over', () => {
-  test('the newest; the peer is told as gone and there again, and the older one is still heard', () => {
+describe('the active connection', () => {
+  test('is the newest; the peer is reported as reconnected, and the older connection is still read', () => {
     const node = testNode(hello('a'))
     const first = guest(node, hello('b'))
     const second = guest(node, hello('b'))
@@ -153,7 +153,7 @@ describe('which connection is spoken over', () => {
     expect(node.told.at(-1)).toBe('b: 9')
   })
 
-  test('when the newest closes, the one before is spoken over', () => {
+  test('falls back to the previous one when the newest closes', () => {
     const node = testNode(hello('a'))
     const first = guest(node, hello('b'))
     guest(node, hello('b')).end.handlers.closed('gone')
@@ -163,7 +163,7 @@ describe('which connection is spoken over', () => {
     expect(first.end.sent.length).toBe(1)
   })
 
-  test('a later life closes what an earlier one has open, and an earlier one is refused', () => {
+  test('of a newer instance replaces those of an older one, which is then refused', () => {
     const node = testNode(hello('a'))
     const old = guest(node, hello('b', { life: 5 }))
     guest(node, hello('b', { life: 6 }))
@@ -179,7 +179,7 @@ describe('which connection is spoken over', () => {
     ])
   })
 
-  test('one peer has at most four connections, and all nodes have a bound', () => {
+  test('one peer has at most four connections, and their total is limited too', () => {
     const node = testNode(hello('a'), { limits: { connectionsMax: 6 } })
     const ends = [1, 2, 3, 4, 5].map(() => guest(node, hello('b')).end.closed)
     expect(ends).toEqual(Array(5).fill(undefined))
@@ -189,7 +189,7 @@ describe('which connection is spoken over', () => {
   })
 })
 
-describe('a peer that does wrong loses its connection, and no other does', () => {
+describe('a misbehaving peer loses only its own connection', () => {
   const wrongs: Record<string, (to: ReturnType<typeof guest>) => void> = {
     garbage: ({ send }) => send(bytes(1, 2, 3)),
     'no frame at all': ({ send }) => send('text' as unknown as Uint8Array),
@@ -226,7 +226,7 @@ describe('a peer that does wrong loses its connection, and no other does', () =>
     expect(node.links.peers().map(({ name }) => name)).toEqual(['good'])
   })
 
-  test('strangers are read no further than a hello', () => {
+  test('an unauthorized peer cannot send more than a hello', () => {
     const node = testNode(hello('a'))
     const part = testEnd(node)
     part.handlers.frame(new FrameWriter(64_000).frames('part', new Uint8Array(10_000))[0]!)
@@ -236,7 +236,7 @@ describe('a peer that does wrong loses its connection, and no other does', () =>
     expect(message.closed).toContain('hello as the first frame')
   })
 
-  test('an error that is no DecodeError is a fault of ours: it closes the connection, and the peer does not learn it', () => {
+  test('an internal error closes the connection without revealing it to the peer', () => {
     const node = testNode(hello('a'), {
       message() {
         throw new TypeError('a bug')
@@ -251,7 +251,7 @@ describe('a peer that does wrong loses its connection, and no other does', () =>
 })
 
 describe('floods', () => {
-  test('input is taken in turn by turn, and a quiet peer gets its turn beside a loud one', () => {
+  test('input is processed round robin, so a busy peer cannot starve a quiet one', () => {
     const node = testNode(hello('a'), { limits: { turnBytesMax: 10_000 } })
     const loud = guest(node, hello('loud'))
     const quiet = guest(node, hello('quiet'))
@@ -266,7 +266,7 @@ describe('floods', () => {
     expect(node.told.filter(text => text.startsWith('loud')).length).toBe(200)
   })
 
-  test('a transport that can is asked to wait; one that cannot is closed at the bound', () => {
+  test('a transport is paused if possible, and otherwise closed at the limit', () => {
     const node = testNode(hello('a'), { limits: { turnBytesMax: 1000, inboundBytesMax: 10_000 } })
     const { end, send, of } = guest(node, hello('b'))
     const seen: boolean[] = []
@@ -290,7 +290,7 @@ describe('floods', () => {
     expect(sent).toBeLessThan(200)
   })
 
-  test('a peer that does not take what it is sent is given up', () => {
+  test('a peer that does not read is disconnected', () => {
     const node = testNode(hello('a'), { limits: { outboundBytesMax: 5000 } })
     const { end } = guest(node, hello('b'))
     end.bufferedBytes = 5001
@@ -300,7 +300,7 @@ describe('floods', () => {
 })
 
 describe('silence', () => {
-  test('a silent peer is asked, and given up when it does not answer', () => {
+  test('a silent peer is pinged, and disconnected if it does not answer', () => {
     const node = testNode(hello('a'))
     const { end } = guest(node, hello('b'))
     end.sent.length = 0
@@ -311,7 +311,7 @@ describe('silence', () => {
     expect(node.told.at(-1)).toBe('-b: nothing was received for 45000 ms')
   })
 
-  test('two live nodes stay connected for ever without saying anything', () => {
+  test('two idle nodes stay connected indefinitely', () => {
     const timers = testTimers()
     const a = testNode(hello('a'), { timers })
     const b = testNode(hello('b'), { timers })
@@ -323,7 +323,7 @@ describe('silence', () => {
     expect([a.told, b.told]).toEqual([['+b 1'], ['+a 1']])
   })
 
-  test('only the side that connected asks, and all connections of a side share one timer', () => {
+  test('only the dialing node pings, and all its connections share one timer', () => {
     const timers = testTimers()
     const server = testNode(hello('server'), { timers })
     const clients = ['a', 'b', 'c'].map(name => testNode(hello(name), { timers }))
@@ -343,7 +343,7 @@ describe('silence', () => {
     expect(server.told).toEqual(['+a 1', '+b 1', '+c 1'])
   })
 
-  test.each([990, 1010])('only that side asks when its clock takes %i ms for a second', ms => {
+  test.each([990, 1010])('only the dialing node pings if its clock takes %i ms for a second', ms => {
     const [serverTimers, timers] = [testTimers(), testTimers()]
     const server = testNode(hello('server'), { timers: serverTimers })
     const client = testNode(hello('a'), { timers })
@@ -357,7 +357,7 @@ describe('silence', () => {
     }
   })
 
-  test('a server asks a client that does not', () => {
+  test('a server pings a client that does not ping', () => {
     const node = testNode(hello('a'))
     const { end } = guest(node, hello('b'), true)
     end.sent.length = 0
@@ -369,7 +369,7 @@ describe('silence', () => {
     expect(end.closed).toBe('nothing was received for 45000 ms')
   })
 
-  test('who does not listen does not take that for silence', () => {
+  test('paused reading does not count as silence', () => {
     const node = testNode(hello('a'), { limits: { turnBytesMax: 10, inboundBytesMax: 10_000 } })
     const { end, send, of } = guest(node, hello('b'))
     for (let i = 0; i < 4; i++) node.timers.turn()

@@ -98,7 +98,7 @@ describe.each(['stock', 'motd'] as const)('%s', field => {
   )
 
   test(
-    'is stale once its store is closed, and not shown to who may not read it',
+    'is stale once its store is closed, and hidden from clients that may not read it',
     withStores(async stores => {
       const server = await stores.open('a', { members: ['a'], authorize: () => ({ read: ['cart'] }) })
       const page = await stores.open('page')
@@ -116,10 +116,7 @@ describe.each(['stock', 'motd'] as const)('%s', field => {
   )
 })
 
-/**
- * The law: once the network is quiet, a value that is called current is the last acknowledged one, or newer. Counts the
- * others.
- */
+/** Counts violations of the law that, on a quiet network, a current value is the last acknowledged one or newer. */
 async function outdatedReads(stores: Stores, field: keyof typeof fields, seed: number, options: StoreOptions = {}) {
   const all = await stores.openMembers(() => options)
   const readers = [...all, await stores.open('p', options), await stores.open('q', options)]

@@ -1,4 +1,4 @@
-// What survives: restarts, crashes, another holder of the storage, failing disks, backups.
+// Data survives restarts, crashes, locked storages and failing disks, and can be exported and backed up.
 
 import { afterEach, describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
@@ -37,7 +37,7 @@ describe('a restart', () => {
     expect(more.operation?.split('/')[0]).not.toBe(operation?.split('/')[0])
   })
 
-  test('after a kill, nothing that was said to be saved is lost', async () => {
+  test('after a kill, nothing that was reported as saved is lost', async () => {
     const made = worldOf()
     const a = await made.open('a', { peers: [] })
     for (let i = 0; i < 10; i++) {
@@ -55,7 +55,7 @@ describe('a restart', () => {
     storage.release()
   })
 
-  test('what a crash took back here comes back from who had it', async () => {
+  test('changes lost in a crash are restored from a peer', async () => {
     const made = worldOf()
     const [a, b] = [await made.open('a'), await made.open('b')]
     const storage = made.storageOf('a')
@@ -69,7 +69,7 @@ describe('a restart', () => {
     await until(() => again.cart.value.has('milk'))
   })
 
-  test('a damaged record is told, and what it held comes back', async () => {
+  test('a damaged record is reported, and its content is restored from a peer', async () => {
     const made = worldOf()
     const [a, b] = [await made.open('a'), await made.open('b')]
     await a.cart.change(cart => cart.add('milk')).reached('saved')
@@ -85,7 +85,7 @@ describe('a restart', () => {
 })
 
 describe('a disk that fails', () => {
-  test('status says so, nothing is said to be saved, and it goes on when the disk does', async () => {
+  test('shows in the status, confirms no write, and is used again once it recovers', async () => {
     const made = worldOf('a')
     const a = await made.open('a')
     const storage = made.storageOf('a')
@@ -101,7 +101,7 @@ describe('a disk that fails', () => {
     expect(a.status().storage.kind).toBe('open')
   })
 
-  test('reads that were under way then have failed, and nothing of them is unknown', async () => {
+  test('makes pending reads failed, never unknown', async () => {
     const made = worldOf('a', 'b')
     const a = await made.open('a')
     const reads = [a.stock.read(), a.members.list()]
@@ -113,7 +113,7 @@ describe('a disk that fails', () => {
     expect(await a.members.list({ deadline: 10 })).toMatchObject({ kind: 'failed' })
   })
 
-  test('what it did not take is saved when the store is closed, if it takes it then', async () => {
+  test('gets the unsaved changes on close, if it has recovered by then', async () => {
     const made = worldOf()
     const a = await made.open('a')
     const storage = made.storageOf('a')
@@ -127,7 +127,7 @@ describe('a disk that fails', () => {
     expect((await made.open('a')).cart.value.has('milk')).toBe(true)
   })
 
-  test('closing then ends all the same', async () => {
+  test('does not keep the store from closing', async () => {
     const made = worldOf()
     const a = await made.open('a')
     const storage = made.storageOf('a')
@@ -140,7 +140,7 @@ describe('a disk that fails', () => {
   })
 })
 
-describe('a storage that another holds', () => {
+describe('a storage that another store holds', () => {
   test('is waited for in memory, synced meanwhile, and taken over when it is free', async () => {
     const made = worldOf('a')
     const first = await made.open('a')
@@ -178,8 +178,8 @@ describe('a storage that another holds', () => {
   })
 })
 
-describe('bytes of a whole store', () => {
-  test('are joined by import, twice as well as once, and refused when damaged', async () => {
+describe('exports', () => {
+  test('are merged by import, idempotently, and refused when damaged', async () => {
     const made = worldOf()
     const a = await made.open('a', { peers: [] })
     const b = await made.open('b', { peers: [] })
@@ -204,8 +204,8 @@ describe('bytes of a whole store', () => {
     expect(a.value).toBe(before)
   })
 
-  test('of an export with a fork in one class nothing is joined', async () => {
-    // Two lives that draw the same are one writer.
+  test('with a forked history in one part are not merged at all', async () => {
+    // Two instances with the same random numbers use the same writer id.
     const options = { replica: 'a', random: () => 1, clock: { ...systemClock, monotonicMs: () => 1 } }
     const [one, two] = [await open(Shop, options), await open(Shop, options)]
     one.notes.change(notes => notes.insert(0, 'one'))
@@ -218,7 +218,7 @@ describe('bytes of a whole store', () => {
     await Promise.all([one, two, b].map(store => store.close()))
   })
 
-  test('what is imported goes on to others and to the disk', async () => {
+  test('are synced to peers and saved after an import', async () => {
     const made = worldOf()
     const [a, b] = [await made.open('a'), await made.open('b')]
     const c = await made.open('c', { peers: [] })
@@ -230,7 +230,7 @@ describe('bytes of a whole store', () => {
     expect(again.cart.value.has('milk')).toBe(true)
   })
 
-  test('what a removed store alone had is made anew by offer', async () => {
+  test('of a removed store are rewritten as new changes by offer', async () => {
     const made = worldOf()
     const [a, ghost] = [await made.open('a', { peers: [] }), await made.open('ghost', { peers: [] })]
     a.cart.change(cart => cart.add('milk'))

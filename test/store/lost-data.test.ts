@@ -60,7 +60,7 @@ const damaged = (key: string) => async (scene: Scene) => {
   return scene.disks.a
 }
 
-/** Losses that only b can tell. */
+/** Losses that only b can detect. */
 const silent = {
   'an older copy': ({ older }: Scene) => storageWith(older),
   'an empty storage': async () => memoryStorage(),
@@ -134,7 +134,7 @@ describe('a restored member', () => {
   )
 
   test(
-    'is found out by a member that has its number from a third one, and has restarted since',
+    'is detected by a restarted member that learned its write counter from a third one',
     withStores(async stores => {
       const { b, c, disks, older, reopen } = await afterFour(stores)
       stores.hub.heal('c', 'b')
@@ -147,7 +147,7 @@ describe('a restored member', () => {
   )
 
   test(
-    'is found out although it has counted past the number that others remember',
+    'is detected although its write counter has passed the one that its peers remember',
     withStores(async stores => {
       const { older, reopen } = await afterFour(stores)
       const storage = await storageWith(older)
@@ -163,7 +163,7 @@ describe('a restored member', () => {
   )
 
   test(
-    'that nobody can tell is stopped by catchUp',
+    'that no peer can detect is stopped by catchUp',
     withStores(async stores => {
       const { older, reopen } = await afterFour(stores)
       stores.hub.cut('a', 'b')
@@ -197,7 +197,7 @@ test(
 )
 
 test(
-  'a clone and its original stop voting until one of them is gone',
+  'a clone and its original stop voting until one of them disconnects',
   withStores(async stores => {
     const disk = memoryStorage()
     const [a] = await stores.openMembers(name => ({ storage: name === 'a' ? disk : memoryStorage() }))

@@ -65,7 +65,7 @@ describe('named timers', () => {
     expect(fired).toEqual(['b 5', 'a 10'])
   })
 
-  test('one that is put off again and again costs no timer of the platform', () => {
+  test('one that is postponed repeatedly needs no new platform timer', () => {
     const clock = fakeClock()
     const fired: number[] = []
     const timers = new Timers(clock, () => fired.push(clock.monotonicMs()))
@@ -95,8 +95,8 @@ test('a queue keeps its order, also after it was empty or cleared', () => {
   expect([queue.shift(), queue.first()]).toEqual([5, undefined])
 })
 
-describe('turns', () => {
-  test('take events in order, yield after 4 ms, and say when nothing waits', async () => {
+describe('the inbound queue', () => {
+  test('processes events in order, yields after 4 ms, and reports when it is idle', async () => {
     const clock = fakeClock()
     const taken: number[] = []
     let slices = 0
@@ -146,7 +146,7 @@ describe('waits', () => {
     expect(clock.counts()).toMatchObject({ waiting: 0, holding: 0 })
   })
 
-  test('are bounded: of too many of a kind the oldest ends, others stay, and what is answered at once ends none', async () => {
+  test('are limited per kind: only the oldest ends, and one that resolves immediately does not count', async () => {
     const all = new Waiters(fakeClock())
     const bound = { what: 'questions', most: 3 }
     const ended: string[] = []
@@ -185,7 +185,7 @@ describe('waits', () => {
   })
 })
 
-test('a first sync is done when the changes that the first peer had then are here, though that peer goes on writing', () => {
+test('a first sync is done once the initial changes of the first peer have arrived, even if it keeps writing', () => {
   const seen = (count: number) => contextOf(versionVector(count === 0 ? {} : { 'a#2': count }))
   const state = (theirs: number, ours: number) => {
     const sync = { peers: new Map([['a', { heardMs: 1, seen: seen(theirs) }]]), replica: { seen: seen(ours) } }
@@ -199,7 +199,7 @@ test('a first sync is done when the changes that the first peer had then are her
 describe('a disk', () => {
   const bytes = (n: number) => new Uint8Array([n])
 
-  test('gathers what is put while a write is under way, and says what is safe', async () => {
+  test('batches records while a write is in flight, and reports which are saved', async () => {
     const storage = memoryStorage()
     const saved: number[] = []
     const session = (await storage.open()) as StorageSession
@@ -219,7 +219,7 @@ describe('a disk', () => {
     expect([...storage.records()]).toEqual([['a', bytes(2)]])
   })
 
-  test('says once that a write failed, and that nothing is saved after it', async () => {
+  test('reports a failed write once, and confirms nothing after it', async () => {
     const storage = memoryStorage()
     const [saved, failures]: [number[], string[]] = [[], []]
     const session = (await storage.open()) as StorageSession

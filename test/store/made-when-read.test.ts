@@ -14,7 +14,7 @@ test('a store and its handles are frozen objects with the same properties in eve
   expect([a, a.rows].map(Object.isFrozen)).toEqual([true, true])
   expect(a.rows).toBe(a.rows)
   expect(a.rows.subscribe).toBe(a.rows.subscribe)
-  // Functions need no object, and a proxy or an heir of a store is as good as the store.
+  // Methods need no `this`, and also work through a proxy or a prototype chain.
   const { change } = a.rows
   change(rows => rows.set('one', 1))
   expect([new Proxy(a, {}), Object.create(a) as typeof a].map(({ rows }) => rows.value.get('one'))).toEqual([1, 1])

@@ -1,4 +1,4 @@
-// Who may become a member, and what is said of a change of members that is not begun.
+// Which stores can become members, and the outcome of a change of members that never starts.
 
 import { operationId } from 'meldkit'
 import { afterEach, expect, test } from 'vitest'
@@ -34,7 +34,7 @@ test('a store that is opened meanwhile is waited for, and made a member', async 
   expect(await added).toMatchObject({ kind: 'ok', value: { members: ['a', 'b'] } })
 })
 
-test('what is resumed has not failed where nobody says who the members are: it may have been done', async () => {
+test('a retried change is unknown while the members are unknown, since it may have succeeded', async () => {
   const { open } = worldOf()
   const client = await open('client')
   const operation = operationId('client:7', 1)

@@ -1,11 +1,11 @@
-// Stores that are wrong in one way each, and what an application would see of it: the tests of a store can fail.
+// Faulty implementations of subscriptions, which show that the checks on listeners can fail.
 
 import { describe, expect, test } from 'vitest'
 import { type Watched, Watchers } from '../../src/store/watchers'
 
 type Listeners = Pick<Watchers, 'watch' | 'tell'>
 
-/** What listeners must hold to, told of any implementation; the complaint, if there is one. */
+/** Checks the rules for listeners on any implementation, and returns the first violation. */
 function complaintAbout(make: (onError: (error: unknown) => void) => Listeners): string | undefined {
   const errors: unknown[] = []
   const all = make(error => errors.push(error))
@@ -32,7 +32,7 @@ function complaintAbout(make: (onError: (error: unknown) => void) => Listeners):
   return errors.length === 1 ? undefined : `${errors.length} errors`
 }
 
-/** Listeners as somebody would write them in a hurry. */
+/** A naive implementation, with optional bugs. */
 function naive({
   tellsAlways = false,
   tellsEnded = false,

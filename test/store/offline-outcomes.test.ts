@@ -72,7 +72,7 @@ test(
 )
 
 test(
-  'a sale under way is unknown as soon as its connection is lost for good, and can be resumed',
+  'a sale in flight is unknown as soon as its connection is permanently lost, and can be retried',
   withStores(async stores => {
     const { client, far } = await slowCluster(stores, { members: ['a'], clientMs: 2000 })
     const kim = await client('kim')

@@ -1,4 +1,4 @@
-// Long messages on slow connections: handed over bit by bit, and not a second time while they leave.
+// Long messages on slow connections are released gradually, and not duplicated while they are queued.
 
 import { expect, test } from 'vitest'
 import type { Connection } from '../../src/store/adapter'
@@ -46,7 +46,7 @@ test('a connection never buffers more than 2 MiB, and gets everything in order',
   expect(queue.waitingBytes()).toBe(0)
 })
 
-test('what waits is handed over before a connection is closed, and dropped when it is lost', () => {
+test('queued frames are flushed before a connection closes, and dropped when it is lost', () => {
   const [closed, lost] = [slow(), slow()]
   for (const { queue } of [closed, lost]) queue.push(Array.from({ length: 9 }, frame))
   closed.queue.hand(true)

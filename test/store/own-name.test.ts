@@ -1,4 +1,4 @@
-// The name of a store for which none was given: where it comes from, and that it stays.
+// A store without the option `replica` generates a name, and keeps it.
 
 import { addWinsSet, eventual, type OperationId, register, strong } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
@@ -18,7 +18,7 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map(store => store.close()))
 })
 
-/** Removes the name from a storage, as releases wrote it that kept none. */
+/** Removes the name from a storage, like a release that saved none. */
 async function withoutName(storage = memoryStorage()) {
   const session = await storage.open()
   if (!('write' in session)) throw new Error('it is held')
@@ -28,7 +28,7 @@ async function withoutName(storage = memoryStorage()) {
 }
 
 describe('a store without a name', () => {
-  test('draws one, and has it again with the same storage only', async () => {
+  test('generates one, and reuses it only with the same storage', async () => {
     const storage = memoryStorage()
     const first = await start({ storage })
     const { replica } = first.status()
@@ -41,7 +41,7 @@ describe('a store without a name', () => {
     expect(new Set(names).size).toBe(3)
   })
 
-  test('keeps a name that it was given once, also another one', async () => {
+  test('keeps the last name that it was given', async () => {
     const storage = memoryStorage()
     await (await start({ storage })).close()
     for (const replica of ['till-1', 'till-2']) {
@@ -119,12 +119,12 @@ describe('a storage that has no name in it', () => {
 })
 
 describe('strong data', () => {
-  test('of a store that is alone for good are agreed on by itself', async () => {
+  test('needs no members in a store without peers and storage', async () => {
     const store = await start()
     expect(await store.stock.update(n => n - 1)).toMatchObject({ kind: 'ok', value: 9 })
   })
 
-  test('of a store that others may join later need members, and the error says which option to add', async () => {
+  test('needs members if other stores may join later, and the error names the option', async () => {
     const storage = memoryStorage()
     const store = await start({ storage })
     const { replica } = store.status()
@@ -136,7 +136,7 @@ describe('strong data', () => {
     expect(await member.stock.update(n => n - 1)).toMatchObject({ kind: 'ok', value: 9 })
   })
 
-  test('are refused when the store has no name, is no member and reaches none', async () => {
+  test('is refused if the store has no name, is no member and reaches none', async () => {
     await expect(start({ members: ['till-1', 'till-2'] })).rejects.toThrow(
       'Add replica: "till-1" if that is this store',
     )

@@ -1,4 +1,4 @@
-// A store in a page that is closed, left, restored, and loses the network: by events that the test makes.
+// A store in a page that is closed, left, restored or offline, driven by simulated events.
 
 import { afterEach, describe, expect, test } from 'vitest'
 import type { LevelOperation } from '../../src/adapters/storage/abstract-level'
@@ -51,8 +51,8 @@ async function tabAndFriend(options: Partial<StoreOptions> = {}) {
 describe.each([
   ['without a storage', undefined],
   ['with a storage', memoryStorage('page')],
-])('a page that goes and is restored, %s', (_, storage: MemoryStorage | undefined) => {
-  test('is gone for others at once, leaves them its last changes, and is back with all that was said', async () => {
+])('a page that is left and restored, %s', (_, storage: MemoryStorage | undefined) => {
+  test('sends its last changes and removes its presence immediately, and restores its presence later', async () => {
     const { friend, tab, say, soon } = await tabAndFriend(storage && { storage })
     tab.cart.change(cart => cart.add('milk'))
     say('hide')
@@ -146,7 +146,7 @@ describe('a storage that does not reopen when the page is restored', () => {
   })
 })
 
-test('a page that goes gives its storage to the tab that waits, with all that was changed, and waits for it when it is restored', async () => {
+test('a page that is left passes its storage and changes to a waiting tab, and waits for it when restored', async () => {
   const storage = memoryStorage()
   const { hub, clock, tab, say, soon } = await tabAndFriend({ storage })
   const other = await enter('tab', { clock, storage, peers: [hub.transport('other')] })
@@ -165,7 +165,7 @@ test('a page that goes gives its storage to the tab that waits, with all that wa
   await soon(() => tab.status().storage.kind === 'open')
 })
 
-/** A database whose writes are done, though their page is told so only when it is back. */
+/** A database that completes writes, but confirms them only after the page is restored. */
 function frozenLevel() {
   const records = new Map<string, Uint8Array>()
   const state = { isFrozen: false, toTell: [] as (() => void)[] }
@@ -250,7 +250,7 @@ test('a tab that waits for the storage leaves the queue while it is away', async
   await until(() => second.status().storage.kind === 'open')
 })
 
-test('a tab that waits for the storage waits once, however often its page goes and returns', async () => {
+test('a tab waits for the storage only once, however often its page is left and restored', async () => {
   const storage = memoryStorage()
   const first = await enter('tab', { storage })
   const { page, say } = fakePage()
@@ -265,7 +265,7 @@ test('a tab that waits for the storage waits once, however often its page goes a
   expect(third.status().storage.kind).toBe('open')
 })
 
-test('a page that goes and is back before anything else happened goes on', async () => {
+test('a page that is left and immediately restored keeps working', async () => {
   const { friend, tab, say, soon } = await tabAndFriend({ storage: memoryStorage() })
   for (let i = 0; i < 5; i++) for (const event of ['hide', 'show', 'show', 'hide', 'hide', 'show'] as const) say(event)
   tab.cart.change(cart => cart.add('milk'))
@@ -273,7 +273,7 @@ test('a page that goes and is back before anything else happened goes on', async
   await soon(() => tab.status().storage.kind === 'open')
 })
 
-test('what an application takes back while the page goes stays so', async () => {
+test('presence that the application removes while leaving the page is not restored', async () => {
   const { friend, tab, say, soon } = await tabAndFriend()
   tab.here.change(edit => edit.leave())
   say('hide')
@@ -305,7 +305,7 @@ test('a store that is closed listens to nothing, whether its page is there or aw
 })
 
 describe("the browser's events", () => {
-  /** As much of a window as is listened to. */
+  /** The part of a window that the store listens to. */
   function fakeWindow() {
     const target = new EventTarget()
     const document = { visibilityState: 'visible' }
@@ -327,7 +327,7 @@ describe("the browser's events", () => {
     return { document, fire, heard, stop, count: () => listeners }
   }
 
-  test('a visible page goes once it is hidden, when others have saved their drafts', () => {
+  test('a visible page emits hide once it is hidden, after other listeners have saved their drafts', () => {
     const { document, fire, heard } = fakeWindow()
     fire('pagehide', true)
     expect(heard).toEqual([])
@@ -340,7 +340,7 @@ describe("the browser's events", () => {
     expect(heard).toEqual(['hide', 'visible', 'show'])
   })
 
-  test('a page that was hidden before goes at once, and one whose browser never says that it is hidden, soon', async () => {
+  test('a hidden page emits hide immediately, and one without a visibility event shortly after', async () => {
     const { document, fire, heard } = fakeWindow()
     fire('pagehide', false)
     await until(() => heard.length === 1)
@@ -349,14 +349,14 @@ describe("the browser's events", () => {
     expect(heard).toEqual(['hide', 'hide'])
   })
 
-  test('a page that is frozen before it was hidden goes first', () => {
+  test('a page that is frozen before it was hidden emits hide first', () => {
     const { fire, heard } = fakeWindow()
     fire('pagehide', true)
     fire('freeze')
     expect(heard).toEqual(['hide', 'freeze'])
   })
 
-  test('another tab in front, and a page that is shown for the first time, are no reason to go or come', () => {
+  test('switching tabs and the first pageshow emit neither hide nor show', () => {
     const { document, fire, heard } = fakeWindow()
     fire('pageshow', false)
     document.visibilityState = 'hidden'
@@ -364,7 +364,7 @@ describe("the browser's events", () => {
     expect(heard).toEqual([])
   })
 
-  test('a worker tells of its network alone, Node of nothing, and no listener stays', () => {
+  test('a worker emits only network events, Node emits none, and unsubscribing removes all listeners', () => {
     const { fire, heard, stop, count } = fakeWindow()
     fire('offline')
     fire('online')
@@ -379,7 +379,7 @@ describe("the browser's events", () => {
 })
 
 describe('the network', () => {
-  /** Two stores on their own time, and a transport that passes on what the browser tells. */
+  /** Two stores on a manual clock, with a transport that forwards the browser's network events. */
   async function pair() {
     const { clock, pass } = ownTime()
     const hub = inProcessHub()
@@ -403,7 +403,7 @@ describe('the network', () => {
     return { hub, pass, say, server, tab, isConnected: () => tab.status().peers.server?.isConnected === true }
   }
 
-  test('is lost: the status says so within a second', async () => {
+  test('is lost, and the status shows that within a second', async () => {
     const { hub, pass, say, isConnected } = await pair()
     hub.stall('tab', 'server')
     say('offline')
@@ -412,7 +412,7 @@ describe('the network', () => {
     expect(isConnected()).toBe(false)
   })
 
-  test('is only said to be lost: a connection that answers stays', async () => {
+  test('is wrongly reported as lost, and a responsive connection stays open', async () => {
     const { pass, say, tab, server, isConnected } = await pair()
     const seen = new Set<boolean | undefined>()
     tab.subscribeStatus(() => seen.add(isConnected()))

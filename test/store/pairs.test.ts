@@ -1,4 +1,4 @@
-// Pairs of a guarantee and a type in which a write would be lost in silence are refused, with what to declare instead.
+// Combinations of a guarantee and a type that would silently lose writes are refused, with an alternative.
 
 import { expect, test } from 'vitest'
 import { boundedCounter, lwwMap, orMap, presence, quorum, register, strong, struct } from '../../src/index'
@@ -13,7 +13,7 @@ test.each([
   await expect(open({ data })).rejects.toThrow(message)
 })
 
-test('what their errors advise is not, nor what is right the other way round', async () => {
+test('the suggested alternatives and the reversed combinations are accepted', async () => {
   const schema = { a: strong(lwwMap()), b: strong(register(0)), c: strong(boundedCounter()), d: quorum(presence()) }
   const store = await open(schema)
   expect(await store.b.read()).toMatchObject({ kind: 'ok', value: 0 })

@@ -9,7 +9,7 @@ import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { open } from '../../src/store/index'
 import { quick, until } from './support'
 
-/** Of each guarantee a field for all, and one that clients cannot read. */
+/** For each guarantee, a public field and one that clients cannot read. */
 const Shop = {
   chat: eventual(addWinsSet<string>()),
   plans: eventual(addWinsSet<string>()),
@@ -36,7 +36,7 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map(store => store.close()))
 })
 
-/** The transport, with all that comes over it as text. */
+/** Wraps a transport, and records all received frames as text. */
 function heardOver({ label, start }: Transport, heard: string[]): Transport {
   return {
     label,
@@ -75,7 +75,7 @@ function world() {
   return { hub, permissions, enter }
 }
 
-/** Says a word in every field. */
+/** Writes a word to every field. */
 async function fill(store: ShopStore, word: string): Promise<void> {
   for (const name of ['chat', 'plans', 'cart', 'salaries', 'prices', 'costs'] as const)
     store[name].change(edit => edit.add(`${word} ${name}`))
@@ -88,7 +88,7 @@ async function fill(store: ShopStore, word: string): Promise<void> {
 }
 
 describe('a client that can read some fields', () => {
-  test('gets these of every guarantee, and no byte of the others', async () => {
+  test('receives them for every guarantee, and no byte of hidden fields', async () => {
     const { hub, permissions, enter } = world()
     permissions.set('full', everything)
     const server = await enter('server')
@@ -155,7 +155,7 @@ describe('a client that can read some fields', () => {
     expect([...server.plans.value].sort()).toEqual(['new', 'old'])
   })
 
-  test('brings what another tab has made, and says what it lacks in exports and backups', async () => {
+  test('forwards the changes of another tab, and lists its hidden fields in exports and backups', async () => {
     const { hub, enter } = world()
     const server = await enter('server')
     server.plans.change(edit => edit.add('kept'))

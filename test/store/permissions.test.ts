@@ -1,4 +1,4 @@
-// What peers may do: what authorize answers, what a client knows of it, and how it changes while they are connected.
+// Permissions: the results of authorize, how a client learns them, and how they change on an open connection.
 
 import { eventual, pnCounter, quorum, register, strong } from 'meldkit'
 import { open, type Permissions, type StoreOptions } from 'meldkit/store'
@@ -56,7 +56,7 @@ describe('authorize', () => {
     ['a promise of nothing', Promise.resolve(), /authorize returned undefined/],
   ]
 
-  test.each(wrong)('refuses and tells onError when it returns %s', async (_, answer, message) => {
+  test.each(wrong)('refuses and calls onError when it returns %s', async (_, answer, message) => {
     const { start } = hubs()
     const errors: unknown[] = []
     const onError = (error: unknown) => errors.push(error)
@@ -139,7 +139,7 @@ describe('a client', () => {
     expect(await reader.stock.update(() => 0)).toMatchObject({ kind: 'failed', reason: /^stock: / })
     expect(await reader.update(['stock', 'sold'], () => ({ stock: 0 }))).toMatchObject({ kind: 'failed' })
     expect(await reader.votes.change(votes => votes.increment())).toMatchObject({ kind: 'failed', reason: /^votes: / })
-    // Reading goes on, and so do the rules while nobody is there.
+    // Reading still works, and the permissions stay in force offline.
     expect(await reader.stock.read({ deadline: '30s' })).toMatchObject({ kind: 'ok', value: 10 })
     hub.cut('server', 'reader')
     await until(() => reader.status().peers.server?.isConnected === false)
@@ -220,7 +220,7 @@ describe('permit', () => {
     expect(client.status().readOnly).toContain('likes')
   })
 
-  test('copies lists, which a program may go on with', async () => {
+  test('copies lists, which the application may mutate later', async () => {
     const { start } = hubs()
     const write = ['cart']
     const server = await start('server', { authorize: () => ({ write }) })
@@ -267,7 +267,7 @@ describe('permit', () => {
     expect(await client.synced({ deadline: '30s' })).toMatchObject({ kind: 'ok' })
   })
 
-  test('refuses names of nobody, permissions that do not fit, and a store without authorize', async () => {
+  test('refuses unknown peers, invalid permissions, and a store without authorize', async () => {
     const { start } = hubs()
     const server = await start('server', { authorize: () => true })
     const client = await start('client')
@@ -281,7 +281,7 @@ describe('permit', () => {
     await until(() => server.likes.value === 1)
   })
 
-  test('leaves the name to programs that have a field of it', async () => {
+  test('is shadowed by a field with the same name', async () => {
     const store = await open({ permit: eventual(pnCounter()) })
     opened.push(store)
     store.permit.change(permit => permit.increment())

@@ -132,7 +132,7 @@ test.each([true, false])(
 )
 
 test(
-  'the whole map is sent once, although the reader asks again while it waits',
+  'the whole map is sent once, although the reader retries while it waits',
   inHall(async world => {
     const a = await world.open('a', sole)
     await world.fill(a.seats, size)
@@ -168,7 +168,7 @@ describe.each(fields)('read repair of %s', field => {
   )
 
   test(
-    'does not become dearer for a reader that may not write',
+    'costs no more for a reader that may not write',
     inHall(async world => {
       const { a, reader } = await behind(world, { canApply: ({ from }) => from !== 'reader' })
       const traffic = await world.trafficOf(async () => {

@@ -114,7 +114,7 @@ function hallIn(time: VirtualTime) {
     fill: (seats: Seats, size: number) =>
       ok(seats.change(edit => Array.from({ length: size }, (_, i) => edit.set(`old ${i}`, { by: `buyer ${i}` })))),
     sell: (seats: Seats, id: string) => ok(seats.change((edit, now) => now.has(id) || edit.set(id, { by: 'ann' }))),
-    /** Cuts or heals the connections of one store to others. */
+    /** Cuts or heals the connections between one store and some peers. */
     async part(how: 'cut' | 'heal', name: string, others: readonly string[]) {
       for (const other of others) hub[how](name, other)
       await time.pass(100)

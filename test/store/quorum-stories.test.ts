@@ -1,4 +1,4 @@
-// Stories of quorum data over several stores, and of operations that are asked until they are answered.
+// Quorum data across several stores, and queued operations.
 
 import { afterEach, describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
@@ -53,7 +53,10 @@ function world<S extends Schema>(schema: S, members: readonly string[] = three) 
   }
 }
 
-/** Asks until it is begun within its deadline, which a busy machine may miss: what has failed has changed nothing. */
+/**
+ * Retries until the operation starts within its deadline, which a busy machine may miss. A failed one has had no
+ * effect.
+ */
 async function begun<T>(ask: () => Promise<Outcome<T>>): Promise<Outcome<T>> {
   for (;;) {
     const outcome = await ask()
@@ -62,7 +65,7 @@ async function begun<T>(ask: () => Promise<Outcome<T>>): Promise<Outcome<T>> {
 }
 
 describe('quorum data', () => {
-  test('are read and written by members and by others', async () => {
+  test('is read and written by members and by clients', async () => {
     const { open } = world(Board)
     const [a, b] = await Promise.all(three.map(name => open(name)))
     const guest = await open('guest', { members: [] })
@@ -76,7 +79,7 @@ describe('quorum data', () => {
     expect(told.kind === 'ok' && [...told.value]).toEqual(['0'])
   })
 
-  test('go on where a quorum is, and nowhere else; a change that is unknown is counted once', async () => {
+  test('works only where a quorum is reachable, and a retried unknown change counts once', async () => {
     const { open, isolate } = world(Board)
     const [a, b] = await Promise.all(three.map(name => open(name)))
     await a!.votes.change(votes => votes.increment(), soon)
@@ -84,7 +87,7 @@ describe('quorum data', () => {
     await until(() => a!.status().peers.b?.isConnected === false)
     expect(await a!.votes.read({ deadline: 50 })).toMatchObject({ kind: 'failed' })
     expect((await b!.votes.change(votes => votes.increment(), soon)).kind).toBe('ok')
-    // It found nobody to read from, so certainly nobody was asked to store it.
+    // Its read round reached no quorum, so no write was sent.
     expect((await a!.votes.change(votes => votes.increment(), { deadline: 50 })).kind).toBe('failed')
     // This one is stored here already.
     const early = await begun(() => a!.exact.change(exact => exact.increment(), { deadline: 50 }))
@@ -97,7 +100,7 @@ describe('quorum data', () => {
     expect(await b!.votes.read(soon)).toMatchObject({ kind: 'ok', value: 2 })
   })
 
-  test('with a signal that was given before nothing is begun, nor is it of strong data', async () => {
+  test('starts nothing with an aborted signal, and neither does strong data', async () => {
     const { open } = world({ ...Board, stock: strong(register(5)) }, ['a'])
     const a = await open('a')
     const signal = AbortSignal.abort()
@@ -116,7 +119,7 @@ describe('quorum data', () => {
     expect(read.map(each => each.kind === 'ok' && each.value)).toEqual([0, 5, 5])
   })
 
-  test('a recipe that throws, or gives what is no value, changes nothing; one that does nothing costs a read', async () => {
+  test('is unchanged by a recipe that throws or writes an invalid value, and an empty recipe costs a read', async () => {
     const { open } = world(Board, ['a'])
     const a = await open('a')
     const error = new Error('no')
@@ -129,7 +132,7 @@ describe('quorum data', () => {
     expect(await a.votes.change(() => undefined)).toMatchObject({ kind: 'ok', value: 0 })
   })
 
-  test('survive that all stores are closed', async () => {
+  test('survives closing all stores', async () => {
     const { open } = world(Board, ['a'])
     const storage = memoryStorage()
     const first = await open('a', { storage })
@@ -141,7 +144,7 @@ describe('quorum data', () => {
     expect(await again.motd.read()).toMatchObject({ value: 'tea' })
   })
 
-  test('whose sizes do not meet are refused with what to use, and fail once members make them so', async () => {
+  test('is refused with advice if its quorums do not overlap, and fails once new members cause that', async () => {
     const Loose = { motd: quorum(register(''), { read: 1, write: 2 }) }
     await expect(world(Loose).open('a')).rejects.toThrow(/"motd".*misses a write.*Use read: 2 or write: 3/)
     const { open } = world(Loose, ['a', 'b'])
@@ -153,7 +156,7 @@ describe('quorum data', () => {
     expect(await a.motd.read(soon)).toMatchObject({ kind: 'ok', value: 'tea' })
   })
 
-  test('move to other members, also when one that must take each write is gone', async () => {
+  test('moves to new members, even if a member that every write needs is down', async () => {
     const All = { motd: quorum(register(''), { read: 1, write: 'all' }) }
     const { open, hub } = world(All)
     const [a, b, c] = await Promise.all(three.map(name => open(name)))
@@ -167,7 +170,7 @@ describe('quorum data', () => {
   })
 })
 
-describe('what is asked until it is answered', () => {
+describe('a queued operation', () => {
   test('waits for a quorum, in order, and is done once', async () => {
     const { open, isolate } = world(Board)
     const [a, b] = await Promise.all(three.map(name => open(name)))
@@ -205,7 +208,7 @@ describe('what is asked until it is answered', () => {
     expect(await b!.patient.read(soon)).toMatchObject({ value: 2 })
   })
 
-  test('ends with its deadline or its signal, and has certainly failed if nobody was asked to store it', async () => {
+  test('ends at its deadline or signal, and is failed if no write was sent', async () => {
     const { open, isolate } = world(Board)
     const a = await open('a')
     isolate('a', true)
@@ -222,7 +225,7 @@ describe('what is asked until it is answered', () => {
     expect(await a.seats.read()).toMatchObject({ kind: 'ok', value: 5 })
   })
 
-  test('data of one group say the same, since they wait for each other', async () => {
+  test('needs the same setting in all fields of a group, since they wait for each other', async () => {
     const Mixed = {
       one: strong(register(1), { group: 'both' }),
       two: strong(register(1), { group: 'both', otherwise: 'queue' }),
@@ -231,7 +234,7 @@ describe('what is asked until it is answered', () => {
   })
 })
 
-test('a member whose record was damaged on disk does not take part as if it had never known', async () => {
+test('a member with a damaged record does not vote as if it had never had one', async () => {
   const { open, hub } = world(Board)
   const storage = memoryStorage()
   const [a, b] = [await open('a'), await open('b', { storage })]
@@ -245,7 +248,7 @@ test('a member whose record was damaged on disk does not take part as if it had 
   const late = await open('c')
   hub.cut('a', 'c')
   await until(() => late.status().peers.b?.isConnected === true && late.status().peers.a?.isConnected !== true)
-  // Both are a majority, and neither knows anything: an answer would undo what was acknowledged.
+  // The two form a majority without the value, so an answer would undo an acknowledged write.
   expect((await late.seats.read({ deadline: 300 })).kind).toBe('failed')
   expect((await late.votes.read({ deadline: 300 })).kind).toBe('failed')
 })

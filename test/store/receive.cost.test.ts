@@ -1,4 +1,4 @@
-// What one letter costs whoever receives it.
+// The cost of receiving one typed character.
 
 import { expect, test } from 'vitest'
 import { eventual, text } from '../../src/index'
@@ -8,8 +8,8 @@ import { stepsOfAsync } from '../support/steps'
 import { ownTime } from './support'
 
 /**
- * For each store its own type, as in processes of their own: how much one takes is remembered of the store that was
- * busy last.
+ * Each store gets its own type, as in separate processes, because a type caches the size of the last state that used
+ * it.
  */
 const schema = () => ({ notes: eventual({ ...text() }) })
 
@@ -73,8 +73,7 @@ async function room(count: number) {
 }
 
 /**
- * The steps of a letter at the server and the client that typed it, the steps at all other clients, and the bytes for
- * each of them.
+ * Measures one character: the steps at the server and the typing client, and the steps and bytes at the other clients.
  */
 async function costWith(clients: number) {
   const { pass, type, deliver, last, bytes, end } = await room(clients)
@@ -93,7 +92,7 @@ async function costWith(clients: number) {
   return { server, others, each, acks, after }
 }
 
-test('a letter costs each client little, and the server a little for each client', async () => {
+test('a character costs each client little, and the server a little per client', async () => {
   const [few, many] = [await costWith(11), await costWith(41)]
   const perClient = (of: 'server' | 'others' | 'acks') => (many[of] - few[of]) / 30
   expect(perClient('others')).toBeLessThan(1250)

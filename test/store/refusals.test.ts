@@ -1,4 +1,4 @@
-// Connections that are refused: the store knows, and people are told once.
+// A refused connection shows in the status, and is reported once.
 
 import { addWinsSet, eventual, lwwMap, pnCounter } from 'meldkit'
 import { open, type Rejection, type StoreOptions } from 'meldkit/store'
@@ -21,7 +21,7 @@ afterEach(async () => {
 })
 const logged = () => warnings.mock.calls.map(([text]) => String(text))
 
-test('of two stores with one name one is refused, and says so', async () => {
+test('one of two stores with the same name is refused, and reports it', async () => {
   const hub = inProcessHub({ reconnectMs: 1 })
   hub.cut('one', 'two')
   await start(hub, 'server')
@@ -33,19 +33,19 @@ test('of two stores with one name one is refused, and says so', async () => {
   expect(await served?.synced({ deadline: '30s' })).toMatchObject({ kind: 'ok' })
   expect(await refused?.synced({ deadline: 5 })).toMatchObject({ kind: 'failed', reason: /later web/ })
   expect(await refused?.synced()).toMatchObject({ kind: 'failed', reason: /two stores must not have one name/ })
-  // When the other one is gone, it is let in again.
+  // It is accepted again once the other store has closed.
   await served?.close()
   expect(await refused?.synced({ deadline: '30s' })).toMatchObject({ kind: 'ok' })
   expect(refused?.status().refused).toEqual({})
 })
 
-test('a store that is put out and then not let in again logs one reason', async () => {
+test('a store that is disconnected and then refused logs one reason', async () => {
   const hub = inProcessHub({ reconnectMs: 1 })
   hub.cut('one', 'two')
   await start(hub, 'server')
   const first = await start(hub, 'one', { replica: 'web' })
   expect(await first.synced()).toMatchObject({ kind: 'ok' })
-  // Of two that begin in one millisecond either may count as the later one.
+  // If two stores start in the same millisecond, either may count as the later one.
   const syncedMs = Date.now()
   await until(() => Date.now() > syncedMs)
   await start(hub, 'two', { replica: 'web' })
@@ -55,7 +55,7 @@ test('a store that is put out and then not let in again logs one reason', async 
 })
 
 test.each(['before', 'after'])(
-  'a change made %s the first sync, which the server forbids, is told and undone; the connection stays',
+  'a forbidden change made %s the first sync is reported and undone, and the connection stays open',
   async when => {
     const hub = inProcessHub({ reconnectMs: 1 })
     await start(hub, 'server', { canApply: () => false })
@@ -122,7 +122,7 @@ describe('a client that is refused by', () => {
   })
 })
 
-test('a handler is told instead of the console', async () => {
+test('onRefused is called instead of logging', async () => {
   const hub = inProcessHub({ reconnectMs: 1 })
   const told: string[] = []
   const onRefused = (_: string, reason: string) => void told.push(reason)
@@ -133,7 +133,7 @@ test('a handler is told instead of the console', async () => {
   expect(logged()).toEqual([])
 })
 
-describe('what counts as refused', () => {
+describe('a connection counts as refused for', () => {
   const connection = { label: 'ws', info: {}, send() {}, bufferedBytes: () => 0, close() {} }
   const theirs = { wasOpen: false, isFault: false, isTheirs: true }
   const follow = () => {
@@ -154,14 +154,14 @@ describe('what counts as refused', () => {
     'the other side is gone',
     'the peer has stopped',
     'the network changed, and the peer did not answer',
-  ])('not %s', reason => {
+  ])('no ordinary close reason: %s', reason => {
     const { it, log } = follow()
     it.ended(connection, { ...theirs, reason })
     it.ended(connection, { ...theirs, reason, wasOpen: true })
     expect([it.problem(), it.reasons, log]).toEqual([undefined, {}, []])
   })
 
-  test('another protocol, as each side tells it', () => {
+  test('another protocol version, as either end reports it', () => {
     const reason = 'input was refused: Cannot decode at byte 0: expected protocol 1, got 2.'
     for (const end of [theirs, { ...theirs, isTheirs: false, isFault: true }]) {
       const { it, log } = follow()
@@ -191,7 +191,7 @@ describe('what counts as refused', () => {
   })
 })
 
-test('what a refused store has is not lost: it is sent when the store is let in', async () => {
+test('the changes of a refused store are sent once it is accepted', async () => {
   const hub = inProcessHub({ reconnectMs: 1 })
   let isOpen = false
   const files = { files: eventual(lwwMap<string>()) }

@@ -1,4 +1,4 @@
-// What a store says of a value that it cannot keep: the field of the store, and the part of the value.
+// The error for an invalid value names the field and the path within the value.
 
 import { afterEach, expect, test } from 'vitest'
 import { eventual, lwwMap, presence, quorum, register, session, strong, weak } from '../../src/index'

@@ -1,4 +1,4 @@
-// Stores whose changes a server does not take: they keep everything else, also what was done offline.
+// When a server rejects some changes of a store, the store keeps the rest, including offline work.
 
 import { addWinsSet, causal, eventual, growOnlySet, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'
@@ -69,7 +69,7 @@ test('a client that edits what it may not goes on with everything else', async (
 })
 
 describe('after work offline', () => {
-  test('what is forbidden is gone, and the rest is there, also after a restart', async () => {
+  test('forbidden changes are undone and the rest stays, also after a restart', async () => {
     const { hub, start, stop, server: serve } = shop()
     const server = await serve()
     const storage = memoryStorage()
@@ -110,7 +110,7 @@ describe('after work offline', () => {
   })
 })
 
-test('what is imported in the name of others is judged, and given up', async () => {
+test('imported changes of other writers are checked and undone too', async () => {
   const { start, server: serve } = shop(({ writers }) => writers.every(writer => writer !== 'admin'))
   const [server, reader] = [await serve(), await start('reader')]
   const mask = await start('admin', { peers: [] })
@@ -123,7 +123,7 @@ test('what is imported in the name of others is judged, and given up', async () 
   expect(server.cart.value.size).toBe(0)
 })
 
-test('a transaction with a forbidden part goes as a whole', async () => {
+test('a transaction with a forbidden part is undone as a whole', async () => {
   const { start, server: serve } = shop()
   const [server, client] = [await serve(), await start('client')]
   client.transaction('eventual', edit => {

@@ -1,4 +1,4 @@
-// A sole member that restarts with older data, and the clients that can tell.
+// A sole member that restarts with older data, and the clients that detect it.
 
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import type { Permissions, Storage, StoreOptions } from 'meldkit/store'

@@ -48,7 +48,7 @@ function world(...members: string[]) {
   }
 }
 
-/** What comes back from a browser: a new text, from a new request. */
+/** Sends a token through a cookie, as between two requests. */
 const throughCookie = (token: SessionToken): SessionToken => {
   const header = `session=${encodeURIComponent(token)}; Path=/; HttpOnly`
   const value = /session=([^;]*)/.exec(header)?.[1] as string
@@ -57,7 +57,7 @@ const throughCookie = (token: SessionToken): SessionToken => {
 }
 
 describe('a session', () => {
-  test('that waits for what does not exist keeps no more than 10,000 reads waiting', async () => {
+  test('keeps at most 10,000 reads waiting for changes that do not exist', async () => {
     const { open } = world('a', 'b')
     const [a, b] = [await open('a'), await open('b', { members: ['b'], peers: [] })]
     const { token } = a.profile.change(profile => profile.set('name', 'Ann'))
@@ -87,7 +87,7 @@ describe('a session', () => {
     expect(read.kind === 'ok' && read.value.value.get('name')).toBe('Ann')
   })
 
-  test('may not write where not all is that it has seen', async () => {
+  test('cannot write on a server that lacks changes that it has seen', async () => {
     const { hub, open } = world('a', 'b')
     const [a, b] = [await open('a'), await open('b')]
     hub.cut('a', 'b')
@@ -102,7 +102,7 @@ describe('a session', () => {
     expect(back.kind === 'ok' && [...back.value.value].sort()).toEqual(['one', 'two'])
   })
 
-  test('goes on after both servers have started anew', async () => {
+  test('continues after both servers have restarted', async () => {
     const { open } = world('a', 'b')
     const [a, b] = [await open('a'), await open('b')]
     const written = a.draft.change(draft => draft.insert(0, 'hi'))
@@ -113,7 +113,7 @@ describe('a session', () => {
     expect(read.kind === 'ok' && read.value.value).toBe('hi')
   })
 
-  test('waits in vain for a write that a crash has taken', async () => {
+  test('times out waiting for a write that was lost in a crash', async () => {
     const { open, storages } = world('a')
     const a = await open('a')
     storages.get('a')?.crash()
@@ -160,7 +160,7 @@ describe('a session', () => {
     expect((await c.posts.read({ token: both, deadline: '30s' })).kind).toBe('ok')
   })
 
-  test('with a text that is no token is refused at once', async () => {
+  test('with an invalid token is refused immediately', async () => {
     const a = await world('a').open('a')
     const cut = a.posts.change(posts => posts.add('one')).token.slice(0, -1) as SessionToken
     await expect(a.posts.read({ token: cut })).rejects.toThrow(DecodeError)

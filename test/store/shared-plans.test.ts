@@ -1,9 +1,9 @@
-// A server opens a store for each document: what their schema means must be there once.
+// A server opens a store per document, so stores with equal schemas must share the derived data (the plan).
 import { causal, eventual, lwwMap, lwwRegister, text } from 'meldkit'
 import { expect, test } from 'vitest'
 import { planOf } from '../../src/store/make-plan'
 
-test('equal schemas have one plan, and others have their own', () => {
+test('equal schemas share a plan, and different ones do not', () => {
   const schema = () => ({ notes: eventual(text()), rows: eventual(lwwMap<number>()) })
   const plan = planOf(schema())
   expect(planOf(schema())).toBe(plan)

@@ -1,4 +1,4 @@
-// A client that takes less than it is sent holds up nobody, and gets several changes as one when it has caught up.
+// A slow client delays no other, and receives several changes merged into one when it catches up.
 
 import { eventual, text } from 'meldkit'
 import type { Connection, Transport } from 'meldkit/store'
@@ -12,7 +12,7 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map(store => store.close()))
 })
 
-/** The first connection of a transport takes nothing while `isFull`; `sent` counts what it is given. */
+/** Blocks the first connection of a transport while `isFull`. `sent` counts its frames. */
 function narrow({ label, start }: Transport) {
   const first = { isFull: false, sent: 0 }
   let known: Connection | undefined
@@ -39,7 +39,7 @@ function narrow({ label, start }: Transport) {
   return { first, transport }
 }
 
-test('a slow client gets joined changes, and the status says that it is slow', async () => {
+test('a slow client gets merged changes, and the status shows that it is slow', async () => {
   const hub = inProcessHub({ reconnectMs: 2 })
   const schema = { notes: eventual(text()) }
   const { first, transport } = narrow(hub.transport('server'))

@@ -206,7 +206,7 @@ describe('contention', () => {
       const { client, servers, between } = await slowCluster(stores, { membersMs: 400 })
       expect(await stores.wait(sell(await client('kim')))).toMatchObject(ok)
       const sale = sell(servers[1])
-      // Its change is on its way to the leader.
+      // Its change is in flight to the leader.
       await stores.pass(500)
       for (const other of ['b', 'c']) between.stall('a', other)
       expect(await stores.wait(sale)).toMatchObject({ kind: 'ok', value: 2 })

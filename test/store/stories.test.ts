@@ -19,7 +19,7 @@ function worldOf(...members: string[]): World {
 }
 
 describe('two stores', () => {
-  test('come to the same, and each listener is told', async () => {
+  test('converge, and notify their listeners', async () => {
     const { open } = worldOf()
     const [a, b] = [await open('a'), await open('b')]
     const heard: number[] = []
@@ -32,7 +32,7 @@ describe('two stores', () => {
     expect(a.export()).toEqual(b.export())
   })
 
-  test('that have nothing to say have heard of each other all the same', async () => {
+  test('without changes still exchange a first message', async () => {
     const { hub, open } = worldOf()
     hub.setDelay(30)
     const [a, b] = [await open('a'), await open('b')]
@@ -62,14 +62,14 @@ describe('two stores', () => {
     await until(() => a.status().data.cart?.isSynced === true && a.status().peers.b?.behind === 0)
   })
 
-  test('what was changed just before a store is closed still goes to others', async () => {
+  test('sync changes that were made just before closing', async () => {
     const { open } = worldOf()
     const [a, b] = [await open('a', { storage: memoryStorage() }), await open('b')]
     await a.synced()
     await until(() => b.status().peers.a?.isConnected === true && b.status().firstSync.isDone)
     for (let i = 0; i < 10; i++) {
       a.cart.change(cart => cart.add(`item ${i}`))
-      // The first leaves at once, and the others gather while it is on its way.
+      // The first change is sent immediately, and the rest is batched while it is in flight.
       await settled()
     }
     await a.close()
@@ -112,7 +112,7 @@ describe('two stores', () => {
 })
 
 describe('strong data', () => {
-  test('are agreed on by all, group by group', async () => {
+  test('is agreed on by all members, per group', async () => {
     const { open } = worldOf('a', 'b', 'c')
     const [a, b, d] = [await open('a'), await open('b'), await open('d')]
     expect(await a.stock.update(n => n - 1, { deadline: '30s' })).toMatchObject({ kind: 'ok', value: 9 })
@@ -138,7 +138,7 @@ describe('strong data', () => {
     const [a, b] = [await open('a'), await open('b')]
     expect((await a.stock.update(n => n - 1, { deadline: '30s' })).kind).toBe('ok')
     hub.cut('a', 'b')
-    // A promise is at hand, so the others are asked to accept at once.
+    // The member already holds a Paxos promise, so it sends the accept request immediately.
     const first = await a.stock.update(n => n - 1, { deadline: 60 })
     expect(first.kind).toBe('unknown')
     if (first.kind !== 'unknown') return
@@ -149,7 +149,7 @@ describe('strong data', () => {
     expect(await b.stock.read({ deadline: '30s' })).toMatchObject({ kind: 'ok', value: 8 })
   })
 
-  test('an unknown update is resumed also after later ones of its store were done', async () => {
+  test('an unknown update can be retried after later updates of the same store', async () => {
     const { hub, open } = worldOf('a', 'b', 'c')
     const [a] = [await open('a'), await open('b')]
     expect((await a.stock.update(n => n - 1, { deadline: '30s' })).kind).toBe('ok')
@@ -163,7 +163,7 @@ describe('strong data', () => {
     expect(await a.stock.read({ deadline: '30s' })).toMatchObject({ kind: 'ok', value: 8 })
   })
 
-  test('an update that nobody waits for any more is not tried any more, and has failed if nobody was asked to store it', async () => {
+  test('an abandoned update is no longer retried, and is failed if no write was sent', async () => {
     const { hub, open } = worldOf('a', 'b')
     const [a, b] = [await open('a'), await open('b')]
     await until(() => a.status().peers.b?.isConnected === true)
@@ -176,7 +176,7 @@ describe('strong data', () => {
     expect(await b.stock.read({ deadline: '30s' })).toMatchObject({ kind: 'ok', value: 9 })
   })
 
-  test('a function that throws, or gives what is no value, changes nothing', async () => {
+  test('a function that throws or returns an invalid value changes nothing', async () => {
     const { open } = worldOf('a')
     const a = await open('a')
     const error = new Error('no')
@@ -224,7 +224,7 @@ describe('strong data', () => {
     await until(() => a.status().isRemoved)
   })
 
-  test('who can never be a member is refused before anybody waits for it', async () => {
+  test('an invalid member name is refused without waiting', async () => {
     const { open } = worldOf('a')
     const a = await open('a')
     for (const names of [['b#1'], [''], ['b', 'b']])
@@ -236,7 +236,7 @@ describe('strong data', () => {
 })
 
 describe('status', () => {
-  test('says what is connected, saved and synced; the same reference until something changes', async () => {
+  test('shows connections, saving and syncing, and keeps its identity until something changes', async () => {
     const { open, storageOf } = worldOf('a', 'b')
     const a = await open('a')
     const first = a.status()
@@ -281,7 +281,7 @@ describe('status', () => {
     await Promise.all([a?.close(), b?.close()])
   })
 
-  test('nobody to sync with: at once without peers, failed by the deadline with silent ones', async () => {
+  test('synced resolves immediately without peers, and fails at the deadline with silent ones', async () => {
     const made = worldOf()
     const alone = await made.open('a', { peers: [] })
     expect((await alone.synced()).kind).toBe('ok')
@@ -291,7 +291,7 @@ describe('status', () => {
 })
 
 describe('schemas of two programs', () => {
-  test('a field of an unknown custom type waits, and status says who needs an upgrade', async () => {
+  test('a field of an unknown custom type waits, and the status shows that an upgrade is needed', async () => {
     const { hub } = worldOf()
     const older = { title: eventual(lwwRegister('')), tags: causal(addWinsSet<string>()) }
     const newer = { ...older, likes: eventual({ ...pnCounter(), tag: 'custom' }) }
@@ -347,7 +347,7 @@ describe('peers that must not be trusted', () => {
     expect(guest.status().peers.a?.isConnected).toBe(true)
   })
 
-  test('what does not decode ends that connection; others go on', async () => {
+  test('an invalid message ends only its own connection', async () => {
     const { hub, open } = worldOf()
     const refused: string[] = []
     const [a, b] = [await open('a', { onRefused: (_, reason) => refused.push(reason) }), await open('b')]
@@ -381,7 +381,7 @@ describe('peers that must not be trusted', () => {
   })
 })
 
-test('a store that joins others without naming members learns who they are before it asks', async () => {
+test('a store without the option members learns them from its peers before its first operation', async () => {
   const { open } = worldOf('a')
   await open('a')
   const late = await open('late', { members: [] })

@@ -1,4 +1,4 @@
-// What a server tells and holds before authorize has answered: nothing, and little.
+// Until authorize has answered, a server reveals nothing to a peer and spends little memory on it.
 
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -30,7 +30,7 @@ const never = () => new Promise<boolean>(() => {})
 const turn = () => new Promise(resolve => setTimeout(resolve))
 
 describe('the credentials of a server', () => {
-  test('are sent to those that it has let in, after its answer', async () => {
+  test('are sent only after authorize has accepted the client', async () => {
     let answer: (isAllowed: boolean) => void = () => {}
     const node = server({ authorize: () => new Promise(resolve => (answer = resolve)) })
     const it = client(node)
@@ -42,7 +42,7 @@ describe('the credentials of a server', () => {
     expect(it.isTold()).toBe(true)
   })
 
-  test('are never sent to others', async () => {
+  test('are never sent to refused clients', async () => {
     const node = server({ authorize: () => Promise.resolve(false) })
     const refused = client(node)
     refused.greet()
@@ -63,8 +63,8 @@ describe('the credentials of a server', () => {
   })
 })
 
-describe('who is not let in yet', () => {
-  test('can send little beside a hello, and nothing of it is looked at', () => {
+describe('a peer that is not authorized yet', () => {
+  test('can send little after its hello, and none of it is processed', () => {
     const node = server({ authorize: never })
     const it = client(node)
     it.greet()
@@ -74,7 +74,7 @@ describe('who is not let in yet', () => {
     expect(it.end.sent).toEqual([])
   })
 
-  test('takes no place of those that are connected, and gives way to others while it is silent', () => {
+  test('never displaces a connected peer, and is evicted for newer ones while it is silent', () => {
     const node = server({ limits: { connectionsMax: 2, handshakesMax: 3 } })
     const silent = Array.from({ length: 5 }, () => client(node))
     expect(silent.map(({ end }) => end.closed !== undefined)).toEqual([true, true, false, false, false])
@@ -88,7 +88,7 @@ describe('who is not let in yet', () => {
     expect(node.links.peers().map(({ name }) => name)).toEqual(['ann', 'bob'])
   })
 
-  test('keeps its place when it has said hello', () => {
+  test('is not evicted once it has sent its hello', () => {
     const node = server({ authorize: never, limits: { handshakesMax: 2 } })
     const waiting = [client(node), client(node)]
     for (const it of waiting) it.greet()
@@ -124,7 +124,7 @@ describe('who is not let in yet', () => {
   })
 })
 
-test('what was borrowed for long hellos is given back', () => {
+test('releases the shared budget that its long hello used', () => {
   const all = new Strangers(1000)
   const enter = () => {
     const it = all.enter(() => {}, true)!
@@ -142,7 +142,7 @@ test('what was borrowed for long hellos is given back', () => {
   expect(Array.from({ length: 200 }, enter).filter(([, problem]) => problem === undefined)).toHaveLength(let1.length)
 })
 
-test('a peer of an earlier release is told nothing that it does not know', async () => {
+test('a peer of an earlier release is sent no frames that it does not know', async () => {
   const node = server({ authorize: () => ({ write: true }) })
   const it = client(node)
   it.greet()
@@ -154,7 +154,7 @@ test('a peer of an earlier release is told nothing that it does not know', async
   expect(it.end.sent).toHaveLength(before)
   node.links.permit('client', { read: ['cart'], write: [], strong: [], members: false, forward: false })
   expect(it.end.closed).toMatch(/update it$/)
-  // Part of the fields is something that only newer ones can read.
+  // Only newer releases support reading a subset of the fields.
   const limited = server({ authorize: () => ({ read: ['cart'] }) })
   const old = client(limited)
   old.greet()

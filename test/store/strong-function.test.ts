@@ -61,7 +61,7 @@ describe('a strong function that reads', () => {
     expect(logged()).toEqual([expect.stringContaining(`stock.update reads "${field}" (${guarantee}), which may be`)])
   })
 
-  test('is told what to do, and where', async () => {
+  test('gets a warning with advice and the call site', async () => {
     await shop.stock.update(() => shop['old price'].value)
     expect(logged()[0]).toContain('wrap it: assume(() => store["old price"].value)')
     expect(logged()[0]).toMatch(/\n.*strong-function\.test\.ts/)
@@ -121,7 +121,7 @@ describe('nothing is logged', () => {
     expect(await shop.stock.update(() => assume(() => shop.signal.value))).toMatchObject({ value: 1 })
     expect(await shop.stock.update(() => assume(() => shop.value.likes))).toMatchObject({ value: 0 })
     expect(logged()).toEqual([])
-    // What comes after it is not covered.
+    // A read after `assume` still warns.
     await shop.stock.update(n => n + assume(() => 1) + shop.likes.value)
     expect(logged()).toHaveLength(1)
   })

@@ -1,4 +1,4 @@
-// What the handle of a strong datum makes of answers, when its function throws in one run and not in another.
+// The outcome of a strong update whose function throws in some runs only.
 
 import { expect, test } from 'vitest'
 import { operationId } from '../../src/core/base/operation-id'
@@ -47,7 +47,7 @@ test('a last run that throws does not hide that an earlier one may have taken ef
   expect(await handleAfter([0], isUnknown).update(sell, { operation })).toMatchObject({ kind: 'unknown', operation })
 })
 
-test('the run that counted says what the outcome is', async () => {
+test('the run that took effect determines the outcome', async () => {
   expect(await handleAfter([1, 0], ([first]) => isDone(first)).update(sell)).toMatchObject({ kind: 'ok', value: 0 })
   await expect(handleAfter([1, 0], ([, last]) => isDone(last)).update(sell)).rejects.toThrow('sold out')
 })

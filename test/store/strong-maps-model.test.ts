@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { byDepth } from '../support/depth'
 import { inHall, type World } from './quorum-maps'
 
-// A released seat leaves no trace, so a doubled sale could not be told from its rows alone.
+// A released seat leaves no trace, so its rows alone would not reveal a doubled sale.
 const Shop = {
   seats: strong(orMap(struct({ by: lwwRegister('') })), { group: 'shop' }),
   tickets: strong(register(0), { group: 'shop' }),

@@ -140,7 +140,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
   )
 
   test(
-    'a client that uses whole registers is told to update',
+    'a client that uses whole registers is asked to update',
     inHall(async world => {
       const { openClient } = await openShop(world, names)
       const cy = await openClient('cy', { at: names.at(-1)!, schema: { revenue: Shop.revenue } })

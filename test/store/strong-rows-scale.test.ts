@@ -1,4 +1,4 @@
-// What rules and filters cost in a large strong map and with many clients, in bytes and in rule calls.
+// The cost of rules and filters in a large strong map with many clients, in bytes and in rule calls.
 
 import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-// What tests of stores share: a schema, several stores on one hub, and a way to wait.
+// Shared by the tests of stores: a schema, groups of stores in real time, and helpers for waiting.
 
 import { type MemoryStorage, memoryStorage } from '../../src/adapters/storage/memory'
 import { type InProcessHub, inProcessHub } from '../../src/adapters/transport/in-process'
@@ -39,7 +39,7 @@ export const localFields = {
 
 export type ShopStore = Store<typeof Shop>
 
-/** Times that suit a test: what takes seconds in production takes parts of one. */
+/** Short timeouts for tests in real time. */
 export const quick = { heartbeatMs: 40, retryMs: 40 }
 
 /** A world of stores that can be opened, crashed and opened again. */
@@ -47,7 +47,7 @@ export interface World {
   readonly hub: InProcessHub
   readonly storageOf: (name: string) => MemoryStorage
   readonly open: (name: string, options?: Partial<StoreOptions>) => Promise<ShopStore>
-  /** Kills a store: its writes under way are lost, its connections are dead, and nobody closes it. */
+  /** Kills a store without closing it. Its pending writes are lost, and its connections are cut. */
   readonly kill: (name: string, store: ShopStore, others: readonly string[]) => void
   /** Closes all that were opened. */
   readonly end: () => Promise<void>
@@ -104,7 +104,7 @@ export const settled = async (): Promise<void> => {
   for (let i = 0; i < 5; i++) await Promise.resolve()
 }
 
-/** Time that passes when the test says so, for all stores of a test. */
+/** A manual clock for all stores of a test. */
 export function ownTime(): {
   readonly clock: Clock
   readonly pass: (ms: number) => Promise<void>
@@ -128,7 +128,7 @@ export function ownTime(): {
     async pass(ms: number): Promise<void> {
       const endMs = nowMs + ms
       for (;;) {
-        // What is under way arrives in no time.
+        // Delivers the messages in flight without advancing the clock.
         for (let i = 0; i < 5; i++) await new Promise(resolve => setImmediate(resolve))
         const [next] = [...timers].sort((a, b) => a.atMs - b.atMs)
         if (next === undefined || next.atMs > endMs) break
@@ -141,7 +141,7 @@ export function ownTime(): {
   }
 }
 
-/** A page whose events a test makes. */
+/** A page whose events the test emits. */
 export function fakePage() {
   const listeners = new Set<(event: PageEvent) => void>()
   const page: PageEvents = {

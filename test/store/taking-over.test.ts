@@ -30,7 +30,7 @@ test('a storage that becomes free while the store is opened is taken over', asyn
   expect([...disk.records().keys()]).toEqual(['replica', 'schema/1', 'eventual/outbox/1', 'eventual/ledger'])
 })
 
-test('transports that still begin when the storage becomes free are ended before they begin anew', async () => {
+test('transports that are still starting when the storage becomes free are stopped before they restart', async () => {
   const storage = memoryStorage()
   const first = await open(schema, { replica: 'a', storage })
   const running: number[] = []
@@ -56,7 +56,7 @@ test('a storage that never answers when it is opened again does not keep the sto
   const disk = memoryStorage()
   let opens = 0
   const storage: Storage = { label: 'disk', open: () => (++opens === 1 ? disk.open() : new Promise(() => {})) }
-  // What is awaited for ten seconds ends at once.
+  // Shortens the ten-second timeout.
   const after: typeof systemClock.after = (ms, run, holds) => systemClock.after(ms === 10_000 ? 10 : ms, run, holds)
   const store = await open(schema, { replica: 'a', storage, clock: { ...systemClock, after } })
   disk.failWith(new Error('disk full'))
@@ -65,7 +65,7 @@ test('a storage that never answers when it is opened again does not keep the sto
   await store.close()
 })
 
-test('a storage whose sessions are objects of a class is given back', async () => {
+test('a storage whose sessions are class instances is released', async () => {
   class Session implements StorageSession {
     readonly records = new Map<string, Uint8Array>()
     readonly damaged: readonly string[] = []
@@ -81,7 +81,7 @@ test('a storage whose sessions are objects of a class is given back', async () =
   expect(session.isClosed).toBe(true)
 })
 
-test('a transport that throws at once ends those that have begun', async () => {
+test('a transport that throws synchronously stops those that have started', async () => {
   let running = 0
   const good: Transport = {
     label: 'good',
@@ -100,7 +100,7 @@ test('a transport that throws at once ends those that have begun', async () => {
   expect(running).toBe(0)
 })
 
-/** A transport that begins, or does not, as it is told for each time. */
+/** A transport whose successive starts succeed or fail as listed. */
 function moody(...begins: readonly boolean[]) {
   const counts = { begun: 0, running: 0 }
   const transport: Transport = {
@@ -114,7 +114,7 @@ function moody(...begins: readonly boolean[]) {
   return { counts, transport }
 }
 
-test('a transport that does not begin anew with a storage that became free is tried again', async () => {
+test('a transport that fails to restart after a storage takeover is retried', async () => {
   const storage = memoryStorage()
   const first = await open(schema, { replica: 'a', storage })
   const { counts, transport } = moody(true, false, false, true)
@@ -129,7 +129,7 @@ test('a transport that does not begin anew with a storage that became free is tr
   expect(counts.running).toBe(0)
 })
 
-test('a storage that works again is kept while a transport does not begin', async () => {
+test('a recovered storage is kept while a transport fails to start', async () => {
   const disk = memoryStorage()
   let opens = 0
   const storage: Storage = {
@@ -182,7 +182,7 @@ test('a store that is closed several times stops its transports and closes its s
   expect(ended.sort()).toEqual(['storage', 'transport'])
 })
 
-test('others see a second tab all the time, and once, while it takes the storage and its name over', async () => {
+test('peers always see a second tab exactly once while it takes over the storage and its name', async () => {
   const hub = inProcessHub({ reconnectMs: 1 })
   const here = { here: weak(presence<string>()) }
   const storage = memoryStorage()

@@ -9,7 +9,7 @@ import { members, onEngine, type Stores, withStores } from './virtual-stores'
 /** Two members, or two stores of one engine, and the faults between them. */
 const pairs = {
   async peers({ open, hub }: Stores) {
-    // With a delay, the hub drops the frames that are under way when a store closes.
+    // With a delay, the hub drops the frames in flight when a store closes.
     hub.setDelay(0)
     const both = { members: ['a', 'b'] }
     return {
@@ -151,7 +151,7 @@ test.each([
 )
 
 test(
-  'writes that are under way while the members change each count once',
+  'writes in flight during a change of members each count once',
   withStores(async ({ open, openMembers, wait, pass }) => {
     const [a, b] = await openMembers()
     const d = await open('d')
@@ -257,7 +257,7 @@ test.each(['before it opens', 'later'])(
 )
 
 test(
-  'an update whose answer from an engine is lost is retried after three seconds, and keeps its place',
+  'an update whose answer from an engine is lost is retried after three seconds, and keeps its order',
   withStores(async ({ open, pass, wait, stopwatch }) => {
     const engine = memoryEngine()
     const { stock } = await open('a', onEngine(engine))
@@ -303,7 +303,7 @@ test(
 )
 
 test(
-  'of a member that fell silent, the status says when it was last heard',
+  'the status shows the time of the last message from a silent member',
   withStores(async ({ openMembers, hub, pass, clock }) => {
     const [a] = await openMembers()
     hub.stall('a', 'b')

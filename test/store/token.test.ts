@@ -1,4 +1,4 @@
-// Tokens that prove a name: those of the standards, those of this library, and all that is wrong with others.
+// Tokens that prove a replica name: standard ones, those from `issueToken`, and invalid ones.
 
 import { createHmac } from 'node:crypto'
 import { addWinsSet, eventual } from 'meldkit'
@@ -48,7 +48,7 @@ test('a token of a backend lets in the store with its name, and its further tabs
     expect(await check(token, name), name).toBe('the token is for another replica name')
 })
 
-test('what is issued is accepted until it expires, with its claims', async () => {
+test('an issued token is accepted with its claims until it expires', async () => {
   const claims = { role: 'editor', sub: 'root', exp: 9e9, __proto__: null }
   const token = await issueToken(secret, { name: 'zoë:phone', expiresIn: '1m', claims }, nowMs)
   expect(
@@ -103,7 +103,7 @@ test('a changed claim is noticed', async () => {
   expect(await check(`${head}.${base64({ ...good, sub: 'bob' })}.${signature}`, 'bob')).toMatch('not signed')
 })
 
-test('a secret that can be guessed, and names that cannot be proven, are refused without telling them', async () => {
+test('a short secret and invalid names are refused, without revealing them', async () => {
   const short = 'thirty-one characters: too few.'
   for (const weak of [short, '', undefined as never, new Uint8Array(31)]) {
     await expect(issueToken(weak, { name: 'ann', expiresIn: '1h' })).rejects.toThrow(

@@ -1,5 +1,4 @@
-// Access control where more than one server is there: rejected changes go, and everything else arrives everywhere,
-// once.
+// Access control with several servers: rejected changes are undone, and all other changes apply everywhere once.
 
 import { addWinsSet, causal, eventual, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'
 import { open, type Store, type StoreOptions } from 'meldkit/store'
@@ -70,7 +69,7 @@ async function edit(clients: readonly Board[], rounds = 4): Promise<void> {
     }
 }
 
-test('an edge server gives up what the central one rejects, and keeps all else of its clients', async () => {
+test('an edge server undoes the changes that the central one rejects, and keeps the rest', async () => {
   const { start, stores } = network()
   const central = await start('central', [], { canApply: rule })
   await start('edge', ['central'])
@@ -98,7 +97,7 @@ test('a client that got a rejected change from its server takes its copy again',
   await settled(stores, 2, 0)
 })
 
-test('what others overwrote on the way is no forbidden change', async () => {
+test('a change that another client has overwritten meanwhile is not treated as forbidden', async () => {
   const { start, stores } = network()
   await start('first', [], { canApply: rule })
   const second = await start('second', ['first'], { canApply: rule })

@@ -1,4 +1,4 @@
-// Clients that do not know their permissions, such as dishonest ones: the server holds all the same.
+// The server enforces permissions on clients that do not know or ignore them.
 
 import { pnCounter, quorum, register, strong } from 'meldkit'
 import { open, type Rejection, type StoreOptions, type Transport } from 'meldkit/store'
@@ -18,7 +18,7 @@ afterEach(async () => {
   await Promise.all(opened.splice(0).map(store => store.close()))
 })
 
-/** The same transport with a welcome that does not say what a client may do. */
+/** Wraps a transport, and strips the permissions from the welcome. */
 const unaware = ({ label, start }: Transport): Transport => ({
   label,
   start: host =>
@@ -81,7 +81,7 @@ test.each<[string, StoreOptions]>([
     client.members.remove(['server'], { deadline }),
   ])
   expect(outcomes.map(({ kind }) => kind)).not.toContain('ok')
-  // What it made is given up, and it goes on with what the server has.
+  // The client undoes its changes, and continues with the server's data.
   await until(() => client.cart.value.size + client.likes.value + client.notes.value.length === 0)
   await until(() => new Set(told.flatMap(({ data }) => data)).size >= 5)
   await pause(50)

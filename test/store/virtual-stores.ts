@@ -47,7 +47,7 @@ function storesIn(time: VirtualTime) {
   return {
     ...time,
     hub,
-    /** What `onError` received. A test removes the errors that it expects. */
+    /** The errors that `onError` received. A test removes those that it expects. */
     errors,
     open: openAs,
     /** Opens the three members, and lets them connect. */

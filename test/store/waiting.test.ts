@@ -1,4 +1,4 @@
-// Every call that can wait, by every way in which the wait can end: it ends at that moment and leaves nothing behind.
+// Every call that can wait, with every cause that can end the wait. The call ends immediately and leaks nothing.
 
 import { getEventListeners } from 'node:events'
 import type { Outcome } from 'meldkit'
@@ -142,7 +142,7 @@ describe.each([
   )
 
   test(
-    'of a queued field outlasts a long outage, and keeps its place',
+    'of a queued field outlasts a long outage, and keeps its order',
     withStores(async stores => {
       const { store, heal } = await outage(stores)
       const writes = [1, 2, 3].map(digit => store.orders.update(n => 10 * n + digit))

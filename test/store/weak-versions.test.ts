@@ -62,7 +62,7 @@ describe.each<[string, Schema]>([
   )
 
   test(
-    'keeps the age of a value whose writer has gone, whatever expiry others declare',
+    'keeps the age of a value whose writer has disconnected, whatever expiry other clients declare',
     inVirtualTime(async time => {
       const { start } = await network(time)
       await start('server', schema)

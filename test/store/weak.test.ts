@@ -1,4 +1,4 @@
-// Weak data of open stores: presence and registers, who hears of what, and what a store that goes or takes over says.
+// Weak fields in open stores: presence and registers, notifications, closing and storage takeovers.
 
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
@@ -39,7 +39,7 @@ async function together(...names: string[]): Promise<RoomStore[]> {
 }
 
 describe('one store', () => {
-  test('shows what it says at once, and the same reference until the next', async () => {
+  test('shows its own value immediately, and keeps its identity until it changes', async () => {
     const room = await enter('ann')
     expect(room.where.value.size).toBe(0)
     expect(room.slide.value).toBe(1)
@@ -55,7 +55,7 @@ describe('one store', () => {
     expect(room.where.value.size).toBe(0)
   })
 
-  test('a recipe that throws, or says nothing, changes nothing', async () => {
+  test('a recipe that throws or makes no edit changes nothing', async () => {
     const room = await enter('ann')
     const before = room.where.value
     const error = new Error('no')
@@ -77,7 +77,7 @@ describe('one store', () => {
     expect(() => kept?.set({ x: 1, y: 1 })).toThrow(/after the recipe has returned/)
   })
 
-  test('wakes nobody who listens to other data, and is no part of the value of the store', async () => {
+  test('does not notify the listeners of other fields, and is not part of store.value', async () => {
     const room = await enter('ann')
     const [all, likes, where] = [vi.fn(), vi.fn(), vi.fn()]
     room.subscribe(all)
@@ -92,7 +92,7 @@ describe('one store', () => {
     expect(Object.keys(room.value)).toEqual(['likes'])
   })
 
-  test('shows nothing that has expired, tells listeners, and keeps showing what it repeats', async () => {
+  test('hides expired values and notifies listeners, but keeps repeated values', async () => {
     const { clock, pass } = ownTime()
     const room = await enter('ann', { clock })
     const heard: string[] = []
@@ -126,7 +126,7 @@ describe('one store', () => {
     expect(storage.records().size).toBe(records)
   })
 
-  test('says so when it is closed', async () => {
+  test('throws when it is closed', async () => {
     const room = await enter('ann')
     await room.close()
     const codeOf = (run: () => unknown) => {
@@ -142,7 +142,7 @@ describe('one store', () => {
 })
 
 describe('several stores', () => {
-  test('see each other, and who comes later sees them too', async () => {
+  test('see each other, and so does a store that joins later', async () => {
     const hub = inProcessHub()
     const { clock, pass } = ownTime()
     const ann = await enter('ann', { clock, peers: [hub.transport('ann')] })
@@ -164,7 +164,7 @@ describe('several stores', () => {
     expect(ann.where.value).toBe(before)
   })
 
-  test('of a register the latest counts, whoever said it', async () => {
+  test('show the latest value of a register, from any writer', async () => {
     const [ann, bob] = (await together('ann', 'bob')) as [RoomStore, RoomStore]
     for (let slide = 2; slide < 8; slide++) {
       const [speaker, listener] = slide % 2 === 0 ? [ann, bob] : [bob, ann]
@@ -174,7 +174,7 @@ describe('several stores', () => {
     }
   })
 
-  test('who closes says so, and who vanishes expires', async () => {
+  test('remove their presence on closing, and let it expire on disconnecting', async () => {
     const hub = inProcessHub()
     const { clock, pass } = ownTime()
     const enterAs = (name: string) => enter(name, { clock, peers: [hub.transport(name)] })
@@ -187,7 +187,7 @@ describe('several stores', () => {
     await pass(100)
     await closed
     expect([...ann.where.value.keys()]).toEqual(['ann', 'cy'])
-    // What is not repeated is not taken back either.
+    // A value without `repeat` is not removed on closing.
     expect(ann.alarm.value).toBe('fire')
     hub.stall('ann', 'cy')
     await pass(30_000)
@@ -216,7 +216,7 @@ describe('several stores', () => {
     expect([...second.where.value]).toEqual([['tab', { x: 2, y: 0 }]])
   })
 
-  test('canApply decides who may say what', async () => {
+  test('canApply filters values by writer', async () => {
     const hub = inProcessHub()
     const ann = await enter('ann', {
       peers: [hub.transport('ann')],

@@ -1,4 +1,4 @@
-// Connections in the hands of a test: what is sent waits until it is pumped, and can be changed on its way.
+// Manually driven connections. Sent frames wait until the test delivers them, and can be altered first.
 
 import type { Connection, ConnectionHandlers } from '../../src/store/adapter'
 import type { Hello } from '../../src/store/connections/hello'
@@ -16,7 +16,7 @@ export const hello = (name: string, more: Partial<Hello> = {}): Hello => ({
   ...more,
 })
 
-/** Timers that run when the test says so. */
+/** Manually driven timers. */
 export function testTimers() {
   let now = 0
   let timers: { at: number; run: () => void }[] = []
@@ -59,7 +59,7 @@ export function testTimers() {
 }
 export type TestTimers = ReturnType<typeof testTimers>
 
-/** A node's links and what they told. */
+/** A node's links, and the events that they reported. */
 export interface TestNode {
   readonly links: Links
   readonly told: string[]
@@ -96,9 +96,9 @@ export function testNode(
   }
 }
 
-/** The end of a connection in the hands of a test. */
+/** The end of a connection that the test controls. */
 export interface TestEnd {
-  /** What was sent to the test's side, and not pumped yet. */
+  /** The frames that the node has sent, and the test has not delivered yet. */
   readonly sent: Uint8Array[]
   readonly handlers: ConnectionHandlers
   closed: string | undefined
@@ -132,7 +132,7 @@ export function testEnd(node: TestNode, label = 'test', isIncoming?: boolean): T
   return end
 }
 
-/** Carries everything between two ends until both are silent; tells a closing to the other side. */
+/** Delivers frames and closes between two ends until both are idle. */
 export function pump(a: TestEnd, b: TestEnd): void {
   while (a.sent.length + b.sent.length > 0) {
     for (const frame of a.sent.splice(0)) b.handlers.frame(frame)

@@ -1,4 +1,4 @@
-// What a real SDK of OpenTelemetry collects of stores, and that an observer changes nothing of what they do.
+// The data that a real OpenTelemetry SDK collects from stores. An observer does not change their behavior.
 
 import { context, SpanStatusCode } from '@opentelemetry/api'
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks'
@@ -71,7 +71,7 @@ const schema = {
 }
 
 describe('a store with peers', () => {
-  test('tells of reads and changes, of operations with their outcomes, of rounds, bytes and who is behind', async () => {
+  test('reports reads, changes, operations with their outcomes, rounds, bytes and lagging peers', async () => {
     const { observer, series, metrics } = collector()
     const hub = inProcessHub()
     const members = ['one', 'two', 'three']
@@ -122,7 +122,7 @@ describe('a store with peers', () => {
 })
 
 describe('a store with engines', () => {
-  test('has the calls of an operation as children of its span, and says what failed and why', async () => {
+  test('records engine calls as children of the operation span, with their failures', async () => {
     const { observer, series, spans } = collector()
     const server = memoryEngine()
     const engine = { strong: server.strong(), relay: server.relay(), cache: server.cache() }
@@ -154,7 +154,7 @@ describe('a store with engines', () => {
   })
 })
 
-test('what takes less than a millisecond is measured', async () => {
+test('durations below a millisecond are measured', async () => {
   const { observer, metrics } = collector()
   const store = await open(schema, { replica: 'one', engine: { strong: memoryEngine().strong() }, observer })
   for (let i = 0; i < 20; i++) await store.stock.read()
@@ -164,7 +164,7 @@ test('what takes less than a millisecond is measured', async () => {
   await store.close()
 })
 
-test('errors are told by their names: their messages may hold values of data', async () => {
+test('errors are reported by name only, since their messages may contain user data', async () => {
   const { observer, spans } = collector()
   const secret = strong(register(''))
   const store = await open({ secret }, { replica: 'one', engine: { strong: memoryEngine().strong() }, observer })
@@ -179,7 +179,7 @@ test('errors are told by their names: their messages may hold values of data', a
   await store.close()
 })
 
-test('gauges are of all stores that are watched: a series for each name of a store would be without end', async () => {
+test('gauges aggregate all observed stores, which bounds their cardinality', async () => {
   const { observer, series } = collector()
   const hub = inProcessHub()
   const openOne = (replica: string) =>
@@ -192,7 +192,7 @@ test('gauges are of all stores that are watched: a series for each name of a sto
   await stores[1].close()
 })
 
-test('what an engine says of a failure is in no span: it may show values of data', async () => {
+test('no span has the failure reason of an engine, which may contain user data', async () => {
   const { observer, spans } = collector()
   const strong = { ...memoryEngine().strong(), read: async () => ({ kind: 'failed', reason: 'no 4111-1111' }) as const }
   const store = await open({ stock: schema.stock }, { replica: 'one', engine: { strong }, observer })
@@ -219,7 +219,7 @@ test('an observer that throws is reported, and the store goes on', async () => {
   await store.close()
 })
 
-test('an observer hears of the end of a store, and is asked for nothing after it', async () => {
+test('an observer is notified when a store closes, and is not called afterwards', async () => {
   const told: string[] = []
   const observer: StoreObserver = {
     opened(status) {
@@ -232,7 +232,7 @@ test('an observer hears of the end of a store, and is asked for nothing after it
   expect(told).toEqual(['opened one', 'closed'])
 })
 
-test('without an observer handles are those that they are anyway, and with one of no parts nothing is lost', async () => {
+test('handles are not wrapped without an observer, and an empty observer changes nothing', async () => {
   const names = (object: object) => Object.keys(Object.getOwnPropertyDescriptors(object)).sort()
   const plain = await open(schema, { replica: 'one', members: ['one'] })
   const observed = await open(schema, { replica: 'one', members: ['one'], observer: {} })

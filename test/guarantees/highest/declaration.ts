@@ -9,7 +9,7 @@ import { register } from '../../../src/types/register'
 export interface Highest {
   readonly guarantee: 'highest'
   readonly type: Register<number>
-  /** Never set. It tells the compiler which handle the field has. */
+  /** Never set. It only declares the type of the field's handle. */
   readonly handle?: HighestHandle
 }
 

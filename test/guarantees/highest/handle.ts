@@ -1,6 +1,4 @@
-/**
- * What a store loads for the toy guarantee.
- */
+/** The code that a store loads for the toy guarantee. */
 
 import { invariant, show } from '../../../src/core/base/error'
 import type { Runtime } from '../../../src/store/runtime'

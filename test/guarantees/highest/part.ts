@@ -17,7 +17,7 @@ export type ScoreMessage = Score & { readonly to: 'highest' }
 export type RaiseRequest = Score & { readonly kind: 'raise' }
 
 export interface WithScores {
-  /** What is on disk, and so may be shown. */
+  /** The saved scores. Only these may be shown. */
   scores: ReadonlyMap<string, number>
   unsavedScores: readonly (Score & { readonly token: number })[]
 }
