@@ -17,7 +17,7 @@ import { pendingChanges, rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { fieldSet } from '../../src/node/field-set'
 import { decodeEntries, type Entry, encodeEntries } from '../../src/node/outbox/entry'
-import { readBody, writeBody } from '../../src/node/outbox/message-codec'
+import { outboxBody } from '../../src/node/outbox/message-codec'
 import type { Body } from '../../src/node/outbox/messages'
 import { readBlobs, withBlobs } from '../../src/node/wire/blobs'
 import { blankDelta } from '../../src/replica/settle'
@@ -84,8 +84,8 @@ describe('messages', () => {
   const bodies = fc.oneof(
     ...Object.entries(fields).map(([kind, rest]) => fc.record({ ...rest, kind: fc.constant(kind) })),
   ) as fc.Arbitrary<Body>
-  const write = (body: Body) => withBlobs(to => writeBody(to, body))
-  const read = (bytes: Uint8Array) => readBlobs(bytes, {}, readBody)
+  const write = (body: Body) => withBlobs(to => outboxBody.write(to, body))
+  const read = (bytes: Uint8Array) => readBlobs(bytes, {}, outboxBody.read)
 
   test('are read as they were written', () => {
     const law = fc.property(bodies, body => void expect(read(write(body))).toEqual(body))

@@ -58,6 +58,12 @@ export function digestOfRows(type: AnyCrdt, state: AnyChamp, salt: number): numb
   return (high >>> 11) * 0x1_0000_0000 + low
 }
 
+/** Compares two states of a row by content. Undefined stands for an absent row. */
+export function isSameRow(type: AnyCrdt, key: Scalar, a: unknown, b: unknown, salt: number): boolean {
+  const digest = (row: unknown): number => digestOfRows(type, champSingle(key, row), salt)
+  return a === b || (a !== undefined && b !== undefined && digest(a) === digest(b))
+}
+
 /** Returns the patch from one version to the next; undefined if no row differs. */
 export function patchBetween(type: AnyCrdt, before: Rows, after: Rows): Uint8Array | undefined {
   const keys: Scalar[] = []
@@ -146,9 +152,13 @@ export function rowsOfLog(rowType: RowType, log: RowLog): Rows {
     rows = withState(state, rows, written)
   }
   const age = ((known?.age ?? 0) + 1) % decodedMin
-  decoded.set(log.last, { type: rowType.type, layout: rowType.layout, rows, age })
+  cacheRows(rowType, log, rows, age)
   if (age === 0) releaseOld(log.last)
   return rows
+}
+
+function cacheRows({ type, layout }: RowType, log: RowLog, rows: Rows, age = 0): void {
+  decoded.set(log.last, { type, layout, rows, age })
 }
 
 function releaseOld(last: Patch): void {
@@ -161,7 +171,7 @@ function releaseOld(last: Patch): void {
 export function compacted(rowType: RowType, log: RowLog): RowLog {
   const rows = rowsOfLog(rowType, log)
   const next = withSnapshot(log, encode(rowType.type, rows))
-  decoded.set(next.last, { type: rowType.type, layout: rowType.layout, rows, age: 0 })
+  cacheRows(rowType, next, rows)
   return next
 }
 
@@ -169,14 +179,12 @@ export function compacted(rowType: RowType, log: RowLog): RowLog {
  * Lets a log that arrived whole share its unchanged rows with an earlier version, so that live views stay incremental.
  */
 export function shareRows(rowType: RowType, log: RowLog, earlier: Rows): void {
-  const { type } = rowType
   const rows = rowsOfLog(rowType, log)
-  const digest = (key: Scalar, row: unknown): number => digestOfRows(type, champSingle(key, row), 0)
+
   const owner = {}
   let state: AnyChamp = earlier.state
   eachDifference(earlier.state as AnyChamp, rows.state, (key, old, row) => {
-    if (old === undefined || row === undefined || digest(key, old) !== digest(key, row))
-      state = champUpdate(state, key, () => row, owner)
+    if (!isSameRow(rowType.type, key, old, row, 0)) state = champUpdate(state, key, () => row, owner)
   })
-  decoded.set(log.last, { type: rowType.type, layout: rowType.layout, rows: withState(state, rows), age: 0 })
+  cacheRows(rowType, log, withState(state, rows))
 }

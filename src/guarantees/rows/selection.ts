@@ -4,13 +4,13 @@
  * The client sees a selection as a map with its own log, so version ids and patches reveal nothing about other rows.
  */
 
-import { type AnyChamp, champEach, champGet, champSingle, champUpdate, emptyChamp } from '../../core/collections/champ'
+import { type AnyChamp, champEach, champGet, champUpdate, emptyChamp } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
 import { type Filter, matches } from '../../node/rows/filter'
 import { withBlobs } from '../../node/wire/blobs'
 import { encode } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'
-import { digestOfRows, patchBetween, type Rows, withState } from './patch'
+import { isSameRow, patchBetween, type Rows, withState } from './patch'
 import { idAfter, LogTail } from './row-log'
 
 /** A read rule, applied to one user. */
@@ -81,9 +81,7 @@ export function withChanges(
     const { key } = stored
     const [old, cell] = [champGet(rows, key), selects(selection, stored) ? stored.cell : undefined]
     // A map that has arrived whole from another member has copies of the same rows.
-    const digest = (of: unknown): number => digestOfRows(type, champSingle(key, of), salt)
-    if (old !== cell && (old === undefined || cell === undefined || digest(old) !== digest(cell)))
-      rows = champUpdate(rows, key, () => cell)
+    if (!isSameRow(type, key, old, cell, salt)) rows = champUpdate(rows, key, () => cell)
   }
   return rows === selection.rows ? selection : { ...selection, rows }
 }

@@ -13,7 +13,7 @@ import {
 import { type FieldSet, hasField, noFields } from '../field-set'
 import { editionOf } from '../old-storage/edition'
 import { withoutMarkers } from '../rows/markers'
-import { commonDots, hasDots, hasRewrite, type Ledger, ledgerOf, missingAnywhere, missingIn } from './ledger'
+import { commonDots, hasDots, type Ledger, ledgerOf, missingAnywhere, missingIn, voidsOnlyIn } from './ledger'
 import type { Claim } from './messages'
 import { markersFor, namesAny } from './rewrites'
 
@@ -22,15 +22,12 @@ type Version = Pick<Claim, 'seen' | 'ledger'>
 /** Returns the version of a peer whose ledger has arrived, but none of its dots. */
 export const announced = (ledger: Ledger): Version => ({ seen: emptyContext(), ledger })
 
-const sameWithin = (dots: CausalContext, a: CausalContext, b: CausalContext): boolean =>
-  sameContexts(commonDots(a, dots), commonDots(b, dots))
-
 /** Returns true if no change is accepted in one version and void in the other. */
 export function haveSameVerdicts(a: Version, b: Version): boolean {
-  const voids = joinContexts(a.ledger.voids, b.ledger.voids)
-  const isAccepted = ({ seen, ledger }: Version): boolean =>
-    !contextsDisjoint(subtractContexts(voids, ledger.voids), seen)
-  return !isAccepted(a) && !isAccepted(b)
+  return (
+    contextsDisjoint(voidsOnlyIn(a.ledger, b.ledger), b.seen) &&
+    contextsDisjoint(voidsOnlyIn(b.ledger, a.ledger), a.seen)
+  )
 }
 
 /** Returns true if a version has a change that `voids` marks as rewritten, but lacks that marker. */
@@ -54,20 +51,19 @@ export const disputesIn = ({ ids }: CausalContext): readonly string[] =>
 export const haveSameDisputes = (a: CausalContext, b: CausalContext): boolean =>
   disputesIn(a).join() === disputesIn(b).join()
 
-/** Returns true if a follower has received a rewritten change that its upstream does not know of. */
-export function hasLostRewrite(follower: Ledger, upstream: Ledger): boolean {
-  return hasRewrite(subtractContexts(follower.voids, upstream.voids))
-}
+export const isSameLedger = (a: Ledger, b: Ledger): boolean => sameContexts(a.voids, b.voids) && haveSameMissing(a, b)
 
 /** Returns true if two ledgers have the same missing dots in each field. */
 export function haveSameMissing(a: Ledger, b: Ledger): boolean {
   return listedFields(a, b, noFields).every(field => sameContexts(missingIn(a, field), missingIn(b, field)))
 }
 
+const fieldsOfBoth = (a: Ledger, b: Ledger): string[] => [...a.missing.keys(), ...b.missing.keys()]
+
 /** Returns the fields outside `lacks` for which two ledgers may differ. Undefined stands for all unlisted ones. */
 export function listedFields(a: Ledger, b: Ledger, lacks: FieldSet): readonly (string | undefined)[] {
   if (lacks.isInverse) return [...withoutMarkers(lacks).names]
-  return [undefined, ...[...a.missing.keys(), ...b.missing.keys()].filter(field => !hasField(lacks, field))]
+  return [undefined, ...fieldsOfBoth(a, b).filter(field => !hasField(lacks, field))]
 }
 
 /** Returns true if two versions agree about their common changes, apart from content that one of them has lost. */
@@ -115,7 +111,7 @@ function missSameDots(a: Version, b: Version, lacks: FieldSet): boolean {
     .filter(([ours, theirs]) => !sameContexts(ours, theirs))
   if (differing.length === 0) return true
   const common = commonDots(a.seen, b.seen)
-  return differing.every(([ours, theirs]) => sameWithin(common, ours, theirs))
+  return differing.every(([ours, theirs]) => sameContexts(commonDots(ours, common), commonDots(theirs, common)))
 }
 
 /**
@@ -124,7 +120,7 @@ function missSameDots(a: Version, b: Version, lacks: FieldSet): boolean {
  */
 export function joinLedgers({ seen, ledger }: Version, { seen: theirs, ledger: other }: Version): Ledger {
   const news = subtractContexts(theirs, seen)
-  return ledgerOf(joinContexts(ledger.voids, other.voids), [...ledger.missing.keys(), ...other.missing.keys()], field =>
+  return ledgerOf(joinContexts(ledger.voids, other.voids), fieldsOfBoth(ledger, other), field =>
     joinContexts(subtractContexts(missingIn(ledger, field), news), subtractContexts(missingIn(other, field), seen)),
   )
 }

@@ -4,28 +4,47 @@
 
 import { show } from '../../core/base/error'
 import { covers, sameFields } from '../field-set'
-import { votersOf } from '../members'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { lacksOf } from '../replicated/partial-state'
-import { endsCycle, hasOutgrown, setRole } from './change-role'
-import { contactOf, followerOf, isServer, markDirty, post, setOutbox } from './context'
+import { countDialed, endsCycle, hasOutgrown, setRole } from './change-role'
+import {
+  allContacts,
+  byClass,
+  contactOf,
+  disconnect,
+  findContact,
+  followerOf,
+  isAuthority,
+  isAuthorityPeer,
+  isFollower,
+  isServer,
+  isUpstream,
+  isVoter,
+  markDirty,
+  peerNames,
+  post,
+  setOutbox,
+  syncedOf,
+  upstreamOf,
+  warn,
+} from './context'
 import { updateDirect } from './direct-peers'
-import { cancelResets, endLink, endLinks, follow } from './follow'
+import { endLink, endLinks, follow, setUpstream } from './follow'
 import { hasDots } from './ledger'
 import type { Hello, Role, Terms } from './messages'
 import { isFollowing } from './roles'
-import { isSecondServer } from './second-server'
+import { hasSecondServer, isSecondServer } from './second-server'
 import type { OutboxSettings } from './settings'
 import type { Contact } from './state'
 
 /** @param changed the peer that has come or announced something. An authority looks at no other, since it may have thousands. */
 function nextRole(context: StepContext, settings: OutboxSettings, changed: Contact | undefined): Role {
-  const { role, decides, isEdge, expectsServer, contacts } = context.outbox
-  if (settings.options.isRelayed || votersOf(context.members).includes(context.self)) return 'authority'
+  const { role, decides, isEdge, expectsServer } = context.outbox
+  if (settings.options.isRelayed || isVoter(context)) return 'authority'
   if (role === 'authority') return changed && !context.isRemoved && isAbove(context, changed) ? 'follower' : role
   if (decides) return isEdge && !endsCycle(context, settings) ? 'follower' : 'authority'
-  const hellos = Array.from(contacts.values(), ({ hello }) => hello)
+  const hellos = allContacts(context).map(({ hello }) => hello)
   if (context.partial.lacks.length > 0 || hellos.some(hello => hello?.decides || hello?.path.length)) return 'follower'
   if (!expectsServer && hellos.some(hello => hello?.role === 'earlier')) return 'equal'
   if (hellos.length === 0 || hellos.includes(undefined)) return role
@@ -46,17 +65,14 @@ function isAbove({ self }: StepContext, { hello, event }: Contact): boolean {
 /** Updates the role and all links. `name` is the peer that has just connected or sent `hello`. */
 export function arrangeAll(context: StepContext, settings: OutboxSettings, name?: string): void {
   if (!context.outbox.isServing) setOutbox(context, { isServing: true })
-  const changed = name === undefined ? undefined : context.outbox.contacts.get(name)
+  const changed = findContact(context, name)
   const { role: before, decides, expectsServer } = context.outbox
-  if (!decides && (changed?.event.role === 'client' || votersOf(context.members).includes(context.self)))
-    setOutbox(context, { decides: true })
+  if (!decides && (changed?.event.role === 'client' || isVoter(context))) setOutbox(context, { decides: true })
   if (!expectsServer && changed?.hello?.expectsServer) setOutbox(context, { expectsServer: true })
   const { outbox } = context
-  if (
-    outbox.decides &&
-    !outbox.isEdge &&
-    (before === 'authority' ? changed && isAbove(context, changed) : expectsOwn(context, settings))
-  ) {
+  const hasServerAbove = () =>
+    before === 'authority' ? changed && isAbove(context, changed) : expectsOwn(context, settings)
+  if (outbox.decides && !outbox.isEdge && hasServerAbove()) {
     setOutbox(context, { isEdge: true, expectsServer: true })
     if (before === 'follower') for (const of of classes) markDirty(context, settings[of], true)
   }
@@ -69,14 +85,12 @@ export function arrangeAll(context: StepContext, settings: OutboxSettings, name?
     announce(context, settings)
     return
   }
-  for (const each of role !== before ? context.outbox.contacts.keys() : changed ? [name as string] : [])
+  for (const each of role !== before ? peerNames(context) : changed ? [name as string] : [])
     updateDirect(context, settings, each)
 }
 
 const expectsOwn = (context: StepContext, { options }: OutboxSettings): boolean =>
-  options.dials > 0 ||
-  context.outbox.hasMetServer ||
-  [...context.outbox.contacts.values()].some(({ event }) => event.isDialed)
+  options.dials > 0 || context.outbox.hasMetServer || countDialed(context) > 0
 
 /** Returns true if a follower can take confirmed state from a neighbor that reaches an authority. */
 function canLead(context: StepContext, settings: OutboxSettings, hello: Hello | undefined): boolean {
@@ -84,35 +98,32 @@ function canLead(context: StepContext, settings: OutboxSettings, hello: Hello | 
   if (!hasOwnServer(context, settings)) return true
   return classes.every(of => {
     const lacks = lacksOf(context, settings[of])
-    return (hasDots(context[of].sync.replica.seen) ? sameFields : covers)(hello.lacks[of], lacks)
+    return (hasDots(syncedOf(context, of).seen) ? sameFields : covers)(hello.lacks[of], lacks)
   })
 }
 
 function chooseSources(context: StepContext, settings: OutboxSettings): void {
   const { contacts, upstream: before } = context.outbox
-  const all = [...contacts]
+
   // A server comes before a neighbor. Among servers, one that takes more changes comes first, then one that is closer
   // to an authority.
   const rankOf = (contact: Contact): number => {
     const { hello, event } = contact
     if (!isServer(context.outbox, contact)) return !context.outbox.decides && canLead(context, settings, hello) ? 1 : 0
     const reaches = hello?.path.length !== 0 && !hello?.path.includes(context.self)
-    return 2 + 3 * (event.writable ?? 0) + (hello?.role === 'authority' ? 2 : Number(reaches))
+    return 2 + 3 * (event.writable ?? 0) + (isAuthorityPeer(contact) ? 2 : Number(reaches))
   }
   let [upstream, best]: [string | undefined, number] = [undefined, 0]
-  for (const [name, contact] of all) {
+  for (const [name, contact] of contacts) {
     const rank = rankOf(contact)
     if (rank > best || (rank > 0 && rank === best && name === before)) [upstream, best] = [name, rank]
   }
   if (upstream !== before) {
     // The previous authority would otherwise keep resending its changes.
-    if (before !== undefined && contacts.get(before)?.hello?.role === 'authority')
-      post(context, before, { kind: 'unfollow' })
-    endLinks(context, settings)
-    cancelResets(context, settings)
-    setOutbox(context, { upstream })
+    if (before !== undefined && isAuthorityPeer(contacts.get(before))) post(context, before, { kind: 'unfollow' })
+    setUpstream(context, settings, upstream)
   }
-  for (const [name, { hello, event }] of all) {
+  for (const [name, { hello, event }] of contacts) {
     const isWanted =
       upstream === undefined
         ? hello?.role === 'follower' && hello.path.length === 0 && event.role !== 'client' && !event.hidden?.length
@@ -135,26 +146,24 @@ function hasOwnServer({ outbox }: StepContext, { options }: OutboxSettings): boo
 
 /** Returns how a follower treats the differences between its confirmed state and that of a peer. */
 export function termsOf(context: StepContext, settings: OutboxSettings, name: string): Terms {
-  const { upstream, contacts } = context.outbox
+  const isMain = isUpstream(context, name)
   return {
     // A client of unrelated servers has the changes of each. Only an import or a loss in all makes it ask for a repair.
     isMutual:
-      name !== upstream ||
-      ([...contacts.keys()].some(other => isSecondServer(context, other)) &&
+      !isMain ||
+      (hasSecondServer(context) &&
         classes.every(of => !followerOf(context, of).isOffering && !hasDots(followerOf(context, of).unverified))),
     // A store with a server of its own keeps its data until that server has seen it.
-    canReset:
-      name === upstream && (isServer(context.outbox, contactOf(context, name)) || !hasOwnServer(context, settings)),
+    canReset: isMain && (isServer(context.outbox, contactOf(context, name)) || !hasOwnServer(context, settings)),
   }
 }
 
 function ownHello(context: StepContext, settings: OutboxSettings): Hello {
   const { role, decides, expectsServer, upstream } = context.outbox
   // An edge includes its upstream in the path before that has answered, so that a cycle of edges is detected.
-  const path =
-    upstream !== undefined && (decides || isFollowing(context)) ? contactOf(context, upstream).hello?.path : undefined
+  const path = decides || isFollowing(context) ? upstreamOf(context)?.hello?.path : undefined
   const above = path?.slice(path.indexOf(context.self) + 1)
-  const lacks = { eventual: lacksOf(context, settings.eventual), causal: lacksOf(context, settings.causal) }
+  const lacks = byClass(of => lacksOf(context, settings[of]))
   return {
     kind: 'hello',
     role,
@@ -169,15 +178,11 @@ function ownHello(context: StepContext, settings: OutboxSettings): Hello {
 /** Sends `hello` to a peer, unless the peer already assumes the right role. */
 export function greet(context: StepContext, settings: OutboxSettings, name: string, isAsking = false): void {
   const { event, hasAsked } = contactOf(context, name)
-  const { hasOutbox, role } = event
-  const assumed = hasAsked
-    ? undefined
-    : role === 'client'
-      ? 'authority'
-      : role === 'server' && !context.outbox.decides
-        ? 'follower'
-        : undefined
-  if (hasOutbox && context.outbox.role !== assumed) post(context, name, { ...ownHello(context, settings), isAsking })
+  const isAssumed =
+    event.role === 'client'
+      ? isAuthority(context)
+      : event.role === 'server' && isFollower(context) && !context.outbox.decides
+  if (event.hasOutbox && (hasAsked || !isAssumed)) post(context, name, { ...ownHello(context, settings), isAsking })
 }
 
 /** Sends `hello` to all peers if it has changed. Only that of a follower changes while the role stays. */
@@ -203,15 +208,12 @@ export function meet(context: StepContext, settings: OutboxSettings, peer: strin
   // `hello` must be the first message on a connection, unless this peer changes the store's role.
   if (isAsking || (role === 'client' && context.outbox.isEdge)) greet(context, settings, peer, isAsking)
   arrangeAll(context, settings, peer)
-  if (hasOutbox || context.outbox.role !== 'follower') return
-  if (role === 'client')
-    context.effects.push({
-      kind: 'disconnect',
-      peer,
-      reason: 'Update Meldkit: this client connects to an edge server.',
-    })
+  if (hasOutbox || !isFollower(context)) return
+  if (role === 'client') disconnect(context, peer, 'Update Meldkit: this client connects to an edge server.')
   else if (hello?.decides) {
-    const text = `Store: the server ${show(peer)} runs an earlier release. Changes wait here until you update Meldkit there.`
-    context.effects.push({ kind: 'warning', text })
+    warn(
+      context,
+      `Store: the server ${show(peer)} runs an earlier release. Changes wait here until you update Meldkit there.`,
+    )
   }
 }

@@ -141,19 +141,18 @@ export function withStep(
   made: Entry,
   settled: Entry | undefined,
 ): Trail {
-  const id = authorOf(made.delta)
+  const { delta } = made
+  const { steps, changed, seenBy, versions } = trail
+  const id = authorOf(delta)
   const own = versionsFor(type, trail, shared, made)
-  const first = (getOf(trail.changed, id) ?? getOf(made.delta.seen, id))?.[0] as number
+  const first = (getOf(changed, id) ?? getOf(delta.seen, id))?.[0] as number
   const isHarmless =
-    made.delta === settled?.delta &&
-    !(shared.hasUndo && mayHideVoid(type, made.delta.state, shared.was.state, shared.now.state))
+    delta === settled?.delta && !(shared.hasUndo && mayHideVoid(type, delta.state, shared.was.state, shared.now.state))
   return {
     base: trail.base,
-    steps: setOf(trail.steps, id, logPush(getOf(trail.steps, id) ?? emptyLog<Step>(), [made.delta, settled?.delta])),
-    changed: isHarmless
-      ? trail.changed
-      : joinContexts(trail.changed, rangeContext(id, first, highestOf(made.delta.seen, id))),
-    seenBy: setOf(trail.seenBy, id, seenByAuthor(trail, made)),
-    versions: 'counts' in own ? setOf(trail.versions, id, own) : trail.versions,
+    steps: setOf(steps, id, logPush(getOf(steps, id) ?? emptyLog<Step>(), [delta, settled?.delta])),
+    changed: isHarmless ? changed : joinContexts(changed, rangeContext(id, first, highestOf(delta.seen, id))),
+    seenBy: setOf(seenBy, id, seenByAuthor(trail, made)),
+    versions: 'counts' in own ? setOf(versions, id, own) : versions,
   }
 }

@@ -2,7 +2,7 @@
  * Changes a store's role. A plain client never does.
  */
 
-import { contextsDisjoint, countDots, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { contextsDisjoint, countDots, subtractContexts } from '../../clocks/causal-context'
 import { logItems } from '../../core/collections/log'
 import { merge } from '../../replica/merge'
 import { type Delta, replicaOf } from '../../replica/replica'
@@ -11,11 +11,25 @@ import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { keepOwn, tell } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
-import { tellMachines } from '../replicated/part'
 import { schemasOf } from '../schema/state'
 import { isLong } from '../sync/item-size'
-import { confirmedOf, followerOf, markDirty, type OfNode, post, setClass, setContact, setOutbox } from './context'
-import { cancelResets, endLinks } from './follow'
+import {
+  allContacts,
+  confirmedOf,
+  followerOf,
+  isFollower,
+  ledgerIn,
+  markDirty,
+  type OfNode,
+  post,
+  setClass,
+  setContact,
+  setOutbox,
+  syncedOf,
+  upstreamOf,
+} from './context'
+import { setUpstream, stopSync } from './follow'
+import { withVoids } from './ledger'
 import type { Role } from './messages'
 import { emptyOutbox, endOf, entriesOf, type Page, pageEntries } from './pages'
 import { isDecided, pendingOf } from './pending'
@@ -46,25 +60,25 @@ export function hasOutgrown(context: StepContext, settings: OutboxSettings, from
  * in the cycle is chosen. While one of its transports may still reach another server, it first waits for the stall
  * timeout.
  */
-export function endsCycle({ self, outbox }: StepContext, { options }: OutboxSettings): boolean {
-  const { upstream, contacts, stall } = outbox
-  const path = upstream === undefined ? [] : (contacts.get(upstream)?.hello?.path ?? [])
-  if (!path.includes(self) || [...path.slice(path.indexOf(self)), upstream as string].some(name => name < self))
-    return false
-  return stall.count > 0 || [...contacts.values()].filter(({ event }) => event.isDialed).length >= options.dials
+export function endsCycle(context: StepContext, { options }: OutboxSettings): boolean {
+  const { self, outbox } = context
+  const path = upstreamOf(context)?.hello?.path ?? []
+  const start = path.indexOf(self)
+  if (start < 0 || [...path.slice(start), outbox.upstream as string].some(name => name < self)) return false
+  return outbox.stall.count > 0 || countDialed(context) >= options.dials
 }
 
+export const countDialed = (context: StepContext): number =>
+  allContacts(context).filter(({ event }) => event.isDialed).length
+
 export function setRole(context: StepContext, settings: OutboxSettings, role: Role): void {
-  const before = context.outbox.role
-  if (before === 'follower') {
-    endLinks(context, settings)
-    cancelResets(context, settings)
-    setOutbox(context, { upstream: undefined })
+  if (isFollower(context)) {
+    setUpstream(context, settings, undefined)
     for (const of of classes) endFollower(context, settings[of])
   }
   for (const [name, { isDirect, isSink }] of context.outbox.contacts) {
     if (isSink) post(context, name, { kind: 'again' })
-    if (isSink || isDirect) tellMachines(context, settings, { kind: 'disconnected', peer: name })
+    if (isSink || isDirect) stopSync(context, settings, name)
     setContact(context, name, newContact)
   }
   setOutbox(context, { role })
@@ -84,7 +98,7 @@ export function setRole(context: StepContext, settings: OutboxSettings, role: Ro
 export function endFollower(context: StepContext, settings: ClassSettings): void {
   const { of, type } = settings
   const { shown, outbox } = followerOf(context, of)
-  const { ledger } = context.outbox[of]
+  const ledger = ledgerIn(context, of)
   const confirmed = confirmedOf(context, of)
   const latest = new Map<Delta<AnyCrdt>, Page>()
   for (let at = outbox.pages.length - 1, count = 0; at >= 0 && count < pageEntries; at--) {
@@ -97,17 +111,17 @@ export function endFollower(context: StepContext, settings: ClassSettings): void
     return page ? entriesOf(type, page, schemasOf(context)).map(entry => entry.delta) : [delta]
   })
   // No server above this store is left to confirm its rejections, so they become final here.
-  const voids = joinContexts(ledger.voids, subtractContexts(outbox.voids, confirmed.seen))
-  setClass(context, of, { follower: undefined, ledger: context.outbox.decides ? { ...ledger, voids } : ledger })
+  const voids = subtractContexts(outbox.voids, confirmed.seen)
+  setClass(context, of, { follower: undefined, ledger: context.outbox.decides ? withVoids(ledger, voids) : ledger })
   setReplica(context, settings, replicaOf(shown.id, confirmed, confirmed.log))
   tell(context, settings, { kind: 'saved', seen: context[of].disk.saved })
   const { past } = context
   for (const delta of deltas) {
-    const { replica } = context[of].sync
+    const replica = syncedOf(context, of)
     if (!isDecided(type, replica.seen, ledger, delta)) keepOwn(context, settings, merge(type, replica, delta), delta)
   }
   context.past = past
-  const { replica } = context[of].sync
+  const replica = syncedOf(context, of)
   if (deltas.length > 0 && contextsDisjoint(outbox.dots, ledger.voids) && replica.stamp === shown.stamp)
     setReplica(context, settings, replicaOf(shown.id, shown, replica.log))
   if (context.outbox[of].disk.records.length > 0 || context.outbox.contacted !== 'no peers')

@@ -3,7 +3,7 @@
  */
 
 import { contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
-import { hlcTick, type Stamp } from '../../clocks/hlc'
+import { hlcTick, perMs, type Stamp } from '../../clocks/hlc'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { replicaIdParts } from '../../clocks/replica-id'
 import { getOf, mapReplicas } from '../../clocks/replica-map'
@@ -24,16 +24,15 @@ import {
 } from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
 import { showsSame } from '../../types/shows-same'
-import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { timeSpan } from '../steady-clock'
 import { latestStampIn } from '../sync/change-filter'
 import { fieldsAcross } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
-import { ownerOf } from './context'
+import { isConnected, ledgerIn, ownerOf } from './context'
 import type { Entry } from './entry'
 import type { Confirmed } from './field-join'
-import { limitError } from './incoming'
-import { commonDots, hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
+import { growthProblem, limitError, typeOf } from './incoming'
+import { commonDots, hasDots, hasMissing, type Ledger, missingIn } from './ledger'
 import type { Judging } from './settings'
 import { needsLost } from './settle-step'
 
@@ -54,9 +53,9 @@ export function problemOf(
   const { type, judge } = settings[of]
   const rejection = judge?.(from, { before, after }, isWhole ? delta : undefined)
   if (rejection !== undefined) return rejection
-  const reason = sizeProblem(settings.limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
+  const reason = growthProblem(judging, before, after, delta)
   if (reason !== undefined) return { reason, data: [] }
-  return isWhole ? missingCause(type, context.outbox[of].ledger, delta, after) : undefined
+  return isWhole ? missingCause(type, ledgerIn(context, of), delta, after) : undefined
 }
 
 /**
@@ -72,13 +71,15 @@ export function missingCause(
   delta: Delta<AnyCrdt>,
   after: Version,
 ): Rejection | undefined {
-  if (!hasDots(missingAnywhere(ledger)) && !staysWaiting(type, delta.state, after.state)) return undefined
-  const fields = fieldsAcross(type, delta.state, after.state).filter(field => {
-    if (staysWaiting(field.type, field.parts[0], field.parts[1])) return true
-    const missing = subtractContexts(missingIn(ledger, field.name), delta.seen)
-    if (contextsDisjoint(delta.ahead, missing)) return false
-    return !contextsDisjoint(subtractContexts(aheadIn(field.type, field.parts[0]), ledger.voids), missing)
-  })
+  if (!hasMissing(ledger) && !staysWaiting(type, delta.state, after.state)) return undefined
+  const fields = fieldsAcross(type, delta.state, after.state).filter(
+    ({ name, type: field, parts: [change, merged] }) => {
+      if (staysWaiting(field, change, merged)) return true
+      const missing = subtractContexts(missingIn(ledger, name), delta.seen)
+      if (contextsDisjoint(delta.ahead, missing)) return false
+      return !contextsDisjoint(subtractContexts(aheadIn(field, change), ledger.voids), missing)
+    },
+  )
   const data = fields.map(({ name }) => name)
   return data.length === 0 ? undefined : { reason: needsLost, data }
 }
@@ -113,7 +114,7 @@ export function permissionProblem({ settings, from, of }: Judging, data: readonl
 export function mayVoid(judging: Judging, { delta, isForeign, isVoid }: Entry): boolean {
   const { context, from } = judging
   const { name } = replicaIdParts(authorOf(delta))
-  const isAuthor = name === from || (ownerOf(name) === ownerOf(from) && !context.outbox.contacts.has(name))
+  const isAuthor = name === from || (ownerOf(name) === ownerOf(from) && !isConnected(context, name))
   return isAuthor || ((!isForeign || isVoid) && permissionProblem(judging, []) === undefined)
 }
 
@@ -125,11 +126,11 @@ const voidShare = 1.25
  * replaced by the empty change.
  */
 export function safeBlank(
-  { context, settings, of }: Judging,
+  judging: Judging,
   before: Version,
   change: Delta<AnyCrdt>,
 ): { readonly delta: Delta<AnyCrdt>; readonly after: Version; readonly isRewritten?: true } {
-  const { type } = settings[of]
+  const type = typeOf(judging)
   const blank = blankDelta(type, change)
   const after = merge(type, before, blank)
   // Comparing values costs O(size of the fields), so avoid it. A built-in blank changes a value only if content was
@@ -142,26 +143,15 @@ export function safeBlank(
       !hasCustomBlank(type)) ||
     showsSame(type, shownState(type, before.state), shownState(type, after.state))
   const delta = isSafe ? blank : emptyChange(type, change)
-  const { fieldBytesMax, storeBytesMax, writersMax } = settings.limits
+  const { fieldBytesMax, storeBytesMax, writersMax } = judging.settings.limits
   const limits = {
     fieldBytesMax: voidShare * fieldBytesMax,
     storeBytesMax: voidShare * storeBytesMax,
     writersMax: Math.ceil(voidShare * writersMax),
   }
-  const problem = sizeProblem(limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
+  const problem = growthProblem(judging, before, after, delta, limits)
   if (problem !== undefined) throw limitError(problem)
   return isSafe ? { delta, after } : { delta, after: merge(type, before, delta), isRewritten: true }
-}
-
-const stampsPerMs = 1024
-
-/**
- * A timestamp may always be a second later than the newest one here. Otherwise writers that have seen that one would be
- * locked out.
- */
-function stampLimit({ context, settings }: Judging, { stamp }: Delta<AnyCrdt>): number {
-  const { fromMs } = timeSpan(context.clock, context.moment)
-  return Math.max((fromMs + settings.clockAheadMs) * stampsPerMs, stamp + 1000 * stampsPerMs)
 }
 
 /**
@@ -171,7 +161,9 @@ function stampLimit({ context, settings }: Judging, { stamp }: Delta<AnyCrdt>): 
 export function withFittingStamps(judging: Judging, version: Delta<AnyCrdt>, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
   const { context, settings, of } = judging
   const { type } = settings[of]
-  const limit = stampLimit(judging, version)
+  const { fromMs } = timeSpan(context.clock, context.moment)
+  // A second after the newest timestamp is always allowed, or writers that have seen it would be locked out.
+  const limit = Math.max((fromMs + settings.clockAheadMs) * perMs, version.stamp + 1000 * perMs)
   const known = (id: ReplicaId, { counter }: Mark): Mark | undefined =>
     getOf(version.chains, id)?.findLast(mark => mark.counter === counter)
   const isAhead = Math.max(delta.stamp, latestStampIn(type, delta.state)) > limit
@@ -180,7 +172,7 @@ export function withFittingStamps(judging: Judging, version: Delta<AnyCrdt>, del
     return (known(id, first) ?? first).stamp === first.stamp
   })
   if (!isAhead && isAligned) return delta
-  const { fromMs } = timeSpan(context.clock, context.moment)
+
   const stamp = replacementStamp(hlcTick(version.stamp as Stamp, Math.max(0, Math.floor(fromMs))))
   const { state } = isAhead ? restampDelta(type, delta, limit, stamp, version.state) : delta
   const chains = mapReplicas(delta.chains, (marks, id) => {

@@ -10,14 +10,13 @@ import type { NodeState } from '../node-state'
 import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
 import { setLacks } from '../replicated/lacks'
-import { lacksOf } from '../replicated/partial-state'
 import { agree, joinLedgers } from './agreement'
 import { baseOf, confirmedOf, followerOf, setClass, setFollower } from './context'
 import { claimOf } from './follow'
 import { hasDots } from './ledger'
 import type { Outbox } from './pages'
 import type { Base, OutboxSettings } from './settings'
-import { settleAfterReset } from './settle'
+import { currentBase, settleAfterReset } from './settle'
 
 /**
  * Reconciles a storage that a tab takes over with the tab's in-memory state, and sets the ledger. Returns both
@@ -30,20 +29,15 @@ export function compareTakenOver(
   previous: NodeState,
 ): readonly [stored: Outbox, memory: Outbox, winner: Replica<AnyCrdt> | undefined] {
   const stored = { ...claimOf(context, settings[of]), version: baseOf(context, of) }
-  const version = baseOf(previous, of)
-  const memory = {
-    seen: version.seen,
-    ledger: previous.outbox[of].ledger,
-    lacks: lacksOf(previous, settings[of]),
-    version,
-  }
+  const base = currentBase(previous, settings[of])
+  const memory = { ...base, seen: base.version.seen }
   const canMerge = sameFields(stored.lacks, memory.lacks) && agree(stored, memory, memory.lacks)
   const [ours, theirs] = [followerOf(context, of), followerOf(previous, of)]
   // An import may be the only copy of its changes. If compaction has retired other writers in it than here, it is kept
   // on disk until it can be merged.
   const isAside =
     hasDots(theirs.unverified) && hasDots(stored.seen) && editionOf(stored.seen) !== editionOf(memory.seen)
-  if (isAside) settings.oldStorage().setAside(context, settings[of], deltaOf(version), previous.partial.lacks)
+  if (isAside) settings.oldStorage().setAside(context, settings[of], deltaOf(memory.version), previous.partial.lacks)
   // If the two disagree, keep the one with changes that the server may lack.
   const isNewer = contextLeq(stored.seen, memory.seen) || (hasDots(theirs.unverified) && !hasDots(ours.unverified))
   const winner = !canMerge && !isAside && hasDots(memory.seen) && isNewer ? memory : stored

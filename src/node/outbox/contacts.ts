@@ -2,12 +2,10 @@
  * Records the peers that connect and disconnect.
  */
 
-import { votersOf } from '../members'
 import type { StepContext } from '../part'
-import { tellMachines } from '../replicated/part'
 import { partialWith } from '../replicated/partial-state'
-import { post, setOutbox } from './context'
-import { cancelResets, endLink, endLinks } from './follow'
+import { findContact, isFollower, isUpstream, isVoter, post, setContact, setOutbox } from './context'
+import { endLink, setUpstream, stopSync } from './follow'
 import { arrange, assumedHello } from './roles'
 import type { OutboxSettings } from './settings'
 import { type Contact, newContact } from './state'
@@ -16,9 +14,9 @@ export function connected(context: StepContext, settings: OutboxSettings, event:
   const { kind, peer, role, hasOutbox, hidden, denied, readers, writable, roundTripMs, isTab } = event
   const { isDialed = role === 'server' } = event
   // The peer may not have noticed the reconnect.
-  if (context.outbox.contacts.get(peer)?.isSink) post(context, peer, { kind: 'again' })
+  if (findContact(context, peer)?.isSink) post(context, peer, { kind: 'again' })
   forget(context, settings, peer)
-  const decides = denied !== undefined || votersOf(context.members).includes(peer)
+  const decides = denied !== undefined || isVoter(context, peer)
   // A server that dials another must ask for its role, to learn whether it ranks below or beside it.
   const isAsking = role === undefined || (role === 'server' && context.outbox.decides)
   const hello = !hasOutbox
@@ -28,8 +26,7 @@ export function connected(context: StepContext, settings: OutboxSettings, event:
       : undefined
   // Omits `moment`, which a server would otherwise keep for thousands of peers.
   const kept = { kind, peer, role, hasOutbox, hidden, denied, readers, writable, roundTripMs, isTab, isDialed }
-  const contact = Object.assign({ event: kept, hello, hasAsked: false, isSlow: false }, newContact)
-  setOutbox(context, { contacts: context.outbox.contacts.with(peer, contact) })
+  setContact(context, peer, { event: kept, hello, hasAsked: false, isSlow: false, ...newContact })
   if (hidden?.length) setOutbox(context, { hidesFields: true })
   if (denied !== undefined) context.partial = partialWith(context.partial, { denied })
   if (hello?.role === 'authority') arrange(context, settings, peer)
@@ -37,17 +34,14 @@ export function connected(context: StepContext, settings: OutboxSettings, event:
 }
 
 export function forget(context: StepContext, settings: OutboxSettings, peer: string): void {
-  const contact = context.outbox.contacts.get(peer)
+  const contact = findContact(context, peer)
   if (contact === undefined) return
-  if (context.outbox.role === 'follower') {
+  if (isFollower(context)) {
     const { length } = context.effects
     endLink(context, settings, peer)
     // Drop the messages of `endLink`, which would be sent on the next connection.
     context.effects.push(...context.effects.splice(length).filter(({ kind }) => kind !== 'send'))
-  } else if (contact.isDirect || contact.isSink) tellMachines(context, settings, { kind: 'disconnected', peer })
+  } else if (contact.isDirect || contact.isSink) stopSync(context, settings, peer)
   setOutbox(context, { contacts: context.outbox.contacts.without(peer) })
-  if (peer !== context.outbox.upstream) return
-  endLinks(context, settings)
-  cancelResets(context, settings)
-  setOutbox(context, { upstream: undefined })
+  if (isUpstream(context, peer)) setUpstream(context, settings, undefined)
 }

@@ -7,13 +7,16 @@ import { getOf } from '../../clocks/replica-map'
 import { type Delta, type Replica, withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { send, setTimer } from '../effects'
+import { votersOf } from '../members'
+import type { NodeEffect } from '../node-event'
 import type { DataClass } from '../node-message'
+import { classes } from '../node-message'
 import type { NodeState } from '../node-state'
 import type { Mutable, StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import type { Ledger } from './ledger'
-import { commonDots, hasDots } from './ledger'
-import type { Body, OutboxMessage, Reason } from './messages'
+import { commonDots, hasDots, withVoids } from './ledger'
+import type { Body, ByClass, OutboxMessage, Reason } from './messages'
 import { pageEntries, withEntry } from './pages'
 import type { AmongServers } from './state'
 import {
@@ -23,6 +26,7 @@ import {
   contactLevels,
   type Follower,
   type Link,
+  type OutboxDisk,
   type OutboxState,
   type TimerName,
 } from './state'
@@ -32,14 +36,26 @@ export type OfNode = Pick<NodeState, 'outbox' | DataClass> & {
   readonly rows?: Readonly<Record<DataClass, { readonly table: readonly unknown[] }>>
 }
 
+export const byClass = <Part>(partOf: (of: DataClass) => Part): ByClass<Part> => ({
+  eventual: partOf('eventual'),
+  causal: partOf('causal'),
+})
+
+/** Returns the replica of the sync machine: confirmed state, or during a reset the part of it fetched so far. */
+export const syncedOf = (node: OfNode, of: DataClass): Replica<AnyCrdt> => node[of].sync.replica
+
+export const ledgerIn = (node: OfNode, of: DataClass): Ledger => node.outbox[of].ledger
+
+export const serversOf = (node: OfNode, of: DataClass): AmongServers => node.outbox[of].servers
+
 /** Returns the replica that the application sees. */
 export function shownOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
-  return node.outbox[of].follower?.shown ?? node[of].sync.replica
+  return node.outbox[of].follower?.shown ?? syncedOf(node, of)
 }
 
 /** Returns the confirmed state that is in use and on disk. */
 export function confirmedOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
-  return node.outbox[of].follower?.reset?.old ?? node[of].sync.replica
+  return node.outbox[of].follower?.reset?.old ?? syncedOf(node, of)
 }
 
 /**
@@ -65,6 +81,31 @@ export const followerOf = (node: Pick<OfNode, 'outbox'>, of: DataClass): Followe
   node.outbox[of].follower as Follower
 export const contactOf = (node: OfNode, name: string): Contact => node.outbox.contacts.get(name) as Contact
 
+export const findContact = (node: OfNode, name: string | undefined): Contact | undefined =>
+  name === undefined ? undefined : contactOf(node, name)
+export const upstreamOf = (node: OfNode): Contact | undefined => findContact(node, node.outbox.upstream)
+export const allContacts = (node: OfNode): Contact[] => [...node.outbox.contacts.values()]
+export const peerNames = (node: OfNode): string[] => [...node.outbox.contacts.keys()]
+
+export const isFollower = (node: OfNode): boolean => node.outbox.role === 'follower'
+export const isAuthority = (node: OfNode): boolean => node.outbox.role === 'authority'
+export const hasUpstream = (node: OfNode): boolean => node.outbox.upstream !== undefined
+export const isResetting = (node: OfNode): boolean => classes.some(of => node.outbox[of].follower?.reset)
+
+/** Returns true if a peer gets its confirmed state from this store. */
+export const hasSinks = (node: OfNode): boolean => allContacts(node).some(({ isSink }) => isSink)
+
+/** Returns true if this store gets confirmed state from a peer, and their handshake is complete. */
+export const isSourceOpen = (node: OfNode, name: string | undefined): boolean =>
+  findContact(node, name)?.source?.isOpen === true
+
+export const isConnected = (node: OfNode, name: string): boolean => node.outbox.contacts.has(name)
+export const isUpstream = (node: OfNode, name: string | undefined): boolean => name === node.outbox.upstream
+export const isVoter = (context: StepContext, name = context.self): boolean => votersOf(context.members).includes(name)
+export const isFollowerPeer = (contact: Contact): boolean => contact.hello?.role === 'follower'
+export const isAuthorityPeer = (contact: Contact | undefined): boolean => contact?.hello?.role === 'authority'
+export const hasDeferredRepair = (contact: Contact): boolean => classes.some(of => contact[of].deferred)
+
 /** Returns true if a peer is an authority, or an edge of which this store is a client. */
 export function isServer({ decides }: OutboxState, { hello, event }: Contact): boolean {
   if (hello?.role !== 'follower') return hello?.role === 'authority'
@@ -72,8 +113,8 @@ export function isServer({ decides }: OutboxState, { hello, event }: Contact): b
 }
 
 /** Returns true if a peer and this store are both authorities. */
-export const isEqualServer = ({ role }: OutboxState, { hello }: Contact): boolean =>
-  role === 'authority' && hello?.role === 'authority'
+export const isEqualServer = ({ role }: OutboxState, contact: Contact): boolean =>
+  role === 'authority' && isAuthorityPeer(contact)
 
 /** Returns an authority's ledger without the voids that a crash could still reverse. */
 export function publishedLedger({ outbox }: OfNode, of: DataClass): Ledger {
@@ -188,8 +229,12 @@ export function addIrreversible(context: StepContext, of: DataClass, dots: Causa
   setClass(context, of, { irreversible: joinContexts(context.outbox[of].irreversible, dots) })
 }
 
+export function setDisk(context: StepContext, of: DataClass, parts: Partial<OutboxDisk>): void {
+  setClass(context, of, { disk: { ...context.outbox[of].disk, ...parts } })
+}
+
 export function setServers(context: StepContext, of: DataClass, parts: Partial<AmongServers>): void {
-  setClass(context, of, { servers: { ...context.outbox[of].servers, ...parts } })
+  setClass(context, of, { servers: { ...serversOf(context, of), ...parts } })
 }
 
 /** A server has thousands of contacts. Spreading would give each a hidden class of its own. */
@@ -208,6 +253,23 @@ export function post(context: StepContext, to: string, body: Body): void {
   send<OutboxMessage>(context, to, { to: 'outbox', body })
 }
 
+export function warn(context: StepContext, text: string): void {
+  context.effects.push({ kind: 'warning', text })
+}
+
+export function disconnect(context: StepContext, peer: string, reason: string): void {
+  context.effects.push({ kind: 'disconnect', peer, reason })
+}
+
+/** Restricts a broadcast to some of its receivers. */
+export function broadcastTo(
+  effect: Extract<NodeEffect, { kind: 'broadcast' }>,
+  isKept: (peer: string) => boolean,
+): NodeEffect {
+  const lives = effect.lives.filter((_, at) => isKept(effect.to[at] as string))
+  return { ...effect, to: effect.to.filter(isKept), lives }
+}
+
 /** Sets a timer, unless it is running. */
 export function startTimer(context: StepContext, name: TimerName, afterMs: number): void {
   if (context.outbox.timers[name]) return
@@ -219,13 +281,14 @@ export function startTimer(context: StepContext, name: TimerName, afterMs: numbe
 export function markDirty(context: StepContext, { of, groupMs, isVolatile }: ClassSettings, isLedger = false): void {
   const { disk } = context.outbox[of]
   if (isVolatile) {
-    if (disk.saved !== undefined) setClass(context, of, { disk: { ...disk, saved: undefined } })
+    if (disk.saved !== undefined) setDisk(context, of, { saved: undefined })
   } else if (!disk.isDirty || (isLedger && !disk.isLedgerDirty)) {
-    setClass(context, of, { disk: { ...disk, isDirty: true, isLedgerDirty: disk.isLedgerDirty || isLedger } })
+    setDisk(context, of, { isDirty: true, isLedgerDirty: disk.isLedgerDirty || isLedger })
     setTimer(context, [of, 'disk'], groupMs)
   }
 }
 
+export const unknownReason = 'The server rejected the change.'
 export const reasonsMax = 1000
 
 /** Remembers the latest reasons for rejections. */
@@ -259,7 +322,7 @@ export function addChange(
   // The first entry of a writer lists all pending dots; later ones list only the new dots.
   const saw = !getOf(noted, shown.id) ? dots : dots === noted ? emptyContext() : subtractContexts(dots, noted)
   const entry = { delta, undoes: undoes && commonDots(undoes, dots), isVoid: false, saw }
-  const isOffline = context.outbox.upstream === undefined
+  const isOffline = !hasUpstream(context)
   const outbox = withEntry(type, before, entry, (isOffline ? 1 : 8) * pageEntries)
   if (of === 'causal') context.past = shown.seen
   const follower = copyFollower(context, of)
@@ -273,7 +336,6 @@ export function addChange(
 
 /** Adds voids to the ledger, and schedules its write. */
 export function addVoids(context: StepContext, settings: ClassSettings, voids: CausalContext): void {
-  const { ledger } = context.outbox[settings.of]
-  setClass(context, settings.of, { ledger: { ...ledger, voids: joinContexts(ledger.voids, voids) } })
+  setClass(context, settings.of, { ledger: withVoids(ledgerIn(context, settings.of), voids) })
   markDirty(context, settings, true)
 }

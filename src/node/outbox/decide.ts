@@ -31,27 +31,27 @@ import type { Rejection } from '../sync/rejection'
 import type { MessageOf } from '../sync/sync-message'
 import { isCostly } from './author-versions'
 import { mayVoid, permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
-import { addVoids, contactOf, keepReasons, post, reasonsMax, setClass, setLink } from './context'
-import { dotsOf, type Entry } from './entry'
+import { addVoids, contactOf, keepReasons, ledgerIn, post, reasonsMax, setClass, setLink, syncedOf } from './context'
+import { dotsOf, dotsOfAll, type Entry } from './entry'
 import { askForHolds, hasEqualServers } from './holds'
-import { limitsFor, refuseForged, submittedEntries } from './incoming'
-import { hasDots, missingAnywhere } from './ledger'
-import { awaitsAuthor } from './lost-rows'
+import { askAgain, checkedDots, limitsFor, refuseForged, sendDrop, submittedEntries, typeOf } from './incoming'
+import { hasDots, missingAnywhere, unionOf } from './ledger'
+import { awaitsAuthor, fillEntries } from './lost-rows'
 import type { Reason, Submit } from './messages'
 import { joinOf } from './pages'
 import { isDecided } from './pending'
 import { guarded } from './receive'
-import { fillEntries } from './repair'
 import { markedDots, markersOf, namesAny } from './rewrites'
 import { runLengths } from './run-lengths'
 import { addAwaited } from './saved-reports'
 import type { Judging, OutboxSettings } from './settings'
 import { advanced, isIn, needsLost, needsVoid, type Pass, rebased, startPass, withLoss } from './settle-step'
-import { publishVoids } from './source'
+import { addAndPublishVoids, publishVoids } from './source'
 import type { Checked, Parked, Waiting } from './state'
 
 /** Returns false if a submit must be ignored, because its sender has not yet rebased past a rejection. */
-function admit({ context, from, of }: Judging, isRestart: boolean): boolean {
+function admit(judging: Judging, isRestart: boolean): boolean {
+  const { context, from, of } = judging
   const { isSink, [of]: link } = contactOf(context, from)
   if (!isSink) return false
   const isBusy = link.parked !== undefined || link.round !== undefined
@@ -60,47 +60,40 @@ function admit({ context, from, of }: Judging, isRestart: boolean): boolean {
     return true
   }
   if (isBusy) setLink(context, from, of, { resend: 'due' })
-  else if (link.resend !== 'asked') askAgain({ context, from, of })
+  else if (link.resend !== 'asked') askAgain(judging)
   return false
-}
-
-export function askAgain({ context, from, of }: Omit<Judging, 'settings'>): void {
-  setLink(context, from, of, { isBlocked: true, resend: 'asked' })
-  post(context, from, { kind: 'resend', of, isSplit: true })
 }
 
 /** Handles a short join of entries, which arrives as a `changes` message of the sync protocol. */
 export function receiveChanges(judging: Judging, { from: position, bytes, brief }: MessageOf<'changes'>): void {
   if (!admit(judging, position === 0)) return
-  const { context, settings, from, of } = judging
-  const { type } = settings[of]
-  const { replica } = context[of].sync
+  const { context, of } = judging
+  const replica = syncedOf(context, of)
   if (brief === undefined || bytes.length > 0) {
     receiveJoin(judging, bytes)
     return
   }
   const [limits, isTranslated] = notingLimits(judging)
-  let delta = deltaOfBrief(type, replica, brief, limits)
+  let delta = deltaOfBrief(typeOf(judging), replica, brief, limits)
   if (isTranslated() && delta !== undefined && 'state' in delta) delta = withWritersHash(delta, replica, brief, limits)
-  const { ledger } = context.outbox[of]
+  const ledger = ledgerIn(context, of)
   if (delta !== undefined && 'state' in delta) decideJoin(judging, delta)
   else if (delta && [ledger.voids, missingAnywhere(ledger)].every(dots => contextsDisjoint(dots, delta.seen)))
-    addAwaited(context, settings, from, of, delta.seen)
+    addAwaited(judging, delta.seen)
   else askAgain(judging)
 }
 
 export function receiveSubmit(judging: Judging, { isRestart, isJoined, bytes }: Submit): void {
   if (!admit(judging, isRestart)) return
-  const { context, settings, from, of } = judging
   if (isJoined) receiveJoin(judging, bytes)
-  else decideEach(judging, submittedEntries(settings[of].type, bytes, limitsFor(context, settings, from, of)))
+  else decideEach(judging, submittedEntries(judging, bytes))
 }
 
 /**
  * Returns the decoding limits for a follower, and a function that reports whether decoding met another schema version.
  */
-function notingLimits({ context, settings, from, of }: Judging): readonly [Limits, () => boolean] {
-  const limits = limitsFor(context, settings, from, of)
+function notingLimits(judging: Judging): readonly [Limits, () => boolean] {
+  const limits = limitsFor(judging)
   const schemas = limits.schemas as Schemas | undefined
   let isTranslated = false
   const noting: Schemas = () => {
@@ -113,7 +106,7 @@ function notingLimits({ context, settings, from, of }: Judging): readonly [Limit
 /** Bytes in this store's schema version are saved and broadcast without encoding them again. */
 function receiveJoin(judging: Judging, bytes: Uint8Array): void {
   const [limits, isTranslated] = notingLimits(judging)
-  const delta = decode(judging.settings[judging.of].type, bytes, limits)
+  const delta = decode(typeOf(judging), bytes, limits)
   // The transport may reuse its buffer.
   decideJoin(judging, delta, isTranslated() ? undefined : bytes.slice())
 }
@@ -122,20 +115,19 @@ const shortBytes = 1000
 
 /** Accepts the join of several entries as one, or asks for each of them. */
 function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array): void {
-  const { context, settings, from, of } = judging
+  const { context, settings, of } = judging
   const { type } = settings[of]
   const { ledger, servers } = context.outbox[of]
-  const before = context[of].sync.replica
+  const before = syncedOf(context, of)
   const dots = dotsOf(delta)
   // Known changes are merged too, because that detects a forked writer.
   const after = merge(type, before, delta)
   const isNew = contextsDisjoint(dots, before.seen)
   if (isNew) refuseForged(type, before, after, delta)
+  const isUncontested = contextsDisjoint(dots, servers.holds) && !namesAny(ledger.voids, dots)
   const isAllowed =
     contextsDisjoint(dots, ledger.voids) &&
-    (isNew
-      ? contextsDisjoint(dots, servers.holds) && !namesAny(ledger.voids, dots) && passes(judging, before, after, delta)
-      : isDecided(type, before.seen, ledger, delta))
+    (isNew ? isUncontested && passes(judging, before, after, delta) : isDecided(type, before.seen, ledger, delta))
   if (!isAllowed) {
     askAgain(judging)
     return
@@ -144,7 +136,7 @@ function decideJoin(judging: Judging, delta: Delta<AnyCrdt>, bytes?: Uint8Array)
   // cost too much.
   const canWait = (bytes?.length ?? 0) < shortBytes && context[of].sync.peers.size === 1
   if (isNew && after !== before) keepOwn(context, settings[of], after, delta, { bytes, canWait })
-  addAwaited(context, settings, from, of, dots)
+  addAwaited(judging, dots)
 }
 
 type Version = Replica<AnyCrdt>
@@ -173,11 +165,22 @@ interface Decisions {
   readonly isExclusive: boolean
 }
 
+/**
+ * The reason why the remaining entries of a message are not decided now.
+ *
+ * - `unsettled`: the sender must first rebase them past a rejection.
+ * - `missing`: their dots are known, but their content is lost.
+ * - `holds`: the other servers must grant holds.
+ * - `author`: they need a lost row, which its author may still restore.
+ * - A `Reason`: the next one is forbidden, and its sender may not cause a void.
+ */
+type Stop = 'unsettled' | 'missing' | 'holds' | 'author' | Reason
+
 export function decideEach(judging: Judging, entries: readonly Entry[], isHeld = false): void {
   const { context, settings, from, of } = judging
   const { type } = settings[of]
-  const { ledger } = context.outbox[of]
-  const { replica } = context[of].sync
+  const ledger = ledgerIn(context, of)
+  const replica = syncedOf(context, of)
   const hasUndo = entries.some(({ undoes }) => undoes !== undefined && hasDots(undoes))
   const made: Decisions = {
     pass: withLoss(type, startPass(replica, ledger.voids, entries, hasUndo), ledger),
@@ -191,13 +194,12 @@ export function decideEach(judging: Judging, entries: readonly Entry[], isHeld =
     hasLowered: false,
     isExclusive: isHeld || !hasEqualServers(context, settings),
   }
-  let stop: 'unsettled' | 'missing' | 'holds' | 'author' | Reason | undefined
+  let stop: Stop | undefined
   const lengths = runLengths(type, entries)
   let at = 0
   while (at < entries.length && stop === undefined) {
     const entry = entries[at] as Entry
-    const dots = dotsOf(entry.delta)
-    if (countReplicas(dots) !== 1) throw new DecodeError('malformed', 0, 'a change of one writer', dots.ids.length)
+    const dots = checkedDots(entry)
     if (isCostly(made.pass.trail) || (!entry.isVoid && !contextsDisjoint(dots, ledger.voids))) stop = 'unsettled'
     else if (contextsDisjoint(dots, made.pass.now.seen)) {
       const [count, problem] = entry.isVoid
@@ -222,15 +224,14 @@ export function decideEach(judging: Judging, entries: readonly Entry[], isHeld =
     else throw new DecodeError('malformed', 0, 'whole changes', 'a part of one')
   }
   commit(judging, made)
-  if (stop === 'holds') askForHolds(judging, entries.slice(at))
+  const rest = entries.slice(at)
+  if (stop === 'holds') askForHolds(judging, rest)
   else if (made.parked.length > 0 || (stop === 'unsettled' && hasDots(context.outbox[of].unsavedVoids))) {
     const parked = { changes: made.parked, before: made.replica, after: made.pass.now }
     setLink(context, from, of, { isBlocked: true, parked, ...(stop && { resend: 'due' }) })
-  } else if (stop === 'missing' && made.reasons.length === 0) fillEntries(judging, entries.slice(at))
-  else if (typeof stop === 'object') {
-    setLink(context, from, of, { isBlocked: true, resend: 'asked' })
-    post(context, from, { kind: 'drop', of, reason: dropOfAll(judging, made, entries.slice(at)) ?? stop })
-  } else if (stop !== undefined && stop !== 'author') askAgain(judging)
+  } else if (stop === 'missing' && made.reasons.length === 0) fillEntries(judging, rest)
+  else if (typeof stop === 'object') sendDrop(judging, dropOfAll(judging, made, rest) ?? stop)
+  else if (stop !== undefined && stop !== 'author') askAgain(judging)
   else if (made.reasons.length > 0) setLink(context, from, of, { isBlocked: true })
 }
 
@@ -243,9 +244,7 @@ function dropOfAll(judging: Judging, { pass }: Decisions, entries: readonly Entr
   if (reason === undefined) return undefined
   const open = entries.filter(({ delta }) => contextsDisjoint(dotsOf(delta), pass.now.seen))
   const firsts = new Map(open.reverse().map(entry => [authorOf(entry.delta), entry]))
-  const dots = [...firsts.values()]
-    .filter(entry => !mayVoid(judging, entry) && !isIn(pass.voids, entry))
-    .reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext())
+  const dots = dotsOfAll([...firsts.values()].filter(entry => !mayVoid(judging, entry) && !isIn(pass.voids, entry)))
   return countReplicas(dots) > 1 ? { dots, reason, data: [] } : undefined
 }
 
@@ -257,9 +256,11 @@ interface Step {
 
 /** Rebases the first entries that are new. Returns the reason instead if the first one cannot be rebased. */
 function stepsOf(judging: Judging, made: Decisions, entries: readonly Entry[]): readonly Step[] | string {
-  const { type } = judging.settings[judging.of]
-  const { ledger, servers } = judging.context.outbox[judging.of]
-  const { voids } = ledger
+  const type = typeOf(judging)
+  const {
+    ledger: { voids },
+    servers,
+  } = judging.context.outbox[judging.of]
   const steps: Step[] = []
   let { pass } = made
   for (const entry of entries) {
@@ -287,7 +288,7 @@ function acceptRun(
   made: Decisions,
   entries: readonly Entry[],
 ): readonly [count: number, problem: Rejection | undefined] {
-  const { type } = judging.settings[judging.of]
+  const type = typeOf(judging)
   const steps = stepsOf(judging, made, entries)
   if (typeof steps === 'string') return [0, { reason: steps, data: [] }]
   let [count, end] = [0, steps.length]
@@ -353,38 +354,36 @@ function noteFields(voided: Reason[], dots: CausalContext, data: readonly string
 
 function commit(judging: Judging, { ready, replica, reasons, voided, known, hasLowered }: Decisions): void {
   const { context, settings, from, of } = judging
-  const { isVolatile } = settings[of]
   const { fromMs, toMs } = timeSpan(context.clock, context.moment)
   // After this clock has jumped, followers must not adjust theirs to it.
   if (hasLowered && fromMs === toMs) post(context, from, { kind: 'clock', wallMs: Math.max(0, Math.floor(toMs)) })
   if (reasons.length > 0) {
-    const voids = reasons.reduce((all, { dots }) => joinContexts(all, dots), emptyContext())
+    const voids = unionOf(reasons, ({ dots }) => dots)
+    const before = context.outbox[of]
     addVoids(context, settings[of], voids)
     keepReasons(context, of, reasons)
-    setClass(context, of, { voided: [...(context.outbox[of].voided ?? []), ...voided].slice(-reasonsMax) })
-    if (isVolatile) publishVoids(context, of, voids)
-    else setClass(context, of, { unsavedVoids: joinContexts(context.outbox[of].unsavedVoids, voids) })
+    setClass(context, of, { voided: [...(before.voided ?? []), ...voided].slice(-reasonsMax) })
+    if (settings[of].isVolatile) publishVoids(context, of, voids)
+    else setClass(context, of, { unsavedVoids: joinContexts(before.unsavedVoids, voids) })
     note(context, 'change voided')
   }
-  addAwaited(context, settings, from, of, known)
+  addAwaited(judging, known)
   mergeChecked(judging, ready, replica)
 }
 
 /** Makes checked changes part of confirmed state. `after` is the replica with them. */
-function mergeChecked({ context, settings, from, of }: Judging, changes: readonly Checked[], after: Version): void {
+function mergeChecked(judging: Judging, changes: readonly Checked[], after: Version): void {
+  const { context, settings, of } = judging
   if (changes.length === 0) return
   const delta = joinOf(settings[of].type, changes)
   // Another server may have announced a rewrite of these changes that has not arrived. Adding this server's own marker
   // makes the conflict detectable.
-  const marked = markedDots(context.outbox[of].ledger.voids, dotsOf(delta))
+  const marked = markedDots(ledgerIn(context, of).voids, dotsOf(delta))
   const rewritten = changes.flatMap(change => (change.isRewritten ? dotsOf(change.delta) : []))
   const markers = markersOf(after.id, rewritten.reduce(joinContexts, marked))
-  if (hasDots(markers)) {
-    addVoids(context, settings[of], markers)
-    publishVoids(context, of, markers)
-  }
+  addAndPublishVoids(context, settings[of], markers)
   keepOwn(context, settings[of], after, delta)
-  addAwaited(context, settings, from, of, dotsOf(delta))
+  addAwaited(judging, dotsOf(delta))
 }
 
 /** Publishes the voids that a write has saved, and merges the entries behind them. */
@@ -396,8 +395,7 @@ export function releaseVoids(
 ): void {
   publishVoids(context, of, saved)
   for (const [from, contact] of context.outbox.contacts)
-    if (contact[of].parked !== undefined)
-      guarded(context, from, { to: 'outbox', body: { kind: 'again' } }, () => resume({ context, settings, from, of }))
+    if (contact[of].parked !== undefined) guarded(context, from, () => resume({ context, settings, from, of }))
 }
 
 function resume(judging: Judging): void {
@@ -416,18 +414,19 @@ function resume(judging: Judging): void {
  * rest.
  */
 function stillAllowed(judging: Judging, parked: Parked): Omit<Parked, 'before'> {
-  const { context, settings, of } = judging
-  const { voids } = context.outbox[of].ledger
+  const { context, of } = judging
+  const type = typeOf(judging)
+  const { voids } = ledgerIn(context, of)
   const isVoided = ({ delta, isVoid }: Checked): boolean => !isVoid && !contextsDisjoint(dotsOf(delta), voids)
-  let version = context[of].sync.replica
+  let version = syncedOf(context, of)
   if (version === parked.before && !parked.changes.some(isVoided)) return parked
   const changes: Checked[] = []
   for (const change of parked.changes) {
     if (isVoided(change) || !contextsDisjoint(dotsOf(change.delta), version.seen)) break
     const { after, ...form } = change.isVoid
       ? safeBlank(judging, version, withFittingStamps(judging, version, change.delta))
-      : { delta: change.delta, after: merge(settings[of].type, version, change.delta) }
-    refuseForged(settings[of].type, version, after, form.delta)
+      : { delta: change.delta, after: merge(type, version, change.delta) }
+    refuseForged(type, version, after, form.delta)
     if (!change.isVoid && !passes(judging, version, after, form.delta)) break
     changes.push({ ...change, ...form })
     version = after
@@ -439,7 +438,7 @@ function stillAllowed(judging: Judging, parked: Parked): Omit<Parked, 'before'> 
 export function decideHeld(judging: Judging, { entries }: Waiting): void {
   const { context, from, of } = judging
   setLink(context, from, of, { round: undefined, isBlocked: false })
-  guarded(context, from, { to: 'outbox', body: { kind: 'again' } }, () => decideEach(judging, entries, true))
+  guarded(context, from, () => decideEach(judging, entries, true))
   const { parked, resend } = contactOf(context, from)[of]
   if (parked === undefined && resend === 'due') askAgain(judging)
 }

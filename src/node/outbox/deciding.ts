@@ -2,7 +2,7 @@
  * The code of an authority or an edge. A store loads it when it opens with that role, or with its first submit.
  */
 
-import { askAgain, decideHeld, receiveChanges, receiveSubmit, releaseVoids } from './decide'
+import { decideHeld, receiveChanges, receiveSubmit, releaseVoids } from './decide'
 import { checkAtEdge } from './edge-check'
 import { compareWith, receiveFromEqual, receiveNotice } from './equal-servers'
 import { advanceHolds, repeatHolds } from './holds'
@@ -23,5 +23,5 @@ export const deciding: Deciding = {
   receiveNotice,
   advanceHolds: (context, settings, of) => advanceHolds(context, settings, of, decideHeld),
   repeatHolds,
-  stopAwaitingAuthors: context => stopAwaitingAuthors(context, askAgain),
+  stopAwaitingAuthors,
 }

@@ -5,7 +5,6 @@
 
 import { contextsDisjoint } from '../../clocks/causal-context'
 import { isEmpty, noFields, sameFields } from '../field-set'
-import { votersOf } from '../members'
 import type { NodeEffect } from '../node-event'
 import type { ClassMessage, DataClass } from '../node-message'
 import { classes } from '../node-message'
@@ -13,7 +12,8 @@ import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
 import { tellMachines } from '../replicated/part'
 import { copyFor, fieldsOf } from '../replicated/partial-state'
-import { contactOf, isEqualServer, post, setContact } from './context'
+import { broadcastTo, contactOf, disconnect, isEqualServer, isVoter, post, setContact } from './context'
+import { stopSync } from './follow'
 import type { OutboxSettings } from './settings'
 import { closeSink, hiddenFrom } from './source'
 
@@ -24,27 +24,21 @@ export function updateDirect(context: StepContext, settings: OutboxSettings, nam
   const { hello, event, isDirect, isSink } = contact
   const isWanted = hello?.role === 'earlier' || hello?.role === role
   if (isWanted === isDirect) return
-  if (isDirect || isSink) tellMachines(context, settings, { kind: 'disconnected', peer: name })
+  if (isDirect || isSink) stopSync(context, settings, name)
   setContact(context, name, { isDirect: false, isSink: false })
   if (!isWanted) return
   // Loaded now, because a page that is closing must send at once.
   settings.sync.sending()
   if (classes.some(of => !isEmpty(fieldsOf(context, settings[of], event.hidden ?? [])))) {
     if (!event.hasOutbox) refuseEarlier(context, name, 'may not read all fields, or their history')
-    else if (isMember(context, name))
-      context.effects.push({
-        kind: 'disconnect',
-        peer: name,
-        reason: 'A member must be allowed to read all fields and their history.',
-      })
+    else if (isVoter(context, name))
+      disconnect(context, name, 'A member must be allowed to read all fields and their history.')
   } else if (isEqualServer(context.outbox, contact)) settings.deciding().compareWith(context, settings, name)
   else {
     setContact(context, name, { isDirect: true })
     tellMachines(context, settings, { kind: 'connected', peer: name, role: event.role })
   }
 }
-
-const isMember = ({ members }: StepContext, name: string): boolean => votersOf(members).includes(name)
 
 /**
  * Handles a new field that this schema does not know, which `read` lists therefore hide. The affected peers get no sync
@@ -59,9 +53,7 @@ export function hideUnknown(context: StepContext, settings: OutboxSettings, of: 
   )
   const kept = context.effects.splice(0).flatMap((effect): NodeEffect | [] => {
     if (effect.kind === 'send') return 'sync' in effect.message && names.includes(effect.to) ? [] : effect
-    if (effect.kind !== 'broadcast') return effect
-    const isKept = (_: unknown, at: number): boolean => !names.includes(effect.to[at] as string)
-    return { ...effect, to: effect.to.filter(isKept), lives: effect.lives.filter(isKept) }
+    return effect.kind === 'broadcast' ? broadcastTo(effect, name => !names.includes(name)) : effect
   })
   context.effects.push(...kept)
   for (const name of names) startOver(context, settings, name)
@@ -73,14 +65,14 @@ export function startOver(context: StepContext, settings: OutboxSettings, name: 
   if (isSink) post(context, name, { kind: 'again' })
   if (isSink) closeSink(context, settings, name)
   if (!isDirect) return
-  tellMachines(context, settings, { kind: 'disconnected', peer: name })
+  stopSync(context, settings, name)
   setContact(context, name, { isDirect: false })
   updateDirect(context, settings, name)
 }
 
 /** Disconnects a client of a release without the outbox. Its data stays on its disk. */
 function refuseEarlier(context: StepContext, peer: string, why: string): void {
-  context.effects.push({ kind: 'disconnect', peer, reason: `Update Meldkit: this client ${why}.` })
+  disconnect(context, peer, `Update Meldkit: this client ${why}.`)
 }
 
 /** Returns why a client of an earlier release would have to replace its data, which it cannot. */

@@ -10,12 +10,14 @@ import { countReplicas } from '../../clocks/replica-map'
 import { type ByteReader, readerLender } from '../../codec/byte-reader'
 import { type ByteWriter, byteWriter } from '../../codec/byte-writer'
 import type { Limits } from '../../codec/format'
+import { hashWriter } from '../../codec/hash-writer'
 import { readContext, writeContext } from '../../codec/replica-map'
 import type { Mark } from '../../replica/chain'
 import { decode, encodeQuickly } from '../../replica/encode'
 import { type Delta, makeDelta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { readBlobs, withBlobs } from '../wire/blobs'
+import { unionOf } from './ledger'
 
 /** One pending change or transaction. */
 export interface Entry {
@@ -49,6 +51,9 @@ export interface Exported {
 export function dotsOf({ seen }: Delta<AnyCrdt>): CausalContext {
   return countReplicas(seen) === 1 ? seen : authoredDots(seen)
 }
+
+export const dotsOfAll = (entries: Iterable<Pick<Entry, 'delta'>>): CausalContext =>
+  unionOf(entries, ({ delta }) => dotsOf(delta))
 
 const isVoidFlag = 1
 const undoesFlag = 2
@@ -131,7 +136,7 @@ function withNext(
 
 /** Throws `DecodeError`. */
 export function decodeEntries(type: AnyCrdt, bytes: Uint8Array, limits: Limits): readonly Entry[] {
-  return readBlobs(bytes, { sizeMax: limits.sizeMax ?? Number.POSITIVE_INFINITY }, from => {
+  return readBlobs(bytes, { sizeMax: limits.sizeMax ?? Infinity }, from => {
     let last: Last
     return from.head.list((): Entry => {
       const flags = from.head.uint()
@@ -178,3 +183,9 @@ function readNext(
 }
 
 const lend = /* @__PURE__ */ readerLender()
+
+export function hashOfState(type: AnyCrdt, state: unknown): number {
+  const writer = hashWriter(0)
+  type.write(writer, state)
+  return writer.hash()
+}

@@ -17,7 +17,6 @@ import {
   subtractContexts,
 } from '../../clocks/causal-context'
 import { replicaId } from '../../clocks/replica-id'
-import { decode, encodeQuickly } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
 import { deltaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
@@ -36,28 +35,39 @@ import {
   haveSameDisputes,
   haveSameMissing,
   haveSameVerdicts,
+  isSameLedger,
 } from './agreement'
 import { forgetsRemoval, problemOf } from './checks'
-import { addVoids, contactOf, keepReasons, markDirty, post, setClass, setContact, setServers } from './context'
+import {
+  contactOf,
+  disconnect,
+  keepReasons,
+  ledgerIn,
+  markDirty,
+  post,
+  setClass,
+  setContact,
+  setServers,
+  syncedOf,
+} from './context'
 import { releaseVoids } from './decide'
 import { startOver } from './direct-peers'
 import type { Confirmed } from './field-join'
-import { forcedGains, withGains } from './field-join'
-import { claimOf } from './follow'
+import { confirmedWithLedger, forcedGains, withGains } from './field-join'
+import { claimOf, claimsOf, sendRepair, stopSync } from './follow'
 import { addHolds, heldInStream, isTrusted, receiveHeld, receiveHold, repeatHolds } from './holds'
-import { limitError, limitsFor } from './incoming'
+import { decodeDelta, limitError } from './incoming'
 import type { Ledger } from './ledger'
-import { commonDots, emptyLedger, hasDots, missingAnywhere } from './ledger'
+import { commonDots, emptyLedger, hasDots, missingAnywhere, voidsOnlyIn, withVoids } from './ledger'
 import type { Body, BodyOf, Claim, Notice, Repair } from './messages'
 import { restartAuthority } from './repair'
 import type { Judging, OutboxSettings } from './settings'
-import { lacksFor, publishVoids } from './source'
-import { postInOrder, submitAll } from './submit'
+import { addAndPublishVoids, lacksFor } from './source'
+import { submitAll } from './submit'
 
 /** Sends a summary of this server's state. The sync starts when the peer's summary has arrived. */
 export function compareWith(context: StepContext, settings: OutboxSettings, name: string, isAsking = true): void {
-  const claims = { eventual: claimOf(context, settings.eventual), causal: claimOf(context, settings.causal) }
-  post(context, name, { kind: 'compare', claims, isAsking })
+  post(context, name, { kind: 'compare', claims: claimsOf(context, settings), isAsking })
 }
 
 export function receiveFromEqual(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
@@ -67,12 +77,13 @@ export function receiveFromEqual(context: StepContext, settings: OutboxSettings,
   else if (body.kind === 'held') receiveHeld(context, body)
   else if (body.kind === 'repair') receiveState({ context, settings, from, of: body.of }, body)
   else if (body.kind === 'voids') {
+    const { of, dots, reasons } = body
     keepReasons(
       context,
-      body.of,
-      body.reasons.filter(({ dots }) => !contextLeq(dots, context.outbox[body.of].ledger.voids)),
+      of,
+      reasons.filter(reason => !contextLeq(reason.dots, ledgerIn(context, of).voids)),
     )
-    if (!adoptVoids(context, settings, body.of, body.dots)) startOver(context, settings, from)
+    if (!adoptVoids(context, settings, of, dots)) startOver(context, settings, from)
   }
 }
 
@@ -83,12 +94,9 @@ export function receiveFromEqual(context: StepContext, settings: OutboxSettings,
 function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClass, voids: CausalContext): boolean {
   const { ledger, unsavedVoids } = context.outbox[of]
   const news = subtractContexts(voids, ledger.voids)
-  const { seen } = context[of].sync.replica
+  const { seen } = syncedOf(context, of)
   if (!contextsDisjoint(news, seen) || disputesIn(news).length > 0 || hasOtherForm({ seen, ledger }, news)) return false
-  if (hasDots(news)) {
-    addVoids(context, settings[of], news)
-    publishVoids(context, of, news)
-  }
+  addAndPublishVoids(context, settings[of], news)
   // The other server has saved these, and its blanks follow. They must not reach a follower before their voids.
   const savedThere = commonDots(unsavedVoids, voids)
   if (hasDots(savedThere)) {
@@ -112,29 +120,18 @@ function compare(
   if (isAsking) compareWith(context, settings, from, false)
   const isEqual = isTrusted(context, settings, from)
   const differing = classes.filter(of => !canMerge(claimOf(context, settings[of]), claims[of]))
-  const editions = classes.map(of => [context[of].sync.replica.seen, claims[of].seen].filter(hasDots).map(editionOf))
-  const isApart = editions.some(both => new Set(both).size > 1) || (differing.length > 0 && !isEqual)
-  if (isDirect && !isAsking && differing.length === 0) return
-  tellMachines(context, settings, { kind: 'disconnected', peer: from })
-  setContact(context, from, { isDirect: !isApart && differing.length === 0 })
+  const agrees = differing.length === 0
+  const editions = classes.map(of => [syncedOf(context, of).seen, claims[of].seen].filter(hasDots).map(editionOf))
+  const isApart = editions.some(both => new Set(both).size > 1) || (!agrees && !isEqual)
+  if (isDirect && !isAsking && agrees) return
+  stopSync(context, settings, from)
+  setContact(context, from, { isDirect: !isApart && agrees })
   if (isApart) {
     const reason =
       'The two servers have different histories. Let them write all fields of each other, or start one with an empty storage.'
-    context.effects.push({ kind: 'disconnect', peer: from, reason })
-  } else if (differing.length > 0) {
-    for (const of of differing) {
-      const { ledger, lacks } = claimOf(context, settings[of])
-      const bytes = encodeQuickly(settings[of].type, deltaOf(context[of].sync.replica))
-      postInOrder(context, settings, from, {
-        kind: 'repair',
-        of,
-        unverified: emptyContext(),
-        isPassedOn: false,
-        ledger,
-        lacks,
-        bytes,
-      })
-    }
+    disconnect(context, from, reason)
+  } else if (!agrees) {
+    for (const of of differing) sendRepair(context, settings, from, of, deltaOf(syncedOf(context, of)))
     submitAll(context, settings)
   } else {
     if (isEqual) for (const of of classes) adoptVoids(context, settings, of, claims[of].ledger.voids)
@@ -146,8 +143,8 @@ function compare(
 
 function receiveState(judging: Judging, { ledger, bytes }: Repair): void {
   const { context, settings, from, of } = judging
-  const version = decode(settings[of].type, bytes, limitsFor(context, settings, from, of))
-  const before = context[of].sync.replica
+  const version = decodeDelta(judging, bytes)
+  const before = syncedOf(context, of)
   const next = joinedState(context, settings, of, version, ledger)
   const problem = problemOf(judging, before, next.replica, version, false)
   if (problem !== undefined) throw limitError(problem.reason)
@@ -177,7 +174,7 @@ function joinedState(
   theirs: Ledger,
 ): Joined {
   const { type } = settings[of]
-  const ours = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
+  const ours = confirmedWithLedger(context, of)
   const offer = { delta: version, ledger: theirs, lacks: noFields }
   // Both servers must keep the same content, so the last dispute that only one of them knows decides.
   const [onlyOurs, onlyTheirs] = [disputesOnlyIn(ours.ledger, theirs), disputesOnlyIn(theirs, ours.ledger)]
@@ -196,7 +193,7 @@ function joinedState(
   return { replica, ledger: { ...ledger, voids }, reports }
 }
 
-const disputesOnlyIn = (a: Ledger, b: Ledger): readonly string[] => disputesIn(subtractContexts(a.voids, b.voids))
+const disputesOnlyIn = (a: Ledger, b: Ledger): readonly string[] => disputesIn(voidsOnlyIn(a, b))
 
 const newDispute = ({ moment }: StepContext): CausalContext =>
   rangeContext(replicaId(disputeName, lifeIn(moment)), 1, 1)
@@ -210,9 +207,9 @@ function adoptState(
   from: string,
 ): boolean {
   const { replica, ledger, reports } = next
-  const [old, before] = [context[of].sync.replica, context.outbox[of].ledger]
+  const [old, before] = [syncedOf(context, of), ledgerIn(context, of)]
   const isSame = replica.state === old.state && sameContexts(replica.seen, old.seen)
-  if (isSame && sameContexts(ledger.voids, before.voids) && haveSameMissing(ledger, before)) return false
+  if (isSame && isSameLedger(ledger, before)) return false
   // Clients of earlier releases cannot replace their data.
   const isRewritten = !haveSameDisputes(ledger.voids, before.voids)
   const repaired = joinContexts(context.outbox[of].repaired, isRewritten ? old.seen : missingAnywhere(ledger))
@@ -250,8 +247,7 @@ function receiveStreamed(
     )
   else if (!adoptVoids(context, settings, of, dots)) {
     // The marker makes this server publish its state, from which the other servers detect the dispute.
-    const { ledger: own } = context.outbox[of]
-    const marked = { ...own, voids: joinContexts(own.voids, newDispute(context)) }
-    adoptState(context, settings, of, { replica: context[of].sync.replica, ledger: marked, reports: [] }, other)
+    const marked = withVoids(ledgerIn(context, of), newDispute(context))
+    adoptState(context, settings, of, { replica: syncedOf(context, of), ledger: marked, reports: [] }, other)
   }
 }

@@ -5,25 +5,31 @@
 import type { CausalContext } from '../../clocks/causal-context'
 import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { isInitialWriter } from '../../clocks/initial-writer'
-import { mapReplicas } from '../../clocks/replica-map'
-import { hashWriter } from '../../codec/hash-writer'
 import { joinChains, latestStamp, marksWithin } from '../../replica/chain'
 import type { Delta, Replica } from '../../replica/replica'
 import { emptyDeltaLog, makeDelta, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { namedSeen } from '../../types/contract'
 import type { FieldSet } from '../field-set'
-import { hasField, unite } from '../field-set'
+import { hasField, noFields, unite } from '../field-set'
+import type { DataClass } from '../node-message'
 import type { FieldParts } from '../sync/leaf-fields'
 import { fieldsAcross, placeAlong, withPlace } from '../sync/leaf-fields'
+import { ledgerIn, type OfNode, syncedOf } from './context'
+import { hashOfState } from './entry'
 import type { Ledger } from './ledger'
-import { commonDots, hasDots, ledgerOf, missingAnywhere, missingIn } from './ledger'
+import { commonDots, filterWriters, hasDots, ledgerOf, missingAnywhere, missingIn } from './ledger'
 
 /** Confirmed state with its ledger. */
 export interface Confirmed {
   readonly replica: Replica<AnyCrdt>
   readonly ledger: Ledger
 }
+
+export const confirmedWithLedger = (node: OfNode, of: DataClass): Confirmed => ({
+  replica: syncedOf(node, of),
+  ledger: ledgerIn(node, of),
+})
 
 /** The state that a peer offers for a repair. */
 export interface Offer {
@@ -48,23 +54,18 @@ const contextsIn = ({ replica, ledger }: Confirmed, offer: Offer, field: string)
   contextIn(offer.delta.seen, offer.ledger, field),
 ]
 
-/** Like `contextsIn`, but returns undefined unless the offer has new dots in that field. */
-function contextsIfAhead(held: Confirmed, offer: Offer, field: string): Contexts | undefined {
-  if (hasField(offer.lacks, field)) return undefined
+/** Returns true if an offer has dots in a field which the version lacks there. */
+export function hasNewDots(held: Confirmed, offer: Offer, field: string): boolean {
   const [ours, theirs] = contextsIn(held, offer, field)
-  return contextLeq(theirs, ours) ? undefined : [ours, theirs]
+  return !hasField(offer.lacks, field) && !contextLeq(theirs, ours)
 }
-
-export const hasNewDots = (held: Confirmed, offer: Offer, field: string): boolean =>
-  contextsIfAhead(held, offer, field) !== undefined
 
 /** Joins each field that has new dots with its own contexts, and returns those that change. */
 export function gainsOf(type: AnyCrdt, held: Confirmed, offer: Offer): readonly Gain[] {
   const { delta } = offer
   return fieldsAcross(type, held.replica.state, delta.state).flatMap(field => {
-    const contexts = contextsIfAhead(held, offer, field.name)
-    if (contexts === undefined) return []
-    const [ours, theirs] = contexts
+    if (!hasNewDots(held, offer, field.name)) return []
+    const [ours, theirs] = contextsIn(held, offer, field.name)
     const seen = delta.names ? namedSeen(theirs) : theirs
     const next: unknown = field.type.join(field.parts[0], field.parts[1], ours, seen, null)
     return next === field.parts[0] ? [] : [{ ...field, next }]
@@ -84,20 +85,18 @@ export function forcedGains(
   let hasConflict = false
   const gains = fieldsAcross(type, held.replica.state, offer.delta.state).flatMap(field => {
     const [ours, theirs] = contextsIn(held, offer, field.name)
-    const kept: unknown = field.type.join(field.parts[0], field.parts[1], ours, theirs, null)
-    const taken: unknown = field.type.join(field.parts[1], field.parts[0], theirs, ours, null)
-    const differs = kept !== taken && hashOf(field.type, kept) !== hashOf(field.type, taken)
+    const {
+      type,
+      parts: [own, offered],
+    } = field
+    const kept: unknown = type.join(own, offered, ours, theirs, null)
+    const taken: unknown = type.join(offered, own, theirs, ours, null)
+    const differs = kept !== taken && hashOfState(type, kept) !== hashOfState(type, taken)
     hasConflict ||= differs
     const next = differs && takesTheirs ? taken : kept
-    return next === field.parts[0] ? [] : [{ ...field, next }]
+    return next === own ? [] : [{ ...field, next }]
   })
   return [gains, hasConflict]
-}
-
-function hashOf(type: AnyCrdt, state: unknown): number {
-  const writer = hashWriter(0)
-  type.write(writer, state)
-  return writer.hash()
 }
 
 /** Applies some gains. All dots of the offer count as seen, and are recorded as missing in the fields `refused`. */
@@ -115,20 +114,21 @@ export function withGains(
   // Initial content of a field that is not taken must stay unseen, so that the next edit of that field writes it again.
   const isTaken = (id: string): boolean =>
     !isInitialWriter(id) || fields.some(name => isInitialWriter(id, name) && !hasField(untaken, name))
-  const dots = mapReplicas(delta.seen, (runs, id) => (isTaken(id) ? runs : undefined))
+  const dots = filterWriters(delta.seen, isTaken)
   const seen = joinContexts(replica.seen, dots)
   const marks = marksWithin(delta.chains, delta.chains, dots)
   const chains = joinChains(replica.chains, marks, seen)
   const voids = joinContexts(ledger.voids, subtractContexts(commonDots(offer.ledger.voids, dots), replica.seen))
-  const listed = [...fields, ...ledger.missing.keys(), ...offer.ledger.missing.keys(), ...untaken.names]
-  const known = new Set([...fields, ...ledger.missing.keys()])
+  const ownFields = [...fields, ...ledger.missing.keys()]
+  const listed = [...ownFields, ...offer.ledger.missing.keys(), ...untaken.names]
+  const known = new Set(ownFields)
   const missingOf = (field: string | undefined): CausalContext => {
     const ours = contextIn(replica.seen, ledger, field)
-    const isLeftOut = field === undefined ? untaken.isInverse : hasField(untaken, field)
-    const isHidden = field === undefined ? offer.lacks.isInverse : hasField(offer.lacks, field)
-    const theirs = isLeftOut ? (isHidden && offer.complete) || emptyContext() : contextIn(dots, offer.ledger, field)
+    const isIn = (set: FieldSet): boolean => (field === undefined ? set.isInverse : hasField(set, field))
+    const complete = (isIn(offer.lacks) && offer.complete) || emptyContext()
+    const theirs = isIn(untaken) ? complete : contextIn(dots, offer.ledger, field)
     const lacking = subtractContexts(seen, joinContexts(ours, theirs))
-    return mapReplicas(lacking, (runs, id) => (isInitialWriter(id) ? undefined : runs))
+    return filterWriters(lacking, id => !isInitialWriter(id))
   }
   // A sender must not be able to fill the ledger with invented field names.
   const names = listed.filter((name, at) => known.has(name) || at < fieldsListedMax)
@@ -165,3 +165,6 @@ function withoutRemovals(
 }
 
 const fieldsListedMax = 4096
+
+export const withAllGains = (type: AnyCrdt, held: Confirmed, offer: Offer): Confirmed =>
+  withGains(type, held, offer, gainsOf(type, held, offer), noFields)

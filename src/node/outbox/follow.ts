@@ -12,7 +12,8 @@ import {
   sameContexts,
   subtractContexts,
 } from '../../clocks/causal-context'
-import { type Replica, replica } from '../../replica/replica'
+import { encodeQuickly } from '../../replica/encode'
+import { type Delta, type Replica, replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { noFields } from '../field-set'
 import { votersOf } from '../members'
@@ -25,11 +26,17 @@ import { setLacks } from '../replicated/lacks'
 import { tellMachines } from '../replicated/part'
 import { lacksOf } from '../replicated/partial-state'
 import {
+  byClass,
   contactOf,
   followerOf,
+  isAuthorityPeer,
+  isFollowerPeer,
   isServer,
+  isUpstream,
   keepReasons,
+  ledgerIn,
   markDirty,
+  peerNames,
   post,
   publishedLedger,
   raiseContacted,
@@ -37,9 +44,11 @@ import {
   setContact,
   setFollower,
   setOutbox,
+  syncedOf,
 } from './context'
-import { emptyLedger, hasDots, hasRewrite, type Ledger, missingAnywhere } from './ledger'
-import type { BodyOf, Claim, Verdict } from './messages'
+import { emptyLedger, hasDots, hasMissing, hasRewrite, type Ledger, voidsOnlyIn } from './ledger'
+import type { BodyOf, ByClass, Claim, Repair, Verdict } from './messages'
+import { standingDots } from './pages'
 import type { OutboxSettings } from './settings'
 import { newLink } from './state'
 import { postInOrder } from './submit'
@@ -61,37 +70,47 @@ export function replaceConfirmed(context: StepContext, settings: ClassSettings, 
   write(context, settings)
 }
 
+/** Stops anti-entropy with a peer. */
+export function stopSync(context: StepContext, settings: OutboxSettings, peer: string): void {
+  tellMachines(context, settings, { kind: 'disconnected', peer })
+}
+
 /** Ends a follower's sync with a peer in both directions. Its entries will be sent again. */
 export function endLink(context: StepContext, settings: OutboxSettings, name: string): void {
   const contact = contactOf(context, name)
-  const { source, isSink, hello } = contact
+  const { source, isSink } = contact
   // An authority that is the upstream gets the next `follow` instead.
-  if (source !== undefined && (hello?.role === 'follower' || name !== context.outbox.upstream))
+  if (source !== undefined && (isFollowerPeer(contact) || !isUpstream(context, name)))
     post(context, name, { kind: 'unfollow' })
   if (isSink) post(context, name, { kind: 'again' })
-  if (source !== undefined || isSink) tellMachines(context, settings, { kind: 'disconnected', peer: name })
-  const restarted = (of: DataClass) => ({
+  if (source !== undefined || isSink) stopSync(context, settings, name)
+  const links = byClass(of => ({
     ...contact[of],
     next: undefined,
     isSplit: false,
     awaits: newLink.awaits,
     accepted: emptyContext(),
-  })
+  }))
   setContact(context, name, {
     source: undefined,
     isSink: false,
     queue: [],
-    eventual: restarted('eventual'),
-    causal: restarted('causal'),
+    ...links,
   })
 }
 
 export function endLinks(context: StepContext, settings: OutboxSettings): void {
-  for (const name of context.outbox.contacts.keys()) endLink(context, settings, name)
+  for (const name of peerNames(context)) endLink(context, settings, name)
 }
 
-/** Gives up the resets in progress. All links must be ended. */
-export function cancelResets(context: StepContext, settings: OutboxSettings): void {
+export function setUpstream(context: StepContext, settings: OutboxSettings, upstream: string | undefined): void {
+  endLinksAndResets(context, settings)
+  setOutbox(context, { upstream })
+}
+
+/** Ends all links, and gives up the resets in progress. */
+export function endLinksAndResets(context: StepContext, settings: OutboxSettings): void {
+  endLinks(context, settings)
   for (const of of classes) {
     const { reset } = followerOf(context, of)
     if (reset === undefined) continue
@@ -104,38 +123,61 @@ export function claimOf(context: StepContext, settings: ClassSettings): Claim {
   const { follower } = context.outbox[settings.of]
   if (follower?.reset !== undefined) return { seen: emptyContext(), ledger: emptyLedger, lacks: noFields }
   return {
-    seen: context[settings.of].sync.replica.seen,
+    seen: syncedOf(context, settings.of).seen,
     ledger: publishedLedger(context, settings.of),
     lacks: lacksOf(context, settings),
   }
 }
 
+export const claimsOf = (context: StepContext, settings: OutboxSettings): ByClass<Claim> =>
+  byClass(of => claimOf(context, settings[of]))
+
+/** Sends a peer confirmed changes that it lacks. */
+export function sendRepair(
+  context: StepContext,
+  settings: OutboxSettings,
+  to: string,
+  of: DataClass,
+  delta: Delta<AnyCrdt>,
+  options?: Partial<Pick<Repair, 'unverified' | 'isPassedOn'>>,
+): void {
+  const { ledger, lacks } = claimOf(context, settings[of])
+  const bytes = encodeQuickly(settings[of].type, delta)
+  postInOrder(context, settings, to, {
+    kind: 'repair',
+    of,
+    unverified: emptyContext(),
+    isPassedOn: false,
+    ledger,
+    lacks,
+    bytes,
+    ...options,
+  })
+}
+
 /** Asks a peer for confirmed state. For the upstream, all links must be ended. */
 export function follow(context: StepContext, settings: OutboxSettings, name: string, hasRepaired = false): void {
-  const { upstream, isServing } = context.outbox
+  const { isServing } = context.outbox
   const contact = contactOf(context, name)
   // Start a new sync session, so that the upstream cannot mistake queued messages for submits. The first session of a
   // client without other peers is still unused.
-  if (name === upstream && (isServing || context.outbox.round > 0))
+  if (isUpstream(context, name) && (isServing || context.outbox.round > 0))
     for (const of of classes) {
-      const { replica: confirmed } = context[of].sync
+      const confirmed = syncedOf(context, of)
       const { reset } = followerOf(context, of)
       restartMachine(context, settings[of], reset ? replica(settings[of].type, confirmed.id) : confirmed)
       setFollower(context, of, { durable: emptyContext() })
     }
   const round = context.outbox.round + 1
   // The usual answer is `open`, so the handshake does not wait for it.
-  const isGreeted = name === upstream && contact.hello?.role === 'authority' && !hasRepaired
+  const isGreeted = isUpstream(context, name) && isAuthorityPeer(contact) && !hasRepaired
   setOutbox(context, { round })
   setContact(context, name, { source: { round, isOpen: false, isGreeted } })
   postInOrder(context, settings, name, {
     kind: 'follow',
     round,
-    sessions: {
-      eventual: isGreeted ? greeting(context, settings.eventual, name) : 0,
-      causal: isGreeted ? greeting(context, settings.causal, name) : 0,
-    },
-    claims: { eventual: claimOf(context, settings.eventual), causal: claimOf(context, settings.causal) },
+    sessions: byClass(of => (isGreeted ? greeting(context, settings[of], name) : 0)),
+    claims: claimsOf(context, settings),
     ...(isServing ? settings.serving().termsOf(context, settings, name) : { isMutual: false, canReset: true }),
     hasRepaired,
   })
@@ -184,10 +226,10 @@ export function receiveAnswer(
   if (source?.round !== answer.round || source.isOpen) return
   const { verdicts } = answer
   if (classes.some(of => verdicts[of].action !== 'open')) {
-    if (from === context.outbox.upstream) settings.settling().repairOrReset(context, settings, from, verdicts)
+    if (isUpstream(context, from)) settings.settling().repairOrReset(context, settings, from, verdicts)
     return
   }
-  if (from !== context.outbox.upstream) {
+  if (!isUpstream(context, from)) {
     settings.serving().openMutual(context, settings, from, verdicts)
     return
   }
@@ -222,19 +264,13 @@ function openClass(context: StepContext, settings: OutboxSettings, of: DataClass
 
 /** Replaces the ledger by a compatible one, and rebases the outbox if that rejects any of its entries. */
 export function adoptLedger(context: StepContext, settings: OutboxSettings, of: DataClass, ledger: Ledger): void {
-  const before = context.outbox[of].ledger
-  if (
-    sameContexts(ledger.voids, before.voids) &&
-    !hasDots(missingAnywhere(ledger)) &&
-    !hasDots(missingAnywhere(before))
-  )
-    return
+  const before = ledgerIn(context, of)
+  if (sameContexts(ledger.voids, before.voids) && !hasMissing(ledger) && !hasMissing(before)) return
   setClass(context, of, { ledger })
   markDirty(context, settings[of], true)
   const { outbox, hasPending } = followerOf(context, of)
-  if (!contextsDisjoint(subtractContexts(outbox.dots, outbox.voids), ledger.voids))
-    settings.settling().settleOutbox(context, settings, of)
-  const news = subtractContexts(ledger.voids, before.voids)
+  if (!contextsDisjoint(standingDots(outbox), ledger.voids)) settings.settling().settleOutbox(context, settings, of)
+  const news = voidsOnlyIn(ledger, before)
   if (hasPending && hasRewrite(news)) setFollower(context, of, { isExact: false })
   if (hasDots(news) && context.outbox.isServing) settings.serving().publishVoids(context, of, news)
 }

@@ -15,11 +15,28 @@ import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { permissionProblem } from './checks'
-import { contactOf, isEqualServer, markDirty, post, setLink, setOutbox, setServers, startTimer } from './context'
+import {
+  allContacts,
+  contactOf,
+  findContact,
+  isAuthority,
+  isConnected,
+  isEqualServer,
+  markDirty,
+  peerNames,
+  post,
+  serversOf,
+  setLink,
+  setOutbox,
+  setServers,
+  startTimer,
+  syncedOf,
+  warn,
+} from './context'
 import type { Entry } from './entry'
 import { dotsOf } from './entry'
 import { limitError } from './incoming'
-import { commonDots } from './ledger'
+import { commonDots, unionOf } from './ledger'
 import type { Held, Hold } from './messages'
 import { otherVoters } from './saved-reports'
 import type { Judging, OutboxSettings } from './settings'
@@ -32,11 +49,13 @@ const stream = ''
 const patienceMs = 2000
 const warnMs = 10_000
 
+export const nowMs = ({ moment }: StepContext): number => moment.monotonicMs
+
 const equalsOf = (context: StepContext, settings: OutboxSettings): readonly string[] =>
-  [...context.outbox.contacts.keys()].filter(name => isTrusted(context, settings, name))
+  peerNames(context).filter(name => isTrusted(context, settings, name))
 
 export function hasEqualServers(context: StepContext, settings: OutboxSettings): boolean {
-  return settings.options.isRelayed || otherVoters(context).length > 0 || equalsOf(context, settings).length > 0
+  return requiredOf(context, settings).length > 0 || equalsOf(context, settings).length > 0
 }
 
 /** Returns true for an equal server that may send voids and holds: it may read and write all fields. */
@@ -53,25 +72,25 @@ export function isTrusted(context: StepContext, settings: OutboxSettings, from: 
 /** Starts a round for the entries of a follower, and ignores its further submits until they are decided. */
 export function askForHolds({ context, settings, from, of }: Judging, entries: readonly Entry[]): void {
   const round = context.outbox.round + 1
-  const { seen } = context[of].sync.replica
+  const { seen } = syncedOf(context, of)
   // An insertion is void without its neighbor. So if another server has that, it must arrive first.
   const heldFor = ({ delta }: Entry): CausalContext =>
     authoredDots(joinContexts(dotsOf(delta), subtractContexts(neighborsOf(settings[of].type, delta.state), seen)))
-  const dots = entries.map(heldFor).reduce(joinContexts, emptyContext())
+  const dots = unionOf(entries, heldFor)
   const asked = equalsOf(context, settings)
   const next = {
     from,
     entries,
     dots,
     round,
-    sinceMs: context.moment.monotonicMs,
+    sinceMs: nowMs(context),
     asked,
     answered: [],
     needs: emptyContext(),
   }
   setOutbox(context, { round })
   setLink(context, from, of, { isBlocked: true, round })
-  setServers(context, of, { waiting: [...context.outbox[of].servers.waiting, next] })
+  setServers(context, of, { waiting: [...serversOf(context, of).waiting, next] })
   sendHold(context, settings, of, next)
 }
 
@@ -86,13 +105,11 @@ function sendHold(context: StepContext, settings: OutboxSettings, of: DataClass,
  */
 export function repeatHolds(context: StepContext, settings: OutboxSettings): void {
   for (const of of classes) {
-    const { waiting } = context.outbox[of].servers
+    const { waiting } = serversOf(context, of)
     for (const each of waiting) sendHold(context, settings, of, each)
-    const late = waiting.filter(each => !each.isReported && context.moment.monotonicMs >= each.sinceMs + warnMs)
+    const late = waiting.filter(each => !each.isReported && nowMs(context) >= each.sinceMs + warnMs)
     if (late.length === 0) continue
-    setServers(context, of, {
-      waiting: waiting.map(each => (late.includes(each) ? { ...each, isReported: true } : each)),
-    })
+    updateWaiting(context, of, each => (late.includes(each) ? { ...each, isReported: true } : each))
     for (const each of late) warnOfWait(context, settings, each)
   }
 }
@@ -100,8 +117,10 @@ export function repeatHolds(context: StepContext, settings: OutboxSettings): voi
 function warnOfWait(context: StepContext, settings: OutboxSettings, { from, answered }: Waiting): void {
   const names = requiredOf(context, settings).filter(name => !answered.includes(name))
   const silent = names.map(name => (name === stream ? 'the relay engine' : show(name))).join(', ') || 'another server'
-  const text = `Store: changes of ${show(from)} wait for ${silent}. To reject a change, all members must be reachable, run this release, and may read and write all fields.`
-  context.effects.push({ kind: 'warning', text })
+  warn(
+    context,
+    `Store: changes of ${show(from)} wait for ${silent}. To reject a change, all members must be reachable, run this release, and may read and write all fields.`,
+  )
 }
 
 /** Returns the servers whose answers are awaited without a timeout. */
@@ -111,8 +130,8 @@ const requiredOf = (context: StepContext, { options }: OutboxSettings): readonly
 ]
 
 export function addHolds(context: StepContext, settings: OutboxSettings, of: DataClass, dots: CausalContext): void {
-  const { holds: before } = context.outbox[of].servers
-  const holds = subtractContexts(joinContexts(before, dots), context[of].sync.replica.seen)
+  const { holds: before } = serversOf(context, of)
+  const holds = subtractContexts(joinContexts(before, dots), syncedOf(context, of).seen)
   if (contextLeq(holds, before)) return
   if (countReplicas(holds) > settings.limits.writersMax)
     throw limitError('The holds name more writers than limits.writersMax.')
@@ -129,7 +148,7 @@ export function receiveHold(context: StepContext, settings: OutboxSettings, from
   const asked = [...hold.asked, ...others]
   for (const name of others) post(context, name, { ...hold, path: [...path, context.self], asked })
   addHolds(context, settings, of, dots)
-  const { waiting, asked: before } = context.outbox[of].servers
+  const { waiting, asked: before } = serversOf(context, of)
   setServers(context, of, {
     asked: [...before.filter(each => each.round !== round || each.path[0] !== origin), { ...hold, asked }],
   })
@@ -144,7 +163,7 @@ export function receiveHeld(context: StepContext, held: Held): void {
   const path = held.path.slice(0, -1)
   const next = path.at(-1)
   if (next !== undefined) {
-    if (context.outbox.contacts.has(next)) post(context, next, { ...held, path })
+    if (isConnected(context, next)) post(context, next, { ...held, path })
     return
   }
   const answered = (each: Waiting): Waiting => ({
@@ -153,21 +172,20 @@ export function receiveHeld(context: StepContext, held: Held): void {
     answered: [...new Set([...each.answered, by])],
     needs: joinContexts(each.needs, commonDots(dots, each.dots)),
   })
-  setServers(context, of, {
-    waiting: context.outbox[of].servers.waiting.map(each => (each.round === round ? answered(each) : each)),
-  })
+  updateWaiting(context, of, each => (each.round === round ? answered(each) : each))
 }
 
 /** Records that the readers of the relay's stream have had time to save the holds up to a round. */
 export function heldInStream(context: StepContext, of: DataClass, round: number): void {
-  const { waiting } = context.outbox[of].servers
-  setServers(context, of, {
-    waiting: waiting.map(each => (each.round <= round ? { ...each, answered: [...each.answered, stream] } : each)),
-  })
+  updateWaiting(context, of, each => (each.round <= round ? { ...each, answered: [...each.answered, stream] } : each))
 }
 
-const isCurrent = ({ outbox }: StepContext, of: DataClass, { from, round }: Waiting): boolean =>
-  outbox.role === 'authority' && outbox.contacts.get(from)?.[of].round === round
+function updateWaiting(context: StepContext, of: DataClass, update: (each: Waiting) => Waiting): void {
+  setServers(context, of, { waiting: serversOf(context, of).waiting.map(update) })
+}
+
+const isCurrent = (context: StepContext, of: DataClass, { from, round }: Waiting): boolean =>
+  isAuthority(context) && findContact(context, from)?.[of].round === round
 
 /**
  * Decides about entries whose holds are all granted, or grants a hold that is saved. Returns false if there is nothing
@@ -179,7 +197,7 @@ export function advanceHolds(
   of: DataClass,
   decide: (judging: Judging, held: Waiting) => void,
 ): boolean {
-  const { waiting, asked } = context.outbox[of].servers
+  const { waiting, asked } = serversOf(context, of)
   const ended = waiting.find(each => !isCurrent(context, of, each) || isHeld(context, settings, of, each))
   if (ended !== undefined) {
     setServers(context, of, { waiting: waiting.filter(each => each !== ended) })
@@ -190,8 +208,8 @@ export function advanceHolds(
   if (hold === undefined) return false
   setServers(context, of, { asked: asked.filter(each => each !== hold) })
   const to = hold.path.at(-1) as string
-  const dots = commonDots(hold.dots, context[of].sync.replica.seen)
-  if (context.outbox.contacts.has(to)) post(context, to, { ...hold, kind: 'held', by: context.self, dots })
+  const dots = commonDots(hold.dots, syncedOf(context, of).seen)
+  if (isConnected(context, to)) post(context, to, { ...hold, kind: 'held', by: context.self, dots })
   return true
 }
 
@@ -201,11 +219,11 @@ function isHeld(
   of: DataClass,
   { asked, answered, needs, sinceMs }: Waiting,
 ): boolean {
-  const isLate = context.moment.monotonicMs >= sinceMs + patienceMs
+  const isLate = nowMs(context) >= sinceMs + patienceMs
   const names = [...requiredOf(context, settings), ...(isLate ? [] : asked)]
   return (
     names.every(name => name === context.self || answered.includes(name)) &&
-    contextLeq(needs, context[of].sync.replica.seen)
+    contextLeq(needs, syncedOf(context, of).seen)
   )
 }
 
@@ -213,11 +231,8 @@ function isHeld(
 function canAnswerHold(context: StepContext, settings: OutboxSettings, { of, dots, path }: Hold): boolean {
   const { servers, disk, unsavedVoids } = context.outbox[of]
   const overlaps = (other: CausalContext): boolean => !contextsDisjoint(dots, other)
-  const isSaved =
-    settings[of].isVolatile || contextLeq(subtractContexts(dots, context[of].sync.replica.seen), disk.holds)
+  const isSaved = settings[of].isVolatile || contextLeq(subtractContexts(dots, syncedOf(context, of).seen), disk.holds)
   const goesFirst = context.self < (path[0] as string) && servers.waiting.some(each => overlaps(each.dots))
   if (!isSaved || goesFirst || overlaps(unsavedVoids)) return false
-  return ![...context.outbox.contacts.values()].some(contact =>
-    contact[of].parked?.changes.some(({ delta }) => overlaps(dotsOf(delta))),
-  )
+  return !allContacts(context).some(contact => contact[of].parked?.changes.some(({ delta }) => overlaps(dotsOf(delta))))
 }

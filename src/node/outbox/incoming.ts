@@ -2,26 +2,30 @@
  * Decodes what a follower sends, within this store's limits, and refuses forgeries.
  */
 
+import type { CausalContext } from '../../clocks/causal-context'
+import { countReplicas } from '../../clocks/replica-map'
+import { concatBytes } from '../../codec/byte-values'
 import { DecodeError } from '../../codec/decode-error'
 import type { Limits } from '../../codec/format'
+import { decode } from '../../replica/encode'
 import type { Delta, Replica } from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'
-import type { DataClass } from '../node-message'
+import { classes } from '../node-message'
 import type { StepContext } from '../part'
-import { memoryFor } from '../replicated/memory-limits'
+import { elsewhere, memoryFor, sizeProblem } from '../replicated/memory-limits'
 import { schemasOf, versionOfPeer } from '../schema/state'
 import { limitsOf } from '../sync/decode-limit'
 import { readBlobs } from '../wire/blobs'
-import { contactOf, setContact } from './context'
-import { decodeEntries, type Entry } from './entry'
-import { readBody } from './message-codec'
-import type { Body, BodyOf } from './messages'
-import type { OutboxSettings } from './settings'
+import { contactOf, post, setContact, setLink } from './context'
+import { decodeEntries, dotsOf, type Entry } from './entry'
+import { outboxBody } from './message-codec'
+import type { Body, BodyOf, Reason } from './messages'
+import type { Judging, OutboxSettings } from './settings'
 import { refuseFork } from './shown'
 
 /** A long message arrives in chunks, so only the memory that it takes is limited. */
-export function limitsFor(context: StepContext, settings: OutboxSettings, from: string, of: DataClass): Limits {
+export function limitsFor({ context, settings, from, of }: Judging): Limits {
   const { room } = memoryFor(settings.limits, context, of, settings[of].type, versionOfPeer(context, from))
   const limits = { ...settings.decodeLimits, sizeMax: room.bytes }
   return limitsOf({ limits, room, schemas: schemasOf(context, from) })
@@ -44,19 +48,10 @@ export function receiveChunk(
   // The transport may reuse its buffer.
   const chunks = [...before, bytes.slice()]
   const size = chunks.reduce((sum, { length }) => sum + length + chunkOverhead, 0)
-  const sizeMax = Math.max(
-    ...(['eventual', 'causal'] as const).map(of => limitsFor(context, settings, from, of).sizeMax ?? 0),
-  )
+  const sizeMax = Math.max(...classes.map(of => limitsFor({ context, settings, from, of }).sizeMax ?? 0))
   if (size > sizeMax) throw new DecodeError('limit', 0, `a change of at most ${sizeMax} bytes (limits)`, 'more')
   setContact(context, from, { chunks: isLast ? [] : chunks })
-  if (!isLast) return undefined
-  const all = new Uint8Array(size - chunks.length * chunkOverhead)
-  let at = 0
-  for (const chunk of chunks) {
-    all.set(chunk, at)
-    at += chunk.length
-  }
-  return readBlobs(all, { sizeMax }, readBody)
+  return isLast ? readBlobs(concatBytes(chunks), { sizeMax }, outboxBody.read) : undefined
 }
 
 /** Each chunk counts for this much more, so that a peer cannot send millions of tiny ones. */
@@ -83,8 +78,45 @@ export function limitError(problem: string): DecodeError {
 }
 
 /** Decodes the entries of a submit that is no join. It is a list of parts, so that pages travel as they are stored. */
-export function submittedEntries(type: AnyCrdt, bytes: Uint8Array, limits: Limits): readonly Entry[] {
-  return readBlobs(bytes, { sizeMax: limits.sizeMax ?? Number.POSITIVE_INFINITY }, from =>
-    from.head.list(() => from.blob()),
-  ).flatMap(part => decodeEntries(type, part, limits))
+export function submittedEntries(judging: Judging, bytes: Uint8Array): readonly Entry[] {
+  const limits = limitsFor(judging)
+  const parts = readBlobs(bytes, { sizeMax: limits.sizeMax ?? Infinity }, from => from.head.list(from.blob))
+  return parts.flatMap(part => decodeEntries(typeOf(judging), part, limits))
 }
+
+export const typeOf = ({ settings, of }: Judging): AnyCrdt => settings[of].type
+
+export const decodeDelta = (judging: Judging, bytes: Uint8Array): Delta<AnyCrdt> =>
+  decode(typeOf(judging), bytes, limitsFor(judging))
+
+/** Returns the dots of a submitted entry. Throws `DecodeError` unless they have exactly one writer. */
+export function checkedDots({ delta }: Entry): CausalContext {
+  const dots = dotsOf(delta)
+  if (countReplicas(dots) !== 1) throw new DecodeError('malformed', 0, 'a change of one writer', dots.ids.length)
+  return dots
+}
+
+/** Returns the reason if a change exceeds the size limits. */
+export function growthProblem(
+  { context, settings, of }: Judging,
+  before: Replica<AnyCrdt>,
+  after: Replica<AnyCrdt>,
+  delta: Delta<AnyCrdt>,
+  limits = settings.limits,
+): string | undefined {
+  return sizeProblem(limits, { type: settings[of].type, before, after, delta, elsewhere: elsewhere(context, of) })
+}
+
+/** Ignores the sender's submits until it restarts them, which `body` asks it to do. */
+function blockSender({ context, from, of }: Omit<Judging, 'settings'>, body: Body): void {
+  setLink(context, from, of, { isBlocked: true, resend: 'asked' })
+  post(context, from, body)
+}
+
+/** Asks the sender to resubmit its entries one by one. */
+export const askAgain = (sender: Omit<Judging, 'settings'>): void =>
+  blockSender(sender, { kind: 'resend', of: sender.of, isSplit: true })
+
+/** Refuses entries without recording a rejection, so that another sender can still get them accepted. */
+export const sendDrop = (sender: Judging, reason: Reason): void =>
+  blockSender(sender, { kind: 'drop', of: sender.of, reason })

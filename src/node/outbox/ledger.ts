@@ -13,7 +13,8 @@ import {
   sameContexts,
   subtractContexts,
 } from '../../clocks/causal-context'
-import { countReplicas } from '../../clocks/replica-map'
+import type { ReplicaId } from '../../clocks/replica-id'
+import { countReplicas, mapReplicas } from '../../clocks/replica-map'
 import type { ByteReader } from '../../codec/byte-reader'
 import type { ByteWriter } from '../../codec/byte-writer'
 import { readContext, writeContext } from '../../codec/replica-map'
@@ -40,6 +41,22 @@ export const hasDots = (dots: CausalContext): boolean => countReplicas(dots) > 0
 export const commonDots = (a: CausalContext, b: CausalContext): CausalContext =>
   contextsDisjoint(a, b) ? emptyContext() : subtractContexts(a, subtractContexts(a, b))
 
+export function unionOf<Item>(items: Iterable<Item>, dotsOf: (item: Item) => CausalContext): CausalContext {
+  let all = emptyContext()
+  for (const item of items) all = joinContexts(all, dotsOf(item))
+  return all
+}
+
+export const filterWriters = (dots: CausalContext, isKept: (id: ReplicaId) => boolean): CausalContext =>
+  mapReplicas(dots, (runs, id) => (isKept(id) ? runs : undefined))
+
+export const withVoids = (ledger: Ledger, voids: CausalContext): Ledger => ({
+  ...ledger,
+  voids: joinContexts(ledger.voids, voids),
+})
+
+export const voidsOnlyIn = (a: Ledger, b: Ledger): CausalContext => subtractContexts(a.voids, b.voids)
+
 /** Returns the dots that a field lacks. Undefined stands for the fields that no ledger lists. */
 export function missingIn({ missing, missingElsewhere }: Ledger, field: string | undefined): CausalContext {
   return (field === undefined ? undefined : missing.get(field)) ?? missingElsewhere
@@ -49,6 +66,8 @@ export function missingIn({ missing, missingElsewhere }: Ledger, field: string |
 export const missingAnywhere: (ledger: Ledger) => CausalContext = /* @__PURE__ */ memoByIdentity((ledger: Ledger) =>
   [...ledger.missing.values()].reduce(joinContexts, ledger.missingElsewhere),
 )
+
+export const hasMissing = (ledger: Ledger): boolean => hasDots(missingAnywhere(ledger))
 
 /** Builds a ledger from the missing dots of some fields, and of all unlisted ones. */
 export function ledgerOf(

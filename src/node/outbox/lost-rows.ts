@@ -3,10 +3,25 @@
  * later.
  */
 
+import { contextLeq, contextsDisjoint } from '../../clocks/causal-context'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { note } from '../effects'
+import { noFields } from '../field-set'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { markedMaps } from '../rows/markers'
-import { setLink, setServers, startTimer } from './context'
+import type { Rejection } from '../sync/rejection'
+import { missingCause, problemOf, safeBlank, withFittingStamps } from './checks'
+import { findContact, serversOf, setLink, setServers, startTimer } from './context'
+import { dotsOf, type Entry } from './entry'
+import { type Confirmed, confirmedWithLedger, withAllGains } from './field-join'
+import { nowMs } from './holds'
+import { askAgain, sendDrop, typeOf } from './incoming'
+import { emptyLedger } from './ledger'
+import { joinOf } from './pages'
+import { isDecided, replicaWithout } from './pending'
+import { adoptRepair, otherVerdicts } from './repair'
 import type { Judging } from './settings'
 import { lacksFor } from './source'
 
@@ -18,27 +33,106 @@ const patienceMs = 30_000
  * reconnect later. The sender then resubmits the entry.
  */
 export function awaitsAuthor({ context, settings, from, of }: Judging): boolean {
-  const { monotonicMs } = context.moment
-  const { untilMs = monotonicMs + patienceMs, senders = [] } = context.outbox[of].servers.forAuthors ?? {}
-  if (untilMs <= monotonicMs || markedMaps(lacksFor(context, settings[of], from), of).length === 0) return false
+  const now = nowMs(context)
+  const { untilMs = now + patienceMs, senders = [] } = serversOf(context, of).forAuthors ?? {}
+  if (untilMs <= now || markedMaps(lacksFor(context, settings[of], from), of).length === 0) return false
   setServers(context, of, { forAuthors: { untilMs, senders: [...new Set([...senders, from])] } })
   setLink(context, from, of, { isBlocked: true })
-  startTimer(context, 'authors', untilMs - monotonicMs)
+  startTimer(context, 'authors', untilMs - now)
   return true
 }
 
 /** Asks the senders whose wait has timed out to resubmit. */
-export function stopAwaitingAuthors(context: StepContext, askAgain: (link: Omit<Judging, 'settings'>) => void): void {
+export function stopAwaitingAuthors(context: StepContext): void {
   for (const of of classes) {
-    const { untilMs = 0, senders = [] } = context.outbox[of].servers.forAuthors ?? {}
-    const leftMs = untilMs - context.moment.monotonicMs
+    const { untilMs = 0, senders = [] } = serversOf(context, of).forAuthors ?? {}
+    const leftMs = untilMs - nowMs(context)
     if (leftMs > 0) startTimer(context, 'authors', leftMs)
     if (leftMs > 0 || senders.length === 0) continue
     setServers(context, of, { forAuthors: { untilMs, senders: [] } })
     for (const from of senders) {
-      const contact = context.outbox.contacts.get(from)
+      const contact = findContact(context, from)
       const isWaiting = contact?.isSink && contact[of].isBlocked && !(contact[of].parked ?? contact[of].round)
       if (isWaiting) askAgain({ context, from, of })
     }
   }
+}
+
+/**
+ * Restores the fields that lack the first entries. The sender follows again afterwards, or drops an entry that is not
+ * allowed.
+ */
+export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
+  const { context, of } = judging
+  const type = typeOf(judging)
+  const before = confirmedWithLedger(context, of)
+  const end = entries.findIndex(
+    ({ delta, isVoid }) =>
+      !contextLeq(dotsOf(delta), before.replica.seen) ||
+      (!isVoid && !contextsDisjoint(dotsOf(delta), before.ledger.voids)),
+  )
+  const lost = end < 0 ? entries : entries.slice(0, end)
+  let held = before
+  for (let at = 0; at < lost.length; at++) {
+    const entry = lost[at] as Entry
+    if (isDecided(type, held.replica.seen, held.ledger, entry.delta)) continue
+    const alone = filled(judging, held, entry)
+    if ('replica' in alone) held = alone
+    else if (held !== before) break
+    else {
+      const together = filledTogether(judging, held, lost.slice(at))
+      if (together === undefined) {
+        sendDrop(judging, { dots: dotsOf(entry.delta), ...alone })
+        return
+      }
+      held = together
+    }
+  }
+  note(context, 'missing fields filled')
+  adoptRepair(judging, before, held)
+}
+
+/** Returns a version with the content of a lost change, or the reason why the sender may not restore it. */
+function filled(
+  judging: Judging,
+  held: Confirmed,
+  { delta, isVoid, isVetoed }: Pick<Entry, 'delta' | 'isVoid' | 'isVetoed'>,
+): Confirmed | Rejection {
+  const type = typeOf(judging)
+  // Later insertions may be anchored to the tombstones of a lost blank, so restoring one needs no permission.
+  const isBlank = contextLeq(dotsOf(delta), held.ledger.voids)
+  // The sender has altered a void or vetoed entry since it was accepted.
+  if (judging.settings.options.isRelayed || ((isVoid || isVetoed) && !isBlank))
+    return { reason: otherVerdicts, data: [] }
+  const fitting = withFittingStamps(judging, held.replica, delta)
+  const offer = { delta: isBlank ? blankFor(judging, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
+  const next = withAllGains(type, held, offer)
+  if (isBlank) return next
+  return (
+    problemOf(judging, held.replica, next.replica, delta, false) ??
+    missingCause(type, held.ledger, delta, next.replica) ??
+    next
+  )
+}
+
+/**
+ * Restores an allowed run of entries before the first blank, or returns undefined. The server may have accepted such a
+ * run, although its first entry is forbidden alone. It tries all of them, and then only the short runs, because each
+ * check costs a join.
+ */
+function filledTogether(judging: Judging, held: Confirmed, entries: readonly Entry[]): Confirmed | undefined {
+  const type = typeOf(judging)
+  const open = entries.filter(({ delta }) => !isDecided(type, held.replica.seen, held.ledger, delta))
+  const end = open.findIndex(({ isVoid, isVetoed }) => isVoid || isVetoed)
+  for (let count = end < 0 ? open.length : end; count > 1; count = Math.min(count - 1, shortRunMax)) {
+    const next = filled(judging, held, { delta: joinOf(type, open.slice(0, count)), isVoid: false })
+    if ('replica' in next) return next
+  }
+  return undefined
+}
+
+const shortRunMax = 8
+
+function blankFor(judging: Judging, { replica }: Confirmed, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  return safeBlank(judging, replicaWithout(replica, dotsOf(delta)), delta).delta
 }

@@ -5,11 +5,11 @@
 import { type FieldSet, fieldSet } from '../field-set'
 import { classes } from '../node-message'
 import type { MessageCodec } from '../part'
-import { type BlobReader, type BlobWriter, readFlag, readText } from '../wire/blobs'
+import { readFlag, readText } from '../wire/blobs'
 import { bytes, type Format, type Formats, flag, listOf, number, oneOf, recordOf } from '../wire/formats'
 import { dots } from '../wire/sync-codec'
 import { type Ledger, readLedger, writeLedger } from './ledger'
-import type { Body, BodyOf, ByClass, Claim, Hello, OutboxMessage, Reason, SavedBy, Verdict } from './messages'
+import type { Body, ByClass, Claim, Hello, OutboxMessage, Reason, SavedBy, Verdict } from './messages'
 
 const text: Format<string> = {
   write: (to, value) => to.head.value(value.slice(0, 1024).replace(/\p{Cs}/gu, '\ufffd')),
@@ -38,10 +38,36 @@ export const reasons: Format<readonly Reason[]> = /* @__PURE__ */ listOf(reason)
 const claims = /* @__PURE__ */ byClass(/* @__PURE__ */ recordOf<Claim>({ seen: dots, ledger, lacks }))
 const hold = { of, round: number, dots, path: texts, asked: texts }
 
-type BodyFormats = { readonly [Kind in Body['kind']]: Formats<Omit<BodyOf<Kind>, 'kind'>> }
+type BodyFormats<Of extends { readonly kind: string }> = {
+  readonly [Each in Of as Each['kind']]: Formats<Omit<Each, 'kind'>>
+}
+
+/**
+ * Encodes a message as the position of its kind in `formats`, followed by its members. Reading throws `DecodeError`,
+ * with the code `upgrade` for a kind of a later release.
+ */
+export function bodyFormat<Of extends { readonly kind: string }>(
+  formats: BodyFormats<Of>,
+  expected = 'a kind of message',
+): Format<Of> {
+  const kinds = Object.keys(formats)
+  const bodies = Object.values<Formats<object>>(formats).map(recordOf)
+  return {
+    write(to, body) {
+      const at = kinds.indexOf(body.kind)
+      to.head.uint(at)
+      bodies[at]?.write(to, body)
+    },
+    read(from) {
+      const at = from.head.uint()
+      const body = bodies[at]?.read(from) ?? from.head.refuse(expected, at, 'upgrade')
+      return Object.assign(body, { kind: kinds[at] }) as Of
+    },
+  }
+}
 
 /** The position of a kind is its number on the wire, so new kinds go last. */
-const formats: BodyFormats = {
+export const outboxBody: Format<Body> = /* @__PURE__ */ bodyFormat<Body>({
   hello: {
     role: oneOf<Hello['role']>(['authority', 'follower', 'equal']),
     decides: flag,
@@ -88,25 +114,9 @@ const formats: BodyFormats = {
   compare: { claims, isAsking: flag },
   hold,
   held: { ...hold, by: text },
-}
-
-const kinds: readonly Body['kind'][] = Object.keys(formats) as Body['kind'][]
-const bodies: readonly Format<object>[] = kinds.map(kind => recordOf(formats[kind] as Formats<object>))
-
-export function writeBody(to: BlobWriter, body: Body): void {
-  const at = kinds.indexOf(body.kind)
-  to.head.uint(at)
-  bodies[at]?.write(to, body)
-}
-
-/** Throws `DecodeError`, with the code `upgrade` for a kind of a later release. */
-export function readBody(from: BlobReader): Body {
-  const at = from.head.uint()
-  const body = bodies[at]?.read(from) ?? from.head.refuse('a kind of message', at, 'upgrade')
-  return Object.assign(body, { kind: kinds[at] }) as Body
-}
+})
 
 export const outboxCodec: MessageCodec<OutboxMessage> = {
-  write: (to, { body }) => writeBody(to, body),
-  read: from => ({ to: 'outbox', body: readBody(from) }),
+  write: (to, { body }) => outboxBody.write(to, body),
+  read: from => ({ to: 'outbox', body: outboxBody.read(from) }),
 }

@@ -5,7 +5,6 @@
 
 import type { CausalContext } from '../../clocks/causal-context'
 import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
-import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { authorOf } from '../../replica/settle'
 import { noFields, sameFields, unite } from '../field-set'
@@ -13,7 +12,6 @@ import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
-import { elsewhere, sizeProblem } from '../replicated/memory-limits'
 import { rowsHooks } from '../rows/hooks'
 import { canCombine, haveSameHistory, joinLedgers, waitsForMissing, withoutHidden } from './agreement'
 import { hasOutgrown } from './change-role'
@@ -22,7 +20,10 @@ import {
   confirmedOf,
   contactOf,
   followerOf,
+  hasDeferredRepair,
+  hasSinks,
   isServer,
+  ledgerIn,
   markDirty,
   type OfNode,
   ownerOf,
@@ -34,22 +35,24 @@ import {
 } from './context'
 import { dotsOf, type Entry } from './entry'
 import { adoptLedger, claimOf } from './follow'
-import { limitError, limitsFor, refuseForged, submittedEntries } from './incoming'
+import { decodeDelta, growthProblem, limitError, refuseForged, submittedEntries, typeOf } from './incoming'
 import { commonDots, hasDots, missingAnywhere } from './ledger'
 import type { Reason, Repair, Submit } from './messages'
 import { withEntry } from './pages'
 import { isDecided } from './pending'
-import type { OutboxSettings } from './settings'
+import type { Judging, OutboxSettings } from './settings'
 import { answerFollow, canAnswer, lacksFor } from './source'
 import type { Link } from './state'
 import { postInOrder } from './submit'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
-export function receiveEntries(context: StepContext, settings: OutboxSettings, from: string, submit: Submit): void {
-  const { of, isRestart, version, standing, bytes } = submit
+export function receiveEntries(judging: Judging, submit: Submit): void {
+  const { context, settings, from, of } = judging
+  const { isRestart, version, standing, bytes } = submit
   const { type } = settings[of]
   const contact = contactOf(context, from)
   const link = contact[of]
+  const { decides } = context.outbox
   const isFromEdge = isServer(context.outbox, contact)
   if ((link.isBlocked && !isRestart) || submit.isJoined) return
   const confirmed = confirmedOf(context, of)
@@ -64,20 +67,19 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
   let [received, provisional] = [emptyContext(), emptyContext()]
   // Block a sender whose entries still build on a change that is rejected here.
   const vetoed = subtractContexts(commonDots(standing, outbox.voids), confirmed.seen)
-  let needs = context.outbox.decides && hasDots(vetoed) ? vetoed : undefined
+  let needs = decides && hasDots(vetoed) ? vetoed : undefined
   let isBlocked = needs !== undefined || !contextsDisjoint(standing, ledger.voids)
-  for (const sent of isBlocked ? [] : submittedEntries(type, bytes, limitsFor(context, settings, from, of))) {
+  for (const sent of isBlocked ? [] : submittedEntries(judging, bytes)) {
     const dots = dotsOf(sent.delta)
     let entry =
       isFromEdge && ownerOf(authorOf(sent.delta)) !== ownerOf(context.self) ? { ...sent, isForeign: true } : sent
     const isHeld = contextLeq(dots, outbox.dots)
     const isVoidHere = !contextsDisjoint(dots, ledger.voids) || !contextsDisjoint(dots, outbox.voids)
     // One of the two has not processed the rejection yet. Once it has, the sender resubmits.
-    const isUnsettled = isVoidHere ? !entry.isVoid : entry.isVoid && isHeld
-    isBlocked = isUnsettled
-    if (isUnsettled) {
+    isBlocked = isVoidHere ? !entry.isVoid : entry.isVoid && isHeld
+    if (isBlocked) {
       // Wait for the verdict: the authority may still accept the entry from another sender.
-      if (context.outbox.decides || isFromEdge) needs ??= contextLeq(dots, confirmed.seen) ? undefined : dots
+      if (decides || isFromEdge) needs ??= contextLeq(dots, confirmed.seen) ? undefined : dots
       break
     }
     const isKnown = isHeld || isDecided(type, confirmed.seen, ledger, entry.delta)
@@ -88,10 +90,8 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
       if (isFromEdge) needs = dots
       break
     }
-    if (!isKnown && context.outbox.decides) {
-      const checked = settings
-        .deciding()
-        .checkAtEdge({ context, settings, from, of }, shown, entry, needs !== undefined)
+    if (!isKnown && decides) {
+      const checked = settings.deciding().checkAtEdge(judging, shown, entry, needs !== undefined)
       if (checked?.isVoid !== entry.isVoid) needs ??= dots
       if (checked === undefined) break
       entry = checked
@@ -99,7 +99,7 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
     received = joinContexts(received, dots)
     if (isFromEdge || entry.isForeign) provisional = joinContexts(provisional, dots)
     if (isKnown) continue
-    shown = withChange(context, settings, of, shown, entry)
+    shown = withChange(judging, shown, entry)
     outbox = withEntry(type, outbox, entry)
     if (entry.isVetoed) addIrreversible(context, of, dots)
   }
@@ -118,7 +118,7 @@ export function receiveEntries(context: StepContext, settings: OutboxSettings, f
     settings[of],
     context.outbox[of].irreversible !== irreversible || outbox.voids !== before.outbox.voids,
   )
-  if (!context.outbox.decides) addProvisional(context, settings, of, provisional)
+  if (!decides) addProvisional(context, settings, of, provisional)
 }
 
 /**
@@ -147,7 +147,7 @@ function hasConfirmed(
   const { of } = settings
   if (needs === undefined || !contextLeq(needs, confirmedOf(context, of).seen)) return false
   if (rowsHooks(context)?.hasRowsOf(context, name) === false) return false
-  const { ledger } = context.outbox[of]
+  const ledger = ledgerIn(context, of)
   if (contextsDisjoint(needsWhole, missingAnywhere(ledger))) return true
   const hidden = unite(contactOf(context, name).hello?.lacks[of] ?? noFields, lacksFor(context, settings, name))
   return contextsDisjoint(needsWhole, missingAnywhere(withoutHidden(ledger, hidden)))
@@ -186,17 +186,11 @@ export function sendAccepted(context: StepContext, { options }: OutboxSettings, 
 type Shown = ReturnType<typeof confirmedOf>
 
 /** Throws if the change is forged or does not fit. */
-function withChange(
-  context: StepContext,
-  settings: OutboxSettings,
-  of: DataClass,
-  before: Shown,
-  { delta }: Entry,
-): Shown {
-  const { type } = settings[of]
+function withChange(judging: Judging, before: Shown, { delta }: Entry): Shown {
+  const type = typeOf(judging)
   const after = merge(type, before, delta)
   refuseForged(type, before, after, delta)
-  const problem = sizeProblem(settings.limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })
+  const problem = growthProblem(judging, before, after, delta)
   if (problem !== undefined) throw limitError(problem)
   return after
 }
@@ -204,8 +198,7 @@ function withChange(
 /** Runs after each step: checks the size of the outbox, and resumes waiting neighbors. */
 export function tendNeighbors(context: StepContext, settings: OutboxSettings, before: OfNode): void {
   const { expectsServer, contacts } = context.outbox
-  const hasSinks = !expectsServer && [...contacts.values()].some(({ isSink }) => isSink)
-  if (hasSinks && hasOutgrown(context, settings, before)) startTimer(context, 'role', 0)
+  if (!expectsServer && hasSinks(context) && hasOutgrown(context, settings, before)) startTimer(context, 'role', 0)
   for (const [name, { asked, eventual, causal }] of contacts)
     if (asked || eventual.needs || causal.needs) resumeNeighbor(context, settings, name)
 }
@@ -215,10 +208,10 @@ export function tendNeighbors(context: StepContext, settings: OutboxSettings, be
  * arrived.
  */
 function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: string): void {
-  const { asked, eventual, causal } = contactOf(context, name)
+  const contact = contactOf(context, name)
+  const { asked } = contact
   // A deferred repair is resumed by its own timer.
-  if (asked && !(eventual.deferred ?? causal.deferred) && canAnswer(context, name))
-    answerFollow(context, settings, name, asked)
+  if (asked && !hasDeferredRepair(contact) && canAnswer(context, name)) answerFollow(context, settings, name, asked)
   for (const of of classes) {
     if (!hasConfirmed(context, settings[of], name, contactOf(context, name)[of])) continue
     setLink(context, name, of, { needs: undefined })
@@ -230,12 +223,12 @@ function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: st
  * Merges the confirmed state of a neighbor that has no server of its own. This store then offers it to the authority.
  * A state that it cannot merge may still have the only copy of lost changes, so that goes to the upstream as it is.
  */
-export function passRepair(context: StepContext, settings: OutboxSettings, from: string, repair: Repair): void {
-  const { of } = repair
+export function passRepair(judging: Judging, repair: Repair): void {
+  const { context, settings, from, of } = judging
   const [{ seen }, { unverified, reset }] = [confirmedOf(context, of), followerOf(context, of)]
   const { upstream } = context.outbox
   if (reset !== undefined) return
-  if (mergeRepair(context, settings, from, repair)) {
+  if (mergeRepair(judging, repair)) {
     // The neighbor's ledger vouches for the other new dots.
     const imported = commonDots(repair.unverified, subtractContexts(confirmedOf(context, of).seen, seen))
     setFollower(context, of, { unverified: joinContexts(unverified, imported) })
@@ -246,20 +239,21 @@ export function passRepair(context: StepContext, settings: OutboxSettings, from:
  * Returns false if only the authority can join the two states. Unlike this store, it can take just the fields that fit
  * its limits.
  */
-function mergeRepair(context: StepContext, settings: OutboxSettings, from: string, repair: Repair): boolean {
-  const { of, ledger, lacks } = repair
+function mergeRepair(judging: Judging, repair: Repair): boolean {
+  const { context, settings, of } = judging
+  const { ledger, lacks } = repair
   const { type } = settings[of]
   const ours = claimOf(context, settings[of])
-  const delta = decode(type, repair.bytes, limitsFor(context, settings, from, of))
+  const delta = decodeDelta(judging, repair.bytes)
   const theirs = { seen: delta.seen, ledger }
   if (!haveSameHistory(theirs, ours)) return false
   const before = confirmedOf(context, of)
   const mayForget = waitsForMissing(before, ledger) || waitsForMissing(delta, ours.ledger)
   if (mayForget || !sameFields(lacks, ours.lacks) || !canCombine(theirs, ours, lacks))
-    return settings.deciding().takeFields({ context, settings, from, of }, { delta, ledger, lacks })
+    return settings.deciding().takeFields(judging, { delta, ledger, lacks })
   const after = merge(type, before, delta)
   if (after === before) return true
-  if (sizeProblem(settings.limits, { type, before, after, delta, elsewhere: elsewhere(context, of) })) return false
+  if (growthProblem(judging, before, after, delta)) return false
   refuseForged(type, before, after, delta)
   adoptLedger(context, settings, of, joinLedgers(ours, theirs))
   keepOwn(context, settings[of], after, delta)

@@ -18,10 +18,10 @@ import { type Delta, makeDelta } from '../../replica/replica'
 import { authorOf, hasTotals, rebaseDelta } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
 import { showsSame } from '../../types/shows-same'
-import { fieldsAcross } from '../sync/leaf-fields'
+import { type FieldParts, fieldsAcross } from '../sync/leaf-fields'
 import { asSeenBy } from './author-versions'
 import { dotsOf, type Entry } from './entry'
-import { commonDots, hasDots } from './ledger'
+import { commonDots, hasDots, voidsOnlyIn } from './ledger'
 import type { Base } from './settings'
 import { undecidedIn } from './settle-step'
 
@@ -29,7 +29,7 @@ type Version = Delta<AnyCrdt>
 
 /** Returns the dots that the old state had as accepted, and the next one has as void. */
 export const overturnedBy = (old: Base, next: Base): CausalContext =>
-  commonDots(subtractContexts(next.ledger.voids, old.ledger.voids), old.version.seen)
+  commonDots(voidsOnlyIn(next.ledger, old.ledger), old.version.seen)
 
 /**
  * Returns the dots of the entries that would have a different effect on `next` than their authors saw on `old`. An
@@ -90,10 +90,16 @@ function dependentInOrder(
 
 /** Returns true if some changes hold a counter total of one of these writers, as a reset does. */
 export function hasTotalsOf(type: AnyCrdt, { state }: Version, writers: readonly ReplicaId[]): boolean {
-  if (writers.length === 0) return false
+  return (
+    writers.length > 0 &&
+    fieldsAcross(type, state).some(field => hasTotals(field.type, field.parts[0]) && namesWriter(field, writers))
+  )
+}
+
+/** Returns true if the state of a field refers to one of these writers. */
+export function namesWriter({ type, parts }: FieldParts, writers: readonly ReplicaId[]): boolean {
   const named = new Set<ReplicaId>()
-  for (const { type: field, parts } of fieldsAcross(type, state))
-    if (hasTotals(field, parts[0])) collectIds(named, writer => field.write(writer, parts[0]))
+  collectIds(named, writer => type.write(writer, parts[0]))
   return writers.some(id => named.has(id))
 }
 

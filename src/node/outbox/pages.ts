@@ -54,6 +54,9 @@ export function emptyOutbox(first = 0): Outbox {
   return { first, pages: [], recent: emptyLog(), recentFirst: first, dots: emptyContext(), voids: emptyContext() }
 }
 
+/** Returns the dots of the entries that are not rejected. */
+export const standingDots = (outbox: Outbox): CausalContext => subtractContexts(outbox.dots, outbox.voids)
+
 /** The position after the last entry. */
 export const endOf = ({ recent, recentFirst }: Outbox): number => recentFirst + recent.length
 

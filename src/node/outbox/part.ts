@@ -5,7 +5,6 @@
 import { subtractContexts } from '../../clocks/causal-context'
 import { ok } from '../../core/base/outcome'
 import { reply } from '../effects'
-import { votersOf } from '../members'
 import type { NodeStart, ReplicatedRequest, RequestEvent } from '../node-event'
 import { classes } from '../node-message'
 import type { NodeState } from '../node-state'
@@ -26,18 +25,25 @@ import {
 import { refuseMovedFields } from '../schema/moved-fields'
 import { connected, forget } from './contacts'
 import {
-  contactOf,
+  byClass,
   followerOf,
+  isConnected,
+  isFollower,
+  isResetting,
+  isSourceOpen,
+  isVoter,
   markDirty,
   ownerOf,
   raiseContacted,
-  setClass,
   setContact,
+  setDisk,
   setOutbox,
   shownOf,
   startTimer,
+  syncedOf,
+  upstreamOf,
 } from './context'
-import { askWhoSaved, cancelResets, endLinks } from './follow'
+import { askWhoSaved, endLinksAndResets } from './follow'
 import { hasDots } from './ledger'
 import { outboxCodec } from './message-codec'
 import { endOf } from './pages'
@@ -61,7 +67,7 @@ export function replicatedPart(settings: OutboxSettings): Part {
     start: (context, event) => start(context, settings, event),
     request: (context, event) => request(context, settings, event),
     message: (context, from, message) =>
-      guarded(context, from, message, () => receive(context, settings, from, message)),
+      guarded(context, from, () => receive(context, settings, from, message), message),
     timer: (context, timer) =>
       timer[0] === 'outbox'
         ? timerOut(context, settings, timer)
@@ -73,7 +79,7 @@ export function replicatedPart(settings: OutboxSettings): Part {
       arrange(context, settings)
     },
     pressed(context, peer, isSlow) {
-      if (context.outbox.contacts.has(peer)) setContact(context, peer, { isSlow })
+      if (isConnected(context, peer)) setContact(context, peer, { isSlow })
       tellMachines(context, settings, { kind: 'pressed', peer, isSlow })
     },
     membersChanged(context) {
@@ -87,19 +93,19 @@ export function replicatedPart(settings: OutboxSettings): Part {
       afterEvent(context, settings, before)
     },
     // A follower hands over nothing: its next node reads this one's state when it starts.
-    handOver: state => (state.outbox.role === 'follower' ? [] : joinsOf(state)),
+    handOver: state => (isFollower(state) ? [] : joinsOf(state)),
   }
   return part as Part
 }
 
 function start(context: StepContext, settings: OutboxSettings, event: NodeStart): void {
   const { options } = settings
-  const previous = event.previous?.outbox.role === 'follower' ? event.previous : undefined
+  const previous = event.previous && isFollower(event.previous) ? event.previous : undefined
   loadClasses(context, settings, event)
   for (const part of context.parts) part.classesLoaded?.(context, event)
   const stored = classes.map(of => ({ of, ...loadOutbox(context, settings[of], event) }))
   const wasEdge = options.mayDial && (context.outbox.isEdge || previous?.outbox.isEdge === true)
-  const decides = options.decides || options.isRelayed || wasEdge || votersOf(context.members).includes(context.self)
+  const decides = options.decides || options.isRelayed || wasEdge || isVoter(context)
   const isEdge = decides && (options.dials > 0 || wasEdge)
   const expectsServer =
     context.outbox.expectsServer || options.dials > 0 || isEdge || previous?.outbox.expectsServer === true
@@ -112,7 +118,7 @@ function start(context: StepContext, settings: OutboxSettings, event: NodeStart)
   if (previous !== undefined) raiseContacted(context, previous.outbox.contacted)
   const isCloser = options.hasPeers && raiseContacted(context, 'none')
   for (const { of, ...found } of stored) {
-    if (editionOf(context[of].sync.replica.seen) !== '' && (role === 'authority' || (event.previous && !previous))) {
+    if (editionOf(syncedOf(context, of).seen) !== '' && (role === 'authority' || (event.previous && !previous))) {
       // Load the code now: the previous node's data may have to be quarantined, in a step that cannot wait.
       const code = settings.oldStorage()
       if (role === 'authority') code.restoreWriters(context, settings[of], event)
@@ -121,15 +127,19 @@ function start(context: StepContext, settings: OutboxSettings, event: NodeStart)
     if (role !== 'follower' && found.unverified === undefined && disk.records.length === 0 && previous === undefined)
       continue
     // The record goes with the first write, so that opening a storage writes nothing.
-    if (isCloser || found.unverified === undefined) setClass(context, of, { disk: { ...disk, isLedgerDirty: true } })
+    if (isCloser || found.unverified === undefined) setDisk(context, of, { isLedgerDirty: true })
     startFollower(context, settings[of], found)
-    setClass(context, of, { disk: { ...context.outbox[of].disk, saved: shownOf(context, of).seen } })
+    setDisk(context, of, { saved: shownOf(context, of).seen })
     if (previous !== undefined) takeOverFrom(context, settings, of, previous)
     if (role === 'follower') continue
     settings.serving().endFollower(context, settings[of])
     markDirty(context, settings[of], true)
   }
-  refuseMovedFields(context, { eventual: settings.eventual.type, causal: settings.causal.type }, event)
+  refuseMovedFields(
+    context,
+    byClass(of => settings[of].type),
+    event,
+  )
   findWriters(context, event)
 }
 
@@ -141,7 +151,7 @@ function request(context: StepContext, settings: OutboxSettings, event: RequestE
     settings.deciding().receiveNotice(context, settings, asked.notice)
     reply(context, operation, ok({ kind: 'changed', operation: undefined }))
   } else requestReplicated(context, settings, event)
-  if (asked.kind === 'flush' && context.outbox.role === 'follower') submitAll(context, settings)
+  if (asked.kind === 'flush' && isFollower(context)) submitAll(context, settings)
 }
 
 /** An import that fails changes nothing. */
@@ -152,10 +162,7 @@ function join(
   { of, exported }: Extract<ReplicatedRequest, { kind: 'join' }>,
 ): void {
   const restore = checkpoint(context)
-  if (classes.some(each => context.outbox[each].follower?.reset !== undefined)) {
-    endLinks(context, settings)
-    cancelResets(context, settings)
-  }
+  if (isResetting(context)) endLinksAndResets(context, settings)
   const entries = exported === undefined ? [] : settledHere(context, settings, of, exported)
   if (exported !== undefined) importVoids(context, settings, of, exported.voids, exported.version.seen)
   requestReplicated(context, settings, event)
@@ -183,21 +190,21 @@ function saved(context: StepContext, settings: OutboxSettings, token: number): v
 
 function timerOut(context: StepContext, settings: OutboxSettings, timer: Timer): void {
   const name = timer[1] as TimerName
-  const { timers, role } = context.outbox
+  const { timers } = context.outbox
   setOutbox(context, { timers: { ...timers, [name]: false } })
   if (name === 'submit') submitAll(context, settings)
   else if (name !== 'stall') settings.serving().timerOut(context, settings, name)
-  else if (role === 'follower') checkStall(context, settings)
+  else if (isFollower(context)) checkStall(context, settings)
 }
 
 const fewContacts = 16
 
 function afterEvent(context: StepContext, settings: OutboxSettings, before: NodeState): void {
-  const { role, isServing, contacts } = context.outbox
+  const { isServing, contacts, upstream } = context.outbox
   if (isServing) settings.serving().watchSaved(context, settings, before)
-  if (role !== 'follower' || contacts.size === 0 || isIdle(context.outbox, before.outbox)) return
-  const { upstream } = context.outbox
-  const isOpen = upstream !== undefined && contactOf(context, upstream).source?.isOpen
+  if (!isFollower(context) || contacts.size === 0 || isIdle(context.outbox, before.outbox)) return
+
+  const isOpen = upstream !== undefined && isSourceOpen(context, upstream)
   for (const of of classes)
     if (isOpen && followerOf(context, of).reset !== undefined)
       settings.settling().finishReset(context, settings, of, upstream)
@@ -208,7 +215,7 @@ function afterEvent(context: StepContext, settings: OutboxSettings, before: Node
   const isBurst = classes.some(of => {
     const old = before.outbox[of].follower
     const isNew = old?.hasPending && endOf(followerOf(context, of).outbox) > endOf(old.outbox)
-    const sentMs = upstream === undefined ? undefined : contactOf(context, upstream)[of].sentMs
+    const sentMs = upstreamOf(context)?.[of].sentMs
     return isNew && (sentMs === undefined || context.moment.monotonicMs < sentMs + gatherMs)
   })
   // With many peers, one timer batches the scan over all of them. Its own expiry must not start it again.

@@ -12,15 +12,15 @@ import {
 } from '../../clocks/causal-context'
 import { logItems } from '../../core/collections/log'
 import { merge } from '../../replica/merge'
-import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'
+import { type Delta, deltaOf, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { schemasOf } from '../schema/state'
 import { namesHeld } from '../sync/leaf-fields'
-import { baseOf, confirmedOf, followerOf, type OfNode, setFollower } from './context'
-import { dotsOf, type Entry } from './entry'
+import { baseOf, confirmedOf, followerOf, ledgerIn, type OfNode, setFollower } from './context'
+import { dotsOf, dotsOfAll, type Entry } from './entry'
 import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
 import { entriesOf } from './pages'
 
@@ -46,7 +46,7 @@ export interface Pending {
  * decided.
  */
 export function* pendingOf(node: Reading, { of, type }: OfClass, except = emptyContext()): Generator<Pending> {
-  const { ledger } = node.outbox[of]
+  const ledger = ledgerIn(node, of)
   const { outbox } = followerOf(node, of)
   const seen = joinContexts(confirmedOf(node, of).seen, except)
   function* undecided(entries: Iterable<Entry>): Generator<Pending> {
@@ -54,7 +54,7 @@ export function* pendingOf(node: Reading, { of, type }: OfClass, except = emptyC
   }
   if (contextLeq(outbox.dots, seen) && contextsDisjoint(outbox.dots, missingAnywhere(ledger))) return
   for (const page of outbox.pages) {
-    if (contextsDisjoint(dotsOf(page.delta), seen)) yield { delta: page.delta, count: page.count }
+    if (contextsDisjoint(dotsOf(page.delta), seen)) yield page
     else if (!isDecided(type, seen, ledger, page.delta)) yield* undecided(entriesOf(type, page, schemasOf(node)))
   }
   yield* undecided(logItems(outbox.recent))
@@ -62,11 +62,11 @@ export function* pendingOf(node: Reading, { of, type }: OfClass, except = emptyC
 
 /** Returns the dots of the undecided changes. */
 export function pendingDots(node: Reading, settings: OfClass): CausalContext {
-  const { ledger } = node.outbox[settings.of]
+  const ledger = ledgerIn(node, settings.of)
   const { dots } = followerOf(node, settings.of).outbox
   if (contextsDisjoint(dots, missingAnywhere(ledger)))
     return subtractContexts(dots, confirmedOf(node, settings.of).seen)
-  return [...pendingOf(node, settings)].reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext())
+  return dotsOfAll(pendingOf(node, settings))
 }
 
 /** Returns a version that has not seen some dots, so that changes which it lacks in some fields can be merged again. */
@@ -91,3 +91,6 @@ export function rebuildShown(context: StepContext, settings: OfClass, joined?: D
     isExact: isExact || !hasPending,
   })
 }
+
+export const replicaWithout = (replica: Replica<AnyCrdt>, dots: CausalContext): Replica<AnyCrdt> =>
+  replicaOf(replica.id, withoutDots(replica, dots), emptyDeltaLog())

@@ -14,19 +14,19 @@ import type { Dot } from '../../clocks/dot'
 import { classes, type DataClass } from '../node-message'
 import type { NodeOptions, NodeState } from '../node-state'
 import type { OfNode } from './context'
-import { confirmedOf, shownOf } from './context'
-import { hasDots, missingAnywhere } from './ledger'
+import { allContacts, confirmedOf, hasUpstream, isFollower, shownOf, unknownReason } from './context'
+import { hasDots, missingAnywhere, unionOf } from './ledger'
 import { endOf } from './pages'
 import { pendingDots, pendingOf } from './pending'
 
 export type Types = Pick<NodeOptions, DataClass>
 
 /** Returns true if a store's changes wait for a server's verdict in its outbox. */
-export const awaitsServer = ({ outbox }: NodeState): boolean =>
-  outbox.role === 'follower' && (outbox.expectsServer || outbox.upstream !== undefined)
+export const awaitsServer = (state: NodeState): boolean =>
+  isFollower(state) && (state.outbox.expectsServer || hasUpstream(state))
 
 /** Returns true if a server is connected: directly, or through a neighbor that syncs with it. */
-export const reachesServer = ({ outbox }: NodeState): boolean => outbox.upstream !== undefined
+export const reachesServer = (state: NodeState): boolean => hasUpstream(state)
 
 /** Returns the dots that no server is known to have. */
 export function unsentDots(state: NodeState, types: Types, of: DataClass): CausalContext {
@@ -58,9 +58,9 @@ export function knownBy({ outbox }: NodeState, of: DataClass, name: string, seen
 /** Returns the shown dots that another store is known to have, or was sent in the case of a neighbor. */
 export function heldElsewhere(state: NodeState, types: Types, of: DataClass): CausalContext {
   const { follower } = state.outbox[of]
-  const known = [...state[of].sync.peers.values()].reduce((all, { seen }) => joinContexts(all, seen), emptyContext())
+  const known = unionOf(state[of].sync.peers.values(), ({ seen }) => seen)
   if (follower === undefined) return known
-  const isHandedOn = [...state.outbox.contacts.values()].some(
+  const isHandedOn = allContacts(state).some(
     ({ hello, queue, [of]: { next = 0 } }) =>
       hello?.role === 'follower' && !hello.decides && queue.length === 0 && next >= endOf(follower.outbox),
   )
@@ -81,7 +81,7 @@ export function fateIn(state: NodeState, types: Types, of: DataClass, { id, coun
   const isShown = has(shownOf(state, of).seen)
   const isDoubtful = follower && has(follower.doubtful)
   const reason = isVoid || isDoubtful || !isShown ? reasons.findLast(({ dots }) => has(dots))?.reason : undefined
-  if (isVoid) return { kind: 'rejected', reason: reason ?? 'The server rejected the change.' }
+  if (isVoid) return { kind: 'rejected', reason: reason ?? unknownReason }
   // The server recorded no rejection, so another store that holds the change can still get it accepted.
   if (reason !== undefined)
     return { kind: 'dropped', reason: `The server refused the change, but keeps no record of that. ${reason}` }

@@ -6,7 +6,17 @@ import type { StepContext } from '../part'
 import { hearMessage } from '../replicated/part'
 import { arrangeAll, greet } from './arrange'
 import { forget } from './contacts'
-import { contactOf, setContact, setLink, setOutbox } from './context'
+import {
+  contactOf,
+  isAuthority,
+  isAuthorityPeer,
+  isEqualServer,
+  isFollower,
+  isFollowerPeer,
+  isUpstream,
+  setContact,
+  setLink,
+} from './context'
 import { refusesEarlier } from './direct-peers'
 import { endLink, endLinks, postAwait } from './follow'
 import { receiveChunk } from './incoming'
@@ -15,18 +25,12 @@ import { addProvisional, passRepair, receiveEntries } from './neighbors'
 import { type Message, showJoined } from './receive'
 import { assumedHello } from './roles'
 import { addAwaited } from './saved-reports'
-import type { OutboxSettings } from './settings'
+import type { Judging, OutboxSettings } from './settings'
 import { receiveFittingBody, receiveFittingSync } from './several-sources'
 import { answerFollow, closeSink } from './source'
 import { type Contact, newContact } from './state'
 
 const clientHello = /* @__PURE__ */ once(() => assumedHello('follower', false))
-
-/** A peer without a `hello` is recorded as a follower, because clients send none. */
-function isFollower(context: StepContext, name: string): boolean {
-  if (contactOf(context, name).hello === undefined) setContact(context, name, { hello: clientHello() })
-  return contactOf(context, name).hello?.role === 'follower'
-}
 
 /** Routes a message by the roles of this store and of the sender. */
 export function route(context: StepContext, settings: OutboxSettings, contact: Contact, message: Message): void {
@@ -40,7 +44,7 @@ export function route(context: StepContext, settings: OutboxSettings, contact: C
   const isAcknowledging = isSink && kind !== 'changes' && kind !== 'fragment' && kind !== 'part'
   if (isDirect) {
     if (event.hasOutbox || !refusesEarlier(context, from, message)) hearMessage(context, settings, from, message)
-  } else if (context.outbox.role === 'follower') {
+  } else if (isFollower(context)) {
     if (source?.isOpen || isAcknowledging) receiveFittingSync(context, settings, from, message)
   } else if (isSink && message.sync.kind === 'changes')
     settings.deciding().receiveChanges({ context, settings, from, of: message.to }, message.sync)
@@ -48,64 +52,64 @@ export function route(context: StepContext, settings: OutboxSettings, contact: C
 }
 
 function receiveBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
-  const { role } = context.outbox
   const contact = contactOf(context, from)
   if (body.kind === 'hello') {
     // The peer has reconnected without this store noticing.
     const isRenewed = body.isAsking && contact.hello !== undefined && contact.event.role !== 'server'
-    if (isRenewed) connectAgain(context, settings, contact)
+    if (isRenewed) {
+      forget(context, settings, from)
+      setContact(context, from, { ...contact, ...newContact })
+    }
     setContact(context, from, { hello: body, hasAsked: contact.hasAsked || body.isAsking })
     if (isRenewed || (body.isAsking && contact.event.role !== undefined)) greet(context, settings, from)
     // Messages that were sent to the peer in its previous role are obsolete.
-    if (role === 'follower' && contact.hello !== undefined && contact.hello.role !== body.role) {
+    if (isFollower(context) && contact.hello !== undefined && contact.hello.role !== body.role) {
       // If it seemed to be a second server, the upstream has not compared all data.
-      if (from === context.outbox.upstream || contact.hello.role === 'authority') endLinks(context, settings)
+      if (isUpstream(context, from) || isAuthorityPeer(contact)) endLinks(context, settings)
       else endLink(context, settings, from)
     }
     arrangeAll(context, settings, from)
   } else if (body.kind === 'chunk') {
-    const whole = role === 'equal' ? undefined : receiveChunk(context, settings, from, body)
+    const whole = context.outbox.role === 'equal' ? undefined : receiveChunk(context, settings, from, body)
     if (whole?.kind === 'submit' || whole?.kind === 'repair') receiveBody(context, settings, from, whole)
-  } else if (role === 'authority') receiveAsAuthority(context, settings, from, body)
-  else if (role === 'follower') receiveFittingBody(context, settings, from, body)
+  } else if (isEqualServer(context.outbox, contact)) settings.deciding().receiveFromEqual(context, settings, from, body)
+  else if (isAuthority(context)) receiveFromFollower(context, settings, from, body)
+  else if (isFollower(context)) receiveFittingBody(context, settings, from, body)
 }
 
-function receiveAsAuthority(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
-  if (contactOf(context, from).hello?.role === 'authority')
-    settings.deciding().receiveFromEqual(context, settings, from, body)
-  if (!isFollower(context, from)) return
+/** Handles a follower's message, as its authority or as its neighbor. */
+export function receiveFromFollower(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+  // Clients send no `hello`.
+  if (contactOf(context, from).hello === undefined) setContact(context, from, { hello: clientHello() })
+  if (!isFollowerPeer(contactOf(context, from))) return
   if (body.kind === 'follow') answerFollow(context, settings, from, body)
-  else if (body.kind === 'submit') settings.deciding().receiveSubmit({ context, settings, from, of: body.of }, body)
-  else if (body.kind === 'repair') settings.deciding().receiveRepair({ context, settings, from, of: body.of }, body)
   else if (body.kind === 'unfollow') closeSink(context, settings, from)
-  else if (body.kind === 'await' && contactOf(context, from).isSink)
-    addAwaited(context, settings, from, body.of, body.dots)
-}
-
-export function receiveAsNeighbor(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
-  if (!isFollower(context, from)) return
-  const { upstream, decides } = context.outbox
-  const contact = contactOf(context, from)
-  if (body.kind === 'follow') answerFollow(context, settings, from, body)
-  else if (body.kind === 'taken')
-    setLink(context, from, body.of, { received: joinContexts(contact[body.of].received, body.dots) })
-  else if (body.kind === 'accepted' && from === upstream) addProvisional(context, settings, body.of, body.dots)
-  else if (body.kind === 'unfollow') closeSink(context, settings, from)
-  else if (body.kind === 'submit') receiveEntries(context, settings, from, body)
-  else if (body.kind === 'repair') {
-    if (decides) settings.deciding().receiveRepair({ context, settings, from, of: body.of }, body)
-    else passRepair(context, settings, from, body)
-    showJoined(context, settings)
-  } else if (body.kind === 'await' && upstream !== undefined) {
-    addAwaited(context, settings, from, body.of, body.dots)
-    postAwait(context, body.of, body.dots)
+  else if ('of' in body) {
+    const receive = isAuthority(context) ? receiveAsAuthority : receiveAsNeighbor
+    receive({ context, settings, from, of: body.of }, body)
   }
 }
 
-/** Resets the state of a peer that has reconnected. */
-function connectAgain(context: StepContext, settings: OutboxSettings, { event }: Contact): void {
-  const { peer } = event
-  const before = contactOf(context, peer)
-  forget(context, settings, peer)
-  setOutbox(context, { contacts: context.outbox.contacts.with(peer, { ...before, ...newContact }) })
+function receiveAsAuthority(judging: Judging, body: Body): void {
+  const { context, settings, from } = judging
+  if (body.kind === 'submit') settings.deciding().receiveSubmit(judging, body)
+  else if (body.kind === 'repair') settings.deciding().receiveRepair(judging, body)
+  else if (body.kind === 'await' && contactOf(context, from).isSink) addAwaited(judging, body.dots)
+}
+
+function receiveAsNeighbor(judging: Judging, body: Body): void {
+  const { context, settings, from, of } = judging
+  const { upstream, decides } = context.outbox
+  if (body.kind === 'taken')
+    setLink(context, from, of, { received: joinContexts(contactOf(context, from)[of].received, body.dots) })
+  else if (body.kind === 'accepted' && from === upstream) addProvisional(context, settings, of, body.dots)
+  else if (body.kind === 'submit') receiveEntries(judging, body)
+  else if (body.kind === 'repair') {
+    if (decides) settings.deciding().receiveRepair(judging, body)
+    else passRepair(judging, body)
+    showJoined(context, settings)
+  } else if (body.kind === 'await' && upstream !== undefined) {
+    addAwaited(judging, body.dots)
+    postAwait(context, of, body.dots)
+  }
 }

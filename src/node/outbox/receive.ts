@@ -11,7 +11,21 @@ import type { StepContext } from '../part'
 import { hearMessage } from '../replicated/part'
 import { markNeedsUpgrade } from '../sync/receive-changes'
 import type { SyncState } from '../sync/sync-state'
-import { confirmedOf, contactOf, followerOf, post, setContact, setFollower, setLink } from './context'
+import {
+  confirmedOf,
+  contactOf,
+  disconnect,
+  findContact,
+  followerOf,
+  isAuthorityPeer,
+  isFollower,
+  isSourceOpen,
+  isUpstream,
+  post,
+  setContact,
+  setFollower,
+  setLink,
+} from './context'
 import { endLinks, receiveAnswer, restartMachine } from './follow'
 import type { Body, OutboxMessage } from './messages'
 import { receiveVoids } from './receive-voids'
@@ -34,14 +48,14 @@ export function checkpoint(context: StepContext): () => void {
 }
 
 /** Runs the step for a peer's message. If that is malformed or forged, nothing changes and the peer is disconnected. */
-export function guarded(context: StepContext, from: string, message: Message, run: () => void): void {
+export function guarded(context: StepContext, from: string, run: () => void, message?: Message): void {
   const restore = checkpoint(context)
   try {
     run()
   } catch (error) {
     if (!(error instanceof DecodeError || error instanceof ForkedReplicaError)) throw error
     restore()
-    const of = 'sync' in message ? message.to : 'body' in message && 'of' in message.body ? message.body.of : undefined
+    const of = message?.to === 'outbox' ? 'of' in message.body && message.body.of : message?.to
     if (error instanceof DecodeError && error.code === 'upgrade') {
       // Its later entries must wait too.
       for (const each of of ? [of] : classes) {
@@ -49,16 +63,16 @@ export function guarded(context: StepContext, from: string, message: Message, ru
         const sync = context[each].sync as SyncState<never>
         if (sync.peers.has(from)) context[each] = { ...context[each], sync: markNeedsUpgrade(sync, from) }
       }
-    } else context.effects.push({ kind: 'disconnect', peer: from, reason: error.message })
+    } else disconnect(context, from, error.message)
   }
 }
 
 export function receive(context: StepContext, settings: OutboxSettings, from: string, message: Message): void {
-  const { role, contacts, isServing } = context.outbox
-  const contact = contacts.get(from)
+  const { isServing } = context.outbox
+  const contact = findContact(context, from)
   if (contact === undefined) {
     // A network that may lose messages has no connections, and only equals can use it.
-    if (message.to !== 'outbox' && !settings.isReliable && role !== 'follower')
+    if (message.to !== 'outbox' && !settings.isReliable && !isFollower(context))
       hearMessage(context, settings, from, message)
   } else if (isServing || (message.to === 'outbox' && message.body.kind === 'hello'))
     settings.serving().route(context, settings, contact, message)
@@ -73,7 +87,7 @@ export function receive(context: StepContext, settings: OutboxSettings, from: st
 export function showJoined(context: StepContext, settings: OutboxSettings): boolean {
   if (context.joined.length === 0) return false
   const joined = context.joined.splice(0)
-  for (const of of context.outbox.role === 'follower' ? classes : []) {
+  for (const of of isFollower(context) ? classes : []) {
     const own = joined.filter(each => each.of === of)
     if (own.length === 0) continue
     showConfirmed(
@@ -92,20 +106,20 @@ export function showJoined(context: StepContext, settings: OutboxSettings): bool
 
 export function receiveAsFollower(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
   const contact = contactOf(context, from)
-  const { upstream } = context.outbox
-  const isOpen = contact.source?.isOpen === true
-  const isUpstream = isOpen && from === upstream
+
+  const isOpen = isSourceOpen(context, from)
+  const isFromUpstream = isOpen && isUpstream(context, from)
   if (body.kind === 'answer') {
     receiveAnswer(context, settings, from, body)
     arrange(context, settings)
   } else if (body.kind === 'again' || (body.kind === 'voids' && isOpen && !receiveVoids(context, settings, body))) {
     if (contact.source === undefined) return
-    if (from === upstream) endLinks(context, settings)
+    if (isUpstream(context, from)) endLinks(context, settings)
     else setContact(context, from, { source: undefined })
     arrange(context, settings)
   } else if (body.kind === 'resend')
     setLink(context, from, body.of, { next: undefined, isSplit: body.isSplit, received: emptyContext() })
-  else if (body.kind === 'saved' && isUpstream) {
+  else if (body.kind === 'saved' && isFromUpstream) {
     const { savedBy } = followerOf(context, body.of)
     const known = (name: string): CausalContext => savedBy.find(row => row.name === name)?.dots ?? emptyContext()
     if (body.by.length > 0)
@@ -114,8 +128,8 @@ export function receiveAsFollower(context: StepContext, settings: OutboxSettings
       })
     dropSaved(context, settings[body.of], body.dots)
   } else if (body.kind === 'drop') settings.settling().dropEntry(context, settings, from, body)
-  else if (body.kind === 'clock' && isUpstream) {
+  else if (body.kind === 'clock' && isFromUpstream) {
     for (const [name, { isSink }] of context.outbox.contacts) if (isSink) post(context, name, body)
     context.clock = { ...context.clock, fastMs: Math.max(0, context.moment.wallMs - body.wallMs) }
-  } else if (contact.hello?.role !== 'authority') settings.serving().receiveAsNeighbor(context, settings, from, body)
+  } else if (!isAuthorityPeer(contact)) settings.serving().receiveFromFollower(context, settings, from, body)
 }

@@ -23,9 +23,11 @@ import { schemasOf } from '../schema/state'
 import { type BlobReader, checked, opened } from '../wire/blobs'
 import {
   followerOf,
+  hasUpstream,
   type OfNode,
   raiseContacted,
   setClass,
+  setDisk,
   setFollower,
   setOutbox,
   setServers,
@@ -54,17 +56,18 @@ export function encodeLedgerRecord({ outbox }: OfNode, of: DataClass): Uint8Arra
   const { ledger, voided, repaired, irreversible, follower, servers } = outbox[of]
   const more = follower?.provisional ?? servers.holds
   return checked(ledgerMark, to => {
-    writeLedger(to.head, ledger)
-    writeContext(to.head, repaired)
+    const { head } = to
+    writeLedger(head, ledger)
+    writeContext(head, repaired)
     const kind = follower === undefined ? 0 : (hasDots(irreversible) ? 2 : 1) | (outbox.isEdge ? isEdgeFlag : 0)
-    to.head.uint(kind | (hasDots(more) ? hasMoreFlag : 0) | (voided ? hasVoidedFlag : 0))
-    if (hasDots(more)) writeContext(to.head, more)
+    head.uint(kind | (hasDots(more) ? hasMoreFlag : 0) | (voided ? hasVoidedFlag : 0))
+    if (hasDots(more)) writeContext(head, more)
     if (voided) reasons.write(to, voided.slice(-storedReasons))
     if (follower === undefined) return
-    if (hasDots(irreversible)) writeContext(to.head, irreversible)
-    to.head.uint(contactLevels.indexOf(outbox.contacted))
-    writeContext(to.head, follower.unverified)
-    writeContext(to.head, follower.doubtful)
+    if (hasDots(irreversible)) writeContext(head, irreversible)
+    head.uint(contactLevels.indexOf(outbox.contacted))
+    writeContext(head, follower.unverified)
+    writeContext(head, follower.doubtful)
     reasons.write(to, outbox[of].reasons.slice(-storedReasons))
   })
 }
@@ -102,7 +105,7 @@ export function writeOutbox(context: StepContext, settings: ClassSettings): void
   const { disk, follower, unsavedVoids: voids, servers } = context.outbox[of]
   if (!disk.isDirty) return
   const { token } = context
-  const outbox = follower === undefined ? emptyOutbox(Number.POSITIVE_INFINITY) : pagedEarly(context, settings)
+  const outbox = follower === undefined ? emptyOutbox(Infinity) : pagedEarly(context, settings)
   const pages = new Set(outbox.pages)
   const kept = disk.records.filter(({ number, content }) => {
     const isKept = typeof content === 'number' ? content > outbox.recentFirst : pages.has(content)
@@ -118,14 +121,19 @@ export function writeOutbox(context: StepContext, settings: ClassSettings): void
   const writing = last === undefined ? undefined : { token: last, seen, voids, holds: servers.holds }
   const records = [...kept, ...added.map(({ number, content }) => ({ number, content }))]
   const next = disk.next + added.length
-  setClass(context, of, {
-    disk: { ...disk, isDirty: false, isLedgerDirty: false, writing, saved: writing ? disk.saved : seen, records, next },
+  setDisk(context, of, {
+    isDirty: false,
+    isLedgerDirty: false,
+    writing,
+    saved: writing ? disk.saved : seen,
+    records,
+    next,
   })
 }
 
 /** Returns true if many changes have gathered without a server, and the outbox has room for a page of them. */
-export function isOfflineBurst({ outbox }: OfNode, of: DataClass): boolean {
-  const pending = outbox.upstream === undefined ? outbox[of].follower?.outbox : undefined
+export function isOfflineBurst(node: OfNode, of: DataClass): boolean {
+  const pending = hasUpstream(node) ? undefined : node.outbox[of].follower?.outbox
   return pending !== undefined && pending.recent.length >= earlyPageEntries && pending.pages.length < earlyPagesMax
 }
 
@@ -184,8 +192,7 @@ export function loadOutbox(context: StepContext, settings: ClassSettings, start:
     outbox = next ?? outbox
   }
   if (isRepaged) records = records.map(({ number }) => ({ number, content: 0 }))
-  const { disk } = context.outbox[of]
-  if (numbers.length > 0) setClass(context, of, { disk: { ...disk, records, next: (numbers.at(-1) as number) + 1 } })
+  if (numbers.length > 0) setDisk(context, of, { records, next: (numbers.at(-1) as number) + 1 })
   const known = readRecord(context, start, ledgerKey(of), ledgerMark, from => readLedgerRecord(context, of, from))
   return { outbox, unverified: undefined, ...known }
 }
@@ -198,7 +205,7 @@ function readLedgerRecord(context: StepContext, of: DataClass, from: BlobReader)
   if (kind & hasVoidedFlag) setClass(context, of, { voided: reasons.read(from) })
   if ((kind & 3) === 0) {
     setServers(context, of, { holds: more })
-    setClass(context, of, { disk: { ...context.outbox[of].disk, holds: more } })
+    setDisk(context, of, { holds: more })
     return undefined
   }
   if (kind & isEdgeFlag) setOutbox(context, { isEdge: true })

@@ -17,11 +17,10 @@ import {
 } from '../../clocks/causal-context'
 import { authoredDots } from '../../clocks/initial-writer'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { getOf, mapReplicas } from '../../clocks/replica-map'
+import { getOf } from '../../clocks/replica-map'
 import { show } from '../../core/base/error'
-import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
-import { type Delta, emptyDelta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
+import { type Delta, emptyDelta, type Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { note } from '../effects'
 import { type FieldSet, hasField, noFields, sameFields, unite } from '../field-set'
@@ -35,32 +34,35 @@ import { lacksOf } from '../replicated/partial-state'
 import { withMarkedMaps, withoutMarkers } from '../rows/markers'
 import { newsFor } from '../sync/apply-delta'
 import { namesHeld, placeAlong, withPlace } from '../sync/leaf-fields'
-import type { Rejection } from '../sync/rejection'
-import { haveSameMissing, haveSameVerdicts, withoutHidden } from './agreement'
-import { forgetsRemoval, missingCause, permissionProblem, problemOf, safeBlank, withFittingStamps } from './checks'
+import { haveSameMissing, haveSameVerdicts, listedFields, withoutHidden } from './agreement'
+import { forgetsRemoval, permissionProblem, problemOf, withFittingStamps } from './checks'
 import {
   contactOf,
+  findContact,
+  hasDeferredRepair,
+  isConnected,
+  isFollower,
   markDirty,
   ownerOf,
-  post,
+  peerNames,
+  serversOf,
   setClass,
   setContact,
   setFollower,
   setLink,
   setServers,
   startTimer,
+  warn,
 } from './context'
 import { startOver } from './direct-peers'
-import { dotsOf, type Entry } from './entry'
 import type { Confirmed, Gain, Offer } from './field-join'
-import { contextIn, gainsOf, hasNewDots, withGains } from './field-join'
+import { confirmedWithLedger, contextIn, gainsOf, hasNewDots, withAllGains, withGains } from './field-join'
 import { adoptLedger, endLinks, replaceConfirmed } from './follow'
-import { hasEqualServers, isTrusted } from './holds'
-import { limitsFor, refuseForged } from './incoming'
-import { commonDots, emptyLedger, hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
+import { hasEqualServers, isTrusted, nowMs } from './holds'
+import { decodeDelta, refuseForged, typeOf } from './incoming'
+import { commonDots, filterWriters, hasDots, type Ledger, missingAnywhere, missingIn, voidsOnlyIn } from './ledger'
 import type { Reason, Repair } from './messages'
-import { joinOf } from './pages'
-import { isDecided, rebuildShown, withoutDots } from './pending'
+import { rebuildShown } from './pending'
 import { guarded, showJoined } from './receive'
 import { markedDots, markersFor, markersOf } from './rewrites'
 import { arrange, isFollowing } from './roles'
@@ -70,8 +72,14 @@ import { needsLost } from './settle-step'
 import { answerFollow, canAnswer, isAhead, lacksFor, publishVoids } from './source'
 
 const allFields: FieldSet = { names: /* @__PURE__ */ new Set(), isInverse: true }
-const otherVerdicts = 'The server lost data, and has since decided differently about some of these changes.'
+export const otherVerdicts = 'The server lost data, and has since decided differently about some of these changes.'
 const tooEarly = "Their time is too far ahead of this server's clock."
+
+const refusalOf = (reason: string, fields: readonly { readonly name: string }[]): Reason => ({
+  dots: emptyContext(),
+  reason,
+  data: fields.map(({ name }) => name),
+})
 
 /** @param isDue true for a repair that has waited long enough. */
 export function receiveRepair(judging: Judging, repair: Repair, isDue = false): void {
@@ -79,11 +87,15 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   // An edge that is fetching its own state answers the next `follow` afterwards.
   if (!canAnswer(context, from)) return
   const { type } = settings[of]
-  const held = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
-  const sent = decode(type, repair.bytes, limitsFor(context, settings, from, of))
-  const isSameEdition = editionOf(sent.seen) === editionOf(held.replica.seen)
+  const held = confirmedWithLedger(context, of)
+  const { replica } = held
+  const { overdue, holds } = serversOf(context, of)
+
+  // 1. Build the offer: the sender's state, with valid timestamps, limited to the fields that it can restore.
+  const sent = decodeDelta(judging, repair.bytes)
+  const isSameEdition = editionOf(sent.seen) === editionOf(replica.seen)
   const unfitted = isSameEdition ? sent : withoutEdition(type, sent)
-  const delta = withFittingStamps(judging, held.replica, unfitted)
+  const delta = withFittingStamps(judging, replica, unfitted)
   const isRestamped = delta.state !== unfitted.state
   // An import has no verdicts to compare, unless it comes from an edge, which has accepted those changes.
   const undecided = contactOf(context, from).hello?.decides ? emptyContext() : repair.unverified
@@ -94,37 +106,38 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const lacked = withoutMarkers(withMarkedMaps(repair.lacks, of))
   const lacks = unite(lacked, withoutMarkers(lacksFor(context, settings[of], from)))
   // A client of an earlier release could not change the fields that it lacked.
-  const own = mapReplicas(repair.unverified, (runs, id) => (ownerOf(id) === ownerOf(from) ? runs : undefined))
+  const own = filterWriters(repair.unverified, id => ownerOf(id) === ownerOf(from))
   const offer = { delta, ledger, lacks, ...(sameFields(lacks, lacked) && { complete: own }) }
+
+  // 2. Take the fields that the sender may write.
   const gains = gainsOf(type, held, offer)
   const refuseAll = (next: Confirmed, reason: string): readonly [Confirmed, Reason[]] => [
-    hasTooManyWriters(judging, held, next) ? held : next,
-    gains.length > 0 ? [{ dots: emptyContext(), reason, data: gains.map(({ name }) => name) }] : [],
+    withinWritersLimit(judging, held, next),
+    gains.length > 0 ? [refusalOf(reason, gains)] : [],
   ]
   // If compaction has folded old writers into this state, merging their changes again would count them twice.
-  const isRetired = !isSameEdition && editionOf(held.replica.seen) !== ''
-  const news = subtractContexts(delta.seen, held.replica.seen)
+  const isRetired = !isSameEdition && editionOf(replica.seen) !== ''
+  const news = subtractContexts(delta.seen, replica.seen)
   const { offered, deferred } = contactOf(context, from)[of]
-  const isRepeated =
-    context.outbox.role === 'follower' && offered !== undefined && hasDots(news) && contextLeq(news, offered)
+  const isRepeated = isFollower(context) && offered !== undefined && hasDots(news) && contextLeq(news, offered)
   const refusal = permissionProblem(judging, []) ?? (isRetired ? 'The server has retired writers.' : undefined)
   const disputed = disputedFields(judging, held, offer)
-  let [next, refusals] = isRepeated
-    ? refuseAll(held, 'The server above this one has refused the changes.')
-    : refusal !== undefined
-      ? refuseAll(isRetired ? held : withOwnMissing(judging, held, offer), refusal)
-      : disputed === undefined
-        ? refuseAll(withGains(type, held, offer, [], allFields), otherVerdicts)
-        : withAllowedGains(judging, held, offer, gains, disputed)
+  function takeAllowed(): readonly [Confirmed, Reason[]] {
+    if (isRepeated) return refuseAll(held, 'The server above this one has refused the changes.')
+    if (refusal !== undefined) return refuseAll(isRetired ? held : withOwnMissing(judging, held, offer), refusal)
+    if (disputed === undefined) return refuseAll(withGains(type, held, offer, [], allFields), otherVerdicts)
+    return withAllowedGains(judging, held, offer, gains, disputed)
+  }
+  let [next, refusals] = takeAllowed()
+
+  // 3. Wait if another server may still deliver the complete changes.
   const addsMissing = !contextLeq(missingAnywhere(next.ledger), missingAnywhere(held.ledger))
   const isWhole = refusals.length === 0 && !addsMissing && contextLeq(authoredDots(news), next.replica.seen)
   // The same lost changes come from several tabs, or through one tab in turn.
-  const hasWaited = hasDots(news) && contextLeq(news, context.outbox[of].servers.overdue)
+  const hasWaited = hasDots(news) && contextLeq(news, overdue)
   if (isDue) setServers(context, of, { overdue: news })
   const othersMs =
-    isDue || isRepeated || hasWaited
-      ? 0
-      : waitFor(judging, repair, isWhole && contextsDisjoint(news, context.outbox[of].servers.holds))
+    isDue || isRepeated || hasWaited ? 0 : waitFor(judging, repair, isWhole && contextsDisjoint(news, holds))
   // The sender must get these dots together with their voids, which stay secret until they are saved.
   const waitMs = othersMs || (contextsDisjoint(news, context.outbox[of].unsavedVoids) ? 0 : lookMs)
   // The other server's changes are final, so they must be taken unchanged or not at all.
@@ -133,32 +146,34 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
     return
   }
   setLink(context, from, of, {
-    deferred: waitMs === 0 ? undefined : { repair, untilMs: deferred?.untilMs ?? context.moment.monotonicMs + waitMs },
+    deferred: waitMs === 0 ? undefined : { repair, untilMs: deferred?.untilMs ?? nowMs(context) + waitMs },
   })
   if (waitMs > 0) {
     startTimer(context, 'repairs', lookMs)
     return
   }
+
+  // 4. Apply the result.
   // A relay's stream cannot record missing dots. An unreachable server may still have the complete changes, unless they
   // are an import.
   const isRefused = settings.options.isRelayed
     ? !haveSameMissing(next.ledger, held.ledger)
     : addsMissing && !hasDots(repair.unverified) && !reachesAll(context, settings)
-  if (isRefused || forgetsRemoval(type, next, held.replica))
+  if (isRefused || forgetsRemoval(type, next, replica))
     [next, refusals] = refuseAll(
       held,
       refusals[0]?.reason ?? 'The server can take these changes only in all their fields.',
     )
-  if (context.outbox.role === 'follower') setLink(context, from, of, { offered: joinContexts(offered ?? news, news) })
+  if (isFollower(context)) setLink(context, from, of, { offered: joinContexts(offered ?? news, news) })
   // Initial content is checked only if all of it was taken. The sender has just the dots of that in its hidden fields.
   const taken = { ...delta, seen: commonDots(delta.seen, next.replica.seen) }
   const checked = refusals.length === 0 ? taken : { ...emptyDelta(type), seen: authoredDots(delta.seen) }
-  if (next !== held) refuseForged(type, held.replica, next.replica, checked)
+  if (next !== held) refuseForged(type, replica, next.replica, checked)
   const all = [...refusals, ...hiddenRefusals(type, held, offer, lacked)]
   setContact(context, from, { refusals: { ...contactOf(context, from).refusals, [of]: all } })
   note(context, 'repair taken')
   const form = isRestamped ? 'restamped' : isWhole ? 'whole' : 'partial'
-  adopt(judging, held, withMarkers(judging, held, next, repair.ledger.voids, form), delta, repair.unverified)
+  adoptRepair(judging, held, withMarkers(judging, held, next, repair.ledger.voids, form), delta, repair.unverified)
 }
 
 /**
@@ -186,8 +201,10 @@ function refusePassedOn({ context, from, of }: Judging, refusals: readonly Reaso
   const before = contactOf(context, from).refusals
   if (refusals.length === 0 || before[of]?.length) return
   setContact(context, from, { refusals: { ...before, [of]: refusals } })
-  const text = `Store: ${show(from)} passes on changes from another server, and this one refuses them: ${refusals[0]?.reason} It receives no more ${of} data of that server through this client.`
-  context.effects.push({ kind: 'warning', text })
+  warn(
+    context,
+    `Store: ${show(from)} passes on changes from another server, and this one refuses them: ${refusals[0]?.reason} It receives no more ${of} data of that server through this client.`,
+  )
 }
 
 /**
@@ -195,17 +212,15 @@ function refusePassedOn({ context, from, of }: Judging, refusals: readonly Reaso
  * sync.
  */
 function reachesAll(context: StepContext, settings: OutboxSettings): boolean {
-  if (context.outbox.role === 'follower') return isFollowing(context)
-  return otherVoters(context).every(name => context.outbox.contacts.has(name) && isTrusted(context, settings, name))
+  if (isFollower(context)) return isFollowing(context)
+  return otherVoters(context).every(name => isConnected(context, name) && isTrusted(context, settings, name))
 }
 
 /** Returns true if the other servers are known and sync with this one, so that their changes arrive soon. */
 function hearsFromAll(context: StepContext): boolean {
-  const { role, contacts } = context.outbox
+  if (isFollower(context)) return isFollowing(context)
   const others = otherVoters(context)
-  return role === 'follower'
-    ? isFollowing(context)
-    : others.length > 0 && others.every(name => contacts.get(name)?.isDirect)
+  return others.length > 0 && others.every(name => findContact(context, name)?.isDirect)
 }
 
 const lookMs = 100
@@ -216,7 +231,7 @@ const shortWaitMs = 2000
  * connections.
  */
 function waitFor({ context, settings }: Judging, { unverified }: Repair, isWhole: boolean): number {
-  const isEdge = context.outbox.role === 'follower'
+  const isEdge = isFollower(context)
   if (isWhole) return isEdge && isFollowing(context) && !hasDots(unverified) ? shortWaitMs : 0
   if (!isEdge && !hasEqualServers(context, settings)) return 0
   return hearsFromAll(context) ? shortWaitMs : 30_000
@@ -227,25 +242,25 @@ function waitFor({ context, settings }: Judging, { unverified }: Repair, isWhole
  * enough.
  */
 export function resumeRepairs(context: StepContext, settings: OutboxSettings): void {
-  const soonMs = context.moment.monotonicMs + shortWaitMs
+  const soonMs = nowMs(context) + shortWaitMs
   for (const [from, contact] of context.outbox.contacts) {
-    if (!(contact.eventual.deferred ?? contact.causal.deferred)) continue
+    if (!hasDeferredRepair(contact)) continue
     const { asked } = contact
     startTimer(context, 'repairs', lookMs)
-    guarded(context, from, { to: 'outbox', body: { kind: 'again' } }, () => {
+    guarded(context, from, () => {
       for (const of of classes) {
         const { deferred } = contact[of]
         if (deferred === undefined) continue
         if (asked && canAnswer(context, from) && !isAhead(context, settings, of, asked))
           setLink(context, from, of, { deferred: undefined })
-        else if (deferred.untilMs <= context.moment.monotonicMs)
+        else if (deferred.untilMs <= nowMs(context))
           receiveRepair({ context, settings, from, of }, deferred.repair, true)
         else if (hearsFromAll(context) && deferred.untilMs > soonMs)
           setLink(context, from, of, { deferred: { ...deferred, untilMs: soonMs } })
       }
-      const { eventual, causal } = contactOf(context, from)
+      const isDeferred = hasDeferredRepair(contactOf(context, from))
       showJoined(context, settings)
-      if (asked && !(eventual.deferred ?? causal.deferred)) answerFollow(context, settings, from, asked)
+      if (asked && !isDeferred) answerFollow(context, settings, from, asked)
     })
   }
 }
@@ -259,7 +274,7 @@ function disputedFields(
   { replica, ledger }: Confirmed,
   offer: Offer,
 ): readonly string[] | undefined {
-  const dots = commonDots(subtractContexts(ledger.voids, offer.ledger.voids), offer.delta.seen)
+  const dots = commonDots(voidsOnlyIn(ledger, offer.ledger), offer.delta.seen)
   const known = (context.outbox[of].voided ?? []).filter(each => !contextsDisjoint(each.dots, dots))
   const voids = known.reduce((all, reason) => joinContexts(all, reason.dots), offer.ledger.voids)
   const theirs = { seen: offer.delta.seen, ledger: { ...offer.ledger, voids } }
@@ -292,15 +307,15 @@ function hiddenRefusals(
 function withOwnMissing({ settings, from, of }: Judging, held: Confirmed, offer: Offer): Confirmed {
   const accepted = subtractContexts(subtractContexts(offer.delta.seen, offer.ledger.voids), held.replica.seen)
   const isOwn = (id: ReplicaId): boolean => ownerOf(id) === ownerOf(from) && getOf(accepted, id) !== undefined
-  const seen = mapReplicas(offer.delta.seen, (runs, id) => (isOwn(id) ? runs : undefined))
+  const seen = filterWriters(offer.delta.seen, isOwn)
   if (!hasDots(seen)) return held
   return withGains(settings[of].type, held, { ...offer, delta: { ...offer.delta, seen } }, [], allFields)
 }
 
-function hasTooManyWriters(judging: Judging, held: Confirmed, next: Confirmed): boolean {
-  return (
-    next.replica.seen.ids.length > Math.max(1.25 * judging.settings.limits.writersMax, held.replica.seen.ids.length)
-  )
+/** Returns `next`, or `held` if `next` has too many writers. */
+function withinWritersLimit({ settings }: Judging, held: Confirmed, next: Confirmed): Confirmed {
+  const writersMax = Math.max(1.25 * settings.limits.writersMax, held.replica.seen.ids.length)
+  return next.replica.seen.ids.length > writersMax ? held : next
 }
 
 /** Checks the gains together, and on failure one by one. */
@@ -311,10 +326,12 @@ function withAllowedGains(
   gains: readonly Gain[],
   disputed: readonly string[],
 ): readonly [Confirmed, Reason[]] {
-  const { type } = judging.settings[judging.of]
+  const type = typeOf(judging)
   const check = (some: readonly Gain[]) => {
-    const names = new Set([...disputed, ...gains.flatMap(gain => (some.includes(gain) ? [] : [gain.name]))])
-    const refused = { names, isInverse: false }
+    const refused = {
+      names: new Set([...disputed, ...gains.flatMap(gain => (some.includes(gain) ? [] : [gain.name]))]),
+      isInverse: false,
+    }
     const next = withGains(type, held, offer, some, refused)
     // The limits measure the delta, and the rules compare the two versions.
     const state = some.reduce(
@@ -328,17 +345,17 @@ function withAllowedGains(
   // A disputed field may seem to gain nothing, because the void change has removed the lost content.
   const refusals: Reason[] = [...new Set(disputed)]
     .filter(name => hasNewDots(held, offer, name))
-    .map(name => ({ dots: emptyContext(), reason: otherVerdicts, data: [name] }))
+    .map(name => refusalOf(otherVerdicts, [{ name }]))
   const whole = refusals.length > 0 ? undefined : check(gains)
   if (whole && whole.reason === undefined) return [whole.next, []]
   const allowed: Gain[] = []
   for (const gain of gains.filter(({ name }) => !disputed.includes(name))) {
     const { reason } = check([...allowed, gain])
     if (reason === undefined) allowed.push(gain)
-    else refusals.push({ dots: emptyContext(), reason, data: [gain.name] })
+    else refusals.push(refusalOf(reason, [gain]))
   }
   const { next } = check(allowed)
-  return [hasTooManyWriters(judging, held, next) ? held : next, refusals]
+  return [withinWritersLimit(judging, held, next), refusals]
 }
 
 /**
@@ -348,104 +365,24 @@ function withAllowedGains(
 export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): boolean {
   const { context, settings, of } = judging
   const { type } = settings[of]
-  const held = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
+  const held = confirmedWithLedger(context, of)
   const hidden = lacksOf(context, settings[of])
   const offer = { delta, ledger, lacks: unite(lacks, hidden) }
-  const joined = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
+  const joined = withAllGains(type, held, offer)
   const next = { ...joined, ledger: withoutHidden(joined.ledger, hidden) }
   if (forgetsRemoval(type, next, held.replica, delta)) return false
   if (problemOf(judging, held.replica, next.replica, delta, false) !== undefined) return false
   refuseForged(type, held.replica, next.replica, { ...delta, seen: commonDots(delta.seen, next.replica.seen) })
   // The delta may have content in fields that this store lacks.
-  adopt(judging, held, next, sameFields(lacks, hidden) ? delta : undefined)
+  adoptRepair(judging, held, next, sameFields(lacks, hidden) ? delta : undefined)
   return true
-}
-
-/**
- * Restores the fields that lack the first entries. The sender follows again afterwards, or drops an entry that is not
- * allowed.
- */
-export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
-  const { context, settings, from, of } = judging
-  const { type } = settings[of]
-  const before = { replica: context[of].sync.replica, ledger: context.outbox[of].ledger }
-  const end = entries.findIndex(
-    ({ delta, isVoid }) =>
-      !contextLeq(dotsOf(delta), before.replica.seen) ||
-      (!isVoid && !contextsDisjoint(dotsOf(delta), before.ledger.voids)),
-  )
-  const lost = end < 0 ? entries : entries.slice(0, end)
-  let held = before
-  for (let at = 0; at < lost.length; at++) {
-    const entry = lost[at] as Entry
-    if (isDecided(type, held.replica.seen, held.ledger, entry.delta)) continue
-    const alone = filled(judging, held, entry)
-    if ('replica' in alone) held = alone
-    else if (held !== before) break
-    else {
-      const together = filledTogether(judging, held, lost.slice(at))
-      if (together === undefined) {
-        setLink(context, from, of, { isBlocked: true, resend: 'asked' })
-        post(context, from, { kind: 'drop', of, reason: { dots: dotsOf(entry.delta), ...alone } })
-        return
-      }
-      held = together
-    }
-  }
-  note(context, 'missing fields filled')
-  adopt(judging, before, held)
-}
-
-/** Returns a version with the content of a lost change, or the reason why the sender may not restore it. */
-function filled(
-  judging: Judging,
-  held: Confirmed,
-  { delta, isVoid, isVetoed }: Pick<Entry, 'delta' | 'isVoid' | 'isVetoed'>,
-): Confirmed | Rejection {
-  const { settings, of } = judging
-  const { type } = settings[of]
-  // Later insertions may be anchored to the tombstones of a lost blank, so restoring one needs no permission.
-  const isBlank = contextLeq(dotsOf(delta), held.ledger.voids)
-  // The sender has altered a void or vetoed entry since it was accepted.
-  if (settings.options.isRelayed || ((isVoid || isVetoed) && !isBlank)) return { reason: otherVerdicts, data: [] }
-  const fitting = withFittingStamps(judging, held.replica, delta)
-  const offer = { delta: isBlank ? blankFor(judging, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
-  const next = withGains(type, held, offer, gainsOf(type, held, offer), noFields)
-  if (isBlank) return next
-  return (
-    problemOf(judging, held.replica, next.replica, delta, false) ??
-    missingCause(type, held.ledger, delta, next.replica) ??
-    next
-  )
-}
-
-/**
- * Restores an allowed run of entries before the first blank, or returns undefined. The server may have accepted such a
- * run, although its first entry is forbidden alone. It tries all of them, and then only the short runs, because each
- * check costs a join.
- */
-function filledTogether(judging: Judging, held: Confirmed, entries: readonly Entry[]): Confirmed | undefined {
-  const { type } = judging.settings[judging.of]
-  const open = entries.filter(({ delta }) => !isDecided(type, held.replica.seen, held.ledger, delta))
-  const end = open.findIndex(({ isVoid, isVetoed }) => isVoid || isVetoed)
-  for (let count = end < 0 ? open.length : end; count > 1; count = Math.min(count - 1, shortRunMax)) {
-    const next = filled(judging, held, { delta: joinOf(type, open.slice(0, count)), isVoid: false })
-    if ('replica' in next) return next
-  }
-  return undefined
-}
-
-const shortRunMax = 8
-
-function blankFor(judging: Judging, { replica }: Confirmed, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
-  return safeBlank(judging, replicaOf(replica.id, withoutDots(replica, dotsOf(delta)), emptyDeltaLog()), delta).delta
 }
 
 /**
  * Installs a repaired state. If the missing dots are unchanged, anti-entropy spreads the new changes. Otherwise all
  * followers repeat their handshake.
  */
-function adopt(
+export function adoptRepair(
   { context, settings, of }: Judging,
   before: Confirmed,
   after: Confirmed,
@@ -454,14 +391,15 @@ function adopt(
 ): void {
   const { type } = settings[of]
   const { replica, ledger } = after
-  const names = [undefined, ...before.ledger.missing.keys(), ...ledger.missing.keys()]
-  const isSame = haveSameMissing(before.ledger, ledger)
-  if (isSame && sameContexts(replica.seen, before.replica.seen)) return
-  const voids = subtractContexts(ledger.voids, before.ledger.voids)
+  const { replica: old, ledger: oldLedger } = before
+  const names = listedFields(oldLedger, ledger, noFields)
+  const isSame = haveSameMissing(oldLedger, ledger)
+  if (isSame && sameContexts(replica.seen, old.seen)) return
+  const voids = voidsOnlyIn(ledger, oldLedger)
   // Other clients have unverified dots only from this server, so they agree with it until a field is filled.
-  const lost = subtractContexts(subtractContexts(missingAnywhere(ledger), before.replica.seen), unverified)
-  const filled = (replica.state === before.replica.state ? [] : names).map(field =>
-    subtractContexts(missingIn(before.ledger, field), missingIn(ledger, field)),
+  const lost = subtractContexts(subtractContexts(missingAnywhere(ledger), old.seen), unverified)
+  const filled = (replica.state === old.state ? [] : names).map(field =>
+    subtractContexts(missingIn(oldLedger, field), missingIn(ledger, field)),
   )
   const { follower } = context.outbox[of]
   const checksChanges = follower === undefined || context.outbox.decides
@@ -473,15 +411,15 @@ function adopt(
   if (isSame) {
     if (hasDots(voids) && follower === undefined) publishVoids(context, of, voids)
     const news =
-      delta?.names && sameContexts(joinContexts(before.replica.seen, delta.seen), replica.seen)
+      delta?.names && sameContexts(joinContexts(old.seen, delta.seen), replica.seen)
         ? delta
-        : newsFor(type, replica, before.replica)
-    keepOwn(context, settings[of], merge(type, before.replica, news), news)
+        : newsFor(type, replica, old)
+    keepOwn(context, settings[of], merge(type, old, news), news)
   } else if (follower === undefined) restartAuthority(context, settings, of, replica)
   else {
     // A follower offers the result to its own server.
     endLinks(context, settings)
-    const taken = checksChanges ? subtractContexts(replica.seen, before.replica.seen) : emptyContext()
+    const taken = checksChanges ? subtractContexts(replica.seen, old.seen) : emptyContext()
     setFollower(context, of, { unverified: joinContexts(follower.unverified, taken), isExact: false })
     markDirty(context, settings[of], true)
     replaceConfirmed(context, settings[of], replica)
@@ -489,7 +427,7 @@ function adopt(
     arrange(context, settings)
   }
   // A client with a `read` list does not show which fields are incomplete. A later repair may.
-  const named = incompleteIn(before.ledger)
+  const named = incompleteIn(oldLedger)
   const namesMore = incompleteIn(ledger).some(field => !named.includes(field))
   if (checksChanges && (hasDots(lost) || namesMore)) warnOfLoss(context, ledger)
 }
@@ -501,7 +439,7 @@ export function restartAuthority(
   replica: Replica<AnyCrdt>,
 ): void {
   replaceConfirmed(context, settings[of], replica)
-  for (const name of context.outbox.contacts.keys()) startOver(context, settings, name)
+  for (const name of peerNames(context)) startOver(context, settings, name)
 }
 
 const incompleteIn = ({ missing }: Ledger): string[] =>
@@ -509,6 +447,8 @@ const incompleteIn = ({ missing }: Ledger): string[] =>
 
 function warnOfLoss(context: StepContext, ledger: Ledger): void {
   const fields = incompleteIn(ledger)
-  const text = `Store: this server lost changes, and its clients have restored only a part of them. ${fields.join(', ') || 'Some fields'} may lack changes until a client connects that has them and may write there.`
-  context.effects.push({ kind: 'warning', text })
+  warn(
+    context,
+    `Store: this server lost changes, and its clients have restored only a part of them. ${fields.join(', ') || 'Some fields'} may lack changes until a client connects that has them and may write there.`,
+  )
 }

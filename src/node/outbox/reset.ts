@@ -12,36 +12,44 @@ import {
   sameContexts,
   subtractContexts,
 } from '../../clocks/causal-context'
-import type { ReplicaId } from '../../clocks/replica-id'
-import { getOf, mapReplicas } from '../../clocks/replica-map'
-import { collectIds } from '../../codec/id-collector'
+import { getOf } from '../../clocks/replica-map'
 import { loggedChanges } from '../../replica/diff'
-import { encodeQuickly } from '../../replica/encode'
-import { deltaOf, replicaOf } from '../../replica/replica'
-import { lifeIn, note } from '../effects'
+import { deltaOf } from '../../replica/replica'
+import { note } from '../effects'
 import { isEmpty, noFields } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
-import { write, writerIn } from '../replicated/class-data'
+import { write } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { replaced } from '../replicated/disk'
 import { setLacks } from '../replicated/lacks'
-import { lacksOf } from '../replicated/partial-state'
 import { rowsHooks } from '../rows/hooks'
 import { fieldsAcross } from '../sync/leaf-fields'
-import { baseOf, contactOf, followerOf, isServer, markDirty, setClass, setFollower, setLink } from './context'
-import { claimOf, endLinks, follow } from './follow'
+import {
+  baseOf,
+  contactOf,
+  followerOf,
+  isFollowerPeer,
+  isServer,
+  markDirty,
+  setClass,
+  setDisk,
+  setFollower,
+  setLink,
+  syncedOf,
+} from './context'
+import { claimOf, endLinks, follow, sendRepair } from './follow'
 import type { Ledger } from './ledger'
-import { commonDots, emptyLedger, hasDots, missingAnywhere } from './ledger'
+import { commonDots, emptyLedger, filterWriters, hasDots, hasMissing, missingAnywhere } from './ledger'
 import type { BodyOf } from './messages'
-import { hasTotalsOf } from './overturned'
+import { hasTotalsOf, namesWriter } from './overturned'
 import { rebuildShown } from './pending'
 import { arrange } from './roles'
 import type { OutboxSettings } from './settings'
-import { isOwnWriter, settleAfterReset } from './settle'
+import { currentBase, isOwnWriter, settleAfterReset } from './settle'
+import { startNewWriter } from './shown'
 import type { Reset } from './state'
-import { postInOrder } from './submit'
 
 /** Does what the upstream asks for, and follows it again. */
 export function repairOrReset(
@@ -54,34 +62,27 @@ export function repairOrReset(
   const repairs = classes.filter(of => verdicts[of].action === 'repair')
   for (const of of repairs) {
     const { type } = settings[of]
-    const { replica } = context[of].sync
-    const { ledger, lacks } = claimOf(context, settings[of])
+    const replica = syncedOf(context, of)
+    const { ledger } = claimOf(context, settings[of])
     const { seen, ledger: overturned } = verdicts[of]
     const contact = contactOf(context, from)
+    const { offered } = contact[of]
     // Offer each state only once. A neighbor loses its upstream while it forwards a repair, so a refused repair would
     // alternate between two neighbors forever.
     if (!isServer(context.outbox, contact)) {
-      if (contact[of].offered !== undefined && sameContexts(contact[of].offered, replica.seen)) continue
+      if (offered !== undefined && sameContexts(offered, replica.seen)) continue
       setLink(context, from, of, { offered: replica.seen })
     }
-    const isWhole = !hasDots(seen) || hasDots(missingAnywhere(ledger)) || editionOf(replica.seen) !== ''
+    const isWhole = !hasDots(seen) || hasMissing(ledger) || editionOf(replica.seen) !== ''
     const news = isWhole ? undefined : loggedChanges(type, replica, seen).delta
     // Only the whole state reveals to the upstream that a counter total includes a rejected amount.
-    const bytes = encodeQuickly(type, news && !hasTotalsOf(type, news, overturned.voids.ids) ? news : deltaOf(replica))
-    postInOrder(context, settings, from, {
-      kind: 'repair',
-      of,
-      unverified: followerOf(context, of).unverified,
-      isPassedOn: false,
-      ledger,
-      lacks,
-      bytes,
-    })
+    const delta = news && !hasTotalsOf(type, news, overturned.voids.ids) ? news : deltaOf(replica)
+    sendRepair(context, settings, from, of, delta, { unverified: followerOf(context, of).unverified })
     note(context, 'repair sent')
   }
   for (const of of repairs.length > 0 ? [] : classes) {
     if (verdicts[of].action !== 'reset' || followerOf(context, of).reset !== undefined) continue
-    const old = context[of].sync.replica
+    const old = syncedOf(context, of)
     const reset = { old, ledger: emptyLedger, lacks: noFields, refusals: verdicts[of].reasons, isEmpty: false }
     setFollower(context, of, { reset })
     note(context, 'follower reset')
@@ -97,18 +98,14 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   if (reset === undefined || !(reset.isEmpty || (peer?.out !== undefined && contextLeq(peer.seen, replica.seen))))
     return
   const { old, ledger, lacks } = reset
-  const base = {
-    version: baseOf(context, of),
-    ledger: context.outbox[of].ledger,
-    lacks: lacksOf(context, settings[of]),
-  }
+  const base = currentBase(context, settings[of])
   const held = subtractContexts(old.seen, missingAnywhere(base.ledger))
   const lost = subtractContexts(
     subtractContexts(held, outbox.dots),
     subtractContexts(replica.seen, missingAnywhere(ledger)),
   )
   // A writer whose changes are lost is replaced, because its counter totals must never decrease.
-  const id = getOf(lost, shown.id) === undefined ? shown.id : writerIn(context, of, lifeIn(context.moment))
+  if (getOf(lost, shown.id) !== undefined) startNewWriter(context, of)
   if (of === 'causal') context.past = emptyContext()
   // Forget the reasons of lost voids. `queries.ts` would report those changes as dropped.
   const lostVoids = [ledger.voids, outbox.dots].reduce(subtractContexts, base.ledger.voids)
@@ -116,7 +113,7 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   setClass(context, of, { ledger, reasons })
   setFollower(context, of, {
     reset: undefined,
-    shown: replicaOf(id, shown, shown.log),
+
     isExact: false,
     unverified: emptyContext(),
     isOffering: false,
@@ -135,8 +132,8 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   if (!settleAfterReset(context, settings, of, base, { version: baseOf(context, of), ledger, lacks }))
     rebuildShown(context, settings[of])
   // Entries that the old state had decided may be due again.
-  for (const [name, { hello }] of context.outbox.contacts)
-    if (hello?.role === 'follower') setLink(context, name, of, { next: undefined })
+  for (const [name, contact] of context.outbox.contacts)
+    if (isFollowerPeer(contact)) setLink(context, name, of, { next: undefined })
   reportRefusals(context, settings, of, upstream, reset, lost, unverified)
   replaceOnDisk(context, settings[of])
   // Neighbors and other servers have waited for this.
@@ -149,11 +146,11 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
  */
 function replaceOnDisk(context: StepContext, settings: ClassSettings): void {
   const { of } = settings
-  const { writing, ...disk } = replaced(context[of].disk, context[of].sync.replica)
+  const { writing, ...disk } = replaced(context[of].disk, syncedOf(context, of))
   // The storage keeps the order of writes, so this one stands for the one in flight too.
   const records = writing === undefined ? disk.records : [...disk.records, writing.record]
   context[of] = { ...context[of], disk: { ...disk, records, writing: undefined } }
-  setClass(context, of, { disk: { ...context.outbox[of].disk, writing: undefined } })
+  setDisk(context, of, { writing: undefined })
   markDirty(context, settings, true)
   write(context, settings)
 }
@@ -186,19 +183,15 @@ function reportRefusals(
   lost: CausalContext,
   unverified: CausalContext,
 ): void {
-  const own = mapReplicas(lost, (runs, id) => (isOwnWriter(context, id) ? runs : undefined))
+  const own = filterWriters(lost, id => isOwnWriter(context, id))
   const fields = fieldsAcross(settings[of].type, old.state)
-  const namesWriter = (name: string, { ids }: CausalContext): boolean => {
-    const writers = new Set<ReplicaId>()
-    for (const { type, parts } of fields.filter(field => field.name === name))
-      collectIds(writers, writer => type.write(writer, parts[0]))
-    return ids.some(id => writers.has(id))
-  }
+  const hasWriterOf = (names: readonly string[], { ids }: CausalContext): boolean =>
+    fields.some(field => names.includes(field.name) && namesWriter(field, ids))
   for (const { dots, data, reason } of refusals) {
     // A refusal with dots names a field that has become hidden, whether or not it had new changes.
     const isAffected = hasDots(dots)
-      ? data.some(name => namesWriter(name, commonDots(dots, unverified)))
-      : !contextsDisjoint(lost, unverified) || data.some(name => namesWriter(name, own))
+      ? hasWriterOf(data, commonDots(dots, unverified))
+      : !contextsDisjoint(lost, unverified) || hasWriterOf(data, own)
     if (isAffected) context.effects.push({ kind: 'rejected', peer, of, data, reason })
   }
 }

@@ -14,11 +14,11 @@ import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { syncWith } from '../replicated/partial-state'
 import type { SyncState } from '../sync/sync-state'
-import { contactOf, type OfNode, post, setLink, setOutbox, shownOf, startTimer } from './context'
+import { contactOf, isConnected, type OfNode, post, setLink, setOutbox, shownOf, startTimer, syncedOf } from './context'
 import { limitError } from './incoming'
 import { commonDots, hasDots } from './ledger'
 import type { BodyOf } from './messages'
-import type { OutboxSettings } from './settings'
+import type { Judging, OutboxSettings } from './settings'
 
 export const otherVoters = ({ members, self }: StepContext): readonly string[] =>
   votersOf(members).filter(name => name !== self)
@@ -58,13 +58,7 @@ function savedAmong(
 const unseenMax = 100_000
 
 /** Notes that a follower waits for some dots to be saved. */
-export function addAwaited(
-  context: StepContext,
-  settings: OutboxSettings,
-  name: string,
-  of: DataClass,
-  dots: CausalContext,
-): void {
+export function addAwaited({ context, settings, from: name, of }: Judging, dots: CausalContext): void {
   if (!hasDots(dots)) return
   const { awaiting } = context.outbox
   const awaits = joinContexts(contactOf(context, name)[of].awaits, dots)
@@ -97,7 +91,7 @@ export function reportSaved(context: StepContext, settings: OutboxSettings): voi
     return !contextLeq(all, byAll)
   }
   const isWaiting = (name: string): boolean =>
-    context.outbox.contacts.has(name) && classes.map(of => report(name, of)).includes(true)
+    isConnected(context, name) && classes.map(of => report(name, of)).includes(true)
   const awaiting = context.outbox.awaiting.filter(isWaiting)
   setOutbox(context, { awaiting })
 }
@@ -117,7 +111,7 @@ function canReportAtOnce(context: StepContext, before: OfNode): boolean {
   // A patch of rows for this step is made later, from the dots that its follower still awaits.
   if (contacts !== before.outbox.contacts) return false
   return classes.every(of => {
-    const isIdle = context[of].disk.writing === undefined && context[of].sync.replica === before[of].sync.replica
+    const isIdle = context[of].disk.writing === undefined && syncedOf(context, of) === syncedOf(before, of)
     return isIdle && !(syncWith(context, of, name) as SyncState<AnyCrdt>).isBatching
   })
 }

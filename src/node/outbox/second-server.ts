@@ -10,30 +10,40 @@ import {
   subtractContexts,
 } from '../../clocks/causal-context'
 import { loggedChanges } from '../../replica/diff'
-import { encodeQuickly } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'
-import { votersOf } from '../members'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { tell } from '../replicated/class-data'
 import { hasMarkedMaps } from '../rows/markers'
 import type { SyncState } from '../sync/sync-state'
 import { unknownPeer } from '../sync/sync-state'
-import { contactOf, followerOf, setFollower, setLink } from './context'
-import { claimOf, endLinks } from './follow'
+import {
+  contactOf,
+  followerOf,
+  isAuthorityPeer,
+  isSourceOpen,
+  isUpstream,
+  isVoter,
+  peerNames,
+  setFollower,
+  setLink,
+} from './context'
+import { endLinks, sendRepair } from './follow'
 import { hasDots } from './ledger'
 import { arrange, isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
-import { postInOrder } from './submit'
 
 /** Returns true for an authority beside the upstream, unless both are members and so sync with each other. */
-export function isSecondServer({ outbox, members, partial }: StepContext, name: string): boolean {
+export function isSecondServer(context: StepContext, name: string): boolean {
   // Single rows come from the upstream, and must not fall behind the other fields.
-  if (hasMarkedMaps(partial.lacks)) return false
-  const { upstream = name, contacts } = outbox
-  const areMembers = [name, upstream].every(each => votersOf(members).includes(each))
-  return name !== upstream && contacts.get(name)?.hello?.role === 'authority' && !areMembers
+  if (hasMarkedMaps(context.partial.lacks)) return false
+  const { upstream = name } = context.outbox
+  const areMembers = isVoter(context, name) && isVoter(context, upstream)
+  return name !== upstream && isAuthorityPeer(contactOf(context, name)) && !areMembers
 }
+
+export const hasSecondServer = (context: StepContext): boolean =>
+  peerNames(context).some(name => isSecondServer(context, name))
 
 /** Stops anti-entropy from sending to a server, by reporting backpressure. */
 export function stopSending(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): void {
@@ -51,19 +61,9 @@ export function passOn(context: StepContext, settings: OutboxSettings, name: str
     // The sync machine would send them too, but without the ledger.
     stopSending(context, settings, name, of)
     if (contextLeq(replica.seen, joinContexts(seen, contactOf(context, name)[of].offered ?? seen))) continue
-    const { type } = settings[of]
-    const bytes = encodeQuickly(type, loggedChanges(type, replica, seen).delta)
-    const { ledger, lacks } = claimOf(context, settings[of])
+
     setLink(context, name, of, { offered: replica.seen })
-    postInOrder(context, settings, name, {
-      kind: 'repair',
-      of,
-      unverified: emptyContext(),
-      isPassedOn: true,
-      ledger,
-      lacks,
-      bytes,
-    })
+    sendRepair(context, settings, name, of, loggedChanges(settings[of].type, replica, seen).delta, { isPassedOn: true })
   }
 }
 
@@ -72,9 +72,8 @@ export function passOn(context: StepContext, settings: OutboxSettings, name: str
  * With `passOn`, a refusal would leave this store diverged forever. Returns false if there are none.
  */
 function offerLost(context: StepContext, settings: OutboxSettings): boolean {
-  const { contacts, upstream } = context.outbox
-  const servers = [...contacts.keys()].filter(name => name === upstream || isSecondServer(context, name))
-  if (!isFollowing(context) || !servers.every(name => contactOf(context, name).source?.isOpen)) return false
+  const servers = peerNames(context).filter(name => isUpstream(context, name) || isSecondServer(context, name))
+  if (!isFollowing(context) || !servers.every(name => isSourceOpen(context, name))) return false
   const of = classes.find(each => hasDots(unknownTo(context, servers, each)))
   if (of === undefined) return false
   setFollower(context, of, { isOffering: true })

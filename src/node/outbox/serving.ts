@@ -7,9 +7,10 @@ import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { arrangeAll, meet, termsOf } from './arrange'
 import { endFollower } from './change-role'
+import { isFollower, serversOf } from './context'
 import { hideUnknown, startOver } from './direct-peers'
 import { tendNeighbors } from './neighbors'
-import { receiveAsNeighbor, route } from './receive-served'
+import { receiveFromFollower, route } from './receive-served'
 import { reportSaved, watchSaved } from './saved-reports'
 import type { OutboxSettings, Serving } from './settings'
 import { openMutual } from './several-sources'
@@ -22,7 +23,7 @@ function timerOut(context: StepContext, settings: OutboxSettings, name: TimerNam
   else if (name === 'holds') settings.deciding().repeatHolds(context, settings)
   else if (name === 'repairs') settings.deciding().resumeRepairs(context, settings)
   else if (name === 'authors') settings.deciding().stopAwaitingAuthors(context)
-  else if (context.outbox.role === 'follower') arrangeAll(context, settings)
+  else if (isFollower(context)) arrangeAll(context, settings)
 }
 
 function followUp(context: StepContext, settings: OutboxSettings): boolean {
@@ -35,7 +36,7 @@ function followUp(context: StepContext, settings: OutboxSettings): boolean {
 }
 
 function advances(context: StepContext, settings: OutboxSettings, of: DataClass): boolean {
-  const { waiting, asked } = context.outbox[of].servers
+  const { waiting, asked } = serversOf(context, of)
   return waiting.length + asked.length > 0 && settings.deciding().advanceHolds(context, settings, of)
 }
 
@@ -44,7 +45,7 @@ export const serving: Serving = {
   arrangeAll,
   termsOf,
   route,
-  receiveAsNeighbor,
+  receiveFromFollower,
   openMutual,
   publishVoids,
   endFollower,

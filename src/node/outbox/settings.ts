@@ -72,7 +72,7 @@ export interface Serving {
   readonly arrangeAll: Step<[name?: string]>
   readonly termsOf: Step<[name: string], Terms>
   readonly route: Step<[contact: Contact, message: ClassMessage | OutboxMessage]>
-  readonly receiveAsNeighbor: Step<[from: string, body: Body]>
+  readonly receiveFromFollower: Step<[from: string, body: Body]>
   readonly openMutual: Step<[from: string, verdicts: Verdicts]>
   publishVoids(context: StepContext, of: DataClass, dots: CausalContext): void
   endFollower(context: StepContext, settings: ClassSettings): void

@@ -22,8 +22,8 @@ import type { AnyCrdt } from '../../types/contract'
 import { namedSeen } from '../../types/contract'
 import { fieldsAcross } from '../sync/leaf-fields'
 import { type SharedVersions, startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
-import { dotsOf, type Entry } from './entry'
-import { hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
+import { dotsOf, dotsOfAll, type Entry } from './entry'
+import { hasDots, hasMissing, type Ledger, missingIn } from './ledger'
 import { isDecided, withoutDots } from './pending'
 
 export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends SharedVersions {
@@ -50,8 +50,7 @@ export function undecidedIn(
   entries: readonly Entry[],
 ): readonly [undecided: readonly Entry[], start: Delta<AnyCrdt>] {
   const undecided = entries.filter(({ delta }) => !isDecided(type, version.seen, ledger, delta))
-  const dots = undecided.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), emptyContext())
-  return [undecided, withoutDots(version, dots)]
+  return [undecided, withoutDots(version, dotsOfAll(undecided))]
 }
 
 /** @param hasUndo by default true if an undo history may have some of the entries. */
@@ -67,7 +66,7 @@ export function startPass<Version extends Delta<AnyCrdt>>(
 
 /** Adds the ledger to a pass if it lists lost content. */
 export function withLoss<P extends Pass>(type: AnyCrdt, pass: P, ledger: Ledger): P {
-  return hasDots(missingAnywhere(ledger)) ? { ...pass, loss: { ledger, rejected: emptyDelta(type) } } : pass
+  return hasMissing(ledger) ? { ...pass, loss: { ledger, rejected: emptyDelta(type) } } : pass
 }
 
 function needsMissing(type: AnyCrdt, { loss, now }: Pass, { delta }: Entry): boolean {
@@ -88,9 +87,10 @@ const authorsVersions = (type: AnyCrdt, pass: Pass, entry: Entry): Versions =>
 /** Returns an entry that is not void itself in its rebased form, or the reason why it becomes void. */
 export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string {
   const { voids, irreversible } = pass
-  if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, voids)) return undoesVoid
-  if (entry.undoes !== undefined && !contextsDisjoint(entry.undoes, irreversible)) return restoresVoid
-  if (entry.isVetoed) return entry.undoes !== undefined && hasDots(entry.undoes) ? restoresVoid : needsVoid
+  const { undoes = emptyContext() } = entry
+  if (!contextsDisjoint(undoes, voids)) return undoesVoid
+  if (!contextsDisjoint(undoes, irreversible)) return restoresVoid
+  if (entry.isVetoed) return hasDots(undoes) ? restoresVoid : needsVoid
   if (needsMissing(type, pass, entry)) return needsLost
   const { was, now } = authorsVersions(type, pass, entry)
   const delta = rebaseDelta(type, entry.delta, was, now, { voids })
@@ -141,22 +141,23 @@ export function advanced<Version extends Delta<AnyCrdt>>(
   next = settled === undefined ? pass.now : (merge(type, pass.now, settled.delta) as Version),
 ): Pass<Version> {
   const { was, now, trail, hasSeveralWriters, voids, irreversible, hasUndo, loss, lastWrites = type.bottom } = pass
+  const { delta } = made
   const isSame = was === now && (made === settled || made.isVoid)
   const after = isSame
     ? next
-    : ((settled && sharing(type, { was, now, next }, made.delta, settled.delta)) ?? merge(type, was, made.delta))
+    : ((settled && sharing(type, { was, now, next }, delta, settled.delta)) ?? merge(type, was, delta))
   const isKept = settled?.isVoid === false
-  const dots = dotsOf(made.delta)
-  const isRebased = settled?.delta.stamp === made.delta.stamp && settled.delta.state !== made.delta.state
-  const isAffected = isRebased || !contextsDisjoint(made.delta.ahead, voids)
+  const dots = dotsOf(delta)
+  const isRebased = settled?.delta.stamp === delta.stamp && settled.delta.state !== delta.state
+  const isAffected = isRebased || !contextsDisjoint(delta.ahead, voids)
   const reveals = (kept: Entry): boolean => {
     // An undo history holds the versions of the author, in which no other tab has replaced the void content yet.
     const own = authorsVersions(type, pass, made)
     if (own.was === own.now) return false
-    if (replacesVoidWrite(type, made.delta.state, own.lastWrites ?? type.bottom, voids)) return true
-    const ownAfter = own.was === was ? after : merge(type, own.was, made.delta)
+    if (replacesVoidWrite(type, delta.state, own.lastWrites ?? type.bottom, voids)) return true
+    const ownAfter = own.was === was ? after : merge(type, own.was, delta)
     const ownNext = own.now === now ? next : merge(type, own.now, kept.delta)
-    return undoRevealsVoid(type, made.delta, [own.was, ownAfter], [own.now, ownNext], isAffected)
+    return undoRevealsVoid(type, delta, [own.was, ownAfter], [own.now, ownNext], isAffected)
   }
   return {
     was: after,
@@ -166,8 +167,8 @@ export function advanced<Version extends Delta<AnyCrdt>>(
     voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
     irreversible: hasUndo && isKept && reveals(settled) ? joinContexts(irreversible, dots) : irreversible,
     hasUndo,
-    loss: loss && !isKept ? { ...loss, rejected: merge(type, loss.rejected, made.delta) } : loss,
-    lastWrites: hasUndo && !isSame ? withLastWrites(type, lastWrites, made.delta.state) : undefined,
+    loss: loss && !isKept ? { ...loss, rejected: merge(type, loss.rejected, delta) } : loss,
+    lastWrites: hasUndo && !isSame ? withLastWrites(type, lastWrites, delta.state) : undefined,
   }
 }
 

@@ -17,15 +17,15 @@ import { mapReplicas } from '../../clocks/replica-map'
 import { operationId } from '../../core/base/operation-id'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
-import { emptyDelta, replicaOf } from '../../replica/replica'
+import { emptyDelta } from '../../replica/replica'
 import type { Seed } from '../../replica/seeding'
 import { authorOf, hasTotals, lostSeeds, neighborsOf, omitsSeed, rebasesAlone } from '../../replica/settle'
 import type { AnyCrdt } from '../../types/contract'
-import { lifeIn } from '../effects'
 import { type FieldSet, fieldSet, hasField, isEmpty, unite } from '../field-set'
 import type { DataClass } from '../node-message'
+import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
-import { writerIn } from '../replicated/class-data'
+import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
 import { schemasOf } from '../schema/state'
 import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
@@ -36,25 +36,38 @@ import {
   confirmedOf,
   contactOf,
   followerOf,
+  hasUpstream,
+  isAuthorityPeer,
+  isFollowerPeer,
   isServer,
   keepReasons,
+  ledgerIn,
   markDirty,
+  type OfNode,
   ownerOf,
   post,
   setFollower,
   setLink,
+  unknownReason,
+  upstreamOf,
+  warn,
 } from './context'
 import { dotsOf, type Entry } from './entry'
-import { commonDots, hasDots, missingAnywhere } from './ledger'
+import { commonDots, hasDots, hasMissing } from './ledger'
 import type { BodyOf, Reason } from './messages'
 import { dependentOn, overturnedBy } from './overturned'
-import { allEntries, emptyOutbox, endOf, type Outbox, withEntry } from './pages'
+import { allEntries, emptyOutbox, endOf, type Outbox, standingDots, withEntry } from './pages'
 import { isDecided, rebuildShown, withoutDots } from './pending'
 import type { Base, OutboxSettings } from './settings'
 import { advanced, blanked, isIn, rebasedOrVetoed, startPass, undecidedIn, withLoss } from './settle-step'
+import { startNewWriter } from './shown'
 import { entriesMax } from './submit'
 
-const unknownReason = 'The server rejected the change.'
+export const currentBase = (node: OfNode & Pick<NodeState, 'partial'>, settings: ClassSettings): Base => ({
+  version: baseOf(node, settings.of),
+  ledger: ledgerIn(node, settings.of),
+  lacks: lacksOf(node, settings),
+})
 
 /**
  * Replaces the entries that the ledger has voided by their blanks, and rebases the later ones. `dropped` goes without a
@@ -69,11 +82,7 @@ export function settleOutbox(
 ): void {
   const { type } = settings[of]
   const { ledger, reasons } = context.outbox[of]
-  const {
-    version,
-    ledger: baseLedger,
-    lacks,
-  } = base ?? { version: baseOf(context, of), ledger, lacks: lacksOf(context, settings[of]) }
+  const { version, ledger: baseLedger, lacks } = base ?? currentBase(context, settings[of])
   const { outbox: before, reported } = followerOf(context, of)
   const entries = withSeeds(type, allEntries(type, before, schemasOf(context)), base?.lostSeeds ?? [])
   const [open, start] = undecidedIn(type, version, baseLedger, entries)
@@ -87,7 +96,7 @@ export function settleOutbox(
   let rejected = emptyDelta(type)
   const moved: string[] = []
   // A connected authority has decided about a whole submit, and confirms it next.
-  const recentMax = context.outbox.upstream !== undefined && entries.length <= entriesMax ? entriesMax : undefined
+  const recentMax = hasUpstream(context) && entries.length <= entriesMax ? entriesMax : undefined
   const refused = dropped !== undefined && !contextLeq(dropped.dots, version.seen) ? dropped : undefined
   // Another store can still get a dropped change accepted, and a rebased removal would then miss it.
   const mustVeto = (entry: Entry): boolean =>
@@ -102,14 +111,15 @@ export function settleOutbox(
     return isOpen.has(entry) ? rebasedOrVetoed(type, pass, form, start.seen) : form
   }
   for (const entry of entries) {
-    const dots = dotsOf(entry.delta)
+    const { delta, isVoid } = entry
+    const dots = dotsOf(delta)
     const isDropped = dropped !== undefined && contextLeq(dots, dropped.dots)
     // Another follower may still restore a change that the authority has lost, so later entries stay as they are.
     if (isDropped && contextLeq(dots, version.seen)) {
       pass = advanced(type, pass, entry, entry)
       continue
     }
-    const isVoided = !entry.isVoid && isIn(ledger.voids, entry)
+    const isVoided = !isVoid && isIn(ledger.voids, entry)
     const form = isDropped || isVoided ? unknownReason : kept(entry)
     const settled = typeof form !== 'string' ? form : isDropped ? undefined : blanked(type, entry)
     const { was } = pass
@@ -117,10 +127,10 @@ export function settleOutbox(
     if (settled?.isVetoed) addIrreversible(context, of, dots)
     if (settled !== undefined) outbox = withEntry(type, outbox, settled, recentMax)
     if (refused !== undefined && typeof form !== 'string') moved.push(...fieldsWithMoves(type, entry, form))
-    if (typeof form !== 'string' || entry.isVoid) continue
-    if (!isEmpty(lacks) && namesHeld(type, entry.delta.state).some(name => hasField(lacks, name))) {
-      hidden.push(entry.delta)
-      rejected = merge(type, rejected, entry.delta)
+    if (typeof form !== 'string' || isVoid) continue
+    if (!isEmpty(lacks) && namesHeld(type, delta.state).some(name => hasField(lacks, name))) {
+      hidden.push(delta)
+      rejected = merge(type, rejected, delta)
     }
     const reason = (isDropped ? { ...dropped, dots } : known.get(keyOf(dots))) ?? { dots, reason: form, data: [] }
     if (!isDropped && !known.has(keyOf(dots))) found.push(reason)
@@ -137,16 +147,18 @@ export function settleOutbox(
     isExact: false,
     reported: joinContexts(reported, subtractContexts(outbox.voids, before.voids)),
   })
-  const isPlain = base === undefined && dropped === undefined && !hasDots(missingAnywhere(ledger))
+  const isPlain = base === undefined && dropped === undefined && !hasMissing(ledger)
   rebuildShown(context, settings[of], isPlain ? pass.now : undefined)
   markDirty(context, settings[of], true)
-  for (const [name, { hello, [of]: link }] of context.outbox.contacts) {
-    const isAuthority = hello?.role === 'authority'
+  for (const [name, contact] of context.outbox.contacts) {
+    const link = contact[of]
     // The authority asks for a restart if it has ignored something.
     const next =
-      isAuthority && !dropped && link.next !== undefined ? link.next - before.first + outbox.first : undefined
+      isAuthorityPeer(contact) && !dropped && link.next !== undefined
+        ? link.next - before.first + outbox.first
+        : undefined
     setLink(context, name, of, { next, isBlocked: true, received: emptyContext() })
-    if (hello?.role === 'follower') post(context, name, { kind: 'resend', of, isSplit: true })
+    if (isFollowerPeer(contact)) post(context, name, { kind: 'resend', of, isSplit: true })
   }
 }
 
@@ -160,8 +172,10 @@ function fieldsWithMoves(type: AnyCrdt, made: Entry, settled: Entry): readonly s
 
 /** Dropped content can return, and then counts as concurrent with the insertions that were moved away from it. */
 function warnOfMoves(context: StepContext, fields: readonly string[]): void {
-  const text = `Store: the server refused a change that this store only passed on. Insertions next to its content stay in ${[...new Set(fields)].join(', ')}. If that content is accepted later, their order can change.`
-  context.effects.push({ kind: 'warning', text })
+  warn(
+    context,
+    `Store: the server refused a change that this store only passed on. Insertions next to its content stay in ${[...new Set(fields)].join(', ')}. If that content is accepted later, their order can change.`,
+  )
 }
 
 /**
@@ -193,7 +207,7 @@ export function settleAfterReset(
   const { type } = settings[of]
   const { outbox } = followerOf(context, of)
   const seeds = hasDots(outbox.dots) ? lostSeeds(type, old.version, next.version) : []
-  const standing = subtractContexts(outbox.dots, outbox.voids)
+  const standing = standingDots(outbox)
   const overturned = subtractContexts(overturnedBy(old, next), outbox.dots)
   const entries = hasDots(overturned) ? withSeeds(type, allEntries(type, outbox, schemasOf(context)), seeds) : []
   const vetoed = dependentOn(type, overturned, [old, next], entries)
@@ -207,7 +221,7 @@ export function settleAfterReset(
  * contains an entry that the authority has lost and then voided: the later entries would keep that content.
  */
 function baseAfterReset(context: StepContext, type: AnyCrdt, outbox: Outbox, old: Base, next: Base): Base {
-  const voids = commonDots(subtractContexts(outbox.dots, outbox.voids), next.ledger.voids)
+  const voids = commonDots(standingDots(outbox), next.ledger.voids)
   if (contextsDisjoint(voids, old.version.seen)) return old
   const entries = allEntries(type, outbox, schemasOf(context))
   const version = withoutDots(next.version, voids)
@@ -263,13 +277,15 @@ export function dropEntry(
   )
   setLink(context, from, of, { next: undefined })
   if (!hasDots(dots)) return
-  const id = writers.includes(shown.id) ? writerIn(context, of, lifeIn(context.moment)) : shown.id
+  if (writers.includes(shown.id)) startNewWriter(context, of)
   if (of === 'causal') context.past = emptyContext()
-  setFollower(context, of, { doubtful: joinContexts(doubtful, dots), shown: replicaOf(id, shown, shown.log) })
+  setFollower(context, of, { doubtful: joinContexts(doubtful, dots) })
   settleOutbox(context, settings, of, undefined, { ...reason, dots })
   if (!isLost) return
-  const text = `Store: the server lost an accepted change, and this store may not restore it. ${reason.reason} Its receipt is unknown.`
-  context.effects.push({ kind: 'warning', text })
+  warn(
+    context,
+    `Store: the server lost an accepted change, and this store may not restore it. ${reason.reason} Its receipt is unknown.`,
+  )
 }
 
 /** Returns true if a writer has the owner of this store, or one that this store had before a takeover. */
@@ -290,8 +306,7 @@ function report(
   const writer = authorOf(delta)
   const isOfOther = (isForeign || context.outbox.decides) && !isOwnWriter(context, writer)
   if (isOfOther || contacts.has(replicaIdParts(writer).name)) return
-  const peer =
-    (upstream === undefined ? undefined : (contacts.get(upstream)?.hello?.path[0] ?? upstream)) ?? 'the server'
+  const peer = upstreamOf(context)?.hello?.path[0] ?? upstream ?? 'the server'
   context.effects.push({
     kind: 'rejected',
     peer,

@@ -6,7 +6,7 @@
  * changes.
  */
 
-import { emptyContext, joinContexts, sameContexts } from '../../clocks/causal-context'
+import { emptyContext } from '../../clocks/causal-context'
 import { sameFields } from '../field-set'
 import { type ClassMessage, classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
@@ -18,13 +18,14 @@ import {
   canCombine,
   hasOtherForm,
   haveSameMissing,
+  isSameLedger,
   joinLedgers,
   ledgerWithin,
   waitsForMissing,
 } from './agreement'
-import { contactOf, setContact } from './context'
+import { byClass, contactOf, hasUpstream, isSourceOpen, isUpstream, peerNames, setContact, syncedOf } from './context'
 import { adoptLedger, claimOf, endLink, endLinks } from './follow'
-import { hasDots, type Ledger } from './ledger'
+import { hasDots, type Ledger, withVoids } from './ledger'
 import type { Body, BodyOf } from './messages'
 import { checkpoint, receiveAsFollower, showJoined } from './receive'
 import { arrange } from './roles'
@@ -34,7 +35,7 @@ import type { Source } from './state'
 type Answer = BodyOf<'answer'>
 
 const openSource = (context: StepContext, name: string): Source | undefined =>
-  contactOf(context, name).source?.isOpen ? contactOf(context, name).source : undefined
+  isSourceOpen(context, name) ? contactOf(context, name).source : undefined
 
 function noteLedger(context: StepContext, name: string, of: DataClass, ledger: Ledger): void {
   const source = openSource(context, name)
@@ -57,7 +58,7 @@ function contradicts(context: StepContext, settings: OutboxSettings, name: strin
  * refuses.
  */
 function compareAgain(context: StepContext, settings: OutboxSettings, name: string): void {
-  if (name === context.outbox.upstream) endLinks(context, settings)
+  if (isUpstream(context, name)) endLinks(context, settings)
   else endLink(context, settings, name)
   arrange(context, settings)
 }
@@ -80,12 +81,11 @@ export function receiveFittingSync(
 /** Handles an outbox message, and then checks the other sources against the new ledger. */
 export function receiveFittingBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
   if (body.kind === 'voids') receiveSourceVoids(context, settings, from, body)
-  else if (body.kind === 'answer' && from === context.outbox.upstream)
-    receiveUpstreamAnswer(context, settings, from, body)
+  else if (body.kind === 'answer' && isUpstream(context, from)) receiveUpstreamAnswer(context, settings, from, body)
   else receiveAsFollower(context, settings, from, body)
   if (body.kind !== 'voids' && body.kind !== 'answer') return
   // Skip the sender: until its handshake arrives, the sync machine may describe an earlier instance of it.
-  for (const name of context.outbox.contacts.keys())
+  for (const name of peerNames(context))
     if (name !== from && classes.some(of => contradicts(context, settings, name, of)))
       compareAgain(context, settings, name)
 }
@@ -94,7 +94,7 @@ function receiveSourceVoids(context: StepContext, settings: OutboxSettings, from
   const { of, dots } = body
   const source = openSource(context, from)
   const ledger = source?.ledgers?.[of]
-  if (ledger) noteLedger(context, from, of, { ...ledger, voids: joinContexts(ledger.voids, dots) })
+  if (ledger) noteLedger(context, from, of, withVoids(ledger, dots))
   const isOtherForm = source !== undefined && hasOtherForm(claimOf(context, settings[of]), dots)
   receiveAsFollower(context, settings, from, isOtherForm ? { kind: 'again' } : body)
 }
@@ -104,14 +104,13 @@ function receiveSourceVoids(context: StepContext, settings: OutboxSettings, from
  * passed on.
  */
 function receiveUpstreamAnswer(context: StepContext, settings: OutboxSettings, from: string, answer: Answer): void {
-  const wasOpen = openSource(context, from) !== undefined
+  const wasOpen = isSourceOpen(context, from)
   const verdicts = { ...answer.verdicts }
   for (const of of classes) {
     const { seen, ledger: ours } = claimOf(context, settings[of])
     const theirs = verdicts[of].ledger
     const ledger = joinLedgers({ seen, ledger: ledgerWithin(ours, seen) }, announced(theirs))
-    const isSame = sameContexts(ledger.voids, theirs.voids) && haveSameMissing(ledger, theirs)
-    if (!isSame) verdicts[of] = { ...verdicts[of], ledger }
+    if (!isSameLedger(ledger, theirs)) verdicts[of] = { ...verdicts[of], ledger }
   }
   receiveAsFollower(context, settings, from, { ...answer, verdicts })
   if (wasOpen) return
@@ -129,14 +128,14 @@ export function openMutual(
   const differing = classes.filter(of => !sameFields(verdicts[of].lacks, lacksOf(context, settings[of])))
   if (differing.length > 0) {
     // An empty store adopts the hidden fields of its neighbor. The other links have assumed the old ones.
-    if (context.outbox.upstream !== undefined || differing.some(of => hasDots(context[of].sync.replica.seen))) return
+    if (hasUpstream(context) || differing.some(of => hasDots(syncedOf(context, of).seen))) return
     for (const of of differing) setLacks(context, settings, of, verdicts[of].lacks)
     endLinks(context, settings)
     return
   }
   // A merge would drop a removal whose target the source has lost. The link stays closed, since a retry would get the
   // same answer.
-  if (classes.some(of => waitsForMissing(context[of].sync.replica, verdicts[of].ledger))) return
+  if (classes.some(of => waitsForMissing(syncedOf(context, of), verdicts[of].ledger))) return
   // This follower may have received more since it asked.
   const stillFits = (of: DataClass): boolean =>
     canCombine(announced(verdicts[of].ledger), claimOf(context, settings[of]), verdicts[of].lacks)
@@ -145,9 +144,9 @@ export function openMutual(
     return
   }
   for (const of of classes) addLedger(context, settings, from, of, verdicts[of].ledger)
-  const ledgers = { eventual: verdicts.eventual.ledger, causal: verdicts.causal.ledger }
+  const ledgers = byClass(of => verdicts[of].ledger)
   setContact(context, from, { source: { ...(contactOf(context, from).source as Source), isOpen: true, ledgers } })
-  const role = context.outbox.upstream === undefined ? undefined : 'server'
+  const role = !hasUpstream(context) ? undefined : 'server'
   tellMachines(context, settings, { kind: 'connected', peer: from, role })
 }
 

@@ -8,12 +8,14 @@ import { ForkedReplicaError } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { lifeIn } from '../effects'
 import { hasField, historyOf } from '../field-set'
+import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { keepOwn, tell } from '../replicated/class-data'
+import { keepOwn, tell, writerIn } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
-import { baseOf, confirmedOf, copyFollower, followerOf, markDirty, setClass, setFollower } from './context'
+import { baseOf, confirmedOf, copyFollower, followerOf, markDirty, setClass, setFollower, syncedOf } from './context'
 import { dotsOf } from './entry'
 import { commonDots, hasDots } from './ledger'
 import { joinOf, withoutFirst } from './pages'
@@ -35,7 +37,7 @@ export function startFollower(
   { outbox, unverified, doubtful = emptyContext(), provisional = emptyContext() }: Stored,
 ): void {
   const { of } = settings
-  const shown = context[of].sync.replica
+  const shown = syncedOf(context, of)
   const isExact = !hasDots(outbox.dots)
   setClass(context, of, {
     follower: {
@@ -129,4 +131,10 @@ export function trimOutbox(context: StepContext, settings: ClassSettings): void 
   const join = joinOf(type, oldest)
   keepOwn(context, settings, merge(type, confirmedOf(context, of), join), join)
   setFollower(context, of, { outbox: withoutFirst(followerOf(context, of).outbox, dotsOf(join)) })
+}
+
+/** Makes the application's next changes under a new writer id. */
+export function startNewWriter(context: StepContext, of: DataClass): void {
+  const { shown } = followerOf(context, of)
+  setFollower(context, of, { shown: replicaOf(writerIn(context, of, lifeIn(context.moment)), shown, shown.log) })
 }

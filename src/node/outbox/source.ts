@@ -25,23 +25,46 @@ import {
   sameFields,
   unite,
 } from '../field-set'
-import { votersOf } from '../members'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { tell } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
-import { hearMessage, tellMachines } from '../replicated/part'
+import { hearMessage } from '../replicated/part'
 import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
 import { rowsHooks } from '../rows/hooks'
 import { hasMarkedMaps, markedMaps, withMarkedMaps, withoutUser } from '../rows/markers'
-import { agree, canCombine, hasLostRewrite, listedFields, waitsForMissing, withoutHidden } from './agreement'
-import { contactOf, isEqualServer, ownerOf, post, publishedLedger, setContact, setLink } from './context'
-import { claimOf } from './follow'
-import { commonDots, emptyLedger, hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
+import { agree, canCombine, listedFields, waitsForMissing, withoutHidden } from './agreement'
+import {
+  addVoids,
+  contactOf,
+  hasUpstream,
+  isAuthority,
+  isEqualServer,
+  isVoter,
+  ledgerIn,
+  ownerOf,
+  post,
+  publishedLedger,
+  setContact,
+  setLink,
+  syncedOf,
+  warn,
+} from './context'
+import { claimOf, stopSync } from './follow'
+import {
+  commonDots,
+  emptyLedger,
+  hasDots,
+  hasMissing,
+  hasRewrite,
+  type Ledger,
+  missingAnywhere,
+  missingIn,
+  voidsOnlyIn,
+} from './ledger'
 import type { Claim, Follow, Reason, Verdict } from './messages'
 import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
-import type { Contact } from './state'
 import { newContact, newLink } from './state'
 
 /** Ends the sync with a peer that followed this store. */
@@ -49,8 +72,8 @@ export function closeSink(context: StepContext, settings: OutboxSettings, name: 
   const { isSink, source } = contactOf(context, name)
   setContact(context, name, { isSink: false, asked: undefined })
   if (!isSink) return
-  if (context.outbox.role === 'authority') setContact(context, name, { eventual: newLink, causal: newLink })
-  if (!source?.isOpen) tellMachines(context, settings, { kind: 'disconnected', peer: name })
+  if (isAuthority(context)) setContact(context, name, { eventual: newLink, causal: newLink })
+  if (!source?.isOpen) stopSync(context, settings, name)
 }
 
 export function canAnswer(context: StepContext, from: string): boolean {
@@ -68,7 +91,7 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   const [eventual, causal] = classes.map(of => verdictOn(context, settings, from, of, asked))
   if (eventual === undefined || causal === undefined) {
     const text = `Store: ${show(from)} has data from another server, whose history or read list differs. It takes nothing from this one.`
-    if (context.outbox.role === 'authority') context.effects.push({ kind: 'warning', text })
+    if (isAuthority(context)) warn(context, text)
     return
   }
   const verdicts = { eventual, causal }
@@ -90,9 +113,9 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
 /** Connects a sync machine to a follower. An authority also gives it the handshake that `follow` stands for. */
 function startSync(context: StepContext, settings: OutboxSettings, from: string, of: DataClass, asked: Follow): void {
   const { event, [of]: link } = contactOf(context, from)
-  const isAuthority = context.outbox.role === 'authority'
+
   // A client gets all changes in one message, as its single rows come in one patch.
-  const isClient = isAuthority || (hasMarkedMaps(context.partial.lacks) && !asked.isMutual)
+  const isClient = isAuthority(context) || (hasMarkedMaps(context.partial.lacks) && !asked.isMutual)
   const told = { kind: 'connected', peer: from, role: isClient ? 'client' : event.role } as const
   const hidden = hiddenFrom(context, settings[of], from)
   if (link.deferred) setLink(context, from, of, { deferred: undefined })
@@ -110,7 +133,7 @@ function startSync(context: StepContext, settings: OutboxSettings, from: string,
     saved: emptyReplicaMap<number>(),
     epoch: 0,
   } as const
-  if (isAuthority && sync.session !== 0) hearMessage(context, settings, from, { to: of, sync })
+  if (isAuthority(context) && sync.session !== 0) hearMessage(context, settings, from, { to: of, sync })
 }
 
 /** Returns true if a follower has content that this store lacks. */
@@ -121,7 +144,7 @@ export function isAhead(context: StepContext, settings: OutboxSettings, of: Data
 /** Returns true if a claim has content that another one lacks. */
 function hasMore(theirs: Claim, ours: Claim, of: DataClass): boolean {
   if (!contextLeq(theirs.seen, ours.seen)) return true
-  if (!hasDots(missingAnywhere(ours.ledger))) return false
+  if (!hasMissing(ours.ledger)) return false
   return listedFields(theirs.ledger, ours.ledger, withMarkedMaps(theirs.lacks, of)).some(field => {
     const fillable = subtractContexts(missingIn(ours.ledger, field), missingIn(theirs.ledger, field))
     return !contextsDisjoint(fillable, theirs.seen)
@@ -138,12 +161,10 @@ export function lacksFor(context: StepContext, settings: ClassSettings, name: st
  * being deleted.
  */
 export function hiddenFrom(context: StepContext, settings: ClassSettings, name: string): FieldSet {
-  return hiddenFor(context, name).length === 0
-    ? noFields
-    : unite(
-        withoutUser(minus(lacksFor(context, settings, name), lacksOf(context, settings)), settings.of),
-        fieldSet(hiddenFor(context, name).filter(field => field === historyOf(settings.of))),
-      )
+  const hidden = hiddenFor(context, name)
+  if (hidden.length === 0) return noFields
+  const fields = withoutUser(minus(lacksFor(context, settings, name), lacksOf(context, settings)), settings.of)
+  return unite(fields, fieldSet(hidden.filter(field => field === historyOf(settings.of))))
 }
 
 /** Returns undefined if the two cannot sync, and the follower keeps its data. */
@@ -156,7 +177,8 @@ function verdictOn(
 ): Verdict | undefined {
   const theirs = claims[of]
   const lacks = lacksFor(context, settings[of], from)
-  const { ledger } = context.outbox[of]
+  const ledger = ledgerIn(context, of)
+  const { seen } = theirs
   const ours = { ...claimOf(context, settings[of]), ledger, lacks }
   const isEmpty = !hasDots(ours.seen)
   // All properties are here, since adding one to a spread would give each verdict a hidden class of its own.
@@ -170,39 +192,36 @@ function verdictOn(
     reasons: [],
     doubtful: none,
   }
-  const hasNews = !(isMutual && context.outbox.upstream === undefined) && hasMore(theirs, ours, of)
-  const fits = hasDots(theirs.seen)
+  const hasNews = !(isMutual && !hasUpstream(context)) && hasMore(theirs, ours, of)
+  const fits = hasDots(seen)
     ? sameFields(lacks, theirs.lacks) &&
       (isEmpty || agree(theirs, ours, lacks)) &&
-      (isMutual || !hasLostRewrite(theirs.ledger, ledger))
+      (isMutual || !hasRewrite(voidsOnlyIn(theirs.ledger, ledger)))
     : canReset || covers(lacks, theirs.lacks)
   // A follower with several sources keeps its ledger, which may name dots that it has not received yet.
   const fitsLedger =
     !isMutual ||
-    (canCombine(theirs, ours, unite(lacks, theirs.lacks)) && !waitsForMissing(context[of].sync.replica, theirs.ledger))
+    (canCombine(theirs, ours, unite(lacks, theirs.lacks)) && !waitsForMissing(syncedOf(context, of), theirs.ledger))
   const isStale =
     canReset &&
     hasField(lacks, historyOf(of)) &&
-    hasDots(theirs.seen) &&
-    settings.peers().needsReset(context[of].sync.replica, theirs.seen)
-  if (
-    fits &&
-    fitsLedger &&
-    !hasNews &&
-    !isStale &&
-    (hasDots(ours.seen) || contextsDisjoint(theirs.seen, ledger.voids))
-  ) {
-    const { voids } = publishedLedger(context, of)
-    const reasons = reasonsFor(context, of, from, subtractContexts(voids, theirs.ledger.voids))
-    const shown = withoutHidden({ ...ledger, voids }, lacks)
+    hasDots(seen) &&
+    settings.peers().needsReset(syncedOf(context, of), seen)
+  // `fits` skips the comparison for an empty store, which may already have voids.
+  const hasRejected = isEmpty && !contextsDisjoint(seen, ledger.voids)
+  const published = publishedLedger(context, of)
+  const newVoids = voidsOnlyIn(published, theirs.ledger)
+  if (fits && fitsLedger && !hasNews && !isStale && !hasRejected) {
+    const reasons = reasonsFor(context, of, from, newVoids)
+    const shown = withoutHidden(published, lacks)
     const doubtful = hiddenDoubts(context, settings[of], shown)
     return { ...verdict, ledger: shown, reasons, doubtful }
   }
   if (!canReset) return undefined
   // If this store has lost content, a delta is not enough, so the follower must send its whole state.
-  const known = hasDots(missingAnywhere(ledger)) ? emptyContext() : ours.seen
+  const known = hasMissing(ledger) ? emptyContext() : ours.seen
   if (hasNews && !hasRepaired) {
-    const voids = commonDots(subtractContexts(publishedLedger(context, of).voids, theirs.ledger.voids), theirs.seen)
+    const voids = commonDots(newVoids, seen)
     return { ...verdict, action: 'repair', seen: known, ledger: { ...emptyLedger, voids } }
   }
   return { ...verdict, action: 'reset', reasons: contactOf(context, from).refusals[of] ?? [] }
@@ -213,20 +232,15 @@ function hiddenDoubts(context: StepContext, settings: ClassSettings, shown: Ledg
   const { ledger, follower } = context.outbox[settings.of]
   const own = subtractContexts(missingAnywhere(ledger), missingAnywhere(shown))
   if (follower === undefined || isEmpty(lacksOf(context, settings))) return own
-  return joinContexts(own, commonDots(follower.doubtful, context[settings.of].sync.replica.seen))
+  return joinContexts(own, commonDots(follower.doubtful, syncedOf(context, settings.of).seen))
 }
 
 /** Only the sender, the author and equal servers learn why a change was rejected. */
-function reasonsFor(
-  { outbox, members }: StepContext,
-  of: DataClass,
-  name: string,
-  voids: CausalContext,
-): readonly Reason[] {
+function reasonsFor(context: StepContext, of: DataClass, name: string, voids: CausalContext): readonly Reason[] {
   if (!hasDots(voids)) return []
   const owner = ownerOf(name)
-  const isEqual = isEqualServer(outbox, outbox.contacts.get(name) as Contact) && votersOf(members).includes(name)
-  return outbox[of].reasons.filter(
+  const isEqual = isEqualServer(context.outbox, contactOf(context, name)) && isVoter(context, name)
+  return context.outbox[of].reasons.filter(
     ({ dots, sender }) =>
       (isEqual || sender === name || dots.ids.some(id => ownerOf(id) === owner)) && contextLeq(dots, voids),
   )
@@ -237,4 +251,10 @@ export function publishVoids(context: StepContext, of: DataClass, dots: CausalCo
   for (const [name, contact] of context.outbox.contacts)
     if (contact.isSink || (isEqualServer(context.outbox, contact) && !contact.event.hidden?.length))
       post(context, name, { kind: 'voids', of, dots, reasons: reasonsFor(context, of, name, dots) })
+}
+
+export function addAndPublishVoids(context: StepContext, settings: ClassSettings, voids: CausalContext): void {
+  if (!hasDots(voids)) return
+  addVoids(context, settings, voids)
+  publishVoids(context, settings.of, voids)
 }

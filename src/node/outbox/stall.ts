@@ -2,11 +2,11 @@
  * Watches the progress of a follower's sync. `restart.ts` acts when there is none.
  */
 
-import { contextLeq, countDots, subtractContexts } from '../../clocks/causal-context'
+import { contextLeq, countDots } from '../../clocks/causal-context'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
-import { followerOf, setOutbox, startTimer } from './context'
-import { hasDots } from './ledger'
+import { allContacts, followerOf, isResetting, setOutbox, startTimer, syncedOf, upstreamOf } from './context'
+import { commonDots, hasDots } from './ledger'
 import type { OutboxSettings } from './settings'
 import type { Follower } from './state'
 
@@ -15,21 +15,21 @@ const stallDoublingsMax = 5
 
 /** Returns a fingerprint of a follower's sync progress, or an empty string if it waits for nothing. */
 function progressOf(context: StepContext): string {
-  const { contacts, upstream } = context.outbox
-  const isAsking = [...contacts.values()].some(({ source }) => source?.isOpen === false)
-  const { role, path } = (upstream !== undefined && contacts.get(upstream)?.hello) || {}
+  const upstream = upstreamOf(context)
+  const isAsking = allContacts(context).some(({ source }) => source?.isOpen === false)
+  const { role, path } = upstream?.hello ?? {}
   // An edge server that is cut off from its own server can only accept entries provisionally.
   const isOpen = ({ outbox, provisional }: Follower): boolean =>
     role === 'follower' && path?.length === 0 ? !contextLeq(outbox.dots, provisional) : hasDots(outbox.dots)
   const isWaiting = upstream !== undefined && classes.some(of => isOpen(followerOf(context, of)))
   if (!isAsking && !isWaiting) return ''
-  const { queue = [], isSlow = false } = (upstream !== undefined && contacts.get(upstream)) || {}
+  const { queue = [], isSlow = false } = upstream ?? {}
   const decided = classes.map(of => {
     const { outbox, reset } = followerOf(context, of)
-    return `${outbox.first} ${countDots(outbox.dots) - countDots(subtractContexts(outbox.dots, context[of].sync.replica.seen))} ${!reset}`
+    return `${outbox.first} ${countDots(commonDots(outbox.dots, syncedOf(context, of).seen))} ${!reset}`
   })
   // A slow connection may still be delivering.
-  const isBusy = isSlow || decided.some(text => text.endsWith('false'))
+  const isBusy = isSlow || isResetting(context)
   return `${decided} ${queue.length} ${isBusy ? context.moment.monotonicMs : ''}`
 }
 

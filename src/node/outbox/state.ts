@@ -67,7 +67,7 @@ export interface OutboxState extends Readonly<Record<DataClass, ClassOutbox>> {
   /** The peers that wait to learn what the authority has saved. */
   readonly awaiting: readonly string[]
   /** The timers that are running. */
-  readonly timers: Readonly<Record<TimerName, boolean>>
+  readonly timers: Readonly<Partial<Record<TimerName, boolean>>>
   /** The progress when the `stall` timer was set, and how many times in a row that timer has found none. */
   readonly stall: { readonly mark: string; readonly count: number }
 }
@@ -276,7 +276,7 @@ export interface Checked extends Pick<Entry, 'delta' | 'isVoid'> {
 export const newLink: Link = {
   next: undefined,
   count: 0,
-  sentMs: Number.NEGATIVE_INFINITY,
+  sentMs: -Infinity,
   isSplit: false,
   version: /* @__PURE__ */ emptyContext(),
   received: /* @__PURE__ */ emptyContext(),
@@ -339,7 +339,7 @@ export const emptyOutboxState: () => OutboxState = /* @__PURE__ */ once((): Outb
     round: 0,
     hello: undefined,
     awaiting: [],
-    timers: { submit: false, saved: false, stall: false, role: false, holds: false, repairs: false, authors: false },
+    timers: {},
     stall: { mark: '', count: 0 },
   }
 })

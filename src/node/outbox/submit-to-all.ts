@@ -11,27 +11,27 @@ import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
 import { hasMarkedMaps, usersIn } from '../rows/markers'
-import { contactOf, isServer, ownerOf, savedOf, startTimer } from './context'
+import { contactOf, isAuthority, isAuthorityPeer, isFollower, isServer, ownerOf, savedOf, startTimer } from './context'
 import { hasDots } from './ledger'
 import { sendAccepted } from './neighbors'
-import { isSecondServer, passOn, stopSending } from './second-server'
+import { hasSecondServer, passOn, stopSending } from './second-server'
 import type { OutboxSettings } from './settings'
 import type { Follower } from './state'
 import { isOpenTo, submitTo } from './submit'
 
 export function submitToAll(context: StepContext, settings: OutboxSettings): void {
-  const { role, contacts, upstream } = context.outbox
-  const hasSecondServer = upstream !== undefined && [...contacts.keys()].some(name => isSecondServer(context, name))
+  const { contacts, upstream } = context.outbox
+  const passesOn = upstream !== undefined && hasSecondServer(context)
   for (const [name, { isSlow, isSink, source, queue }] of contacts) {
     // Nothing else wakes an authority that sends its state to an equal.
-    if (isSlow && role === 'authority' && queue.length > 0) startTimer(context, 'submit', 100)
+    if (isSlow && isAuthority(context) && queue.length > 0) startTimer(context, 'submit', 100)
     if (isSlow) continue
-    if (source?.isOpen && hasSecondServer) passOn(context, settings, name)
+    if (source?.isOpen && passesOn) passOn(context, settings, name)
     // The server's anti-entropy does not know about the dots that came with single rows, so they would be sent back.
     if (name === upstream && hasMarkedMaps(context.partial.lacks) && isServer(context.outbox, contactOf(context, name)))
       for (const of of classes) stopSending(context, settings, name, of)
-    if (isSink && role === 'follower') for (const of of classes) sendAccepted(context, settings, name, of)
-    submitTo(context, settings, name, of => role === 'follower' && getsEntries(context, settings[of], name))
+    if (isSink && isFollower(context)) for (const of of classes) sendAccepted(context, settings, name, of)
+    submitTo(context, settings, name, of => isFollower(context) && getsEntries(context, settings[of], name))
   }
 }
 
@@ -58,7 +58,7 @@ export function mustWait(context: StepContext, name: string, of: DataClass, dots
   // An edge passes on to its clients only what it has saved. Otherwise they could return it under their own
   // permissions.
   if (context.outbox.decides && contact.isSink) return !contextLeq(dots, savedOf(context, of))
-  return isServer(context.outbox, contact) && isLeftToAuthor(context, of, dots, contact.hello?.role === 'authority')
+  return isServer(context.outbox, contact) && isLeftToAuthor(context, of, dots, isAuthorityPeer(contact))
 }
 
 /**
@@ -70,13 +70,13 @@ function isLeftToAuthor(
   { self, outbox }: StepContext,
   of: DataClass,
   dots: CausalContext,
-  isAuthority: boolean,
+  isForAuthority: boolean,
 ): boolean {
   const { provisional } = outbox[of].follower as Follower
   if ((outbox.contacts.size === 1 && !hasDots(provisional)) || outbox.stall.count > 0) return false
   return dots.ids.some(id => {
     const path = outbox.contacts.get(replicaIdParts(id).name)?.hello?.path ?? []
-    const isAtEdge = isAuthority && getOf(provisional, id) !== undefined
+    const isAtEdge = isForAuthority && getOf(provisional, id) !== undefined
     return ownerOf(id) !== ownerOf(self) && (isAtEdge || path.length === 1 || path.at(-1) === outbox.upstream)
   })
 }

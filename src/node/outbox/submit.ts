@@ -24,12 +24,24 @@ import { briefOf } from '../sync/brief'
 import { bytesOf } from '../sync/item-size'
 import { namesHeld } from '../sync/leaf-fields'
 import { withBlobs } from '../wire/blobs'
-import { confirmedOf, contactOf, followerOf, post, setContact, setLink, startTimer } from './context'
-import { dotsOf, type Entry, encodeEntries } from './entry'
+import {
+  confirmedOf,
+  contactOf,
+  followerOf,
+  isAuthorityPeer,
+  isSourceOpen,
+  isUpstream,
+  ledgerIn,
+  post,
+  setContact,
+  setLink,
+  startTimer,
+} from './context'
+import { dotsOf, dotsOfAll, type Entry, encodeEntries } from './entry'
 import { commonDots, hasDots, missingAnywhere } from './ledger'
-import { writeBody } from './message-codec'
+import { outboxBody } from './message-codec'
 import type { Body } from './messages'
-import { endOf, entriesOf, joinOf, type Page } from './pages'
+import { endOf, entriesOf, joinOf, type Page, standingDots } from './pages'
 import { isDecided } from './pending'
 import type { OutboxSettings } from './settings'
 
@@ -42,7 +54,7 @@ export const entriesMax = 16_000
 /** The limit of the compact encoding (`sync/brief.ts`). Connections send a longer change in full. */
 const briefBytesMax = 1000
 
-const chunkBytes = ({ messageBytes = Number.POSITIVE_INFINITY }: OutboxSettings): number =>
+const chunkBytes = ({ messageBytes = Infinity }: OutboxSettings): number =>
   Math.min(chunkBytesMax, messageBytes >> 1 || chunkBytesMax)
 
 /** Sends a message behind the chunks that are waiting for a peer. A long one becomes chunks itself. */
@@ -50,7 +62,7 @@ export function postInOrder(context: StepContext, settings: OutboxSettings, name
   const { queue } = contactOf(context, name)
   const size = chunkBytes(settings)
   if ('bytes' in body && body.bytes.length > size) {
-    const all = withBlobs(to => writeBody(to, body))
+    const all = withBlobs(to => outboxBody.write(to, body))
     const chunks = Array.from({ length: Math.ceil(all.length / size) }, (_, i): Body => {
       const bytes = all.subarray(i * size, (i + 1) * size)
       return { kind: 'chunk', isFirst: i === 0, isLast: (i + 1) * size >= all.length, bytes }
@@ -68,9 +80,8 @@ export function submitAll(context: StepContext, settings: OutboxSettings): void 
 }
 
 /** Returns true if a server is the upstream, and takes the entries of a class. */
-export function isOpenTo(context: StepContext, name: string, of: DataClass): boolean {
-  const isOpen = name === context.outbox.upstream && contactOf(context, name).source?.isOpen === true
-  return isOpen && followerOf(context, of).reset === undefined
+export function isOpenTo(context: StepContext, name: string | undefined, of: DataClass): boolean {
+  return isUpstream(context, name) && isSourceOpen(context, name) && followerOf(context, of).reset === undefined
 }
 
 /** Sends a peer its waiting chunks, and the entries of the classes that it gets. */
@@ -115,17 +126,18 @@ interface Batch {
 function submitNext(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): number | undefined {
   const { type } = settings[of]
   const { outbox } = followerOf(context, of)
-  const { dots, voids } = outbox
+
   const from = Math.max(contactOf(context, name)[of].next ?? 0, outbox.first)
   if (from >= endOf(outbox)) return undefined
   // Send entries one by one, because a join would lose their `isVetoed` flags.
-  if (!contextsDisjoint(context.outbox[of].irreversible, dots)) setLink(context, name, of, { isSplit: true })
-  const { hello, [of]: link } = contactOf(context, name)
-  const isAuthority = hello?.role === 'authority'
+  if (!contextsDisjoint(context.outbox[of].irreversible, outbox.dots)) setLink(context, name, of, { isSplit: true })
+  const contact = contactOf(context, name)
+  const link = contact[of]
+  const isAuthority = isAuthorityPeer(contact)
   const { upTo, pages, entries, skipped } = batchFrom(context, settings, name, of, from)
   if (upTo === from) return undefined
-  const awaited = isAuthority ? skipped : entries.reduce((all, { delta }) => joinContexts(all, dotsOf(delta)), skipped)
-  if (name === context.outbox.upstream && hasDots(awaited)) post(context, name, { kind: 'await', of, dots: awaited })
+  const awaited = isAuthority ? skipped : joinContexts(skipped, dotsOfAll(entries))
+  if (isUpstream(context, name) && hasDots(awaited)) post(context, name, { kind: 'await', of, dots: awaited })
   const count = link.next === undefined ? 0 : link.count
   if (pages.length + entries.length === 0) {
     setLink(context, name, of, { next: upTo, count })
@@ -145,8 +157,8 @@ function submitNext(context: StepContext, settings: OutboxSettings, name: string
     ? sendChanges(context, settings, name, of, joinOf(type, [...pages, ...entries]), count)
     : withBlobs(to => to.head.list([...pages.map(page => page.bytes), encodeEntries(type, entries)], to.blob))
   if (typeof bytes === 'number') return bytes
-  const standing = isRestart && !isAuthority ? subtractContexts(dots, voids) : emptyContext()
-  const missing = commonDots(version, missingAnywhere(context.outbox[of].ledger))
+  const standing = isRestart && !isAuthority ? standingDots(outbox) : emptyContext()
+  const missing = commonDots(version, missingAnywhere(ledgerIn(context, of)))
   postInOrder(context, settings, name, { kind: 'submit', of, isRestart, isJoined, version, missing, standing, bytes })
   return bytes.length > chunkBytes(settings) ? 0 : bytes.length
 }
@@ -181,8 +193,9 @@ function batchFrom(context: StepContext, settings: OutboxSettings, name: string,
   const { type } = settings[of]
   const { outbox } = followerOf(context, of)
   const { seen } = confirmedOf(context, of)
-  const { hello, [of]: link } = contactOf(context, name)
-  const isAuthority = hello?.role === 'authority'
+  const contact = contactOf(context, name)
+  const link = contact[of]
+  const isAuthority = isAuthorityPeer(contact)
   const mustWait = ({ seen }: Delta<AnyCrdt>): boolean =>
     context.outbox.isServing && settings.serving().mustWait(context, name, of, seen)
   // The bytes of a page may be of an earlier schema version, which the authority would not know.
@@ -203,7 +216,7 @@ function batchFrom(context: StepContext, settings: OutboxSettings, name: string,
   // A rejected entry would keep the pages before it from being joined.
   if (start === outbox.recentFirst && (link.isSplit || pages.length === 0 || !hasDots(outbox.voids)))
     source = source.concat([...logItems(outbox.recent, Math.max(0, from - start))])
-  const { ledger } = context.outbox[of]
+  const ledger = ledgerIn(context, of)
   const isHidden = (field: string): boolean => hasField(lacksOf(context, settings[of]), field)
   const trustsTaken = ![ledger.voids, outbox.voids, missingAnywhere(ledger)].some(hasDots)
   const entries: Entry[] = []

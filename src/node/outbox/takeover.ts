@@ -11,16 +11,15 @@ import type { StepContext } from '../part'
 import { replaced, rewritten } from '../replicated/disk'
 import { lacksOf } from '../replicated/partial-state'
 import { schemasOf } from '../schema/state'
-import { addIrreversible, confirmedOf, followerOf, keepReasons, markDirty, type OfNode, setFollower } from './context'
+import { addIrreversible, confirmedOf, followerOf, keepReasons, ledgerIn, markDirty, setFollower } from './context'
 import { dotsOf } from './entry'
-import { hasDots, missingAnywhere } from './ledger'
-import { allEntries, emptyOutbox, endOf, type Outbox, withEntry } from './pages'
+import { hasDots, hasMissing, type Ledger } from './ledger'
+import { allEntries, emptyOutbox, endOf, type Outbox, standingDots, withEntry } from './pages'
 import { rebuildShown } from './pending'
 import type { OutboxSettings } from './settings'
 import { setReplica } from './shown'
 
-const isBlank = ({ outbox }: OfNode, of: DataClass): boolean =>
-  !hasDots(outbox[of].ledger.voids) && !hasDots(missingAnywhere(outbox[of].ledger))
+const isBlank = (ledger: Ledger): boolean => !hasDots(ledger.voids) && !hasMissing(ledger)
 
 /**
  * Merges a follower's in-memory state with a storage that it gets late, as a second tab does. It needs lazy code only
@@ -33,8 +32,8 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
   keepReasons(context, of, previous.outbox[of].reasons)
   addIrreversible(context, of, previous.outbox[of].irreversible)
   const isPlain =
-    isBlank(context, of) &&
-    isBlank(previous, of) &&
+    isBlank(ledgerIn(context, of)) &&
+    isBlank(ledgerIn(previous, of)) &&
     sameFields(lacksOf(context, settings[of]), lacksOf(previous, settings[of])) &&
     editionOf(stored.seen) === editionOf(memory.seen)
   const [first, second, winner] = isPlain
@@ -47,7 +46,7 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
     )
   // A blank from an edge server is not final. The original entry must stay, so that its rejection is reported and later
   // entries are rebased.
-  const outbox = contextsDisjoint(first.voids, subtractContexts(second.dots, second.voids))
+  const outbox = contextsDisjoint(first.voids, standingDots(second))
     ? append(first, second)
     : [second, first].reduce(append, emptyOutbox(endOf(first)))
   const replica = winner ? replicaOf(stored.id, winner, winner.log) : merge(type, stored, deltaOf(memory))

@@ -17,7 +17,7 @@ import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { schemasOf } from '../schema/state'
-import { addIrreversible, addVoids, baseOf, markDirty, setFollower, shownOf } from './context'
+import { addIrreversible, addVoids, baseOf, hasSinks, ledgerIn, markDirty, setFollower, shownOf } from './context'
 import type { Exported } from './entry'
 import { dotsOf, type Entry } from './entry'
 import { commonDots, hasDots } from './ledger'
@@ -48,7 +48,7 @@ export function settledHere(
   of: DataClass,
   { version, entries }: Exported,
 ): readonly Entry[] {
-  const { voids } = context.outbox[of].ledger
+  const { voids } = ledgerIn(context, of)
   const isStale = entries.some(({ delta, isVoid }) => !isVoid && !contextsDisjoint(dotsOf(delta), voids))
   return isStale ? settings.settling().settleAll(settings[of].type, version, voids, entries) : entries
 }
@@ -67,12 +67,11 @@ export function importVoids(
   const { seen } = shownOf(context, of)
   const news = subtractContexts(
     hasDots(seen) ? commonDots(voids, subtractContexts(dots, seen)) : voids,
-    context.outbox[of].ledger.voids,
+    ledgerIn(context, of).voids,
   )
   if (!hasDots(news)) return
   addVoids(context, settings[of], news)
-  if ([...context.outbox.contacts.values()].some(({ isSink }) => isSink))
-    settings.serving().publishVoids(context, of, news)
+  if (hasSinks(context)) settings.serving().publishVoids(context, of, news)
 }
 
 /** Appends imported entries to the outbox. A store without one merges them. */

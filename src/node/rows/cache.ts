@@ -17,20 +17,30 @@ import {
 import type { ReplicaId } from '../../clocks/replica-id'
 import { champEach, champGet, champUpdate } from '../../core/collections/champ'
 import { logItems } from '../../core/collections/log'
-import { type Delta, replicaOf } from '../../replica/replica'
+import type { Delta } from '../../replica/replica'
 import { type AnyCrdt, namedSeen } from '../../types/contract'
 import { dotsIn } from '../change-filter'
-import { lifeIn } from '../effects'
 import type { DataClass } from '../node-message'
-import { confirmedOf, followerOf, setFollower } from '../outbox/context'
+import { confirmedOf, followerOf } from '../outbox/context'
 import { dotsOf } from '../outbox/entry'
 import { commonDots, hasDots } from '../outbox/ledger'
 import { entriesOf, type Outbox } from '../outbox/pages'
 import { pendingOf } from '../outbox/pending'
-import { writerIn } from '../replicated/class-data'
+import { startNewWriter } from '../outbox/shown'
 import { schemasOf } from '../schema/state'
 import { contentOf } from './cells'
-import { addWriters, bucketOf, cellsIn, type RowMap, type RowsSettings, type Table, withCells } from './fields'
+import {
+  addWriters,
+  bucketOf,
+  cellsIn,
+  eachCell,
+  hasMap,
+  mapsOf,
+  type RowMap,
+  type RowsSettings,
+  type Table,
+  withCells,
+} from './fields'
 import type { PatchEnd } from './messages'
 import { isSelected } from './news'
 import { type Cache, cachedMaps, filtersOf, type Patch, type RowsContext, rowId, setCache } from './state'
@@ -81,14 +91,14 @@ export function applyPatch(draft: Draft, { parts, edits, round }: Patch, end: Pa
   for (const map of draft.maps) {
     for (const { count, buckets } of end.cleared.filter(each => each.map === map.name && each.buckets.length > 0)) {
       const cleared = new Set(buckets)
-      champEach(cellsIn(draft.table, map), (_, key) => cleared.has(bucketOf(key, count)) && drop(draft, map, key))
+      eachCell(draft.table, map, (_, key) => cleared.has(bucketOf(key, count)) && drop(draft, map, key))
     }
     for (const { keys } of end.dropped.filter(each => each.map === map.name))
       for (const key of keys) drop(draft, map, key)
-    for (const { state } of parts) champEach(cellsIn(state, map), (cell, key) => setFresh(draft, map, key, cell))
+    for (const { state } of parts) eachCell(state, map, (cell, key) => setFresh(draft, map, key, cell))
     if (edits === undefined) continue
     const seen = subtractContexts(confirmedOf(context, of).seen, edits.seen)
-    champEach(cellsIn(edits.state, map), (edit, key) => {
+    eachCell(edits.state, map, (edit, key) => {
       const cell = cellIn(draft, map, key)
       // The row can be absent only if a read rule is not pure.
       if (cell !== undefined) setFresh(draft, map, key, map.cell.join(cell, edit, seen, namedSeen(edits.seen), null))
@@ -98,8 +108,7 @@ export function applyPatch(draft: Draft, { parts, edits, round }: Patch, end: Pa
   const isSame = end.mode === 'next' && end.added.length + end.removed.length === 0
   const loaded = isSame ? undefined : new Map(end.mode === 'first' ? [] : before)
   for (const { id } of end.removed) loaded?.delete(id)
-  for (const filter of end.added)
-    if (draft.maps.some(({ name }) => name === filter.field)) loaded?.set(filter.id, filter)
+  for (const filter of end.added) if (hasMap(draft.maps, filter.field)) loaded?.set(filter.id, filter)
   setCache(context, of, { loaded: loaded ?? before, position: end.position, round })
 }
 
@@ -118,7 +127,7 @@ export function combine(draft: Draft, offered: Offered): void {
   const older = new Set<string>()
   for (const map of draft.maps) {
     const theirs = cellsIn(offered.table, map)
-    champEach(cellsIn(draft.table, map), (cell, key) => {
+    eachCell(draft.table, map, (cell, key) => {
       if (!isNewer || champGet(theirs, key) !== undefined) return
       older.add(rowId(map, key))
       if (isSelected(offered.loaded, map, key, cell)) drop(draft, map, key)
@@ -177,7 +186,7 @@ function mergeEntries(
     // The placeholder of a rejected change names no keys, but it removes nothing either.
     const theirs = namedSeen(delta.seen)
     for (const map of draft.maps)
-      champEach(cellsIn(delta.state, map), (edit, key) => {
+      eachCell(delta.state, map, (edit, key) => {
         const [id, cell] = [rowId(map, key), cellIn(draft, map, key)]
         if (!lacks(id, cell !== undefined)) return
         setCell(draft, map, key, map.cell.join(cell ?? map.cell.bottom, edit, seen, theirs, null))
@@ -196,7 +205,7 @@ export function pinnedRows({
 }: Pick<Draft, 'context' | 'settings' | 'of' | 'maps'>): Draft['kept'] {
   const pinned: Draft['kept'] = new Map()
   for (const { delta } of pendingOf(context, settings[of]))
-    for (const map of maps) champEach(cellsIn(delta.state, map), (_, key) => pinned.set(rowId(map, key), [map, key]))
+    for (const map of maps) eachCell(delta.state, map, (_, key) => pinned.set(rowId(map, key), [map, key]))
   return pinned
 }
 
@@ -216,7 +225,7 @@ function endWriterOf({ context, of }: Draft, map: RowMap, cell: unknown): void {
   if (handover?.found?.writers.some(({ id }) => writers.has(id))) context.handover = { ...handover, found: undefined }
   if (!writers.has(shown.id)) return
   if (of === 'causal') context.past = emptyContext()
-  setFollower(context, of, { shown: replicaOf(writerIn(context, of, lifeIn(context.moment)), shown, shown.log) })
+  startNewWriter(context, of)
 }
 
 function remove(draft: Draft, map: RowMap, key: string): void {
@@ -233,7 +242,7 @@ export function removeUnconfirmed(draft: Draft, isSuspect: (id: string) => boole
   const { context, of } = draft
   const { seen } = confirmedOf(context, of)
   for (const map of draft.maps)
-    champEach(cellsIn(draft.table, map), (cell, key) => {
+    eachCell(draft.table, map, (cell, key) => {
       if (isSuspect(rowId(map, key)) && !contextLeq(dotsIn(map.cell, cell).dots, seen)) remove(draft, map, key)
     })
 }
@@ -260,7 +269,7 @@ export function finish(draft: Draft, isLive: boolean): void {
     const isUndoable = context.rows.written.has(id) && contentOf(map.show, key, cell) === undefined
     if (!maps.includes(map) || !(pinned.has(id) || isUndoable)) remove(draft, map, key)
   }
-  for (const map of settings.maps)
-    if (map.of === of && !maps.includes(map)) champEach(cellsIn(draft.table, map), (_, key) => remove(draft, map, key))
+  for (const map of mapsOf(settings, of))
+    if (!maps.includes(map)) eachCell(draft.table, map, (_, key) => remove(draft, map, key))
   setCache(context, of, { table: draft.table, kept, seen, first: outbox.first, lacks: context.partial.lacks })
 }

@@ -7,7 +7,6 @@
  */
 
 import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
-import { mapReplicas } from '../../clocks/replica-map'
 import { champEntries, champGet } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import { dotsIn } from '../change-filter'
@@ -16,15 +15,26 @@ import { sameFields } from '../field-set'
 import type { NodeStart } from '../node-event'
 import { classes, type DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
-import { baseOf, confirmedOf, contactOf, followerOf, ownerOf, post, shownOf } from '../outbox/context'
-import { hasDots } from '../outbox/ledger'
+import {
+  allContacts,
+  baseOf,
+  byClass,
+  confirmedOf,
+  followerOf,
+  isSourceOpen,
+  ownerOf,
+  post,
+  shownOf,
+  upstreamOf,
+} from '../outbox/context'
+import { filterWriters, hasDots, unionOf } from '../outbox/ledger'
 import type { Contact } from '../outbox/state'
 import { lacksOf } from '../replicated/partial-state'
 import { pinnedRows } from './cache'
-import { cellsIn, digestsOf, type RowMap, type RowsSettings } from './fields'
+import { cellsIn, digestsOf, hasMap, mapsOf, type RowMap, type RowsSettings } from './fields'
 import { type Filter, type Filters, filterOf, isCovered } from './filter'
 import { bucketBitsMax, type Interest, type RowsBody, type RowsMessage, type Want } from './messages'
-import { filtersIn } from './sinks'
+import { filtersIn, streamsOf } from './sinks'
 import { cachedMaps, filtersOf, onlyIn, type RowsContext, type RowsState, rowId, setRows, type WithRows } from './state'
 
 /** How long rows stay after their last subscriber has left, and how many such filters there can be. */
@@ -33,12 +43,14 @@ const idleMax = 100
 
 /** Adds `count` to the subscribers of a filter. A filter without subscribers expires after `idleMs`. */
 export function subscribe(context: RowsContext, filter: Filter, count: number): void {
+  const { id } = filter
+  const timer = ['rows', 'idle', id] as const
   const own = new Map(context.rows.own)
-  const subscribers = Math.max(0, (own.get(filter.id)?.subscribers ?? 0) + count)
-  own.delete(filter.id)
-  own.set(filter.id, { filter, subscribers })
-  if (subscribers > 0) cancelTimer(context, ['rows', 'idle', filter.id])
-  else setTimer(context, ['rows', 'idle', filter.id], idleMs)
+  const subscribers = Math.max(0, (own.get(id)?.subscribers ?? 0) + count)
+  own.delete(id)
+  own.set(id, { filter, subscribers })
+  if (subscribers > 0) cancelTimer(context, timer)
+  else setTimer(context, timer, idleMs)
   const idle = [...own.values()].filter(each => each.subscribers === 0 && each.filter.keys === undefined)
   for (const each of count === 0 ? [] : idle.slice(0, -idleMax)) own.delete(each.filter.id)
   setRows(context, { own })
@@ -67,7 +79,7 @@ export function keepRows(context: RowsContext, map: RowMap, keys: readonly strin
 /** Keeps the rows of a change that can be undone. */
 export function keepWritten(context: RowsContext, settings: RowsSettings, of: DataClass): void {
   const before = context.outboxBefore?.[of].follower?.shown
-  for (const map of before ? settings.maps.filter(each => each.of === of) : []) {
+  for (const map of before ? mapsOf(settings, of) : []) {
     const keys: string[] = []
     eachDifference(cellsIn(before?.state, map), cellsIn(shownOf(context, of).state, map), key => keys.push(key))
     keepRows(context, map, keys)
@@ -84,8 +96,9 @@ export function keepDeletions(context: RowsContext, settings: RowsSettings, { re
   }
 }
 
-function ownFilters({ own, written }: RowsState, { onDemand }: RowsSettings): Filter[] {
-  const all = [...Array.from(own.values(), ({ filter }) => filter), ...written.values()]
+/** Returns this store's filters and `more`, as far as their maps are loaded on demand. */
+function ownFilters({ own, written }: RowsState, { onDemand }: RowsSettings, more: readonly Filter[] = []): Filter[] {
+  const all = [...Array.from(own.values(), ({ filter }) => filter), ...written.values(), ...more]
   return all.filter(({ field }) => onDemand.includes(field))
 }
 
@@ -93,12 +106,9 @@ function demandOf(context: RowsContext, settings: RowsSettings): Filters {
   const { theirs, sinks } = context.rows
   const ofNeighbors = [...theirs.values()].flatMap(({ loaded, loading }) => [...loaded, ...loading])
   const ofSinks = [...sinks.values()].flatMap(sink =>
-    classes.flatMap(of =>
-      sink.streams?.[of] && sink.streams[of].mode !== 'offer' ? filtersIn(sink, sink.streams[of]) : [],
-    ),
+    streamsOf(sink).flatMap(stream => (stream.mode === 'offer' ? [] : filtersIn(sink, stream))),
   )
-  const others = [...ofNeighbors, ...ofSinks].filter(({ field }) => settings.onDemand.includes(field))
-  return filtersOf([...ownFilters(context.rows, settings), ...others])
+  return filtersOf(ownFilters(context.rows, settings, [...ofNeighbors, ...ofSinks]))
 }
 
 /** Sends a message ahead of the step's other messages, which may depend on it. */
@@ -121,14 +131,14 @@ function wantOf(context: RowsContext, settings: RowsSettings, round: number, fil
       }),
     )
   const pinnedDots = (of: DataClass): Want['dots'][DataClass] => {
-    const maps = settings.maps.filter(map => map.of === of)
+    const maps = mapsOf(settings, of)
     const [pinned, { state }] = [pinnedRows({ context, settings, of, maps }), baseOf(context, of)]
-    return [...pinned.values()].reduce((all, [map, key]) => {
+    return unionOf(pinned.values(), ([map, key]) => {
       const cell = champGet(cellsIn(state, map), key)
-      return cell === undefined ? all : joinContexts(all, dotsIn(map.cell, cell).dots)
-    }, emptyContext())
+      return cell === undefined ? emptyContext() : dotsIn(map.cell, cell).dots
+    })
   }
-  const dots = { eventual: pinnedDots('eventual'), causal: pinnedDots('causal') }
+  const dots = byClass(pinnedDots)
   return { kind: 'want', round, onDemand: settings.onDemand, filters: [...filters.values()], held, dots }
 }
 
@@ -138,9 +148,9 @@ export function askUpstream(
   settings: RowsSettings,
   earlier: NodeState & Partial<WithRows>,
 ): void {
-  const { upstream, role } = context.outbox
-  const round = upstream === undefined ? undefined : contactOf(context, upstream).source?.round
-  if (role !== 'follower' || upstream === undefined || round === undefined) return
+  const { upstream } = context.outbox
+  const round = upstreamOf(context)?.source?.round
+  if (upstream === undefined || round === undefined) return
   const { own, written, theirs, asked } = context.rows
   const before = earlier.rows
   const isSame = own === before?.own && written === before.written && theirs === before.theirs && !context.hasNewDemand
@@ -152,7 +162,7 @@ export function askUpstream(
     const [added, removed] = [onlyIn(filters, asked.filters), onlyIn(asked.filters, filters)]
     if (added.length + removed.length > 0) sendFirst(context, upstream, { kind: 'filters', added, removed })
   }
-  const dots = asked?.round === round ? asked.dots : { eventual: emptyContext(), causal: emptyContext() }
+  const dots = asked?.round === round ? asked.dots : byClass(emptyContext)
   setRows(context, { asked: { round, filters, dots } })
 }
 
@@ -161,14 +171,14 @@ export function askUpstream(
  * that neighbor.
  */
 export function askForDots(context: RowsContext): void {
-  const { upstream, contacts } = context.outbox
-  if (upstream === undefined || context.outbox.decides || !contactOf(context, upstream).source?.isOpen) return
+  const { upstream, decides } = context.outbox
+  if (upstream === undefined || decides || !isSourceOpen(context, upstream)) return
   for (const of of classes) {
     const { asked } = context.rows
     const { dots: entries } = followerOf(context, of).outbox
-    const needed = [...contacts.values()].reduce(
+    const needed = allContacts(context).reduce(
       (all, { [of]: link }) => joinContexts(all, link.needs ?? all),
-      mapReplicas(entries, (runs, id) => (ownerOf(id) === ownerOf(context.self) ? undefined : runs)),
+      filterWriters(entries, id => ownerOf(id) !== ownerOf(context.self)),
     )
     const dots = subtractContexts(needed, confirmedOf(context, of).seen)
     if (asked === undefined || !hasDots(dots) || contextLeq(dots, asked.dots[of])) continue
@@ -183,7 +193,7 @@ const classOf = ({ maps }: RowsSettings, { field }: Filter): DataClass | undefin
 /** Returns true if this store has all rows of a filter, or could never get them. */
 export function hasRows(node: Pick<RowsContext, 'rows' | 'partial'>, settings: RowsSettings, filter: Filter): boolean {
   const of = classOf(settings, filter)
-  if (of === undefined || cachedMaps(node, settings, of).every(({ name }) => name !== filter.field)) return true
+  if (of === undefined || !hasMap(cachedMaps(node, settings, of), filter.field)) return true
   return isCovered(filter, node.rows[of].loaded)
 }
 
@@ -193,8 +203,8 @@ export function informNeighbors(
   settings: RowsSettings,
   earlier: NodeState & Partial<WithRows>,
 ): void {
-  const { contacts, decides, role } = context.outbox
-  if (decides || role !== 'follower' || settings.onDemand.length === 0) return
+  const { contacts, decides } = context.outbox
+  if (decides || settings.onDemand.length === 0) return
   const isNeighbor = ({ hello }: Contact): boolean =>
     hello?.role === 'follower' &&
     !hello.decides &&

@@ -10,7 +10,7 @@ import { getOf, mapReplicas, replicaMapOf } from '../../clocks/replica-map'
 import { hashWriter } from '../../codec/hash-writer'
 import { collectIds } from '../../codec/id-collector'
 import { memoByIdentity } from '../../core/base/memo'
-import { type Champ, emptyChamp } from '../../core/collections/champ'
+import { type Champ, champEach, champEntries, champOf, emptyChamp } from '../../core/collections/champ'
 import { hashKey } from '../../core/collections/key'
 import { latestStamp } from '../../replica/chain'
 import { type Delta, makeDelta } from '../../replica/replica'
@@ -19,6 +19,7 @@ import type { Show } from '../../types/champ-view'
 import type { AnyCrdt } from '../../types/contract'
 import { type DotFun, latestEntry } from '../../types/dot-fun'
 import type { DataClass } from '../node-message'
+import { hashOfState } from '../outbox/entry'
 import type { ReplicatedSettings } from '../replicated/settings'
 
 export type Cells = Champ<string, unknown>
@@ -49,6 +50,21 @@ export interface RowsSettings extends ReplicatedSettings {
 }
 
 export const cellsIn = (table: readonly unknown[], { at }: RowMap): Cells => (table[at] as Cells) ?? emptyChamp()
+
+export const eachCell = (table: readonly unknown[], map: RowMap, visit: (cell: unknown, key: string) => void): void =>
+  champEach(cellsIn(table, map), visit)
+
+export const mapsOf = ({ maps }: RowsSettings, of: DataClass): RowMap[] => maps.filter(map => map.of === of)
+
+export const hasMap = (maps: readonly RowMap[], name: string): boolean => maps.some(map => map.name === name)
+
+/** Builds a table from the cells of each map. Other maps keep their cells in `base`. */
+export const tableOf = (maps: readonly RowMap[], cellsOf: (map: RowMap) => Cells, base: Table = []): Table =>
+  maps.reduce((all, map) => withCells(all, map, cellsOf(map)), base)
+
+/** Collects the cells that several versions have in one map. */
+export const cellsOfAll = (parts: readonly Delta<AnyCrdt>[], map: RowMap): Cells =>
+  champOf(parts.flatMap(({ state }) => [...champEntries(cellsIn(state, map))]))
 
 /** Returns a table with other cells in one map. */
 export function withCells(table: Table, { at }: RowMap, cells: Cells): Table {
@@ -113,11 +129,7 @@ export function withoutPast({ type, cell: cellType }: RowMap, cell: unknown): un
 }
 
 const hashesBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
-  memoByIdentity((cell: object): number => {
-    const writer = hashWriter(0)
-    type.write(writer, cell)
-    return writer.hash()
-  }),
+  memoByIdentity((cell: object) => hashOfState(type, cell)),
 )
 
 /** Returns the bucket of a key. `count` is a power of two. */

@@ -5,7 +5,9 @@
 
 import type { CausalContext } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../node-message'
+import { bodyFormat } from '../outbox/message-codec'
 import type { MessageCodec } from '../part'
+import { writeText } from '../wire/blobs'
 import { bytes, type Format, listOf, number, oneOf, optional, recordOf } from '../wire/formats'
 import { dots } from '../wire/sync-codec'
 import { type Filter, parseFilter } from './filter'
@@ -82,7 +84,7 @@ export interface RowsMessage {
 
 /** Keys have no limit on their length. */
 const text: Format<string> = {
-  write: (to, value) => to.head.value(value),
+  write: writeText,
   read({ head }) {
     const value = head.value()
     return typeof value === 'string' ? value : head.refuse('a text', value)
@@ -106,17 +108,17 @@ const hashes: Format<readonly number[]> = {
   },
 }
 
-const formats: { readonly [Body in RowsBody as Body['kind']]: Format<Omit<Body, 'kind'>> } = {
-  want: recordOf({
+const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
+  want: {
     round: number,
     onDemand: listOf(text),
     filters,
     held: listOf(recordOf<Digests>({ map: text, hashes })),
     dots: recordOf({ eventual: dots, causal: dots }),
-  }),
-  filters: recordOf({ added: filters, removed: filters }),
-  interest: recordOf({ loaded: filters, loading: filters }),
-  patch: recordOf({
+  },
+  filters: { added: filters, removed: filters },
+  interest: { loaded: filters, loading: filters },
+  patch: {
     of: oneOf(classes),
     round: number,
     rows: bytes,
@@ -132,19 +134,10 @@ const formats: { readonly [Body in RowsBody as Body['kind']]: Format<Omit<Body, 
         removed: filters,
       }),
     ),
-  }),
-}
-
-const kinds = /* @__PURE__ */ Object.keys(formats) as RowsBody['kind'][]
+  },
+})
 
 export const rowsCodec: MessageCodec<RowsMessage> = {
-  write(to, { body }) {
-    to.head.uint(kinds.indexOf(body.kind))
-    ;(formats[body.kind] as Format<object>).write(to, body)
-  },
-  read(from) {
-    const at = from.head.uint()
-    const kind = kinds[at] ?? from.head.refuse('a kind of message', at, 'upgrade')
-    return { to: 'rows', body: { ...formats[kind].read(from), kind } as RowsBody }
-  },
+  write: (to, { body }) => rowsBody.write(to, body),
+  read: from => ({ to: 'rows', body: rowsBody.read(from) }),
 }

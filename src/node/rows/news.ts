@@ -123,6 +123,14 @@ function eachCandidate(
   else for (const key of byKey.keys()) visit(champGet(cells, key), key)
 }
 
+const newsOf = (map: RowMap, isStripped: boolean, whole: Entry[]): News => ({
+  map,
+  isStripped,
+  whole,
+  edits: [],
+  dropped: [],
+})
+
 const formOf = ({ map, isStripped }: Reader, cell: unknown): unknown => (isStripped ? withoutPast(map, cell) : cell)
 
 /** Returns the rows in the buckets whose hashes differ from those of the follower. */
@@ -137,17 +145,11 @@ export function firstNews(reader: Reader, filters: Filters, cells: Cells, held: 
   const buckets = held ? digestsOf(map, all, count).flatMap((hash, at) => (hash === held.hashes[at] ? [] : at)) : [0]
   const differs = new Set(buckets)
   const whole = all.filter(([key]) => differs.has(bucketOf(key, count)))
-  return { map, isStripped, whole, edits: [], dropped: [], cleared: { map: map.name, count, buckets } }
+  return { ...newsOf(map, isStripped, whole), cleared: { map: map.name, count, buckets } }
 }
 
 /** Returns all cells, for a neighbor of the same user. */
-export const offeredNews = (map: RowMap, cells: Cells): News => ({
-  map,
-  isStripped: false,
-  whole: [...champEntries(cells)],
-  edits: [],
-  dropped: [],
-})
+export const offeredNews = (map: RowMap, cells: Cells): News => newsOf(map, false, [...champEntries(cells)])
 
 type Change = readonly [key: string, was: unknown, now: unknown]
 
@@ -196,7 +198,7 @@ export function nextNews(
   const compare = (key: string, was: unknown, now: unknown): void => {
     const [had, has] = [isHeld(reader, old, key, was), isHeld(reader, next, key, now)]
     if (had === has && (!has || was === now)) return
-    news ??= { map, isStripped, whole: [], edits: [], dropped: [] }
+    news ??= newsOf(map, isStripped, [])
     const edit = had && edits && champGet(edits, key)
     if (!has) {
       news.dropped.push(key)

@@ -7,6 +7,7 @@ import { ok } from '../../core/base/outcome'
 import { reply } from '../effects'
 import type { ReplicatedRequest, RequestEvent } from '../node-event'
 import { classes } from '../node-message'
+import { isConnected, isFollower } from '../outbox/context'
 import type { Part } from '../part'
 import {
   askForDots,
@@ -73,7 +74,7 @@ export function rowsPart(settings: RowsSettings): Part {
     },
     request: (context, event) => request(context, settings, event),
     message(context, from, { body }) {
-      if (!context.outbox.contacts.has(from)) return
+      if (!isConnected(context, from)) return
       if (body.kind === 'patch') receivePart(context, settings, from, body)
       else if (body.kind === 'want') receiveWant(context, settings, from, body)
       else if (body.kind === 'filters') receiveFilters(context, from, body)
@@ -97,7 +98,7 @@ export function rowsPart(settings: RowsSettings): Part {
     },
     afterEvent(context, before) {
       sendPatches(context, settings, before)
-      if (context.outbox.role !== 'follower') return
+      if (!isFollower(context)) return
       askUpstream(context, settings, before)
       if (context.outbox.isServing) askForDots(context)
       informNeighbors(context, settings, before)
@@ -110,7 +111,7 @@ export function rowsPart(settings: RowsSettings): Part {
         return records.flatMap(({ key, value }) => (value && state.rows[of].position > 0 ? { key, value } : []))
       }),
     serve: (context, peer, follow) => serve(context as RowsContext, settings, peer, follow),
-    mention: (context, peer, of, dots) => mention(context as RowsContext, peer, of, dots),
+    mention,
     afterReset: (context, of, old) => afterReset(context as RowsContext, settings, of, old),
     hasRowsOf(context, neighbor) {
       const { loaded = [] } = (context as RowsContext).rows.theirs.get(neighbor) ?? {}

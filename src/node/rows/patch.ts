@@ -30,6 +30,8 @@ import {
   addWriters,
   cellsIn,
   dotsBy,
+  hasMap,
+  mapsOf,
   type RowMap,
   type RowsSettings,
   stateOf,
@@ -83,7 +85,7 @@ type Made = { readonly parts: readonly Delta<AnyCrdt>[]; readonly edits: Uint8Ar
 export function stepOf(context: RowsContext, settings: RowsSettings, earlier: NodeState, of: DataClass): Step {
   const { type } = settings[of]
   const [before, now] = [baseOf(earlier, of), baseOf(context, of)]
-  const changed = settings.maps.filter(map => map.of === of && before.state[map.at] !== now.state[map.at])
+  const changed = mapsOf(settings, of).filter(map => before.state[map.at] !== now.state[map.at])
   const hasChanged = changed.length > 0
   const gain = hasChanged ? gainOf(context, type, of, before, now) : undefined
   const differenceTo = memoByIdentity((base: Delta<AnyCrdt>) =>
@@ -137,8 +139,7 @@ function servable({ context }: Sending, { of, cached }: Step, sink: Sink, stream
   const { loaded } = context.rows[of]
   if (stream.mode === 'offer') return loaded
   const wanted = filtersIn(sink, stream)
-  const isHere = (filter: Filter): boolean =>
-    cached.every(map => map.name !== filter.field) || isCovered(filter, loaded)
+  const isHere = (filter: Filter): boolean => !hasMap(cached, filter.field) || isCovered(filter, loaded)
   const filters = wanted.filter(isHere)
   // Otherwise the follower would drop the rows of the remaining filters, only to receive them again.
   if (stream.mode === 'first' && filters.length < wanted.length && isFollowing(context)) return 'later'

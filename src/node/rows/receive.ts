@@ -3,10 +3,9 @@
  * fields of its changes. Dots are the ids of changes: writer and counter.
  */
 
-import { contextLeq, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import { contextLeq, emptyContext, subtractContexts } from '../../clocks/causal-context'
 import { getOf, mapReplicas } from '../../clocks/replica-map'
 import { DecodeError } from '../../codec/decode-error'
-import { champEntries, champOf } from '../../core/collections/champ'
 import { type Chains, joinChains, latestStamp, marksWithin } from '../../replica/chain'
 import { decode, encodeQuickly } from '../../replica/encode'
 import { type Delta, makeDelta } from '../../replica/replica'
@@ -14,8 +13,8 @@ import type { AnyCrdt } from '../../types/contract'
 import { partFor } from '../effects'
 import { fieldSet } from '../field-set'
 import type { ClassMessage, DataClass } from '../node-message'
-import { confirmedOf } from '../outbox/context'
-import { hasDots } from '../outbox/ledger'
+import { confirmedOf, disconnect, findContact, syncedOf } from '../outbox/context'
+import { hasDots, unionOf } from '../outbox/ledger'
 import { rebuildShown } from '../outbox/pending'
 import { setReplica } from '../outbox/shown'
 import { write } from '../replicated/class-data'
@@ -23,20 +22,23 @@ import { rewritten } from '../replicated/disk'
 import { withoutFields } from '../replicated/without-fields'
 import { schemasOf } from '../schema/state'
 import { applyPatch, combine, type Draft, draftOf, finish, type Offered, removeUnconfirmed } from './cache'
-import { cellsIn, type RowsSettings, type Table, withCells } from './fields'
-import type { PatchPart } from './messages'
+import { cellsIn, cellsOfAll, hasMap, type RowsSettings, tableOf } from './fields'
+import type { PatchEnd, PatchPart } from './messages'
 import { filtersOf, noFilters, type Patch, type RowsContext, setRows } from './state'
 
-const isCurrent = ({ outbox }: RowsContext, { from, round }: Pick<Patch, 'from' | 'round'>): boolean => {
-  const source = outbox.contacts.get(from)?.source
-  return source?.round === round && source.isOpen
+function isCurrent(
+  context: RowsContext,
+  { from, round }: { readonly from: string | undefined; readonly round: number | undefined },
+): boolean {
+  const source = findContact(context, from)?.source
+  return source?.isOpen === true && source.round === round
 }
 
 export function receivePart(context: RowsContext, settings: RowsSettings, from: string, part: PatchPart): void {
   const { of, round, rows, end } = part
   if (!isCurrent(context, { from, round })) return
   const { type } = settings[of]
-  const limits = { ...settings.decodeLimits, sizeMax: Number.POSITIVE_INFINITY, schemas: schemasOf(context, from) }
+  const limits = { ...settings.decodeLimits, sizeMax: Infinity, schemas: schemasOf(context, from) }
   try {
     const [version, edits] = [decode(type, rows, limits), end?.edits && decode(type, end.edits, limits)]
     const { patches } = context.rows
@@ -45,7 +47,7 @@ export function receivePart(context: RowsContext, settings: RowsSettings, from: 
     setRows(context, { patches: [...patches.filter(each => each !== begun), patch] })
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
-    context.effects.push({ kind: 'disconnect', peer: from, reason: error.message })
+    disconnect(context, from, error.message)
   }
 }
 
@@ -66,15 +68,15 @@ function nextPatch(context: RowsContext, of: DataClass): Patch | undefined {
 function adoptDots(context: RowsContext, settings: RowsSettings, { from, of, parts }: Patch): void {
   const { type } = settings[of]
   const { replica, peers, session: to } = context[of].sync
-  const all = parts.reduce((dots, { seen }) => joinContexts(dots, seen), emptyContext())
+  const all = unionOf(parts, ({ seen }) => seen)
   const news = subtractContexts(all, replica.seen)
   if (!hasDots(news)) return
   const ends = parts.map(({ chains }) => chains).reduce((a, b): Chains => joinChains(a, b, all))
   const marks = marksWithin(replica.chains, ends, news)
   // A range of dots can be encoded only if the hash chain has an entry for its end.
   const seen = mapReplicas(news, (runs, id) => {
-    const isMarked = (at: number): boolean => getOf(marks, id)?.some(({ counter }) => counter === runs[at | 1]) === true
-    return runs.some((_, at) => isMarked(at)) ? runs.filter((_, at) => isMarked(at)) : undefined
+    const marked = runs.filter((_, at) => getOf(marks, id)?.some(({ counter }) => counter === runs[at | 1]))
+    return marked.length > 0 ? marked : undefined
   })
   const chains = marksWithin(marks, marks, seen)
   const bytes = encodeQuickly(
@@ -86,24 +88,17 @@ function adoptDots(context: RowsContext, settings: RowsSettings, { from, of, par
   partFor(context, of)?.message?.(context, from, { to: of, sync } satisfies ClassMessage)
 }
 
-function offeredIn({ maps }: Draft, { parts, end }: Patch): Offered {
-  const table = maps.reduce<Table>(
-    (all, map) => withCells(all, map, champOf(parts.flatMap(({ state }) => [...champEntries(cellsIn(state, map))]))),
-    [],
-  )
-  const added = end?.added.filter(({ field }) => maps.some(({ name }) => name === field))
-  return { table, loaded: filtersOf(added ?? []), position: end?.position ?? 0 }
+function offeredIn({ maps }: Draft, { parts }: Patch, end: PatchEnd): Offered {
+  const table = tableOf(maps, map => cellsOfAll(parts, map))
+  const added = end.added.filter(({ field }) => hasMap(maps, field))
+  return { table, loaded: filtersOf(added), position: end.position }
 }
-
-/** Returns the rows that a version has in the maps of a draft. */
-const rowsIn = ({ maps }: Draft, { state }: Delta<AnyCrdt>): Table =>
-  maps.reduce<Table>((all, map) => withCells(all, map, cellsIn(state, map)), [])
 
 /** Moves imported rows from confirmed state to the cache. Anti-entropy would otherwise treat them as deleted. */
 function moveImported(draft: Draft): void {
   const { context, settings, of, maps } = draft
-  const { replica } = context[of].sync
-  const table = rowsIn(draft, replica)
+  const replica = syncedOf(context, of)
+  const table = tableOf(maps, map => cellsIn(replica.state, map))
   if (table.length === 0) return
   const rest = withoutFields(settings[of].type, replica, fieldSet(maps.map(({ name }) => name)))
   setReplica(context, settings[of], rest)
@@ -121,7 +116,7 @@ function applyReady(draft: Draft): void {
     setRows(context, { patches: context.rows.patches.filter(each => each !== patch && isCurrent(context, each)) })
     // Merging the dots may have revealed a conflict, and ended the sync.
     if (!isCurrent(context, patch)) return
-    if (end.mode === 'offer') combine(draft, offeredIn(draft, patch))
+    if (end.mode === 'offer') combine(draft, offeredIn(draft, patch, end))
     else applyPatch(draft, patch, end)
     // This store's own clients can reuse the edits, unless the patch also has whole rows.
     const isOnlyEdits = patch.parts.every(({ state }) => state === settings[of].type.bottom) && end.mode === 'next'
@@ -130,9 +125,8 @@ function applyReady(draft: Draft): void {
 }
 
 function isLive(context: RowsContext, of: DataClass): boolean {
-  const { upstream: from } = context.outbox
   const { patches, [of]: cache } = context.rows
-  const isOpen = from !== undefined && cache.round !== undefined && isCurrent(context, { from, round: cache.round })
+  const isOpen = isCurrent(context, { from: context.outbox.upstream, round: cache.round })
   return isOpen && !patches.some(patch => patch.of === of)
 }
 
@@ -141,8 +135,8 @@ export function updateRows(context: RowsContext, settings: RowsSettings, of: Dat
   const { follower } = context.outbox[of]
   if (follower === undefined || follower.reset !== undefined) return false
   const { patches, [of]: cache } = context.rows
-  if (!patches.every(patch => isCurrent(context, patch)))
-    setRows(context, { patches: patches.filter(patch => isCurrent(context, patch)) })
+  const current = patches.filter(patch => isCurrent(context, patch))
+  if (current.length < patches.length) setRows(context, { patches: current })
   // A rejection renumbers the outbox entries, and may release a row without adding dots.
   const isSettled = cache.kept.size > 0 && cache.first !== follower.outbox.first
   const isSame = cache.seen === confirmedOf(context, of).seen && cache.lacks === context.partial.lacks && !isSettled
@@ -165,7 +159,7 @@ export function updateRows(context: RowsContext, settings: RowsSettings, of: Dat
  */
 export function afterReset(context: RowsContext, settings: RowsSettings, of: DataClass, old: Delta<AnyCrdt>): void {
   const draft = draftOf(context, settings, of)
-  for (const map of draft.maps) draft.table = withCells(draft.table, map, cellsIn(old.state, map))
+  draft.table = tableOf(draft.maps, map => cellsIn(old.state, map), draft.table)
   applyReady(draft)
   const live = isLive(context, of)
   removeUnconfirmed(draft, id => !live || draft.kept.has(id))

@@ -9,22 +9,24 @@
  */
 
 import { DecodeError } from '../../codec/decode-error'
-import { champEach, champEntries, champOf } from '../../core/collections/champ'
+import { champEntries, champOf } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import { champUnder } from '../../core/collections/champ-part'
 import { hashKey } from '../../core/collections/key'
 import { decode, encodeQuickly } from '../../replica/encode'
+import type { Delta } from '../../replica/replica'
 import { carriedIn } from '../../types/carried'
+import type { AnyCrdt } from '../../types/contract'
 import { persist } from '../effects'
 import type { NodeStart } from '../node-event'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
-import { confirmedOf } from '../outbox/context'
+import { confirmedOf, syncedOf } from '../outbox/context'
 import { noLimits } from '../replicated/load'
 import { schemasOf } from '../schema/state'
 import { checked, opened } from '../wire/blobs'
 import { number } from '../wire/formats'
-import { type Cells, cellsIn, type RowsSettings, type Table, versionOfCells, withCells } from './fields'
+import { type Cells, cellsIn, cellsOfAll, hasMap, mapsOf, type RowsSettings, tableOf, versionOfCells } from './fields'
 import { filters } from './messages'
 import { type CacheDisk, filtersOf, noFilters, type RowsContext, setCache, type WithRows } from './state'
 
@@ -53,7 +55,7 @@ export function changedRecords(
 ): readonly [readonly Written[], CacheDisk] {
   const { table, loaded, position } = node.rows[of]
   const { type } = settings[of]
-  const maps = settings.maps.filter(map => map.of === of)
+  const maps = mapsOf(settings, of)
   const digits = Math.max(disk.digits, digitsFor(table.reduce((sum, cells) => sum + (cells?.size ?? 0), 0)))
   const saved = digits === disk.digits ? disk.saved : undefined
   const names = new Set<string>()
@@ -63,8 +65,7 @@ export function changedRecords(
   for (const name of names) {
     const prefix = Array.from(name, digit => Number.parseInt(digit, 32))
     // An inner node of the trie is not a valid map, so it is rebuilt.
-    const under = (cells: Cells): Cells => champOf(champEntries(champUnder(cells, prefix) as Cells))
-    const part = maps.reduce<Table>((all, map) => withCells(all, map, under(cellsIn(table, map))), [])
+    const part = tableOf(maps, map => champOf(champEntries(champUnder(cellsIn(table, map), prefix) as Cells)))
     const version = part.length > 0 ? versionOfCells(type, confirmedOf(node, of), part) : undefined
     records.set(keyOf(of, name), version && encodeQuickly(type, version))
   }
@@ -102,15 +103,14 @@ export function saveRows(context: RowsContext, settings: RowsSettings, of: DataC
  */
 export function loadRows(context: RowsContext, settings: RowsSettings, of: DataClass, start: NodeStart): void {
   const { type } = settings[of]
-  const maps = settings.maps.filter(map => map.of === of)
-  const names = [...start.records.keys(), ...start.damaged].flatMap(key =>
-    key.startsWith(keyOf(of, '')) ? key.slice(keyOf(of, '').length) : [],
-  )
-  const entries = maps.map((): [string, unknown][] => [])
+  const maps = mapsOf(settings, of)
+  const prefix = keyOf(of, '')
+  const parts: Delta<AnyCrdt>[] = []
   const [keys, damaged] = [new Set<string>(), [] as string[]]
   let [loaded, position, digits, isExact] = [noFilters, 0, 1, true]
-  for (const name of names) {
-    const key = keyOf(of, name)
+  for (const key of [...start.records.keys(), ...start.damaged]) {
+    if (!key.startsWith(prefix)) continue
+    const name = key.slice(prefix.length)
     const bytes = start.records.get(key) ?? new Uint8Array()
     try {
       if (name === 'filters') loaded = filtersOf(opened(bytes, mark, filters.read, noLimits))
@@ -118,24 +118,19 @@ export function loadRows(context: RowsContext, settings: RowsSettings, of: DataC
       else {
         keys.add(key)
         digits = Math.max(digits, name.length)
-        const { state } = decode(type, bytes, { ...noLimits, schemas: schemasOf(context) })
-        maps.forEach((map, at) => champEach(cellsIn(state, map), (cell, key) => entries[at]?.push([key, cell])))
-        isExact &&= carriedIn(type, state).length === 0
+        const part = decode(type, bytes, { ...noLimits, schemas: schemasOf(context) })
+        parts.push(part)
+        isExact &&= carriedIn(type, part.state).length === 0
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       damaged.push(key)
     }
   }
-  const table = maps.reduce<Table>(
-    (all, map, at) => withCells(all, map, champOf(entries[at] ?? [])),
-    context.rows[of].table,
-  )
-  const known = [...loaded.values()].filter(
-    ({ field }) => damaged.length === 0 && maps.some(({ name }) => name === field),
-  )
+  const table = tableOf(maps, map => cellsOfAll(parts, map), context.rows[of].table)
+  const known = [...loaded.values()].filter(({ field }) => damaged.length === 0 && hasMap(maps, field))
   if (known.length < loaded.size || damaged.length > 0) [loaded, isExact] = [filtersOf(known), false]
   if (damaged.length > 0) context.damaged = [...context.damaged, ...damaged]
   const disk = { saved: isExact ? { table, loaded, position } : undefined, keys, digits: Math.min(3, digits) }
-  setCache(context, of, { table, loaded, position, disk, seen: context[of].sync.replica.seen })
+  setCache(context, of, { table, loaded, position, disk, seen: syncedOf(context, of).seen })
 }

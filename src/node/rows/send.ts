@@ -11,12 +11,12 @@ import { setTimer } from '../effects'
 import type { NodeEffect } from '../node-event'
 import { classes } from '../node-message'
 import type { NodeState } from '../node-state'
-import { contactOf } from '../outbox/context'
+import { broadcastTo, contactOf, findContact, syncedOf } from '../outbox/context'
 import type { RowsSettings } from './fields'
 import type { RowsMessage } from './messages'
 import { holderOf, holdsAny } from './news'
 import { patchFor, readerOf, type Sending, type Step, stepOf } from './patch'
-import { mention, setSink } from './sinks'
+import { mention, setSink, streamsOf } from './sinks'
 import { type RowsContext, type Sink, setRows, type Unsent } from './state'
 
 /** Sends the patches of a step, and puts them before its anti-entropy messages. */
@@ -24,9 +24,9 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
   if (context.hasNewDemand) setRows(context, { holders: undefined })
   if (context.rows.sinks.size === 0) return
   const steps = classes.map(of => stepOf(context, settings, earlier, of))
-  const isDeciding = classes.some(of => context[of].sync.replica !== earlier[of].sync.replica)
+  const isDeciding = classes.some(of => syncedOf(context, of) !== syncedOf(earlier, of))
   for (const peer of context.outbox.awaiting) {
-    const [contact, old] = [context.outbox.contacts.get(peer), earlier.outbox.contacts.get(peer)]
+    const [contact, old] = [findContact(context, peer), findContact(earlier, peer)]
     if (contact !== undefined && (contact !== old || isDeciding))
       for (const of of classes) mention(context, peer, of, contact[of].awaits)
   }
@@ -41,7 +41,7 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
   let next = sinks
   for (const peer of peers) {
     const sink = sinks.get(peer)
-    if (sink?.streams === undefined || !context.outbox.contacts.get(peer)?.isSink) continue
+    if (sink?.streams === undefined || !findContact(context, peer)?.isSink) continue
     const effects: NodeEffect[] = []
     const advanced = advance({ context, peer, effects, isNamed: hasLoaded || named.includes(peer) }, steps, sink)
     if (advanced === sink) continue
@@ -60,10 +60,10 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
 function addAffected(context: RowsContext, steps: readonly Step[], peers: Set<string>): void {
   const holders =
     context.rows.holders ??
-    [...context.rows.sinks].flatMap(([peer, { streams }]) =>
-      Object.values(streams ?? {}).flatMap(stream =>
-        (stream?.maps ?? []).map(map =>
-          holderOf(peer, readerOf(context, peer, map), stream?.mode === 'next' ? stream.served : undefined),
+    [...context.rows.sinks].flatMap(([peer, sink]) =>
+      streamsOf(sink).flatMap(stream =>
+        stream.maps.map(map =>
+          holderOf(peer, readerOf(context, peer, map), stream.mode === 'next' ? stream.served : undefined),
         ),
       ),
     )
@@ -93,17 +93,13 @@ function reorder(context: RowsContext, sent: ReadonlyMap<string, readonly NodeEf
       if (due.includes(effect.to)) delay(effect.to, effect)
       else later.push(effect)
     } else if (effect.kind === 'broadcast' && effect.to.some(peer => sent.has(peer))) {
-      const only = (isKept: (peer: string) => boolean): NodeEffect => {
-        const lives = effect.lives.filter((_, at) => isKept(effect.to[at] as string))
-        return { ...effect, to: effect.to.filter(isKept), lives }
-      }
       for (const peer of due)
         if (effect.to.includes(peer))
           delay(
             peer,
-            only(each => each === peer),
+            broadcastTo(effect, each => each === peer),
           )
-      later.push(due.length === 0 ? effect : only(peer => !due.includes(peer)))
+      later.push(due.length === 0 ? effect : broadcastTo(effect, peer => !due.includes(peer)))
     } else context.effects.push(effect)
   }
   for (const effects of [...sent.values(), later]) for (const effect of effects) context.effects.push(effect)
@@ -120,9 +116,9 @@ function advance(sending: Sending, steps: readonly Step[], sink: Sink): Sink {
   let bytes = 0
   const sendQueued = (): void => {
     while (!isSlow && bytes < stepBytes && queue.length > 0) {
-      const { of, round, rows: version, end } = queue.shift() as Unsent
-      const rows = encodedBy(steps[classes.indexOf(of)]?.type as AnyCrdt)(version)
-      const message: RowsMessage = { to: 'rows', body: { kind: 'patch', of, round, rows, end } }
+      const part = queue.shift() as Unsent
+      const rows = encodedBy(steps[classes.indexOf(part.of)]?.type as AnyCrdt)(part.rows)
+      const message: RowsMessage = { to: 'rows', body: { kind: 'patch', ...part, rows } }
       effects.push({ kind: 'send', to: peer, message })
       bytes += rows.length
     }

@@ -4,18 +4,29 @@ import { type CausalContext, emptyContext, joinContexts, subtractContexts } from
 import { memoByIdentity } from '../../core/base/memo'
 import { hasField, isHidden } from '../field-set'
 import { classes, type DataClass } from '../node-message'
-import { contactOf, setContact, setOutbox } from '../outbox/context'
+import {
+  byClass,
+  contactOf,
+  disconnect,
+  hasUpstream,
+  isFollower,
+  setContact,
+  setOutbox,
+  syncedOf,
+} from '../outbox/context'
 import { commonDots } from '../outbox/ledger'
 import type { Follow } from '../outbox/messages'
 import { fieldsOf, hiddenFor, lacksOf, syncWith } from '../replicated/partial-state'
 import { withoutOutbox } from '../sync/without-past'
-import { dotsBy, type RowMap, type RowsSettings } from './fields'
+import { dotsBy, mapsOf, type RowMap, type RowsSettings } from './fields'
 import { type Filter, type Filters, filterOf } from './filter'
 import { markedMaps, withMarkedMaps } from './markers'
 import type { FilterChange, Want } from './messages'
 import { filtersOf, noFilters, type RowsContext, type Sink, type Stream, setRows } from './state'
 
 const newSink: Sink = { want: undefined, wanted: noFilters, streams: undefined, queue: [], delayed: [] }
+
+export const streamsOf = ({ streams }: Sink): Stream[] => classes.flatMap(of => streams?.[of] ?? [])
 
 export function setSink(context: RowsContext, peer: string, parts: Partial<Sink>): void {
   const { sinks, due } = context.rows
@@ -32,7 +43,7 @@ function setWanted(context: RowsContext, peer: string, wanted: Filters): void {
   const bytes = all.reduce((sum, { id }) => sum + id.length + 64, 0)
   if (bytes > filterBytesMax || all.filter(({ keys }) => keys === undefined).length > scanningMax) {
     const reason = `Too many filters: at most ${scanningMax} without keys, and 4 MiB in all.`
-    context.effects.push({ kind: 'disconnect', peer, reason })
+    disconnect(context, peer, reason)
   } else setSink(context, peer, { wanted })
   context.hasNewDemand = true
 }
@@ -54,8 +65,7 @@ export function receiveWant(context: RowsContext, settings: RowsSettings, peer: 
   // It stays in memory, so a peer must not fill it with maps and dots that do not exist.
   const held = settings.maps.flatMap(({ name }) => want.held.find(({ map }) => map === name) ?? [])
   const onDemand = settings.maps.flatMap(({ name }) => (want.onDemand.includes(name) ? name : []))
-  const [eventual, causal] = classes.map(of => dotsBy(context[of].sync.replica.seen, want.dots[of].ids))
-  const dots = { eventual, causal } as Want['dots']
+  const dots = byClass(of => dotsBy(syncedOf(context, of).seen, want.dots[of].ids))
   setSink(context, peer, { ...newSink, want: { ...want, filters: [], onDemand, held, dots } })
   setWanted(context, peer, filtersOf(want.filters))
 }
@@ -81,15 +91,15 @@ export function filtersIn({ want, wanted }: Sink, { maps }: Stream): Filter[] {
 
 export function serve(context: RowsContext, settings: RowsSettings, peer: string, follow: Follow): void {
   const { round, claims, isMutual } = follow
-  const isOffer = isMutual && context.outbox.role === 'follower' && context.outbox.upstream === undefined
+  const isOffer = isMutual && isFollower(context) && !hasUpstream(context)
   const { want } = context.rows.sinks.get(peer) ?? newSink
   const streamOf = (of: DataClass): Stream | undefined => {
     const hidden = fieldsOf(context, settings[of], hiddenFor(context, peer))
     const names = [...markedMaps(hidden, of), ...markedMaps(lacksOf(context, settings[of]), of)]
     if (names.length === 0) return undefined
-    const maps = settings.maps.filter(map => map.of === of && names.includes(map.name) && !hasField(hidden, map.name))
+    const maps = mapsOf(settings, of).filter(map => names.includes(map.name) && !hasField(hidden, map.name))
     // Several messages would show the other fields of a change before its rows.
-    if (context.outbox.role === 'follower') context[of] = { ...context[of], sync: withoutOutbox(context[of].sync) }
+    if (isFollower(context)) context[of] = { ...context[of], sync: withoutOutbox(context[of].sync) }
     const { seen } = claims[of]
     const [mode, owed] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const
     return {
@@ -106,7 +116,7 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
   }
   // Its hashes describe the rows that it had in that round.
   const current = want?.round === round ? want : want && { ...want, held: [] }
-  const streams = { eventual: streamOf('eventual'), causal: streamOf('causal') }
+  const streams = byClass(streamOf)
   setSink(context, peer, { want: current, streams, queue: [], delayed: [] })
   context.hasNewDemand = true
 }
@@ -115,18 +125,8 @@ export function mention(context: RowsContext, peer: string, of: DataClass, dots:
   const streams = context.rows.sinks.get(peer)?.streams
   const stream = streams?.[of]
   if (streams === undefined || stream === undefined) return
-  const owed = joinContexts(stream.owed, unknownDots(context, peer, of, stream, dots))
+  // The dots that neither an earlier patch nor anti-entropy delivers.
+  const unknown = subtractContexts(subtractContexts(dots, stream.told), syncWith(context, of, peer).replica.seen)
+  const owed = joinContexts(stream.owed, commonDots(unknown, syncedOf(context, of).seen))
   if (owed !== stream.owed) setSink(context, peer, { streams: { ...streams, [of]: { ...stream, owed } } })
-}
-
-/** Returns those of some dots that this store has, and that neither anti-entropy nor a patch brings to a follower. */
-function unknownDots(
-  context: RowsContext,
-  peer: string,
-  of: DataClass,
-  { told }: Stream,
-  dots: CausalContext,
-): CausalContext {
-  const rest = subtractContexts(subtractContexts(dots, told), syncWith(context, of, peer).replica.seen)
-  return commonDots(rest, context[of].sync.replica.seen)
 }

@@ -15,6 +15,7 @@ import type { OutboxState } from '../outbox/state'
 import type { StepContext } from '../part'
 import { lacksOf } from '../replicated/partial-state'
 import type { RowMap, RowsSettings, Table } from './fields'
+import { mapsOf } from './fields'
 import type { Filter, Filters } from './filter'
 import { markedMaps } from './markers'
 import type { Interest, PatchEnd, Want } from './messages'
@@ -177,5 +178,5 @@ export function cachedMaps(
 ): readonly RowMap[] {
   if (node.partial.lacks.length === 0) return []
   const names = markedMaps(lacksOf(node, settings[of]), of)
-  return settings.maps.filter(map => map.of === of && names.includes(map.name))
+  return mapsOf(settings, of).filter(map => names.includes(map.name))
 }

@@ -107,7 +107,9 @@ export const mutants: readonly Mutant[] = [
     apply: replacing(
       savedReports,
       'addAwaited',
-      () => (context, _, name, of, dots) => post(context, name, { kind: 'saved', of, dots, by: [] }),
+      () =>
+        ({ context, from, of }, dots) =>
+          post(context, from, { kind: 'saved', of, dots, by: [] }),
     ),
   },
   {
