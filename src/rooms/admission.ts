@@ -35,8 +35,7 @@ export async function admit(
   const { checkedGrant, checkedRefusal } = features.rules.get()
   if (isRefusal(answer)) return checkedRefusal(answer)
   // Throws for everything but a plain object.
-  if (typeof answer !== 'object' || answer === null || !isPlainObject(answer))
-    checkedGrant(answer, 'authorize returned', plan)
+  if (!isPlainObject(answer)) checkedGrant(answer, 'authorize returned', plan)
   const { until, ...permissions }: RoomPermissions = answer
   const { user, members } = checkedGrant(permissions, 'authorize returned', plan, actions)
   invariant(!members, 'argument', () => 'Permissions: the server is the only member of a room. Omit members.')
@@ -74,5 +73,4 @@ export function matchesUser(user: unknown, pattern: unknown): boolean {
   return Object.keys(pattern).every(key => matchesUser(user[key], pattern[key]))
 }
 
-const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && isPlainObject(value)
+const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> => isPlainObject(value)

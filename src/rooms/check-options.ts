@@ -6,6 +6,7 @@ import { duration } from '../core/base/duration'
 import { invariant, kindOf, show } from '../core/base/error'
 import { publicAddress } from '../core/base/public-address'
 import { checkEngines, checkOptions, type StoreOptions } from '../store/options'
+import { checkArgument } from './errors'
 import { type ClientFilter, type RoomServerOptions, storeOptions } from './options'
 import { ratesMin } from './rate-limits'
 
@@ -24,9 +25,26 @@ const hooks = [
   'onError',
 ] as const
 const known: readonly (keyof RoomServerOptions)[] = [
-  ...(['port', 'host', 'server', 'path', 'allowedOrigins', 'isOriginAllowed'] as const),
-  ...(['bufferedBytesMax', 'connectionsMax', 'requestMs', 'rules', 'saveAfter', 'engine', 'address', 'idle'] as const),
-  ...(['version', 'budget', 'rateLimits', 'feeds', 'actions', 'closeDeadline'] as const),
+  'port',
+  'host',
+  'server',
+  'path',
+  'allowedOrigins',
+  'isOriginAllowed',
+  'bufferedBytesMax',
+  'connectionsMax',
+  'requestMs',
+  'rules',
+  'saveAfter',
+  'engine',
+  'address',
+  'idle',
+  'version',
+  'budget',
+  'rateLimits',
+  'feeds',
+  'actions',
+  'closeDeadline',
   ...hooks,
   ...storeOptions,
 ]
@@ -38,20 +56,18 @@ export function storeOptionsOf(options: RoomServerOptions): StoreOptions {
   )
 }
 
-const check = (fact: boolean, message: string): void => invariant(fact, 'argument', () => `rooms: ${message}`)
-
 /** Checks an option that is an object. Each of its properties is a number of at least the one in `least`. */
 function checkNumbers(name: string, given: object | undefined, least: Readonly<Record<string, number>>): void {
   checkKeys(name, given, Object.keys(least))
   for (const [key, value] of Object.entries(given ?? {})) {
     const isValid = value === undefined || (typeof value === 'number' && value >= (least[key] as number))
-    check(isValid, `${name}.${key} must be a number of at least ${least[key]}, got ${show(value)}.`)
+    checkArgument(isValid, () => `${name}.${key} must be a number of at least ${least[key]}, got ${show(value)}.`)
   }
 }
 
 function checkKeys(name: string, given: object | undefined, keys: readonly string[]): void {
   const isValid = given === undefined || (isPlainObject(given) && Object.keys(given).every(key => keys.includes(key)))
-  check(isValid, `${name} must be an object with ${keys.join(' or ')}, got ${show(given)}.`)
+  checkArgument(isValid, () => `${name} must be an object with ${keys.join(' or ')}, got ${show(given)}.`)
 }
 
 /**
@@ -60,38 +76,44 @@ function checkKeys(name: string, given: object | undefined, keys: readonly strin
  * @throws InvariantError `argument`, also for a misspelt option: that could leave a server without `authorize`.
  */
 export function checkRoomsOptions(options: RoomServerOptions): void {
-  check(
+  checkArgument(
     typeof options === 'object' && options !== null,
-    `expected options such as { port: 8080 }, got ${kindOf(options)}.`,
+    () => `expected options such as { port: 8080 }, got ${kindOf(options)}.`,
   )
   for (const name of Object.keys(options) as (keyof RoomServerOptions)[])
-    check(known.includes(name), `there is no option ${show(name)}. The options are ${known.join(', ')}.`)
+    checkArgument(known.includes(name), () => `there is no option ${show(name)}. The options are ${known.join(', ')}.`)
   for (const name of hooks)
-    check(
+    checkArgument(
       options[name] === undefined || typeof options[name] === 'function',
-      `${name} must be a function, got ${kindOf(options[name])}.`,
+      () => `${name} must be a function, got ${kindOf(options[name])}.`,
     )
   const { path = '', storage, load, save, engine, address, idle = 0, saveAfter = 0 } = options
-  check(typeof path === 'string' && /^(\/[^?#]*)?$/.test(path), `path must look like "/rooms", got ${show(path)}.`)
-  check(!load === !save, 'load and save belong together. Pass both.')
-  check(
+  checkArgument(
+    typeof path === 'string' && /^(\/[^?#]*)?$/.test(path),
+    () => `path must look like "/rooms", got ${show(path)}.`,
+  )
+  checkArgument(!load === !save, () => 'load and save belong together. Pass both.')
+  checkArgument(
     [storage, save, engine].filter(Boolean).length <= 1,
-    'storage, save and engine are alternatives. Pass only one.',
+    () => 'storage, save and engine are alternatives. Pass only one.',
   )
-  check(
+  checkArgument(
     engine === undefined || engine?.capability === 'relay',
-    'engine must come from redisRelay, natsRelay or postgresRelay.',
+    () => 'engine must come from redisRelay, natsRelay or postgresRelay.',
   )
-  check(
+  checkArgument(
     address === undefined || (/^wss?:\/\/[^/]+\/?$/.test(address) && URL.canParse(address)),
-    `address must look like "ws://10.0.0.5:8080", without a path, got ${show(publicAddress(String(address)))}.`,
+    () => `address must look like "ws://10.0.0.5:8080", without a path, got ${show(publicAddress(String(address)))}.`,
   )
   const { remove, version = '', budget, rateLimits, feeds = {}, closeDeadline = 0 } = options
-  check(!remove || save !== undefined, 'remove belongs to load and save. A storage or an engine needs none.')
-  check(typeof version === 'string', `version must be a string, got ${kindOf(version)}.`)
-  check(
+  checkArgument(
+    !remove || save !== undefined,
+    () => 'remove belongs to load and save. A storage or an engine needs none.',
+  )
+  checkArgument(typeof version === 'string', () => `version must be a string, got ${kindOf(version)}.`)
+  checkArgument(
     isPlainObject(feeds),
-    `feeds must be an object such as { sql: { fields, position, apply } }, got ${kindOf(feeds)}.`,
+    () => `feeds must be an object such as { sql: { fields, position, apply } }, got ${kindOf(feeds)}.`,
   )
   checkNumbers('budget', budget, { memoryBytesMax: 2 ** 20, bufferBytesMax: 2 ** 20 })
   checkKeys('rateLimits', rateLimits, ['user', 'room'])

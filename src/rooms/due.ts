@@ -77,7 +77,7 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
     const alive = new Map([self, nobody].map(process => [process, Promise.resolve(false)]))
     const nowMs = clock.wallMs()
     const due: { entry: string; room: string; process: string; work: Work }[] = []
-    let [nextMs, left] = [Number.POSITIVE_INFINITY, 0]
+    let [nextMs, left] = [Infinity, 0]
     for (const entry of await entries.all(false)) {
       const [room, process, , at] = entry.split(' ') as [string, string, string, string?]
       const work = at === undefined ? 'feeds' : 'follow-ups'
@@ -106,7 +106,7 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
   }
 
   return {
-    wake: room => wake(room),
+    wake,
     waiting: () => waiting,
     register(room, work) {
       const entry = `${room} ${self} ${++count}${work === 'feeds' ? '' : ' 0'}`
@@ -139,7 +139,7 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
       while (!isStopped) {
         added = signal()
         const nextMs = await look().catch(error => void (isStopped || onError(error)))
-        const pauseMs = Math.min(lookMs, Math.max(0, (nextMs ?? Number.POSITIVE_INFINITY) - clock.wallMs()))
+        const pauseMs = Math.min(lookMs, Math.max(0, (nextMs ?? Infinity) - clock.wallMs()))
         await Promise.race([sleep(clock, pauseMs), added.promise])
       }
     },

@@ -7,12 +7,12 @@ import type { IncomingHttpHeaders, IncomingMessage, Server } from 'node:http'
 import { networkInterfaces } from 'node:os'
 import { subprotocol } from '../adapters/transport/websocket'
 import { type WebSocketServerTransport, webSocketListener } from '../adapters/transport/websocket-listener'
-import { invariant } from '../core/base/error'
 import type { Connection, ConnectionHandlers, TransportHost } from '../store/adapter'
 import type { Plan } from '../store/plan'
 import { systemRandom } from '../store/platform'
 import { forwardedTicket } from './admission'
 import { type Forwarded, forwardedIn, later } from './cluster/forward'
+import { checkArgument } from './errors'
 import { isRoomName, roomNameForm } from './names'
 import type { RoomServerOptions } from './options'
 import { type Lobby, visit } from './visit'
@@ -69,9 +69,10 @@ export async function openEntrance(
   let apart: Promise<string> | undefined
 
   async function listenApart(): Promise<string> {
-    invariant(!options.address?.startsWith('wss:') && !lobby.isClosing, 'argument', () => {
-      return `rooms: several processes answer at ${options.address}. Give each its own address.`
-    })
+    checkArgument(
+      !options.address?.startsWith('wss:') && !lobby.isClosing,
+      () => `several processes answer at ${options.address}. Give each its own address.`,
+    )
     const where = { ...common, port: 0, host: bound().host }
     const own = webSocketListener(where, { screen: request => screen(request, false), isExclusive: true })
     stops.push(own.start({ ...host, isGuarded: true }))
@@ -94,9 +95,11 @@ type Bound = NonNullable<ReturnType<WebSocketServerTransport['address']>>
 function boundOf(listener: WebSocketServerTransport, server: Server | undefined): Bound {
   const own = listener.address()
   const at = own ? { address: own.host, port: own.port } : server?.address?.()
-  invariant(typeof at === 'object' && at !== null && !(server && 'setSecureContext' in server), 'argument', () => {
-    return 'rooms: other processes cannot find this server, since it uses TLS or listens on no port yet. Pass address, such as "ws://10.0.0.5:8080".'
-  })
+  checkArgument(
+    typeof at === 'object' && at !== null && !(server && 'setSecureContext' in server),
+    () =>
+      'other processes cannot find this server, since it uses TLS or listens on no port yet. Pass address, such as "ws://10.0.0.5:8080".',
+  )
   return { host: at.address, port: at.port }
 }
 

@@ -1,7 +1,7 @@
 /** Calls the application's hooks without overlaps, and knows which calls are still running. */
 
 import type { Clock } from '../store/platform'
-import { ignore, sleep } from './waiting'
+import { setTail, sleep } from './waiting'
 
 /** Queues of calls by name. They outlast a room, so its calls do not overlap those of its next opening. */
 export interface Lanes {
@@ -17,14 +17,7 @@ export function lanes(): Lanes {
   const ends = new Map<string, Promise<void>>()
   return {
     isOver: false,
-    run(lane, work) {
-      const result = ends.get(lane)?.then(work) ?? (async () => work())()
-      const end: Promise<void> = result.then(ignore, ignore).then(() => {
-        if (ends.get(lane) === end) ends.delete(lane)
-      })
-      ends.set(lane, end)
-      return result
-    },
+    run: (lane, work) => setTail(ends, lane, ends.get(lane)?.then(work) ?? (async () => work())()),
     async idle(lane) {
       while (lane === undefined ? ends.size > 0 : ends.has(lane))
         await (lane === undefined ? Promise.all(ends.values()) : ends.get(lane))

@@ -4,18 +4,14 @@ import { highestOf } from '../clocks/causal-context'
 import { operationId } from '../core/base/operation-id'
 import { classes } from '../node/node-message'
 import { shownOf } from '../node/outbox/context'
-import {
-  type CloseCode,
-  type Connection,
-  type ConnectionHandlers,
-  StorageError,
-  type Transport,
-} from '../store/adapter'
+import type { CloseCode, Connection, ConnectionHandlers, Transport } from '../store/adapter'
 import { type Opened, openWithParts } from '../store/open'
 import { afterTurn } from '../store/platform'
 import type { Ticket } from './admission'
+import { storageFailure } from './errors'
 import type { RoomKind } from './local-room'
 import { type Lobby, visit } from './visit'
+import { ignore } from './waiting'
 
 /** `forward` exempts its changes from the rules. */
 const trusted: Ticket = { permissions: { write: true, strong: true, forward: true }, isServer: true }
@@ -40,7 +36,7 @@ export async function openInnerClient(lobby: Lobby, kind: RoomKind, room: string
   const synced = await opened.store.synced({ deadline })
   if (synced.kind !== 'ok') {
     await opened.store.close()
-    throw new StorageError('failed', `rooms: the room ${room} cannot be opened. ${synced.reason}`)
+    throw storageFailure(`rooms: the room ${room} cannot be opened. ${synced.reason}`)
   }
   return opened
 }
@@ -61,7 +57,7 @@ function innerTransport(lobby: Lobby, room: string): Transport {
     label: `room ${room}`,
     role: 'client',
     async start(host) {
-      let cancelRetry = (): void => {}
+      let cancelRetry = ignore
       let isStopped = false
       const connect = (): void =>
         connectionPair(

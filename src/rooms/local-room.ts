@@ -125,7 +125,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
   }
 
   async open(): Promise<void> {
-    const { kind, name, disk } = this
+    const [kind, name, disk] = [this.kind, this.name, this.disk]
     const { onOpen, onChange, feeds, followUps, inMemorySinceMs: sinceMs } = kind
     const { session } = disk
     const onError = (error: unknown): void => kind.onError(error, name)

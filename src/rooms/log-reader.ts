@@ -11,6 +11,7 @@ import { show } from '../core/base/error'
 import { StorageError } from '../store/adapter'
 import type { EnginePosition, RelayEngine } from '../store/engine-adapter'
 import type { Clock } from '../store/platform'
+import { storageFailure } from './errors'
 import type { Records } from './records'
 import { applyEntry, decodeEntry, decodeSnapshot, emptyLog, type LogEntry, type LogState, type Owner } from './room-log'
 import { ignore } from './waiting'
@@ -45,8 +46,11 @@ export const loadMs = 60_000
 /** How long a stream is followed after the last wait. */
 const lingerMs = 5000
 
+export const closedError = (stream: string): StorageError =>
+  new StorageError('closed', `The storage ${show(stream)} is closed.`)
+
 export const cannotOpen = ({ engine, stream }: LogSource, reason: string): StorageError =>
-  new StorageError('failed', `${engine.label} cannot open ${show(stream)}: ${reason}`)
+  storageFailure(`${engine.label} cannot open ${show(stream)}: ${reason}`)
 
 /** Loads the snapshot. @throws StorageError when the engine fails, and `DecodeError` when it holds something else. */
 export async function openLog(source: LogSource): Promise<LogReader> {
@@ -73,7 +77,7 @@ export async function openLog(source: LogSource): Promise<LogReader> {
 
   function gap(): void {
     log.hasGap = true
-    fail(new StorageError('failed', `${engine.label} has lost the messages of ${show(stream)} that were read last.`))
+    fail(storageFailure(`${engine.label} has lost the messages of ${show(stream)} that were read last.`))
   }
 
   function read(message: Uint8Array, at: EnginePosition): void {
@@ -136,7 +140,7 @@ export async function openLog(source: LogSource): Promise<LogReader> {
       }),
     stop() {
       unfollow()
-      log.problem ??= new StorageError('closed', `The storage ${show(stream)} is closed.`)
+      log.problem ??= closedError(stream)
       look()
     },
   }

@@ -8,7 +8,8 @@
 
 import { show } from '../core/base/error'
 import { type RecordChange, StorageError } from '../store/adapter'
-import { cannotOpen, type LogReader, type LogSource, loadMs, openLog } from './log-reader'
+import { storageFailure } from './errors'
+import { cannotOpen, closedError, type LogReader, type LogSource, loadMs, openLog } from './log-reader'
 import { type Records, replacing, revisionIn, revisionKey, revisionRecord } from './records'
 import { encodeEntry, encodeSnapshot, entriesOf, type LogEntry, type Owner } from './room-log'
 import type { RoomSession } from './saved-storage'
@@ -63,7 +64,6 @@ async function win(
   first: string,
   mayReplace: (owner: Owner, log: LogReader) => Promise<boolean>,
 ): Promise<Won | Owner> {
-  const { engine, stream } = claim
   const log = await openLog(claim)
   try {
     for (let [attempt, replaces] = [0, first]; attempt < attemptsMax; attempt++) {
@@ -71,10 +71,9 @@ async function win(
       let result: { readonly winner: Owner; readonly before: Owner | undefined } | undefined
       log.onEntry = ({ kind, key }, before) => {
         if (kind === 'claim' && key === self.key) result ??= { winner: log.state.owner as Owner, before }
-        if (result?.winner.key === self.key && log.state.owner?.key !== self.key) throw takenOver(stream)
+        if (result?.winner.key === self.key && log.state.owner?.key !== self.key) throw takenOver(claim.stream)
       }
-      const entry = encodeEntry({ kind: 'claim', ...self, replaces })
-      const sent = await engine.publish(stream, entry, { deadlineMs: messageMs })
+      const sent = await publish(claim, { kind: 'claim', ...self, replaces })
       if (sent.kind !== 'ok') throw cannotOpen(claim, sent.reason)
       await log.until(() => result !== undefined, loadMs)
       if (result === undefined || log.problem) throw log.problem ?? cannotOpen(claim, 'the claim was not read back.')
@@ -91,6 +90,9 @@ async function win(
     throw error
   }
 }
+
+const publish = ({ engine, stream }: LogSource, entry: LogEntry) =>
+  engine.publish(stream, encodeEntry(entry), { deadlineMs: messageMs })
 
 const takenOver = (stream: string): StorageError =>
   new StorageError('locked', `Another process has taken over ${show(stream)}.`)
@@ -118,18 +120,17 @@ function logSession(claim: Claim, first: Won): RoomSession {
     claim.lost(why)
   }
 
-  const release = ({ key }: Owner): Promise<unknown> =>
-    engine.publish(stream, encodeEntry({ kind: 'release', key }), { deadlineMs: messageMs })
+  const release = ({ key }: Owner): Promise<unknown> => publish(claim, { kind: 'release', key })
 
   /** Repeats an entry until it has been read back. Its number keeps it from counting twice. */
   async function append(entry: Extract<LogEntry, { kind: 'write' }>): Promise<void> {
     const isRead = (): boolean => log.state.number >= entry.number
     for (let attempt = 0; log.problem === undefined; attempt++) {
-      const sent = await engine.publish(stream, encodeEntry(entry), { deadlineMs: messageMs })
+      const sent = await publish(claim, entry)
       if (await log.until(isRead, sent.kind === 'ok' ? messageMs : retryMs)) return
       if (attempt > 0 || log.problem !== undefined) continue
       const reason = sent.kind === 'ok' ? `It was not read back within ${messageMs} ms.` : sent.reason
-      onError(new StorageError('failed', `${engine.label} did not accept a write, which will be retried: ${reason}`))
+      onError(storageFailure(`${engine.label} did not accept a write, which will be retried: ${reason}`))
     }
     throw log.problem
   }
@@ -196,7 +197,7 @@ function logSession(claim: Claim, first: Won): RoomSession {
     await within(clock, messageMs, verified)
     if (copy !== undefined && !log.hasGap) await within(clock, loadMs, verified)
     const isOwner = failure === undefined
-    failure ??= new StorageError('closed', `The storage ${show(stream)} is closed.`)
+    failure ??= closedError(stream)
     log.stop()
     if (isOwner) await release(self)
     claim.closed(copy ?? log.state.records)
@@ -218,8 +219,7 @@ function logSession(claim: Claim, first: Won): RoomSession {
         await session.write([])
         const saved = await snapshot()
         if (saved?.kind !== 'ok')
-          throw new StorageError(
-            'failed',
+          throw storageFailure(
             `${engine.label} still has old data of ${show(stream)}: ${saved?.reason ?? log.problem?.message}`,
           )
       }

@@ -4,12 +4,12 @@
  */
 
 import { randomBytes } from 'node:crypto'
-import { invariant, show } from '../core/base/error'
+import { show } from '../core/base/error'
 import type { Schema } from '../schema/schema'
 import { StorageError } from '../store/adapter'
 import { generationMark, roomNameIn, roomRecord } from '../store/persistence/own-room'
 import type { Clock } from '../store/platform'
-import { type Backup, decodeBackup, encodeBackup } from './backup-format'
+import { checkArgument, storageFailure } from './errors'
 import { openCopy } from './feeds/content'
 import { feedPrefix } from './feeds/journal'
 import { type FeedsHost, feedDeletion } from './feeds/room-feeds'
@@ -17,7 +17,16 @@ import { hasFollowUps } from './follow-ups/room-follow-ups'
 import type { NameSet } from './name-set'
 import { checkRoomName, isRoomName, versionsSuffix } from './names'
 import type { RoomServerOptions } from './options'
-import { applyChanges, identityIn, isEmpty, type Records, revisionKey } from './records'
+import {
+  applyChanges,
+  type Backup,
+  decodeBackup,
+  encodeBackup,
+  identityIn,
+  isEmpty,
+  type Records,
+  revisionKey,
+} from './records'
 import type { Registration } from './registration'
 import type { Registry } from './registry'
 import type { Room } from './room'
@@ -72,7 +81,7 @@ export function management(host: ManagementHost): Management {
   async function backupOf(room: string): Promise<Backup> {
     checkRoomName(room)
     const loaded = await read(room)
-    invariant(exists(loaded), 'argument', () => `rooms: there is no room ${show(room)}. Call list() for the names.`)
+    checkArgument(exists(loaded), () => `there is no room ${show(room)}. Call list() for the names.`)
     const { records } = loaded.exported === undefined ? loaded : await openCopy(schema, loaded)
     const versions = portable((await read(room + versionsSuffix)).records)
     return { room: named(portable(records), identityIn(records) ?? room), versions }
@@ -94,22 +103,25 @@ export function management(host: ManagementHost): Management {
   return {
     async list() {
       const names = options.list ?? backend.names
-      invariant(names !== undefined, 'argument', () => {
-        return 'rooms: only your application knows the names in its storage. Pass the hook list, which returns them.'
-      })
+      checkArgument(
+        names !== undefined,
+        () => 'only your application knows the names in its storage. Pass the hook list, which returns them.',
+      )
       const stored = await names()
-      invariant(typeof stored === 'object' && stored !== null && Symbol.iterator in stored, 'argument', () => {
-        return `rooms: list must return an array of names, got ${show(stored)}.`
-      })
+      checkArgument(
+        typeof stored === 'object' && stored !== null && Symbol.iterator in stored,
+        () => `list must return an array of names, got ${show(stored)}.`,
+      )
       const all = new Set([...stored].filter(isRoomName))
       for (const name of (await deleted?.all(true)) ?? []) all.delete(name)
       return [...new Set([...all, ...host.openRooms()])].sort()
     },
     async delete(room) {
       checkRoomName(room)
-      invariant(options.save === undefined || options.remove !== undefined, 'argument', () => {
-        return 'rooms: delete needs the hook remove beside load and save.'
-      })
+      checkArgument(
+        options.save === undefined || options.remove !== undefined,
+        () => 'delete needs the hook remove beside load and save.',
+      )
       await replace(
         room,
         () => named(new Map(), newIdentity(room)),
@@ -117,17 +129,14 @@ export function management(host: ManagementHost): Management {
           await deleted?.add(room)
           await replaceVersions(room, new Map())
           if (!(await endsWithin(host.clock, host.closeMs(), feedDeletion(host.feeds, room))))
-            throw new StorageError(
-              'failed',
-              `rooms: ${room} is deleted, but a feed has not answered. Call delete again.`,
-            )
+            throw storageFailure(`rooms: ${room} is deleted, but a feed has not answered. Call delete again.`)
         },
       )
     },
     async copy(from, to) {
       checkRoomName(to)
       const identityFor = (old: Loaded): string => {
-        invariant(!exists(old), 'argument', () => `rooms: the room ${show(to)} exists already. Delete it first.`)
+        checkArgument(!exists(old), () => `the room ${show(to)} exists already. Delete it first.`)
         return identityIn(old.records) ?? to
       }
       const backup = await backupOf(from)

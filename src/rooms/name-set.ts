@@ -4,6 +4,7 @@ import { eventual } from '../schema/fields/eventual'
 import { StorageError } from '../store/adapter'
 import type { Store } from '../store/store'
 import { type AddWinsSetEdit, addWinsSet } from '../types/add-wins-set'
+import { storageFailure } from './errors'
 import type { Lent } from './server-stores'
 import { ignore } from './waiting'
 
@@ -51,7 +52,7 @@ export function nameSet(room: string, lend: (room: string) => Promise<Lent>, isS
     const receipt = names.change(recipe)
     if (!isShared) save().catch(ignore)
     const outcome = await receipt.reached('majority', { deadline: saveMs })
-    if (outcome.kind !== 'ok') throw new StorageError('failed', `rooms: ${room} cannot be saved. ${outcome.reason}`)
+    if (outcome.kind !== 'ok') throw storageFailure(`rooms: ${room} cannot be saved. ${outcome.reason}`)
   }
 
   const refresh = async (isFresh: boolean): Promise<unknown> => isFresh && isShared && change(edit => edit.add(probe))

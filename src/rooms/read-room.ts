@@ -3,9 +3,8 @@
 import { invariant } from '../core/base/error'
 import type { Schema } from '../schema/schema'
 import type { CheckedSchema } from '../store/checked-schema'
-import { shownFields } from '../store/plan'
 import { systemClock } from '../store/platform'
-import { fieldValue, openCopy } from './feeds/content'
+import { fieldValue, openCopy, savedFields } from './feeds/content'
 import type { RoomValue } from './feeds/feed'
 import { readLog } from './log-reader'
 import { checkRoomName, streamPrefix } from './names'
@@ -58,7 +57,7 @@ export async function readRoom<const S>(
     ? { records: await readLog({ engine, clock: systemClock, stream: streamPrefix(path) + room }) }
     : await loadRoom({ load: load as NonNullable<typeof load> }, room)
   const { context, content } = await openCopy(schema as Schema, loaded)
-  const fields = shownFields(context.plan.fields).filter(({ datum }) => datum.guarantee !== 'weak')
+  const fields = savedFields(context.plan)
   const value = Object.fromEntries(fields.map(field => [field.label, fieldValue(context, field, content)]))
   const exists = !isEmpty(loaded.records) || 'exported' in loaded
   return {

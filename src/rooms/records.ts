@@ -5,9 +5,10 @@
  * has a value, and the value. The bytes for `save` are prefixed with `MR` and the version 1.
  */
 
-import { concatBytes } from '../codec/byte-values'
+import { concatBytes, isBytes } from '../codec/byte-values'
 import { DecodeError } from '../codec/decode-error'
-import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from '../node/wire/blobs'
+import { checked, opened, readText, writeText } from '../node/wire/blobs'
+import { bytes, type Format, listOf, optional, recordOf } from '../node/wire/formats'
 import type { RecordChange } from '../store/adapter'
 import { textRecord } from '../store/persistence/disk'
 import { generationMark, roomKey } from '../store/persistence/own-room'
@@ -18,23 +19,20 @@ export type Records = Map<string, Uint8Array>
 /** A room may be larger than a message. */
 export const unlimited = { sizeMax: Number.MAX_SAFE_INTEGER }
 
-export function writeChanges(to: BlobWriter, changes: readonly RecordChange[]): void {
-  to.head.uint(changes.length)
-  for (const { key, value } of changes) {
-    writeText(to, key)
-    to.head.uint(value === undefined ? 0 : 1)
-    if (value !== undefined) to.blob(value)
-  }
+export const text: Format<string> = { write: writeText, read: readText }
+
+/** Values are copied, so that a record does not keep its whole message in memory. */
+const copiedBytes: Format<Uint8Array> = { ...bytes, read: from => new Uint8Array(from.blob()) }
+const change = recordOf<RecordChange>({ key: text, value: optional(copiedBytes) })
+
+export const changeList: Format<readonly RecordChange[]> = listOf(change)
+
+export const recordMap: Format<Records> = {
+  write: (to, records) => changeList.write(to, changesOf(records)),
+  read: from => applyChanges(new Map(), changeList.read(from)),
 }
 
-export function readChanges(from: BlobReader): readonly RecordChange[] {
-  const changes: RecordChange[] = []
-  for (let left = from.head.uint(); left > 0; left--)
-    changes.push({ key: readText(from), value: readFlag(from) ? new Uint8Array(from.blob()) : undefined })
-  return changes
-}
-
-export const changesOf = (records: ReadonlyMap<string, Uint8Array>): readonly RecordChange[] =>
+const changesOf = (records: ReadonlyMap<string, Uint8Array>): readonly RecordChange[] =>
   Array.from(records, ([key, value]) => ({ key, value }))
 
 /** Returns `records` with the changes applied. */
@@ -76,26 +74,62 @@ export const isEmpty = (records: ReadonlyMap<string, Uint8Array>): boolean =>
 export const isTombstone = (records: ReadonlyMap<string, Uint8Array>): boolean =>
   identityIn(records)?.includes(generationMark) === true && isEmpty(records)
 
-const header = [0x4d, 0x52, 1]
-const mark = 0x4d52
-
-export function encodeRoom(records: ReadonlyMap<string, Uint8Array>): Uint8Array {
-  const body = checked(mark, to => writeChanges(to, changesOf(records)))
-  return concatBytes([header, body])
+/** A file is two identifying bytes, a version and a checksummed body. The texts are for error messages. */
+interface FileType<Content> {
+  readonly mark: number
+  readonly format: Format<Content>
+  readonly name: string
+  readonly expected: string
 }
+
+const version = 1
+
+function encodeFile<Content>({ mark, format }: FileType<Content>, content: Content): Uint8Array {
+  return concatBytes([[mark >> 8, mark & 0xff, version], checked(mark, to => format.write(to, content))])
+}
+
+function decodeFile<Content>({ mark, format, name, expected }: FileType<Content>, file: Uint8Array): Content {
+  if (!isBytes(file) || file[0] !== mark >> 8 || file[1] !== (mark & 0xff))
+    throw new DecodeError('malformed', 0, expected, isBytes(file) ? `${file.length} other bytes` : typeof file)
+  if (file[2] !== version) throw new DecodeError('version', 2, `version ${version} of ${name}`, file[2])
+  return opened(file.subarray(3), mark, format.read, unlimited)
+}
+
+const roomFile = {
+  mark: 0x4d52,
+  format: recordMap,
+  name: 'a saved room',
+  expected: 'the bytes that save received, or an export of a store',
+}
+
+export const encodeRoom = (records: ReadonlyMap<string, Uint8Array>): Uint8Array =>
+  encodeFile(roomFile, records as Records)
 
 /** @throws DecodeError for anything that `encodeRoom` has not written. */
-export function decodeRoom(bytes: Uint8Array): Records {
-  if (bytes[0] !== header[0] || bytes[1] !== header[1])
-    throw new DecodeError(
-      'malformed',
-      0,
-      'the bytes that save received, or an export of a store',
-      `${bytes.length} other bytes`,
-    )
-  if (bytes[2] !== header[2]) throw new DecodeError('version', 2, `version ${header[2]} of a saved room`, bytes[2])
-  return applyChanges(new Map(), opened(bytes.subarray(header.length), mark, readChanges, unlimited))
+export const decodeRoom = (file: Uint8Array): Records => decodeFile(roomFile, file)
+
+/** A backup starts with `MB`, and holds two saved rooms. */
+export interface Backup {
+  readonly room: Records
+  readonly versions: Records
 }
+
+const savedRoom: Format<Records> = {
+  write: (to, records) => to.blob(encodeRoom(records)),
+  read: from => decodeRoom(from.blob()),
+}
+
+const backupFile = {
+  mark: 0x4d42,
+  format: recordOf<Backup>({ room: savedRoom, versions: savedRoom }),
+  name: 'a backup',
+  expected: 'the bytes that server.backup returned',
+}
+
+export const encodeBackup = (backup: Backup): Uint8Array => encodeFile(backupFile, backup)
+
+/** @throws DecodeError for anything that `encodeBackup` has not written. */
+export const decodeBackup = (file: Uint8Array): Backup => decodeFile(backupFile, file)
 
 /** Returns true for the bytes of `store.export()`. */
 export const isExport = (bytes: Uint8Array): boolean => bytes[0] === 0x4d && bytes[1] === 0x58

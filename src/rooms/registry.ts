@@ -6,7 +6,7 @@
 
 import { InvariantError } from '../core/base/error'
 import type { Clock } from '../store/platform'
-import { ignore } from './waiting'
+import { ignore, setTail } from './waiting'
 
 export interface Closable {
   /** Saves it. Resolves to false if that fails: it then stays open, so that nothing is lost. */
@@ -75,12 +75,7 @@ export function registry<Room extends Closable>(options: RegistryOptions<Room>):
 
   async function locked<T>(name: string, work: () => Promise<T>): Promise<T> {
     checkOpen()
-    const result = Promise.resolve(locks.get(name)).then(work)
-    const end: Promise<void> = result.then(ignore, ignore).then(() => {
-      if (locks.get(name) === end) locks.delete(name)
-    })
-    locks.set(name, end)
-    return result
+    return setTail(locks, name, Promise.resolve(locks.get(name)).then(work))
   }
 
   return {

@@ -3,8 +3,9 @@
  * feeds can add theirs to each write.
  */
 
-import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
+import type { RecordChange, Storage, StorageSession } from '../store/adapter'
 import { trialKey } from '../store/persistence/disk'
+import { storageFailure } from './errors'
 import { identityIn } from './records'
 import type { Loaded, RoomSession } from './saved-storage'
 import { openSession, recordsIn } from './storages'
@@ -24,7 +25,7 @@ export class RoomDisk implements Storage {
   readonly label: string
   private isFirst = true
   /** The tail of the queued steps. Undefined if there are none, so that a write starts at once. */
-  private turn: Promise<void> | undefined = undefined
+  private tail: Promise<void> | undefined = undefined
   private held: Signal | undefined = undefined
 
   /** @param session is open already, and is the one that the store gets first. */
@@ -44,7 +45,7 @@ export class RoomDisk implements Storage {
       records,
       damaged,
       write: changes => this.owner.write(changes),
-      hurry: () => void (this.turn ? this.inTurn(() => this.session.hurry?.()) : this.session.hurry?.()),
+      hurry: () => void this.whenIdle(() => this.session.hurry?.()),
       close: () => this.close(),
     }
   }
@@ -52,19 +53,19 @@ export class RoomDisk implements Storage {
   write(changes: readonly RecordChange[]): Promise<void> {
     const start = (): Promise<void> => this.session.write(changes)
     // The next step does not wait for the write to end, since `save` joins the writes of two seconds.
-    return this.turn ? this.inTurn(() => [start()]).then(([written]) => written) : start()
+    return this.tail ? this.enqueue(() => [start()]).then(([written]) => written) : start()
   }
 
   /** Delays the next writes until `ready` resolves, or the storage closes. */
   hold(ready: Promise<void>): void {
     this.held ??= signal()
-    const { held } = this
-    void this.inTurn(() => Promise.race([ready, held.promise]))
+    const held = this.held
+    void this.enqueue(() => Promise.race([ready, held.promise]))
   }
 
   /** Resolves to a copy of the records. A storage that reads them only when it opens is reopened between two writes. */
   async read(): Promise<Loaded> {
-    return this.inTurn(async () => {
+    return this.enqueue(async () => {
       if (this.session.isLive !== true) {
         // It fails after a failed write, or if another connection has written. The store must then read the storage
         // itself.
@@ -79,16 +80,16 @@ export class RoomDisk implements Storage {
   close(): Promise<void> {
     this.held?.resolve()
     this.held = undefined
-    return this.turn ? this.inTurn(() => this.session.close()) : this.session.close()
+    return this.whenIdle(() => this.session.close())
   }
 
   private async reopen(): Promise<void> {
-    const { owner } = this
+    const owner = this.owner
     const session = await openSession(this.storage)
     try {
       if ((identityIn(session.records) ?? owner.identity) !== owner.identity) {
         owner.evict()
-        throw new StorageError('failed', `rooms: another process has deleted the room ${owner.identity}.`)
+        throw storageFailure(`rooms: another process has deleted the room ${owner.identity}.`)
       }
       await owner.reopened(session)
     } catch (error) {
@@ -98,12 +99,17 @@ export class RoomDisk implements Storage {
     this.session = session
   }
 
-  private inTurn<T>(step: () => T | Promise<T>): Promise<T> {
-    const result = Promise.resolve(this.turn).then(step)
-    const turn: Promise<void> = result.then(ignore, ignore).then(() => {
-      if (this.turn === turn) this.turn = undefined
+  /** Runs a step after the queued ones, or synchronously if there are none. */
+  private whenIdle<T>(step: () => T): T | Promise<Awaited<T>> {
+    return this.tail ? (this.enqueue(step) as Promise<Awaited<T>>) : step()
+  }
+
+  private enqueue<T>(step: () => T | Promise<T>): Promise<T> {
+    const result = Promise.resolve(this.tail).then(step)
+    const tail: Promise<void> = result.then(ignore, ignore).then(() => {
+      if (this.tail === tail) this.tail = undefined
     })
-    this.turn = turn
+    this.tail = tail
     return result
   }
 }

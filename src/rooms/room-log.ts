@@ -6,19 +6,11 @@
  * once. This fences off a process that was wrongly declared dead.
  */
 
-import {
-  type BlobReader,
-  type BlobWriter,
-  checked,
-  opened,
-  readBlobs,
-  readFlag,
-  readText,
-  withBlobs,
-  writeText,
-} from '../node/wire/blobs'
+import { bodyFormat } from '../node/outbox/message-codec'
+import { checked, opened, readBlobs, withBlobs } from '../node/wire/blobs'
+import { bytes, flag, number, recordOf } from '../node/wire/formats'
 import type { RecordChange } from '../store/adapter'
-import { applyChanges, changesOf, type Records, readChanges, unlimited, writeChanges } from './records'
+import { applyChanges, changeList, type Records, recordMap, text, unlimited } from './records'
 
 /** A claim on a room. `key` is unique, and starts with the id of its process. */
 export interface Owner {
@@ -48,7 +40,6 @@ export interface LogState {
   readonly records: Records
 }
 
-const kinds = ['claim', 'release', 'write'] as const
 const [entryMark, snapshotMark] = [0x4d4c01, 0x4d5301]
 /** The maximum overhead of a write entry. */
 const entryHeadBytes = 128
@@ -66,7 +57,7 @@ export function applyEntry(state: LogState, entry: LogEntry): void {
     state.number++
     state.parts.push(entry.bytes)
     if (entry.isLast)
-      applyChanges(state.records, readBlobs(Buffer.concat(state.parts.splice(0)), unlimited, readChanges))
+      applyChanges(state.records, readBlobs(Buffer.concat(state.parts.splice(0)), unlimited, changeList.read))
   }
 }
 
@@ -77,7 +68,7 @@ export function entriesOf(
   changes: readonly RecordChange[],
   bytesMax: number,
 ): readonly Extract<LogEntry, { kind: 'write' }>[] {
-  const whole = withBlobs(to => writeChanges(to, changes))
+  const whole = withBlobs(to => changeList.write(to, changes))
   const size = bytesMax - entryHeadBytes
   const count = Math.ceil(whole.length / size)
   return Array.from({ length: count }, (_, i) => {
@@ -86,46 +77,28 @@ export function entriesOf(
   })
 }
 
-export function encodeEntry(entry: LogEntry): Uint8Array {
-  return checked(entryMark, to => {
-    to.head.uint(kinds.indexOf(entry.kind))
-    writeText(to, entry.key)
-    if (entry.kind === 'claim') for (const text of [entry.address, entry.replaces]) writeText(to, text)
-    if (entry.kind !== 'write') return
-    to.head.uint(entry.number)
-    to.head.uint(entry.isLast ? 1 : 0)
-    to.blob(entry.bytes)
-  })
-}
+const entryFormat = bodyFormat<LogEntry>(
+  {
+    claim: { key: text, address: text, replaces: text },
+    release: { key: text },
+    write: { key: text, number, isLast: flag, bytes },
+  },
+  'a kind of entry',
+)
+
+export const encodeEntry = (entry: LogEntry): Uint8Array => checked(entryMark, to => entryFormat.write(to, entry))
 
 /** @throws DecodeError */
-export function decodeEntry(bytes: Uint8Array): LogEntry {
-  return opened(bytes, entryMark, (from): LogEntry => {
-    const number = from.head.uint()
-    const kind = kinds[number] ?? from.head.refuse('a kind of entry', number, 'upgrade')
-    const key = readText(from)
-    if (kind === 'claim') return { kind, key, address: readText(from), replaces: readText(from) }
-    if (kind === 'release') return { kind, key }
-    return { kind, key, number: from.head.uint(), isLast: readFlag(from), bytes: from.blob() }
-  })
-}
+export const decodeEntry = (message: Uint8Array): LogEntry => opened(message, entryMark, entryFormat.read)
+
+const snapshotFormat = recordOf({ owner: recordOf<Owner>({ key: text, address: text }), number, records: recordMap })
 
 /** Only an owner takes snapshots, and only between its writes. */
-export function encodeSnapshot({ number, records }: LogState, { key, address }: Owner): Uint8Array {
-  return checked(snapshotMark, (to: BlobWriter) => {
-    for (const text of [key, address]) writeText(to, text)
-    to.head.uint(number)
-    writeChanges(to, changesOf(records))
-  })
-}
+export const encodeSnapshot = (state: LogState, owner: Owner): Uint8Array =>
+  checked(snapshotMark, to => snapshotFormat.write(to, { ...state, owner }))
 
 /** @throws DecodeError */
-export function decodeSnapshot(bytes: Uint8Array): LogState {
-  const read = (from: BlobReader): LogState => ({
-    owner: { key: readText(from), address: readText(from) },
-    number: from.head.uint(),
-    parts: [],
-    records: applyChanges(new Map(), readChanges(from)),
-  })
-  return opened(bytes, snapshotMark, read, unlimited)
-}
+export const decodeSnapshot = (snapshot: Uint8Array): LogState => ({
+  ...opened(snapshot, snapshotMark, snapshotFormat.read, unlimited),
+  parts: [],
+})

@@ -4,7 +4,7 @@ import { duration } from '../core/base/duration'
 import { escapeControls } from '../core/base/escape'
 import type { Schema } from '../schema/schema'
 import { rulesOf } from '../store/access/content-rules'
-import { type Storage, StorageError } from '../store/adapter'
+import type { Storage } from '../store/adapter'
 import { linkLimits } from '../store/connections/link-limits'
 import { Strangers } from '../store/connections/pending-peers'
 import { features } from '../store/features'
@@ -20,6 +20,7 @@ import { otherProcess } from './cluster/forward'
 import { startEngine } from './cluster/start'
 import { dueRooms } from './due'
 import type { openEntrance } from './entrance'
+import { storageFailure } from './errors'
 import { type FeedsHost, namedFeeds } from './feeds/room-feeds'
 import type { FollowUpsHost } from './follow-ups/room-follow-ups'
 import { targets } from './follow-ups/targets'
@@ -35,7 +36,7 @@ import { type Registry, registry } from './registry'
 import type { Room } from './room'
 import type { ManagedRoomServer } from './server'
 import { serverStores } from './server-stores'
-import { noCounts, statusOf } from './status'
+import { noCounts, ownRooms, statusOf } from './status'
 import { backendOf } from './storages'
 import { freeRemoved, roomVersions, versionsSchema } from './versions'
 import type { Lobby } from './visit'
@@ -59,12 +60,10 @@ export async function serve<S>(
   const plan = await prepare(schema, replica, actions)
   features.rules.get().checkReadRules(options.rules, plan)
   const [lanes, counts, own] = [newLanes(), noCounts(), backendOf(options, clock, onError)]
+  const environment = { schema, plan, options, clock, lanes, onError }
   const feeds: FeedsHost = {
+    ...environment,
     all: namedFeeds(options, plan),
-    schema,
-    clock,
-    lanes,
-    onError,
     register: room => due.register(room, 'feeds'),
   }
   const followUps: FollowUpsHost = {
@@ -97,15 +96,18 @@ export async function serve<S>(
   const limits = { ...linkLimits, connectionsMax, ...options.connections }
   const { rules = rulesOf({}, {}), ...given } = storeOptionsOf(options)
   const common = { ...given, ...memory.options, replica, members: [replica], connections: limits }
-  const shared = { clock, lanes, budget, closeMs, onError, refused }
+  const shared = { ...environment, options: common, budget, closeMs, refused }
   const documents: RoomKind = {
-    ...{ ...options, ...shared, schema, feeds, followUps: actions && followUps },
+    ...options,
+    ...shared,
+    feeds,
+    followUps: actions && followUps,
     options: { ...common, ...(actions && { actions }), rules: { ...rules, checkGrowth: budget.checkGrowth } },
     inMemorySinceMs: own.bytes && !engine ? clock.wallMs() : undefined,
     revived: async room => deleted?.remove(room, true),
   }
-  const shelves: RoomKind = { ...shared, schema: versionsSchema(), options: common, watch: freeRemoved }
-  const lists: RoomKind = { ...shared, schema: nameSetSchema(), options: common }
+  const shelves: RoomKind = { ...shared, schema: versionsSchema(), watch: freeRemoved }
+  const lists: RoomKind = { ...shared, schema: nameSetSchema() }
   const kindOf = (name: string): RoomKind =>
     isRoomName(name) ? documents : name.endsWith(versionsSuffix) ? shelves : lists
 
@@ -120,7 +122,12 @@ export async function serve<S>(
     },
   })
   const lobby: Lobby = {
-    ...{ clock, limits, onError, refused, budget, counts, registry: open, visits: new Set(), isClosing: false },
+    ...shared,
+    limits,
+    counts,
+    registry: open,
+    visits: new Set(),
+    isClosing: false,
     strangers: new Strangers(limits.handshakesMax),
     limiter: limiter(options.rateLimits ?? {}, clock),
     exists: async room => exists === undefined || Boolean(await exists(room)),
@@ -144,13 +151,10 @@ export async function serve<S>(
   const tookOver = (): void => void counts.takeovers++
   if (engine)
     processes = sockets.cluster?.({
-      options,
-      plan,
-      clock,
+      ...environment,
       entrance,
       reauthorizeHere,
       tookOver,
-      onError,
       engine: engine.relay,
       retire: open.retire,
     })
@@ -162,9 +166,8 @@ export async function serve<S>(
   const [entries, deleted] = [namesIn(dueRoom), backend.removes ? undefined : namesIn(deletedRoom)]
   const others = targets(lobby, stores.lend)
   const does = { feeds: feeds.all.length > 0, 'follow-ups': actions !== undefined }
-  const due = dueRooms({ entries, clock, lanes, does, onError, processes, registry: open })
-  const openRooms = (): string[] =>
-    open.all().flatMap(([name, { room }]) => (room.opened && isRoomName(name) ? [name] : []))
+  const due = dueRooms({ ...environment, entries, does, processes, registry: open })
+  const openRooms = (): string[] => ownRooms(open).map(([name]) => name)
   const status = (): RoomsStatus => statusOf(lobby, processes?.problem(), due.waiting())
   const unobserve = observer?.served?.(status)
 
@@ -190,16 +193,14 @@ export async function serve<S>(
   await processes?.joined.catch(async (error: Error) => {
     if (engine?.isChecked !== true) return engine?.isDown || onError(error)
     await close()
-    throw new StorageError('failed', `rooms: the engine cannot be used. ${processes?.problem() ?? error.message}`)
+    throw storageFailure(`rooms: the engine cannot be used. ${processes?.problem() ?? error.message}`)
   })
   if (does.feeds || does['follow-ups']) due.start()
   return Object.freeze<ManagedRoomServer<S>>({
     ...management({
-      schema,
-      options,
+      ...environment,
       backend,
       feeds,
-      clock,
       closeMs,
       deleted,
       openRooms,
@@ -216,7 +217,7 @@ export async function serve<S>(
     },
     versions(room) {
       checkRoomName(room)
-      return roomVersions({ schema, plan, options, clock, open: stores.open }, room)
+      return roomVersions({ ...environment, open: stores.open }, room)
     },
     async reauthorize(given = {}) {
       const filter = checkedFilter(given)

@@ -5,14 +5,15 @@
  */
 
 import { isBytes } from '../codec/byte-values'
-import { InvariantError, show } from '../core/base/error'
+import { show } from '../core/base/error'
 import { decodeAcceptor } from '../guarantees/strong/codec'
 import { isSameState } from '../guarantees/strong/round'
 import { parseRecord, votePrefix } from '../guarantees/strong/vote-records'
 import { emptyCasState } from '../quorum/protocols/cas-state'
-import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
+import type { RecordChange, Storage, StorageError, StorageSession } from '../store/adapter'
 import { isUrgent, trialKey } from '../store/persistence/disk'
 import type { Clock } from '../store/platform'
+import { checkArgument, storageFailure } from './errors'
 import type { RoomServerOptions } from './options'
 import {
   applyChanges,
@@ -24,7 +25,7 @@ import {
   revisionIn,
   revisionRecord,
 } from './records'
-import { ignore, sleep } from './waiting'
+import { ignore, retryPauseMs, signal, sleep } from './waiting'
 
 /** The session of a room's storage, with what its server needs besides. */
 export interface RoomSession extends StorageSession {
@@ -46,9 +47,6 @@ export interface Saving extends Required<Pick<RoomServerOptions, 'save' | 'onErr
   /** Resolves to the records that are stored now. */
   readonly reload?: (room: string) => Promise<ReadonlyMap<string, Uint8Array>>
 }
-
-const retryMsMin = 250
-const retryMsMax = 10_000
 
 /** Returns a storage whose records last as long as the map. */
 export const keptStorage = (records: Records): Storage & RoomSession => new KeptRecords(records)
@@ -82,11 +80,7 @@ export interface Loaded {
 /** Throws for other bytes: an empty room would overwrite them. */
 export function decodeLoaded(bytes: unknown): Loaded {
   if (bytes === undefined || bytes === null) return { records: new Map() }
-  if (!isBytes(bytes))
-    throw new InvariantError(
-      'argument',
-      `rooms: load must return a Uint8Array, or undefined for a new room, got ${show(bytes)}.`,
-    )
+  checkArgument(isBytes(bytes), () => `load must return a Uint8Array, or undefined for a new room, got ${show(bytes)}.`)
   return isExport(bytes) ? { records: new Map(), exported: bytes } : { records: decodeRoom(bytes) }
 }
 
@@ -99,7 +93,7 @@ export async function saveOnce(save: Saving['save'], room: string, records: Reco
   const result = await save(room, encodeRoom(applyChanges(records, [revisionRecord(revision)])), revision)
   // A hook that does not take the revision may return anything.
   if (result === false && save.length > 2)
-    throw new StorageError('failed', `rooms: save has refused revision ${revision} of the room ${show(room)}.`)
+    throw storageFailure(`rooms: save has refused revision ${revision} of the room ${show(room)}.`)
 }
 
 /**
@@ -173,16 +167,14 @@ class SavedRecords extends KeptRecords {
   }
 
   private newBatch(): Batch {
-    let start = (): void => {}
-    const due = new Promise<void>(resolve => {
-      const cancel = this.saving.clock.after(this.saving.afterMs, resolve, true)
-      start = () => {
-        cancel()
-        resolve()
-      }
-    })
-    const saved = Promise.all([due, this.last]).then(() => this.save())
-    this.last = saved.catch(() => {})
+    const due = signal()
+    const cancel = this.saving.clock.after(this.saving.afterMs, due.resolve, true)
+    const start = (): void => {
+      cancel()
+      due.resolve()
+    }
+    const saved = Promise.all([due.promise, this.last]).then(() => this.save())
+    this.last = saved.catch(ignore)
     return { saved, start }
   }
 
@@ -190,17 +182,17 @@ class SavedRecords extends KeptRecords {
     const { save, clock, onError } = this.saving
     const [revision, identity] = [revisionIn(this.records) + 1, identityIn(this.records)]
     this.next = undefined
-    for (let retryMs = retryMsMin; !this.isClosed && !this.conflict; retryMs = Math.min(2 * retryMs, retryMsMax)) {
+    for (let failures = 0; !this.isClosed && !this.conflict; failures++) {
       try {
         return await saveOnce(save, this.room, this.records, revision)
       } catch (error) {
         const stored = await this.saving.reload?.(this.room).catch(ignore)
         if (stored && (revisionIn(stored) >= revision || (identityIn(stored) ?? identity) !== identity))
-          this.conflict = new StorageError('failed', `rooms: another process has saved the room ${show(this.room)}.`)
+          this.conflict = storageFailure(`rooms: another process has saved the room ${show(this.room)}.`)
         else onError(error, this.room)
       }
-      if (!this.conflict) await sleep(clock, retryMs)
+      if (!this.conflict) await sleep(clock, retryPauseMs(failures))
     }
-    throw this.conflict ?? new StorageError('failed', `The room ${show(this.room)} was closed before save succeeded.`)
+    throw this.conflict ?? storageFailure(`The room ${show(this.room)} was closed before save succeeded.`)
   }
 }

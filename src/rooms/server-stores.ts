@@ -2,11 +2,11 @@
  * The stores that `open(room)` hands to the server's own code. Each keeps its room open until it is closed.
  */
 
-import { StorageError } from '../store/adapter'
 import type { StoreContext } from '../store/context'
 import { propertiesOf } from '../store/made-when-read'
 import type { Opened } from '../store/open'
 import type { Store } from '../store/store'
+import { storageFailure } from './errors'
 import { hasSaved, openInnerClient } from './inner-client'
 import type { RoomKind } from './local-room'
 import type { Lobby } from './visit'
@@ -57,10 +57,7 @@ export function serverStores(lobby: Lobby, kindOf: (room: string) => RoomKind, i
 
   async function end(room: string, { save, release }: Lent): Promise<void> {
     if (!(await within(lobby.clock, saveMs, save())))
-      lobby.onError(
-        new StorageError('failed', `rooms: a store of ${room} was closed before its changes were saved.`),
-        room,
-      )
+      lobby.onError(storageFailure(`rooms: a store of ${room} was closed before its changes were saved.`), room)
     await release()
   }
 

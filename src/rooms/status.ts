@@ -28,7 +28,7 @@ export const noCounts = (): Counts => ({
 export function statusOf(lobby: StatusSource, engineProblem: string | undefined, due: number): RoomsStatus {
   const { registry, visits, budget, counts, isClosing } = lobby
   const problem = isClosing ? 'The server closes.' : engineProblem
-  const rooms = registry.all().flatMap(([name, { room }]) => (room.opened && isRoomName(name) ? [room] : []))
+  const rooms = ownRooms(registry).map(([, { room }]) => room)
   return {
     isReady: problem === undefined,
     problem,
@@ -60,3 +60,7 @@ function unsavedIn(context: StoreContext): number {
     0,
   )
 }
+
+/** Returns the application's rooms whose stores are in this process. */
+export const ownRooms = (registry: Registry<Room>): ReturnType<Registry<Room>['all']> =>
+  registry.all().filter(([name, { room }]) => room.opened && isRoomName(name))

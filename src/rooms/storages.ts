@@ -2,11 +2,11 @@
 
 import { DecodeError } from '../codec/decode-error'
 import { duration } from '../core/base/duration'
-import { invariant } from '../core/base/error'
 import { type Storage, StorageError } from '../store/adapter'
 import { showUncalled } from '../store/options'
 import { roomRecord } from '../store/persistence/own-room'
 import type { Clock } from '../store/platform'
+import { checkArgument } from './errors'
 import { isRoomName, tombstoneOf } from './names'
 import type { RoomServerOptions } from './options'
 import { applyChanges, identityIn, isEmpty, type Records, replacing, revisionIn, revisionRecord } from './records'
@@ -49,9 +49,10 @@ export function backendOf(options: RoomServerOptions, clock: Clock, onError: Sav
   if (storage === undefined) return memoryBackend()
   return storageBackend(room => {
     const made = storage(room)
-    invariant(typeof made?.open === 'function', 'argument', () => {
-      return `rooms: storage must return a storage, such as classicLevelStorage(\`data/\${room}\`), got ${showUncalled(made)}.`
-    })
+    checkArgument(
+      typeof made?.open === 'function',
+      () => `storage must return a storage, such as classicLevelStorage(\`data/\${room}\`), got ${showUncalled(made)}.`,
+    )
     return made
   })
 }
@@ -113,7 +114,10 @@ function memoryBackend(): OwnBackend {
     const records = kept.get(room) ?? new Map<string, Uint8Array>()
     const storage = keptStorage(records)
     const session: RoomSession = {
-      ...{ records, damaged: [], isLive: true, close: storage.close },
+      records,
+      damaged: [],
+      isLive: true,
+      close: storage.close,
       write(changes) {
         kept.set(room, records)
         for (const { key, value } of changes) bytes += (value?.length ?? 0) - (records.get(key)?.length ?? 0)

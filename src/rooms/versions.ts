@@ -11,7 +11,6 @@ import { classes, type DataClass } from '../node/node-message'
 import { reconcileIn } from '../replica/reconcile'
 import { eventual } from '../schema/fields/eventual'
 import type { Schema } from '../schema/schema'
-import { StorageError } from '../store/adapter'
 import type { StoreContext } from '../store/context'
 import { saved } from '../store/node-instance'
 import { type Opened, openWithParts } from '../store/open'
@@ -22,6 +21,7 @@ import type { LocalNames, Store, StoreValue } from '../store/store'
 import { lwwMap } from '../types/lww-map'
 import { partScope } from '../types/product'
 import { compareValues, type VersionDifference } from './compare'
+import { storageFailure } from './errors'
 import { versionsSuffix } from './names'
 import { contextOf } from './server-stores'
 
@@ -153,10 +153,7 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
       })
       // Closing the store has waited for the storage.
       if (receipt.state().by.length === 0)
-        throw new StorageError(
-          'failed',
-          `Versions: ${show(name)} of the room ${room} is not saved. See onError for the cause.`,
-        )
+        throw storageFailure(`Versions: ${show(name)} of the room ${room} is not saved. See onError for the cause.`)
       return { id, name, savedAt, size: bytes.length }
     },
     list: () =>

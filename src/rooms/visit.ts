@@ -50,11 +50,8 @@ export interface Visit extends ConnectionHandlers {
 }
 
 /** @param ticket is given for a connection that a server has authorized already. */
-export function visit(lobby: Lobby, connection: Connection, room: string, ticket?: Ticket): Visit {
-  const made = new RoomVisit(lobby, connection, room, ticket)
-  made.begin()
-  return made
-}
+export const visit = (lobby: Lobby, connection: Connection, room: string, ticket?: Ticket): Visit =>
+  new RoomVisit(lobby, connection, room, ticket)
 
 /** The attempts to connect to a room that has moved or does not answer. */
 const attemptsMax = 3
@@ -77,16 +74,14 @@ class RoomVisit implements Visit {
     private readonly connection: Connection,
     private readonly room: string,
     private ticket: Ticket | undefined,
-  ) {}
-
-  begin(): void {
-    const { clock, limits, strangers, visits } = this.lobby
+  ) {
+    const { clock, limits, strangers, visits } = lobby
     this.cancelTimer = clock.after(
       limits.handshakeMs,
       () => this.end(`no handshake within ${limits.handshakeMs} ms`),
       false,
     )
-    if (this.ticket !== undefined) {
+    if (ticket !== undefined) {
       this.lookup = Promise.resolve(true)
       return
     }
@@ -135,7 +130,7 @@ class RoomVisit implements Visit {
   }
 
   private first(frame: Uint8Array): void {
-    const { lookup } = this
+    const lookup = this.lookup
     const problem =
       lookup === undefined ? 'data was sent before the handshake finished' : this.stranger?.sent(frame.length)
     this.lookup = undefined
@@ -146,7 +141,7 @@ class RoomVisit implements Visit {
   private async findRoom(): Promise<boolean> {
     try {
       if (await this.lobby.exists(this.room)) return true
-      this.refuse({ refuse: 'there is no such room', retry: false }, 'unknown')
+      this.refuse('there is no such room', 'unknown', 'final')
     } catch (error) {
       this.fail(error, 'the room cannot be looked up')
     }
@@ -159,9 +154,9 @@ class RoomVisit implements Visit {
     this.ticket ??= await this.authorize(hello)
     if (this.ticket === undefined || this.isOver) return
     if (hello.room !== undefined && roomNameIn(hello.room) !== this.room)
-      return this.refuse({ refuse: otherRoom(hello.room, this.room), retry: false }, 'invalid')
+      return this.refuse(otherRoom(hello.room, this.room), 'invalid', 'final')
     const { permissions, untilMs, isServer = false } = this.ticket
-    if (!isServer && this.lobby.budget.isExhausted()) return this.refuse({ refuse: outOfMemory }, 'memory')
+    if (!isServer && this.lobby.budget.isExhausted()) return this.refuse(outOfMemory, 'memory')
     this.stranger?.gone()
     this.stranger = undefined
     this.cancelTimer?.()
@@ -183,8 +178,8 @@ class RoomVisit implements Visit {
     const { room } = held
     try {
       if (identity !== undefined && identity !== (room.identity ?? identity))
-        this.refuse({ refuse: 'the room was deleted', retry: false }, 'deleted')
-      else if (room.lacksMemory && !connection.isServer) this.refuse({ refuse: outOfMemory }, 'memory')
+        this.refuse('the room was deleted', 'deleted', 'final')
+      else if (room.lacksMemory && !connection.isServer) this.refuse(outOfMemory, 'memory')
       const handlers = this.isOver ? undefined : await room.connect(connection)
       if (this.isOver) handlers?.closed('the connection was lost', 'ended')
       else this.handlers = handlers
@@ -197,7 +192,7 @@ class RoomVisit implements Visit {
 
   /** The process that has authorized a client limits its user, and the owner limits the room. */
   private limit(user: unknown): void {
-    const { lobby } = this
+    const lobby = this.lobby
     const ofUser = lobby.visits.has(this) ? lobby.limiter.user(user) : undefined
     const buckets = [ofUser, this.held?.room.opened && lobby.limiter.room(this.room)].filter(each => each !== undefined)
     if (buckets.length > 0) this.throttle = new Throttle(this.connection, buckets, lobby, frame => this.deliver(frame))
@@ -210,10 +205,10 @@ class RoomVisit implements Visit {
       const hello = decodeHello(received.body, protocol)
       // A client that names its document must not be merged into another.
       if (hello.store === 'meldkit' || hello.store === this.room) return hello
-      this.refuse({ refuse: 'the store option must be the room name, or omitted', retry: false }, 'invalid')
+      this.refuse('the store option must be the room name, or omitted', 'invalid', 'final')
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
-      this.refuse({ refuse: `input was refused: ${error.message}` }, 'invalid')
+      this.refuse(`input was refused: ${error.message}`, 'invalid')
     }
     return undefined
   }
@@ -226,9 +221,8 @@ class RoomVisit implements Visit {
         this.lobby.onError(error, this.room)
         return { refuse: 'not authorized' }
       })
-    if (isRefusal(answer)) this.refuse(answer, 'unauthorized')
-    else if ((answer.untilMs ?? Number.POSITIVE_INFINITY) <= this.lobby.clock.wallMs())
-      this.refuse({ refuse: expired }, 'unauthorized')
+    if (isRefusal(answer)) this.refuse(answer.refuse, 'unauthorized', answer.retry === false ? 'final' : 'refused')
+    else if ((answer.untilMs ?? Infinity) <= this.lobby.clock.wallMs()) this.refuse(expired, 'unauthorized')
     else return answer
     return undefined
   }
@@ -242,9 +236,9 @@ class RoomVisit implements Visit {
     else this.cancelTimer = clock.after(Math.min(leftMs, dayMs), () => this.expireAt(untilMs), false)
   }
 
-  private refuse({ refuse, retry }: Refusal, cause: RefusalCause): void {
-    if (!this.isOver) this.lobby.refused(this.room, refuse, cause)
-    this.end(refuse, retry === false ? 'final' : 'refused')
+  private refuse(reason: string, cause: RefusalCause, code: CloseCode = 'refused'): void {
+    if (!this.isOver) this.lobby.refused(this.room, reason, cause)
+    this.end(reason, code)
   }
 
   /** The client learns nothing about the error, and tries again. */

@@ -8,7 +8,7 @@ export const sleep = (clock: Clock, ms: number): Promise<void> =>
 
 /** Resolves to the result of `work`, or to undefined after `ms`. It keeps the process alive until then. */
 export function within<T>(clock: Clock, ms: number, work: Promise<T>): Promise<T | undefined> {
-  let cancel = (): void => {}
+  let cancel = ignore
   const late = new Promise<undefined>(resolve => {
     cancel = clock.after(Math.max(0, ms), () => resolve(undefined), true)
   })
@@ -28,7 +28,7 @@ export interface Signal<T = void> {
 }
 
 export function signal<T = void>(): Signal<T> {
-  let resolve: Signal<T>['resolve'] = () => {}
+  let resolve: Signal<T>['resolve'] = ignore
   const promise = new Promise<T>(given => {
     resolve = given
   })
@@ -36,3 +36,15 @@ export function signal<T = void>(): Signal<T> {
 }
 
 export const ignore = (): void => {}
+
+/** Records `work` as the tail of a named queue, until it ends or more work is queued. */
+export function setTail<T>(tails: Map<string, Promise<void>>, name: string, work: Promise<T>): Promise<T> {
+  const tail: Promise<void> = work.then(ignore, ignore).then(() => {
+    if (tails.get(name) === tail) tails.delete(name)
+  })
+  tails.set(name, tail)
+  return work
+}
+
+/** Returns the pause before a retry, which doubles with each earlier failure. */
+export const retryPauseMs = (failures: number): number => Math.min(250 * 2 ** failures, 10_000)

@@ -2,8 +2,9 @@
 
 import type { BroadcastChannelLike, BroadcastChannelOptions } from '../../adapters/transport/broadcast-channel'
 import type { Storage } from '../../store/adapter'
+import { newName } from '../../store/persistence/own-name'
 import { type PageEvent, type PageEvents, pageEvents } from '../../store/persistence/page-events'
-import { type Clock, quietly, reportError, systemClock } from '../../store/platform'
+import { type Clock, quietly, reportError, systemClock, systemRandom } from '../../store/platform'
 import { type Locks, platformLocks } from './locks'
 import type { AnyOptions } from './options'
 import type { RoomAddress } from './types'
@@ -65,6 +66,8 @@ export function addressOf(key: string): RoomAddress {
   const [path = '', room = ''] = key.split(':')
   return { path: decodeURIComponent(path), room }
 }
+
+export const randomName = ({ options }: Host): string => newName(options.random ?? systemRandom())
 
 export const listName = (user: string): string => `rooms:${user}`
 export const roomName = (user: string, key: string): string => `${listName(user)}:${key}`

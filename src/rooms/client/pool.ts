@@ -10,7 +10,7 @@ import { checkRoomName } from '../names'
 import { type Host, keyOf, nothing, roomName } from './host'
 import { listedStorage } from './listed-storage'
 import { type OpenRoom, openRoom } from './open-room'
-import { clear } from './records'
+import { clear, enqueue } from './records'
 import { endError, type Tab } from './tab'
 import type { RoomAddress, RoomState } from './types'
 
@@ -67,14 +67,6 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
   const busy = new Map<string, Promise<void>>()
   let ended: State | undefined
 
-  function inTurn<T>(key: string, work: () => Promise<T>): Promise<T> {
-    const done = (busy.get(key) ?? Promise.resolve()).then(work)
-    const forget = (): void => void (busy.get(key) === last && busy.delete(key))
-    const last = done.then(forget, forget)
-    busy.set(key, last)
-    return done
-  }
-
   function setState(slot: Slot, state: State): void {
     slot.state = state
     for (const holder of [...slot.holders]) {
@@ -89,7 +81,7 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
 
   function opening(address: RoomAddress, slotNow: () => Slot): State {
     const key = keyOf(address)
-    const settled = inTurn(key, async () => {
+    const settled = enqueue(busy, key, async () => {
       const slot = slotNow()
       const isCurrent = (): boolean => slots.get(key) === slot
       try {
@@ -146,7 +138,7 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
     slots.delete(key)
     // At once, so that the store accepts no more changes.
     const closing = rooms.get(key)?.close()
-    inTurn(key, async () => {
+    enqueue(busy, key, async () => {
       await closing
       await rooms.get(key)?.close()
       rooms.delete(key)
@@ -183,7 +175,7 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
       return () => void (slot.holders.delete(holder) && expireLater(slot))
     },
     recount: address =>
-      inTurn(keyOf(address), async () => {
+      enqueue(busy, keyOf(address), async () => {
         if (rooms.has(keyOf(address))) return
         await (await openRoom(host, tab, address, 'count')).close()
       }),
@@ -194,7 +186,7 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
       const slot = slots.get(key)
       if ([...(slot?.holders ?? [])].some(({ role }) => role === 'user')) return inUse
       close(key)
-      const emptied = inTurn(key, () => empty(key))
+      const emptied = enqueue(busy, key, () => empty(key))
       // This makes the sender release the room, as if another tab held it.
       if (slot) setState(slot, { kind: 'failed', error: new StorageError('locked', inUse.reason), retry: nothing })
       return emptied.then(

@@ -2,17 +2,19 @@
 
 import type { Storage, StorageSession } from '../../store/adapter'
 import { textIn, textRecord } from '../../store/persistence/disk'
-import { nothing } from './host'
 
 /** The JSON records of a storage. A damaged one is null. To change one, replace it. */
 export type Records = Map<string, unknown>
 
 /** The last work on each storage, since not every storage can wait for its lock. */
-const queues = /* @__PURE__ */ new WeakMap<Storage, Promise<unknown>>()
+const queues = /* @__PURE__ */ new Map<Storage, Promise<void>>()
 
-function inTurn<T>(storage: Storage, work: () => Promise<T>): Promise<T> {
-  const done = (queues.get(storage) ?? Promise.resolve()).then(work)
-  queues.set(storage, done.then(nothing, nothing))
+/** Runs `work` after the earlier work with the same key. `tails` has the end of each queue that is not empty. */
+export function enqueue<Key, T>(tails: Map<Key, Promise<void>>, key: Key, work: () => Promise<T>): Promise<T> {
+  const done = (tails.get(key) ?? Promise.resolve()).then(work)
+  const forget = (): void => void (tails.get(key) === tail && tails.delete(key))
+  const tail = done.then(forget, forget)
+  tails.set(key, tail)
   return done
 }
 
@@ -29,7 +31,7 @@ async function withSession<T>(storage: Storage, work: (session: StorageSession) 
 
 /** Passes the records to `edit`, and resolves to its result once its changes are durable. */
 export function transact<T>(storage: Storage, edit: (records: Records) => T): Promise<T> {
-  return inTurn(storage, () =>
+  return enqueue(queues, storage, () =>
     withSession(storage, async session => {
       const before: Records = new Map(session.damaged.map(key => [key, null]))
       for (const key of session.records.keys()) before.set(key, JSON.parse(textIn(session, key) as string))
@@ -50,4 +52,4 @@ export const clear = (session: StorageSession): Promise<void> =>
 
 /** Deletes a storage once it is free. One without `delete` is emptied. */
 export const deleteStorage = (storage: Storage): Promise<unknown> =>
-  inTurn<unknown>(storage, () => storage.delete?.() ?? withSession(storage, clear))
+  enqueue<Storage, unknown>(queues, storage, () => storage.delete?.() ?? withSession(storage, clear))

@@ -1,13 +1,4 @@
-/**
- * The list of a user's rooms on this device. It is a storage with one record per room, and a head.
- *
- * A room is listed before its storage exists, so a sign-out finds every storage. It is marked as open before anything
- * is written to it, so no crash hides an unsent change. Only the holder of a room's storage changes its record.
- */
-
-import { newName } from '../../store/persistence/own-name'
-import { systemRandom } from '../../store/platform'
-import { type Host, listName } from './host'
+import { type Host, listName, randomName } from './host'
 import { type Records, transact } from './records'
 
 export interface Head {
@@ -78,7 +69,7 @@ export function editList(
     if (isEnded || stored?.isSignedOut) return undefined
     // The time exceeds every revision of a damaged head.
     let head: Head = stored ?? {
-      device: device ?? newName(host.options.random ?? systemRandom()),
+      device: device ?? randomName(host),
       revision: host.clock.wallMs(),
     }
     const before = roomsIn(records)

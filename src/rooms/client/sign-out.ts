@@ -3,10 +3,8 @@
 import { forgetTabId } from '../../adapters/storage/tab-id'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import { messageOf } from '../../store/persistence/disk'
-import { newName } from '../../store/persistence/own-name'
-import { systemRandom } from '../../store/platform'
 import { exclusively, finishSignOuts, noteLeaving, patiently, tabsStopped } from './erase'
-import { addressOf, type Host, nothing } from './host'
+import { addressOf, type Host, nothing, randomName } from './host'
 import { type Draft, needsCare } from './room-list'
 import type { Tab } from './tab'
 
@@ -56,7 +54,7 @@ async function decide(host: Host, tab: Tab, check: (draft: Draft) => void): Prom
 /** Decides once every tab has paused without unsent changes. Throws otherwise. */
 async function askTabs(host: Host, tab: Tab, device: string): Promise<void> {
   if ([...tab.snapshot.rooms.values()].some(({ isOpen }) => !isOpen)) throw unsentError()
-  const attempt = newName(host.options.random ?? systemRandom())
+  const attempt = randomName(host)
   let isRefused = false
   const refused = new Promise<void>(resolve => {
     tab.onRefused = which => {

@@ -16,7 +16,8 @@ import { isVote } from '../../store/persistence/disk'
 import type { Plan } from '../../store/plan'
 import type { Clock } from '../../store/platform'
 import type { Entrance } from '../entrance'
-import { loadMs, readLog } from '../log-reader'
+import { storageFailure } from '../errors'
+import { type LogSource, loadMs, readLog } from '../log-reader'
 import { claimRoom } from '../log-storage'
 import { streamPrefix } from '../names'
 import type { ClientFilter, RoomServerOptions } from '../options'
@@ -80,6 +81,7 @@ const lastNoticeMs = 2000
 export function cluster(host: ClusterHost): Cluster {
   const { engine, clock, entrance, onError } = host
   const prefix = streamPrefix(host.options.path)
+  const sourceOf = (name: string): LogSource => ({ engine, clock, stream: prefix + name })
   const self = randomBytes(12).toString('hex')
   const keys = createECDH('prime256v1')
   const profile = profileOf(host.options, host.plan, clock.wallMs(), keys.generateKeys().toString('base64url'))
@@ -88,10 +90,8 @@ export function cluster(host: ClusterHost): Cluster {
   const others = processes(() => board, clock, keys)
   const forwarder: Forwarder = { self, clock, processes: others, pipes: new Map() }
   const board = notices({
-    engine,
-    clock,
+    ...sourceOf('~notices'),
     self,
-    stream: `${prefix}~notices`,
     hello: { kind: 'hello', profile },
     receive,
     missed,
@@ -198,8 +198,7 @@ export function cluster(host: ClusterHost): Cluster {
     } finally {
       closed.end()
     }
-    throw new StorageError(
-      'failed',
+    throw storageFailure(
       `rooms: the process at ${owner.address} has not handed over ${show(room)}. ${board.problem() ?? 'Check its log.'}`,
     )
   }
@@ -219,7 +218,9 @@ export function cluster(host: ClusterHost): Cluster {
     const drop = (): boolean => own.get(room) === mine && own.delete(room)
     const revision = known.revisionOf(room)
     const won = await claimRoom({
-      ...{ engine, clock, revision, stream: prefix + room, replaces: hint ?? '' },
+      ...sourceOf(room),
+      revision,
+      replaces: hint ?? '',
       next() {
         mine.key = `${self}.${++claims}`
         own.set(room, mine)
@@ -282,7 +283,7 @@ export function cluster(host: ClusterHost): Cluster {
         known.failed(room, won, isUnreachable ? 'unreachable' : 'gone'),
       )
     },
-    read: async room => ({ records: await readLog({ engine, clock, stream: prefix + room }) }),
+    read: async room => ({ records: await readLog(sourceOf(room)) }),
     replace: async (room, ...rest) => replaceIn((await claim(room, ignore, true)) as RoomSession, ...rest),
     names: engine.inspector && (() => streamsIn(engine, prefix)),
     screen(room, { from, to, signed, signature }) {
@@ -323,6 +324,6 @@ function storageOf(session: RoomSession, label: string): Storage {
 
 async function streamsIn({ inspector, label }: RelayEngine, prefix: string): Promise<readonly string[]> {
   const found = await inspector?.streams(prefix, { deadlineMs: loadMs })
-  if (found?.kind !== 'ok') throw new StorageError('failed', `${label} cannot list the rooms: ${found?.reason}`)
+  if (found?.kind !== 'ok') throw storageFailure(`${label} cannot list the rooms: ${found?.reason}`)
   return found.value.map(stream => stream.slice(prefix.length))
 }

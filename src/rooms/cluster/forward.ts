@@ -8,9 +8,6 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import { closeNumbers, closeReason, codeOf, subprotocol } from '../../adapters/transport/websocket'
 import { type WebSocket, webSocketTo } from '../../adapters/transport/ws'
-import { byteReader } from '../../codec/byte-reader'
-import { byteWriter } from '../../codec/byte-writer'
-import type { Json } from '../../codec/value'
 import { escapeControls } from '../../core/base/escape'
 import type { ConnectionHandlers } from '../../store/adapter'
 import { grantOf } from '../../store/connections/grant'
@@ -18,6 +15,7 @@ import type { Clock } from '../../store/platform'
 import type { Ticket } from '../admission'
 import type { Admitted, Room } from '../room'
 import { ignore, sleep } from '../waiting'
+import { decodeValue, encodeValue } from './notices'
 import { type Process, type Processes, silentTicks, suspectTicks, tickMs } from './processes'
 
 /** The ids of the two processes, the permissions, and the signature. */
@@ -44,8 +42,7 @@ export interface Forwarded {
 export function forwardedIn(headers: IncomingHttpHeaders, room: string): Forwarded | undefined {
   if (headers[header] === undefined) return undefined
   const [from = '', to = '', encoded = '', signature = ''] = String(headers[header]).split(' ')
-  const bytes = Buffer.from(encoded, 'base64url')
-  const ticket = (): Ticket => byteReader(bytes, 0, bytes.length).value() as unknown as Ticket
+  const ticket = (): Ticket => decodeValue(Buffer.from(encoded, 'base64url')) as Ticket
   return { from, to, signed: `${from} ${to} ${encoded} ${room}`, signature, ticket }
 }
 
@@ -69,9 +66,8 @@ export function remoteRoom(
   let isGone = false
 
   function dial(connection: Admitted): WebSocket {
-    const writer = byteWriter()
-    writer.value({ permissions: grantOf(connection.permissions), isServer: connection.isServer } as unknown as Json)
-    const text = `${self} ${owner.id} ${Buffer.from(writer.copy()).toString('base64url')}`
+    const ticket = encodeValue({ permissions: grantOf(connection.permissions), isServer: connection.isServer })
+    const text = `${self} ${owner.id} ${Buffer.from(ticket).toString('base64url')}`
     const headers = { [header]: `${text} ${processes.sign(owner, `${text} ${name}`)}` }
     const socket = webSocketTo(`${owner.address}/${name}`, subprotocol, headers)
     sockets.set(socket, connection)

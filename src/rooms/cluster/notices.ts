@@ -8,10 +8,10 @@
 
 import { byteReader } from '../../codec/byte-reader'
 import { byteWriter } from '../../codec/byte-writer'
-import { DecodeError } from '../../codec/decode-error'
 import { sizeOfValue } from '../../codec/size-writer'
 import type { Json } from '../../codec/value'
-import { StorageError } from '../../store/adapter'
+import { ifReadable } from '../../guarantees/quorum/copy'
+import { storageFailure } from '../errors'
 import type { LogSource } from '../log-reader'
 import type { ClientFilter } from '../options'
 import { ignore, type Signal, signal, sleep, within } from '../waiting'
@@ -79,7 +79,7 @@ const kilobytesPerSnapshot = 1000
 export function notices(host: NoticesHost): Notices {
   const { engine, stream, clock, self } = host
   const deadline = { deadlineMs: answerMs }
-  let queue: { readonly notice: Notice; readonly done?: (failure: string | undefined) => void }[] = []
+  const queue: { readonly notice: Notice; readonly done: ((failure: string | undefined) => void) | undefined }[] = []
   let [unfollow, number, hasHistory] = [ignore, 0, false]
   let [isFollowing, isSending, isStopped, needsHello] = [false, false, false, false]
   let readBack: Signal<true> | undefined
@@ -123,10 +123,9 @@ export function notices(host: NoticesHost): Notices {
 
   /** Resolves to the reason if it fails. */
   async function publish(all: readonly Notice[]): Promise<string | undefined> {
-    const writer = byteWriter()
-    writer.value({ from: self, number: ++number, notices: all } satisfies Batch as unknown as Json)
+    const message = encodeValue({ from: self, number: ++number, notices: all } satisfies Batch)
     readBack = signal()
-    const sent = await engine.publish(stream, writer.copy(), deadline)
+    const sent = await engine.publish(stream, message, deadline)
     if (sent.kind !== 'ok') return sent.reason
     const isRead = (await within(clock, answerMs, readBack.promise)) && isFollowing
     return isRead ? undefined : 'A message was not read back.'
@@ -152,46 +151,46 @@ export function notices(host: NoticesHost): Notices {
     isSending = false
   }
 
+  function enqueue(notice: Notice, done?: (failure: string | undefined) => void): void {
+    queue.push({ notice, done })
+    void sendAll()
+  }
+
   function send(notice: Notice): Promise<void> {
     return new Promise((resolve, reject) => {
       const done = (reason: string | undefined): void => {
         if (reason === undefined) resolve()
-        else
-          reject(
-            new StorageError('failed', `The other processes may not have been notified. ${engine.label}: ${reason}`),
-          )
+        else reject(storageFailure(`The other processes may not have been notified. ${engine.label}: ${reason}`))
       }
       if (isStopped) return done('The engine is closed.')
-      queue.push({ notice, done })
-      void sendAll()
+      enqueue(notice, done)
     })
   }
 
   return {
     send,
-    tell(notice) {
-      queue.push({ notice })
-      void sendAll()
-    },
+    tell: enqueue,
     joined: send(host.hello).then(() => hasHistory),
     problem: () => disconnected ?? failure,
     stop() {
       isStopped = true
       unfollow()
       readBack?.resolve(true)
-      for (const { done } of queue) done?.('The engine is closed.')
-      queue = []
+      for (const { done } of queue.splice(0)) done?.('The engine is closed.')
     },
   }
 }
 
 /** Returns undefined for a message of another release. */
 function batchIn(bytes: Uint8Array): Batch | undefined {
-  try {
-    const batch = byteReader(bytes, 0, bytes.length).value() as Batch | null
-    return Array.isArray(batch?.notices) ? batch : undefined
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined
-    throw error
-  }
+  const batch = ifReadable(() => decodeValue(bytes)) as Batch | null | undefined
+  return Array.isArray(batch?.notices) ? batch : undefined
 }
+
+export function encodeValue(value: unknown): Uint8Array {
+  const writer = byteWriter()
+  writer.value(value as Json)
+  return writer.copy()
+}
+
+export const decodeValue = (bytes: Uint8Array): unknown => byteReader(bytes, 0, bytes.length).value()

@@ -6,8 +6,8 @@
  */
 
 import { createHmac, type ECDH, timingSafeEqual } from 'node:crypto'
-import { StorageError } from '../../store/adapter'
 import type { Clock } from '../../store/platform'
+import { storageFailure } from '../errors'
 import { type Signal, signal, within } from '../waiting'
 import type { Notice, Notices } from './notices'
 import type { Profile } from './profile'
@@ -15,16 +15,16 @@ import type { Profile } from './profile'
 export interface Process {
   readonly id: string
   /** Undefined until it has answered. */
-  profile: Profile | undefined
-  address: string | undefined
+  profile?: Profile | undefined
+  address?: string | undefined
   isClosing: boolean
   /** True after it has left or timed out, until its next message. */
   isDead: boolean
   /** Resolves at its next message, or when it is declared dead. */
-  next: Signal<true> | undefined
+  next?: Signal<true> | undefined
   /** The ping that it has not answered yet. */
-  asked: Promise<void> | undefined
-  secret: Buffer | undefined
+  asked?: Promise<void> | undefined
+  secret?: Buffer | undefined
 }
 
 export interface Processes {
@@ -61,8 +61,8 @@ export function processes(notices: () => Notices, clock: Clock, keys: ECDH): Pro
     if (known !== undefined) return known
     const dead = [...all.values()].filter(({ isDead }) => isDead)
     for (const old of dead.slice(0, -deadMax)) all.delete(old.id)
-    const nothing = { profile: undefined, address: undefined, next: undefined, asked: undefined, secret: undefined }
-    const process: Process = { id, isClosing: false, isDead: false, ...nothing }
+
+    const process: Process = { id, isClosing: false, isDead: false }
     all.set(id, process)
     return process
   }
@@ -102,7 +102,7 @@ export function processes(notices: () => Notices, clock: Clock, keys: ECDH): Pro
       for (let tick = 0; tick < ticks; tick++) if (await within(clock, tickMs, next.promise)) return !process.isDead
       const problem = notices().problem()
       process.asked = undefined
-      if (problem !== undefined) throw new StorageError('failed', `rooms: the engine is down. ${problem}`)
+      if (problem !== undefined) throw storageFailure(`rooms: the engine is down. ${problem}`)
       setDead(process, true)
       return false
     },

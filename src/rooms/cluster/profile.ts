@@ -1,8 +1,7 @@
 /** Profile. */
 
-import { createHash } from 'node:crypto'
 import type { Plan } from '../../store/plan'
-import { versionsOf } from '../../store/versions'
+import { schemaHash } from '../feeds/content'
 import type { RoomServerOptions } from '../options'
 
 export interface Profile {
@@ -23,9 +22,9 @@ export function profileOf(options: RoomServerOptions, plan: Plan, startedMs: num
   const runs = Object.entries(actions?.byName ?? {}).map(([name, { run }]) => [`${name}()`, run])
   const texts = [...(rules?.byField ?? []), ...runs].map(([name, code]) => `${name} ${code}`).sort()
   const fed = Object.entries(feeds).map(([name, { fields }]) => `${name} ${fields}`)
-  const content = JSON.stringify([versionsOf(plan).description, texts, fed.sort(), version])
+
   const guard = texts.length > 0 ? 2 : authorize || onOpen || onChange || fed.length > 0 ? 1 : 0
-  return { startedMs, guard, code: createHash('sha256').update(content).digest('base64url'), publicKey }
+  return { startedMs, guard, code: schemaHash(plan, texts, fed.sort(), version), publicKey }
 }
 
 /**

@@ -1,10 +1,10 @@
 /** Checks an engine when a server starts. */
 
 import nodeCluster from 'node:cluster'
-import { StorageError } from '../../store/adapter'
 import type { RelayEngine } from '../../store/engine-adapter'
 import { features } from '../../store/features'
 import { logWarning } from '../../store/platform'
+import { storageFailure } from '../errors'
 import type { RoomServerOptions } from '../options'
 
 export interface StartedEngine {
@@ -38,12 +38,10 @@ export async function startEngine(
   const outcome = await inspector?.check({ deadlineMs: checkMs })
   if (outcome?.kind === 'failed') {
     await engine.close()
-    throw new StorageError('failed', `rooms: ${label} cannot be used. ${outcome.reason}`)
+    throw storageFailure(`rooms: ${label} cannot be used. ${outcome.reason}`)
   }
   if (outcome?.kind === 'unknown')
-    onError(
-      new StorageError('failed', `rooms: ${label} cannot be reached, so this server is not ready. ${outcome.reason}`),
-    )
+    onError(storageFailure(`rooms: ${label} cannot be reached, so this server is not ready. ${outcome.reason}`))
   else for (const warning of outcome?.value ?? []) logWarning(`Meldkit: ${label} is not safe for rooms. ${warning}`)
   if (observer !== undefined) await features.observer.load()
   const observed = observer && features.observer.get().observedOptions({ observer, engine: { relay: engine } }, onError)

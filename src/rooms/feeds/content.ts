@@ -1,16 +1,18 @@
 /** The saved content of a room: the values of its fields, and the rows that differ between two versions of it. */
 
-import { champGet, emptyChamp } from '../../core/collections/champ'
+import { createHash } from 'node:crypto'
+import { champGet } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
-import { orderedMap } from '../../core/collections/ordered-map'
-import { confirmedOf } from '../../node/outbox/context'
+import { byClass, confirmedOf } from '../../node/outbox/context'
 import type { Schema } from '../../schema/schema'
 import type { RecordChange } from '../../store/adapter'
 import type { StoreContext } from '../../store/context'
 import { openWithParts } from '../../store/open'
 import { storedName } from '../../store/persistence/own-name'
 import type { Field, LocalField } from '../../store/plan'
+import { type Plan, shownFields } from '../../store/plan'
+import { versionsOf } from '../../store/versions'
 import { behindView } from '../../types/champ-view'
 import { fieldView } from '../../types/contract'
 import { looksSame } from '../../types/looks-same'
@@ -33,8 +35,7 @@ export interface Content {
 export function contentOf(context: StoreContext): Content {
   const state = context.state()
   return {
-    eventual: confirmedOf(state, 'eventual').state,
-    causal: confirmedOf(state, 'causal').state,
+    ...byClass(of => confirmedOf(state, of).state),
     strong: strongCopiesOf(context),
     quorum: quorumCopiesOf(context),
   }
@@ -47,8 +48,7 @@ export function contentAfter(context: StoreContext, before: Content, changes: re
     return (isWritten && context.state()[of].disk.writing?.state) || before[of]
   }
   return {
-    eventual: stateOf('eventual'),
-    causal: stateOf('causal'),
+    ...byClass(stateOf),
     strong: strongCopiesAfter(before.strong, changes),
     quorum: quorumCopiesAfter(context, before.quorum, changes),
   }
@@ -79,6 +79,15 @@ export async function openCopy(schema: Schema, { records: given, exported }: Loa
     await store.close()
   }
 }
+
+export const savedFields = (plan: Plan): readonly Field[] =>
+  shownFields(plan.fields).filter(({ datum }) => datum.guarantee !== 'weak')
+
+/** Hashes a schema together with some JSON values. */
+export const schemaHash = (plan: Plan, ...more: unknown[]): string =>
+  createHash('sha256')
+    .update(JSON.stringify([versionsOf(plan).description, ...more]))
+    .digest('base64url')
 
 const isLocal = (field: Field): field is LocalField => 'of' in field
 
@@ -112,20 +121,16 @@ export function rowIn(view: unknown, key: Scalar): unknown {
  */
 export function changedKeys(context: StoreContext, field: Field, before: Content, after: Content): readonly Scalar[] {
   if (isUnchanged(context, field, before, after)) return []
-  if (isLocal(field) && !isKeyed(fieldValue(context, field, emptyContent(context)))) return [wholeKey]
+  if (isLocal(field)) {
+    const type = context.plan[field.of]
+    if (!isKeyed(fieldView(type, type.bottom, field.at))) return [wholeKey]
+  }
   const [old, now] = [fieldValue(context, field, before), fieldValue(context, field, after)]
   const [a, b] = [old, now].map(view => (isKeyed(view) ? behindView(view) : undefined))
   const keys = new Set<Scalar>(a && a.show === b?.show ? [] : [...keysIn(old), ...keysIn(now)])
   if (a && a.show === b?.show) eachDifference(a.map, b.map, key => keys.add(key))
   return [...keys].filter(key => !looksSame(rowIn(old, key), rowIn(now, key)))
 }
-
-const emptyContent = ({ plan }: StoreContext): Content => ({
-  eventual: plan.eventual.bottom,
-  causal: plan.causal.bottom,
-  strong: orderedMap(),
-  quorum: emptyChamp(),
-})
 
 function isUnchanged({ plan }: StoreContext, field: Field, before: Content, after: Content): boolean {
   if (field.datum.guarantee === 'quorum')

@@ -1,12 +1,14 @@
 /** Delivers the saved changes of one room to one feed: one call at a time, in order, and again after a failure. */
 
-import { invariant, show } from '../../core/base/error'
+import { show } from '../../core/base/error'
 import type { Scalar } from '../../core/collections/key'
 import type { RecordChange } from '../../store/adapter'
 import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
 import type { Clock } from '../../store/platform'
+import { checkArgument } from '../errors'
 import type { Lanes } from '../hooks'
+import { retryPauseMs } from '../waiting'
 import { type Content, changedKeys, fieldValue, keysIn, rowIn } from './content'
 import type { Feed } from './feed'
 import type { Journal, RowKeys } from './journal'
@@ -47,16 +49,15 @@ export interface Delivery {
   readonly stop: () => void
 }
 
-const [retryMsMin, retryMsMax] = [250, 10_000]
-
 export const laneOf = (room: string, { name }: NamedFeed): string => `${room} feed ${name}`
 
 /** Resolves to the position that a feed has stored. */
 export async function positionIn({ name, feed }: NamedFeed, room: string): Promise<string | undefined> {
   const position = (await feed.position(room)) ?? undefined
-  invariant(position === undefined || typeof position === 'string', 'argument', () => {
-    return `rooms: position of the feed ${name} must return the string that apply has stored, got ${show(position)}.`
-  })
+  checkArgument(
+    position === undefined || typeof position === 'string',
+    () => `position of the feed ${name} must return the string that apply has stored, got ${show(position)}.`,
+  )
   return position
 }
 
@@ -70,7 +71,7 @@ export function delivery(host: DeliveryHost, named: NamedFeed, journal: Journal,
   let at: { readonly position: string | undefined; readonly number: number | undefined } | undefined
   let running: Promise<void> | undefined
   let cancelRetry: (() => void) | undefined
-  let retryMs = retryMsMin
+  let failures = 0
   let isStopped = false
 
   /**
@@ -110,7 +111,7 @@ export function delivery(host: DeliveryHost, named: NamedFeed, journal: Journal,
       const rows = rowsOf(content, keys)
       await named.feed.apply({ room, from: at.position, to: position, isWhole: !keys, isDeleted: false, rows })
       at = { position, number }
-      retryMs = retryMsMin
+      failures = 0
     }
   }
 
@@ -118,8 +119,7 @@ export function delivery(host: DeliveryHost, named: NamedFeed, journal: Journal,
     at = undefined
     if (isStopped) return
     host.onError(error)
-    cancelRetry = clock.after(retryMs, () => void run(), false)
-    retryMs = Math.min(2 * retryMs, retryMsMax)
+    cancelRetry = clock.after(retryPauseMs(failures++), () => void run(), false)
   }
 
   function run(): Promise<void> {

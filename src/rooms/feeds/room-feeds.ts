@@ -1,19 +1,19 @@
 /** The feeds of a room: it follows each write to the storage, and adds their journals to it. */
 
-import { createHash, randomBytes } from 'node:crypto'
-import { invariant, show } from '../../core/base/error'
+import { randomBytes } from 'node:crypto'
+import { show } from '../../core/base/error'
 import type { Schema } from '../../schema/schema'
 import type { RecordChange } from '../../store/adapter'
 import type { StoreContext } from '../../store/context'
-import { type Plan, shownFields } from '../../store/plan'
+import type { Plan } from '../../store/plan'
 import type { Clock } from '../../store/platform'
-import { versionsOf } from '../../store/versions'
+import { checkArgument } from '../errors'
 import type { Lanes } from '../hooks'
 import type { RoomServerOptions } from '../options'
 import type { Registration } from '../registration'
 import type { RoomDisk } from '../room-disk'
 import type { RoomSession } from '../saved-storage'
-import { type Content, contentAfter, contentOf, openCopy } from './content'
+import { type Content, contentAfter, contentOf, openCopy, savedFields, schemaHash } from './content'
 import { type Delivery, delivery, laneOf, type NamedFeed, positionIn } from './delivery'
 import { feedPrefix, openJournal } from './journal'
 
@@ -39,25 +39,23 @@ export interface RoomFeeds {
 
 /** @throws InvariantError `argument` */
 export function namedFeeds({ feeds = {} }: RoomServerOptions, plan: Plan): readonly NamedFeed[] {
-  const known = shownFields(plan.fields).filter(({ datum }) => datum.guarantee !== 'weak')
+  const known = savedFields(plan)
   return Object.entries(feeds).map(([name, feed]) => {
     const isValid =
       Array.isArray(feed?.fields) && typeof feed.position === 'function' && typeof feed.apply === 'function'
-    invariant(isValid && /^[\w-]{1,64}$/.test(name), 'argument', () => {
-      return `rooms: the feed ${show(name)} needs fields, position and apply, and a name of letters, digits, "_" and "-".`
-    })
+    checkArgument(
+      isValid && /^[\w-]{1,64}$/.test(name),
+      () => `the feed ${show(name)} needs fields, position and apply, and a name of letters, digits, "_" and "-".`,
+    )
     const labels: readonly string[] = feed.fields
     for (const label of labels)
-      invariant(
+      checkArgument(
         known.some(field => field.label === label),
-        'argument',
-        () => {
-          return `rooms: the feed ${name} cannot copy ${show(label)}. It accepts ${known.map(field => field.label).join(', ')}.`
-        },
+        () => `the feed ${name} cannot copy ${show(label)}. It accepts ${known.map(field => field.label).join(', ')}.`,
       )
     const fields = known.filter(({ label }) => labels.includes(label))
-    const content = JSON.stringify([versionsOf(plan).description, [...labels].sort()])
-    return { name, feed, fields, shape: createHash('sha256').update(content).digest('base64url').slice(0, 12) }
+
+    return { name, feed, fields, shape: schemaHash(plan, [...labels].sort()).slice(0, 12) }
   })
 }
 
@@ -68,7 +66,6 @@ const newLife = (): string => randomBytes(6).toString('base64url')
 
 /** Call it before the store has changed anything. */
 export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context: StoreContext): RoomFeeds {
-  const { clock, lanes } = host
   /** The content after the last write that has started. */
   let content: Content
   let deliveries: readonly Delivery[] = []
@@ -90,9 +87,10 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
     return saved
   }
 
-  function start(records: RoomSession['records'], first: Content, isTrusted: boolean): void {
+  function start({ records, damaged }: RoomSession, reader: StoreContext, first: Content): void {
+    const isTrusted = damaged.length + reader.state().damaged.length === 0
     const isOwn = (key: string): boolean => host.all.some(({ name }) => key.startsWith(`${feedPrefix}${name}/`))
-    const shared = { room, context, clock, lanes, save, onError: (error: unknown) => host.onError(error, room) }
+    const shared = { ...host, room, context, save, onError: (error: unknown) => host.onError(error, room) }
     content = first
     foreign = [...records.keys()]
       .filter(key => key.startsWith(feedPrefix) && !isOwn(key))
@@ -103,8 +101,7 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
   }
 
   const isBehind = (): boolean => deliveries.some(each => each.isBehind())
-  const { records, damaged } = disk.session
-  start(records, contentOf(context), damaged.length + context.state().damaged.length === 0)
+  start(disk.session, context, contentOf(context))
   return {
     isBehind,
     async write(changes) {
@@ -119,10 +116,10 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
       await (prepared.length === 0 ? disk.write(all) : writeDue(all))
       for (const each of prepared) each.saved()
     },
-    async restart({ records, damaged }) {
+    async restart(session) {
       for (const each of deliveries) each.stop()
-      const copy = await openCopy(host.schema, { records: new Map(records) })
-      start(records, copy.content, damaged.length + copy.context.state().damaged.length === 0)
+      const copy = await openCopy(host.schema, { records: new Map(session.records) })
+      start(session, copy.context, copy.content)
     },
     async settle() {
       await Promise.all(deliveries.map(each => each.settle()))

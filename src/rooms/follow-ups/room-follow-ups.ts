@@ -15,7 +15,7 @@ import type { RecordChange } from '../../store/adapter'
 import type { OpenStore } from '../../store/open-store'
 import type { Registration } from '../registration'
 import type { RoomDisk } from '../room-disk'
-import { sleep } from '../waiting'
+import { retryPauseMs, sleep } from '../waiting'
 
 /** The answer of a room. `done` must be called; with true, the room may forget the result. */
 export interface Delivered {
@@ -43,7 +43,6 @@ export interface RoomFollowUps {
   readonly stop: () => void
 }
 
-const [retryMsMin, retryMsMax] = [250, 10_000]
 /** `settle` does not wait longer for a storage. */
 const settleMs = 30_000
 
@@ -68,7 +67,7 @@ export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk,
     const own = instance
     const isCurrent = (): boolean => own === context.currentNode() && !context.isClosed
     untried++
-    for (let retryMs = retryMsMin; ; retryMs = Math.min(2 * retryMs, retryMsMax)) {
+    for (let failures = 0; ; failures++) {
       const delivered = await host.deliver(followUp).catch(error => void (host.isClosing() || context.onError(error)))
       const result = isCurrent() ? delivered?.result : undefined
       if (delivered !== undefined && result !== undefined) {
@@ -76,9 +75,9 @@ export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk,
         const request: ActionsRequest = { kind: 'answered', operation, result }
         own.shell.request(request)
       } else delivered?.done(false)
-      if (retryMs === retryMsMin && --untried === 0) context.changed()
+      if (failures === 0 && --untried === 0) context.changed()
       if (result !== undefined) return
-      await sleep(clock, retryMs)
+      await sleep(clock, retryPauseMs(failures))
       if (!isCurrent()) return
     }
   }
@@ -107,7 +106,7 @@ export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk,
 
   function isSettled(): boolean {
     const { followUps, staged, answered, waiting } = actionsNow()
-    const isDue = answered.size > 0 || (followUps.scheduled?.atMs ?? Number.POSITIVE_INFINITY) <= clock.wallMs()
+    const isDue = answered.size > 0 || (followUps.scheduled?.atMs ?? Infinity) <= clock.wallMs()
     const isBusy = staged !== undefined || ((isDue || waiting.size > 0) && pauseOf(context.state()) === undefined)
     return !isBusy && untried === 0 && followUps.outgoing === seen
   }

@@ -21,6 +21,9 @@ const hooks = ['exists', 'authorize', 'credentials', 'load', 'save', 'onOpen', '
 
 type Hook = (...args: unknown[]) => unknown
 
+const mapProperties = <Given>(given: Given, map: (name: string, value: unknown) => unknown): Given =>
+  Object.fromEntries(Object.entries(given as object).map(([name, value]) => [name, map(name, value)])) as Given
+
 export function hookCalls(): HookCalls {
   const running = new Set<{ readonly name: string }>()
 
@@ -38,9 +41,8 @@ export function hookCalls(): HookCalls {
 
   /** An instance of a class cannot be copied, so it is not tracked. */
   function methods<Given>(name: string, given: Given): Given {
-    if (typeof given !== 'object' || given === null || !isPlainObject(given)) return given
-    const entries = Object.entries(given).map(([key, each]) => [key, followed(`${name}.${key}`, each, given)])
-    return Object.fromEntries(entries)
+    if (!isPlainObject(given)) return given
+    return mapProperties(given, (key, each) => followed(`${name}.${key}`, each, given as object))
   }
 
   /** A `memoryStorage` takes no time, unless the test holds its writes on purpose. */
@@ -54,14 +56,12 @@ export function hookCalls(): HookCalls {
   function option(name: string, given: unknown): unknown {
     if (name === 'storage')
       return typeof given === 'function' ? (room: string) => storage(given(room)) : storage(given as Storage)
-    if (name === 'feeds' && given)
-      return Object.fromEntries(Object.entries(given).map(([key, feed]) => [key, methods(`feeds.${key}`, feed)]))
+    if (name === 'feeds' && given) return mapProperties(given, (key, feed) => methods(`feeds.${key}`, feed))
     return hooks.includes(name) ? followed(name, given) : given
   }
 
   return {
-    follow: options =>
-      Object.fromEntries(Object.entries(options).map(([name, given]) => [name, option(name, given)])) as never,
+    follow: options => mapProperties(options, option),
     async idle() {
       const sinceMs = realMs()
       for (await realTurn(); running.size > 0; await realTurn()) {

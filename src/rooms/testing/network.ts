@@ -7,6 +7,7 @@ import type { Connection, Transport, TransportHost } from '../../store/adapter'
 import type { Entrance } from '../entrance'
 import { checkRoomName } from '../names'
 import { type Lobby, type Visit, visit } from '../visit'
+import { ignore } from '../waiting'
 import type { Time } from './time'
 
 /** The clients of one server, which may restart. */
@@ -52,7 +53,7 @@ export function testNetwork({ clock, touch }: Time): Network {
 
   function start(transport: Transport, host: TransportHost, room: string, headers: IncomingHttpHeaders) {
     let open: { readonly route: Route; readonly close: (reason: string) => void } | undefined
-    let cancelRetry = (): void => {}
+    let cancelRetry = ignore
     let [failures, isFinal] = [0, false]
 
     function retry(isEnded: boolean): void {
