@@ -109,23 +109,27 @@ class LocalRoom implements Room, Transport, DiskOwner {
   draining: Promise<void> | undefined = undefined
   feeds: RoomFeeds | undefined = undefined
   followUps: RoomFollowUps | undefined = undefined
-  private host: TransportHost | undefined = undefined
-  private readonly disk: RoomDisk
-  private uncount: () => void = ignore
+  #host: TransportHost | undefined
+  readonly #disk: RoomDisk
+  #uncount: () => void = ignore
+  readonly #kind: RoomKind
+  readonly #name: string
 
   constructor(
-    private readonly kind: RoomKind,
-    private readonly name: string,
+    kind: RoomKind,
+    name: string,
     readonly identity: string,
     storage: Storage,
     session: RoomSession,
     readonly evict: () => void,
   ) {
-    this.disk = new RoomDisk(storage, session, this)
+    this.#kind = kind
+    this.#name = name
+    this.#disk = new RoomDisk(storage, session, this)
   }
 
   async open(): Promise<void> {
-    const [kind, name, disk] = [this.kind, this.name, this.disk]
+    const [kind, name, disk] = [this.#kind, this.#name, this.#disk]
     const { onOpen, onChange, feeds, followUps, inMemorySinceMs: sinceMs } = kind
     const { session } = disk
     const onError = (error: unknown): void => kind.onError(error, name)
@@ -144,7 +148,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
     try {
       if (sinceMs !== undefined && context.plan.agreed.length > 0)
         (context as StoreContext).take<RecoveryRequest>({ kind: 'inMemory', sinceMs })
-      this.uncount = kind.budget.follow(context, () => this.shed())
+      this.#uncount = kind.budget.follow(context, () => this.#shed())
       if (feeds && (feeds.all.length > 0 || hasFeedRecords(session.records)))
         this.feeds = roomFeeds(feeds, name, disk, context)
       if (followUps) this.followUps = roomFollowUps(followUps, name, disk, context)
@@ -159,19 +163,19 @@ class LocalRoom implements Room, Transport, DiskOwner {
       kind.watch?.(this.opened)
       await onOpen?.(event)
     } catch (error) {
-      await this.closeStore()
+      await this.#closeStore()
       throw error
     }
   }
 
   async start(host: TransportHost): Promise<() => Promise<void>> {
-    this.host = host
+    this.#host = host
     return stopped
   }
 
   async connect(connection: Admitted): Promise<ConnectionHandlers | undefined> {
     if (this.draining === undefined || connection.isServer)
-      return this.isGone() ? undefined : this.host?.connected(connection)
+      return this.isGone() ? undefined : this.#host?.connected(connection)
     await this.draining
     this.evict()
     return undefined
@@ -192,7 +196,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
 
   write(changes: readonly RecordChange[]): Promise<void> {
     this.followUps?.beforeWrite(changes)
-    return (this.feeds ?? this.disk).write(changes)
+    return (this.feeds ?? this.#disk).write(changes)
   }
 
   async reopened(session: RoomSession): Promise<void> {
@@ -203,23 +207,23 @@ class LocalRoom implements Room, Transport, DiskOwner {
     const { supervisor } = this.opened.context
     // After a conflict with another process, the store opens its storage again at once.
     for (let attempt = 1; ; attempt++) {
-      await this.rush(() => saved(supervisor.instance))
+      await this.#rush(() => saved(supervisor.instance))
       const isSaved = supervisor.storage().kind === 'open' && supervisor.instance.disk.isIdle()
       if (isSaved || attempt === saveAttempts || this.isGone()) return isSaved
-      await sleep(this.kind.clock, reopenMs)
+      await sleep(this.#kind.clock, reopenMs)
     }
   }
 
   async read(): Promise<Loaded> {
     const { shell, disk } = this.opened.context.currentNode()
     // A busy room is never idle, so wait for two writes only: the running one and the next cover all earlier changes.
-    await this.rush(async () => {
+    await this.#rush(async () => {
       for (const _ of [1, 2]) {
         shell.write()
         await disk.writing
       }
     })
-    return this.disk.read()
+    return this.#disk.read()
   }
 
   settle(): Promise<unknown> {
@@ -228,14 +232,14 @@ class LocalRoom implements Room, Transport, DiskOwner {
       if (this.followUps) await this.followUps.settle()
       await this.feeds?.settle()
     }
-    return Promise.all([this.kind.lanes.idle(this.name), this.rush(work)])
+    return Promise.all([this.#kind.lanes.idle(this.#name), this.#rush(work)])
   }
 
   drain(): Promise<void> {
-    const { clock, closeMs } = this.kind
+    const { clock, closeMs } = this.#kind
     // Hooks may change the room, and feeds deliver only what is saved.
     const work = async (): Promise<void> => {
-      await Promise.all([this.save(), this.kind.lanes.idle(this.name)])
+      await Promise.all([this.save(), this.#kind.lanes.idle(this.#name)])
       while (!(await this.save()) && !this.isGone());
       await this.settle()
     }
@@ -244,28 +248,28 @@ class LocalRoom implements Room, Transport, DiskOwner {
   }
 
   async close(): Promise<void> {
-    const { lanes, onClose, onError } = this.kind
-    const event = { room: this.name, store: this.opened.store as Store<unknown> }
-    await this.closeStore()
+    const { lanes, onClose, onError } = this.#kind
+    const event = { room: this.#name, store: this.opened.store as Store<unknown> }
+    await this.#closeStore()
     if (onClose !== undefined)
-      lanes.run(`${this.name} close`, () => onClose(event)).catch(error => onError(error, this.name))
+      lanes.run(`${this.#name} close`, () => onClose(event)).catch(error => onError(error, this.#name))
   }
 
-  private async closeStore(): Promise<void> {
-    await this.rush(() => this.opened.store.close())
+  async #closeStore(): Promise<void> {
+    await this.#rush(() => this.opened.store.close())
     this.feeds?.stop()
     this.followUps?.stop()
-    this.uncount()
+    this.#uncount()
   }
 
-  private rush(work: () => Promise<void>): Promise<void> {
-    return this.disk.session.rush?.(work) ?? work()
+  #rush(work: () => Promise<void>): Promise<void> {
+    return this.#disk.session.rush?.(work) ?? work()
   }
 
-  private shed(): void {
+  #shed(): void {
     for (const { connection } of this.holdings()) {
       if (connection.isServer) continue
-      this.kind.refused(this.name, outOfMemory, 'memory')
+      this.#kind.refused(this.#name, outOfMemory, 'memory')
       connection.close(outOfMemory, 'refused')
     }
   }

@@ -78,57 +78,63 @@ function buckets({ messages = Infinity, bytes = Infinity }: RateLimit, clock: Cl
 
 /** Passes on the frames of one connection at the rate of its buckets. */
 export class Throttle {
-  private readonly frames = new Queue<Uint8Array>()
+  readonly #frames = new Queue<Uint8Array>()
   /**
    * The number of buckets that the first frame has passed. The room is charged only after the user, so one user cannot
    * exhaust its rate.
    */
-  private passed = 0
-  private cancel: (() => void) | undefined = undefined
-  private isWanted = true
-  private readonly setReading: Connection['setReading']
+  #passed = 0
+  #cancel: (() => void) | undefined
+  #isWanted = true
+  readonly #setReading: Connection['setReading']
+  readonly #buckets: readonly Bucket[]
+  readonly #host: { readonly clock: Clock; readonly counts: { throttled: number } }
+  readonly #deliver: (frame: Uint8Array) => void
 
   constructor(
     connection: Connection,
-    private readonly buckets: readonly Bucket[],
-    private readonly host: { readonly clock: Clock; readonly counts: { throttled: number } },
-    private readonly deliver: (frame: Uint8Array) => void,
+    buckets: readonly Bucket[],
+    host: { readonly clock: Clock; readonly counts: { throttled: number } },
+    deliver: (frame: Uint8Array) => void,
   ) {
-    this.setReading = connection.setReading
+    this.#buckets = buckets
+    this.#host = host
+    this.#deliver = deliver
+    this.#setReading = connection.setReading
     // The store pauses a connection too.
     const setReading = (isReading: boolean): void => {
-      this.isWanted = isReading
-      this.setReading?.(isReading && this.cancel === undefined)
+      this.#isWanted = isReading
+      this.#setReading?.(isReading && this.#cancel === undefined)
     }
     Object.assign(connection, { setReading })
   }
 
   push(frame: Uint8Array): void {
-    this.frames.push(frame)
-    if (this.cancel === undefined) this.run()
+    this.#frames.push(frame)
+    if (this.#cancel === undefined) this.#run()
   }
 
   stop(): void {
-    this.cancel?.()
-    this.frames.clear()
+    this.#cancel?.()
+    this.#frames.clear()
   }
 
-  private run(): void {
-    const wasWaiting = this.cancel !== undefined
-    for (let frame = this.frames.first(); frame !== undefined; frame = this.frames.first()) {
-      while (this.passed < this.buckets.length) {
-        const waitMs = (this.buckets[this.passed++] as Bucket)(frame.length)
+  #run(): void {
+    const wasWaiting = this.#cancel !== undefined
+    for (let frame = this.#frames.first(); frame !== undefined; frame = this.#frames.first()) {
+      while (this.#passed < this.#buckets.length) {
+        const waitMs = (this.#buckets[this.#passed++] as Bucket)(frame.length)
         if (waitMs <= 0) continue
-        this.cancel = this.host.clock.after(Math.ceil(waitMs), () => this.run(), false)
-        this.host.counts.throttled++
-        this.setReading?.(false)
+        this.#cancel = this.#host.clock.after(Math.ceil(waitMs), () => this.#run(), false)
+        this.#host.counts.throttled++
+        this.#setReading?.(false)
         return
       }
-      this.passed = 0
-      this.frames.shift()
-      this.deliver(frame)
+      this.#passed = 0
+      this.#frames.shift()
+      this.#deliver(frame)
     }
-    this.cancel = undefined
-    if (wasWaiting) this.setReading?.(this.isWanted)
+    this.#cancel = undefined
+    if (wasWaiting) this.#setReading?.(this.#isWanted)
   }
 }

@@ -118,84 +118,85 @@ class Entry<Room extends Closable> implements Held<Room> {
   /** Undefined until it is open. */
   room = undefined as unknown as Room
   closing: Promise<void> | undefined = undefined
-  private opening: Promise<void> | undefined
-  private users = 0
+  #opening: Promise<void> | undefined
+  #users = 0
   /** Cancels the idle timer. Its identity also distinguishes one idle period from the next. */
-  private cancelIdle: (() => void) | undefined = undefined
-  private isHurried = false
+  #cancelIdle: (() => void) | undefined
+  #isHurried = false
+  readonly #name: string
+  readonly #entries: Map<string, Entry<Room>>
+  readonly #options: RegistryOptions<Room>
 
-  constructor(
-    private readonly name: string,
-    private readonly entries: Map<string, Entry<Room>>,
-    private readonly options: RegistryOptions<Room>,
-    opener: Opener,
-  ) {
+  constructor(name: string, entries: Map<string, Entry<Room>>, options: RegistryOptions<Room>, opener: Opener) {
+    this.#name = name
+    this.#entries = entries
+    this.#options = options
     entries.set(name, this)
-    this.opening = this.open(opener)
+    this.#opening = this.#open(opener)
   }
 
   /** Resolves to false if the room was evicted while it opened. */
   async hold(): Promise<boolean> {
-    this.users++
-    this.stopIdling()
-    await this.opening
+    this.#users++
+    this.#stopIdling()
+    await this.#opening
     return this.closing === undefined
   }
 
   release(isDone = false): void {
-    if (--this.users === 0 && this.closing === undefined) this.idle(isDone ? 0 : this.options.idleMs)
+    if (--this.#users === 0 && this.closing === undefined) this.#idle(isDone ? 0 : this.#options.idleMs)
   }
 
   hurry(): void {
-    if (this.cancelIdle === undefined || this.isHurried) return
-    this.stopIdling()
-    this.isHurried = true
-    this.idle(0)
+    if (this.#cancelIdle === undefined || this.#isHurried) return
+    this.#stopIdling()
+    this.#isHurried = true
+    this.#idle(0)
   }
 
   async retire(): Promise<void> {
-    await this.opening?.catch(ignore)
+    await this.#opening?.catch(ignore)
     if (this.closing === undefined) await this.room?.drain?.()
     await this.evict()
   }
 
   evict(): Promise<void> {
-    this.stopIdling()
-    this.closing ??= this.close()
+    this.#stopIdling()
+    this.closing ??= this.#close()
     return this.closing
   }
 
-  private async open(opener: Opener): Promise<void> {
+  async #open(opener: Opener): Promise<void> {
     try {
-      this.room = await this.options.open(this.name, () => void this.evict(), opener)
-      this.opening = undefined
+      this.room = await this.#options.open(this.#name, () => void this.evict(), opener)
+      this.#opening = undefined
     } catch (error) {
-      this.entries.delete(this.name)
+      this.#entries.delete(this.#name)
       throw error
     }
   }
 
-  private async close(): Promise<void> {
-    await this.opening?.catch(ignore)
+  async #close(): Promise<void> {
+    await this.#opening?.catch(ignore)
     await this.room?.close()
-    if (this.entries.get(this.name) === this) this.entries.delete(this.name)
+    if (this.#entries.get(this.#name) === this) this.#entries.delete(this.#name)
   }
 
-  private idle(ms: number): void {
+  #idle(ms: number): void {
     const closeIfUnused = async (): Promise<void> => {
       const isSaved = await this.room.save()
       if (isSaved) await this.room.settle?.()
-      if (this.cancelIdle !== cancel) return
+      if (this.#cancelIdle !== cancel) return
       if (isSaved) await this.evict()
-      else this.idle(Math.max(ms, retryMs))
+      else this.#idle(Math.max(ms, retryMs))
     }
-    const cancel = this.options.clock.after(ms, () => void closeIfUnused(), false)
-    this.cancelIdle = cancel
+    const cancel = this.#options.clock.after(ms, () => void closeIfUnused(), false)
+    this.#cancelIdle = cancel
   }
 
-  private stopIdling(): void {
-    this.cancelIdle?.()
-    this.cancelIdle = undefined
-    this.isHurried = false
+  #stopIdling(): void {
+    this.#cancelIdle?.()
+    this.#cancelIdle = undefined
+    this.#isHurried = false
   }
 }

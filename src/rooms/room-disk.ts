@@ -23,29 +23,33 @@ export interface DiskOwner {
 
 export class RoomDisk implements Storage {
   readonly label: string
-  private isFirst = true
+  #isFirst = true
   /** The tail of the queued steps. Undefined if there are none, so that a write starts at once. */
-  private tail: Promise<void> | undefined = undefined
-  private held: Signal | undefined = undefined
+  #tail: Promise<void> | undefined
+  #held: Signal | undefined
+  readonly #storage: Storage
+  readonly #owner: DiskOwner
 
   /** @param session is open already, and is the one that the store gets first. */
   constructor(
-    private readonly storage: Storage,
+    storage: Storage,
     public session: RoomSession,
-    private readonly owner: DiskOwner,
+    owner: DiskOwner,
   ) {
+    this.#storage = storage
+    this.#owner = owner
     this.label = storage.label
   }
 
   async open(): Promise<StorageSession> {
-    if (!this.isFirst) await this.reopen()
-    this.isFirst = false
+    if (!this.#isFirst) await this.#reopen()
+    this.#isFirst = false
     const { records, damaged } = this.session
     return {
       records,
       damaged,
-      write: changes => this.owner.write(changes),
-      hurry: () => void this.whenIdle(() => this.session.hurry?.()),
+      write: changes => this.#owner.write(changes),
+      hurry: () => void this.#whenIdle(() => this.session.hurry?.()),
       close: () => this.close(),
     }
   }
@@ -53,39 +57,39 @@ export class RoomDisk implements Storage {
   write(changes: readonly RecordChange[]): Promise<void> {
     const start = (): Promise<void> => this.session.write(changes)
     // The next step does not wait for the write to end, since `save` joins the writes of two seconds.
-    return this.tail ? this.enqueue(() => [start()]).then(([written]) => written) : start()
+    return this.#tail ? this.#enqueue(() => [start()]).then(([written]) => written) : start()
   }
 
   /** Delays the next writes until `ready` resolves, or the storage closes. */
   hold(ready: Promise<void>): void {
-    this.held ??= signal()
-    const held = this.held
-    void this.enqueue(() => Promise.race([ready, held.promise]))
+    this.#held ??= signal()
+    const held = this.#held
+    void this.#enqueue(() => Promise.race([ready, held.promise]))
   }
 
   /** Resolves to a copy of the records. A storage that reads them only when it opens is reopened between two writes. */
   async read(): Promise<Loaded> {
-    return this.enqueue(async () => {
+    return this.#enqueue(async () => {
       if (this.session.isLive !== true) {
         // It fails after a failed write, or if another connection has written. The store must then read the storage
         // itself.
         await this.session.write([{ key: trialKey, value: undefined }])
         await this.session.close()
-        this.session = await openSession(this.storage)
+        this.session = await openSession(this.#storage)
       }
       return recordsIn(this.session, this.label)
     })
   }
 
   close(): Promise<void> {
-    this.held?.resolve()
-    this.held = undefined
-    return this.whenIdle(() => this.session.close())
+    this.#held?.resolve()
+    this.#held = undefined
+    return this.#whenIdle(() => this.session.close())
   }
 
-  private async reopen(): Promise<void> {
-    const owner = this.owner
-    const session = await openSession(this.storage)
+  async #reopen(): Promise<void> {
+    const owner = this.#owner
+    const session = await openSession(this.#storage)
     try {
       if ((identityIn(session.records) ?? owner.identity) !== owner.identity) {
         owner.evict()
@@ -100,16 +104,16 @@ export class RoomDisk implements Storage {
   }
 
   /** Runs a step after the queued ones, or synchronously if there are none. */
-  private whenIdle<T>(step: () => T): T | Promise<Awaited<T>> {
-    return this.tail ? (this.enqueue(step) as Promise<Awaited<T>>) : step()
+  #whenIdle<T>(step: () => T): T | Promise<Awaited<T>> {
+    return this.#tail ? (this.#enqueue(step) as Promise<Awaited<T>>) : step()
   }
 
-  private enqueue<T>(step: () => T | Promise<T>): Promise<T> {
-    const result = Promise.resolve(this.tail).then(step)
+  #enqueue<T>(step: () => T | Promise<T>): Promise<T> {
+    const result = Promise.resolve(this.#tail).then(step)
     const tail: Promise<void> = result.then(ignore, ignore).then(() => {
-      if (this.tail === tail) this.tail = undefined
+      if (this.#tail === tail) this.#tail = undefined
     })
-    this.tail = tail
+    this.#tail = tail
     return result
   }
 }

@@ -116,33 +116,37 @@ interface Batch {
 }
 
 class SavedRecords extends KeptRecords {
-  private next: Batch | undefined = undefined
-  private last: Promise<void> | undefined = undefined
-  private rushing = 0
-  private isClosed = false
+  #next: Batch | undefined
+  #last: Promise<void> | undefined
+  #rushing = 0
+  #isClosed = false
   /** Set once another process has saved the room. The store then opens its storage again, and merges the two. */
-  private conflict: StorageError | undefined = undefined
+  #conflict: StorageError | undefined
+  readonly #room: string
+  readonly #saving: Saving
 
   constructor(
     records: Records,
-    private readonly room: string,
-    private readonly saving: Saving,
+    room: string,
+    saving: Saving,
     public exported: Uint8Array | undefined,
   ) {
     super(records)
+    this.#room = room
+    this.#saving = saving
   }
 
   override write(changes: readonly RecordChange[]): Promise<void> {
-    if (this.conflict !== undefined) return Promise.reject(this.conflict)
+    if (this.#conflict !== undefined) return Promise.reject(this.#conflict)
     const isNeeded = !changes.every(change => change.key === trialKey || isOnlyBallot(this.records, change))
     applyChanges(this.records, changes)
     // A save before the import would replace the export by an empty room.
-    if (!isNeeded || this.exported !== undefined) return this.last ?? Promise.resolve()
-    this.next ??= this.newBatch()
-    if (this.rushing > 0 || changes.some(({ key }) => isUrgent(key))) this.hurry()
+    if (!isNeeded || this.exported !== undefined) return this.#last ?? Promise.resolve()
+    this.#next ??= this.#newBatch()
+    if (this.#rushing > 0 || changes.some(({ key }) => isUrgent(key))) this.hurry()
     // Each save has all records, so the schema is never missing. A new room's first changes must not wait for a save of
     // their own.
-    return changes.every(({ key }) => key.startsWith('schema/')) ? Promise.resolve() : this.next.saved
+    return changes.every(({ key }) => key.startsWith('schema/')) ? Promise.resolve() : this.#next.saved
   }
 
   imported(): void {
@@ -150,49 +154,49 @@ class SavedRecords extends KeptRecords {
   }
 
   hurry(): void {
-    this.next?.start()
+    this.#next?.start()
   }
 
   async rush(work: () => Promise<void>): Promise<void> {
-    this.rushing++
+    this.#rushing++
     this.hurry()
-    await work().finally(() => this.rushing--)
+    await work().finally(() => this.#rushing--)
   }
 
   /** Waits for a running save, which could otherwise overwrite those of the reopened room. */
   override async close(): Promise<void> {
-    this.isClosed = true
+    this.#isClosed = true
     this.hurry()
-    await this.last
+    await this.#last
   }
 
-  private newBatch(): Batch {
+  #newBatch(): Batch {
     const due = signal()
-    const cancel = this.saving.clock.after(this.saving.afterMs, due.resolve, true)
+    const cancel = this.#saving.clock.after(this.#saving.afterMs, due.resolve, true)
     const start = (): void => {
       cancel()
       due.resolve()
     }
-    const saved = Promise.all([due.promise, this.last]).then(() => this.save())
-    this.last = saved.catch(ignore)
+    const saved = Promise.all([due.promise, this.#last]).then(() => this.#save())
+    this.#last = saved.catch(ignore)
     return { saved, start }
   }
 
-  private async save(): Promise<void> {
-    const { save, clock, onError } = this.saving
+  async #save(): Promise<void> {
+    const { save, clock, onError } = this.#saving
     const [revision, identity] = [revisionIn(this.records) + 1, identityIn(this.records)]
-    this.next = undefined
-    for (let failures = 0; !this.isClosed && !this.conflict; failures++) {
+    this.#next = undefined
+    for (let failures = 0; !this.#isClosed && !this.#conflict; failures++) {
       try {
-        return await saveOnce(save, this.room, this.records, revision)
+        return await saveOnce(save, this.#room, this.records, revision)
       } catch (error) {
-        const stored = await this.saving.reload?.(this.room).catch(ignore)
+        const stored = await this.#saving.reload?.(this.#room).catch(ignore)
         if (stored && (revisionIn(stored) >= revision || (identityIn(stored) ?? identity) !== identity))
-          this.conflict = storageFailure(`rooms: another process has saved the room ${show(this.room)}.`)
-        else onError(error, this.room)
+          this.#conflict = storageFailure(`rooms: another process has saved the room ${show(this.#room)}.`)
+        else onError(error, this.#room)
       }
-      if (!this.conflict) await sleep(clock, retryPauseMs(failures))
+      if (!this.#conflict) await sleep(clock, retryPauseMs(failures))
     }
-    throw this.conflict ?? storageFailure(`The room ${show(this.room)} was closed before save succeeded.`)
+    throw this.#conflict ?? storageFailure(`The room ${show(this.#room)} was closed before save succeeded.`)
   }
 }

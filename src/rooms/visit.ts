@@ -59,201 +59,207 @@ const attemptsMax = 3
 const dayMs = 86_400_000
 
 class RoomVisit implements Visit {
-  private stranger: Stranger | undefined = undefined
-  private held: Held<Room> | undefined = undefined
-  private handlers: ConnectionHandlers | undefined = undefined
+  #stranger: Stranger | undefined
+  #held: Held<Room> | undefined
+  #handlers: ConnectionHandlers | undefined
   /** Resolves to whether the room exists. Undefined once the hello has come. */
-  private lookup: Promise<boolean> | undefined = undefined
+  #lookup: Promise<boolean> | undefined
   /** Ends the timer of the handshake, or later that of the expiry. */
-  private cancelTimer: (() => void) | undefined = undefined
-  private throttle: Throttle | undefined = undefined
-  private isOver = false
+  #cancelTimer: (() => void) | undefined
+  #throttle: Throttle | undefined
+  #isOver = false
+  readonly #lobby: Lobby
+  readonly #connection: Connection
+  readonly #room: string
+  #ticket: Ticket | undefined
 
-  constructor(
-    private readonly lobby: Lobby,
-    private readonly connection: Connection,
-    private readonly room: string,
-    private ticket: Ticket | undefined,
-  ) {
+  constructor(lobby: Lobby, connection: Connection, room: string, ticket: Ticket | undefined) {
+    this.#lobby = lobby
+    this.#connection = connection
+    this.#room = room
+    this.#ticket = ticket
     const { clock, limits, strangers, visits } = lobby
-    this.cancelTimer = clock.after(
+    this.#cancelTimer = clock.after(
       limits.handshakeMs,
-      () => this.end(`no handshake within ${limits.handshakeMs} ms`),
+      () => this.#end(`no handshake within ${limits.handshakeMs} ms`),
       false,
     )
     if (ticket !== undefined) {
-      this.lookup = Promise.resolve(true)
+      this.#lookup = Promise.resolve(true)
       return
     }
     visits.add(this)
-    this.stranger = strangers.enter(reason => this.end(reason), true)
-    if (this.stranger === undefined) this.end('too many connections are waiting for authorization')
-    else this.lookup = this.findRoom()
+    this.#stranger = strangers.enter(reason => this.#end(reason), true)
+    if (this.#stranger === undefined) this.#end('too many connections are waiting for authorization')
+    else this.#lookup = this.#findRoom()
   }
 
   frame(frame: Uint8Array): void {
-    if (this.isOver) return
-    if (this.handlers === undefined) this.first(frame)
-    else if (this.throttle === undefined) this.deliver(frame)
-    else this.throttle.push(frame)
+    if (this.#isOver) return
+    if (this.#handlers === undefined) this.#first(frame)
+    else if (this.#throttle === undefined) this.#deliver(frame)
+    else this.#throttle.push(frame)
   }
 
   closed(reason: string, code?: CloseCode): void {
-    if (this.isOver) return
-    this.isOver = true
-    this.lobby.visits.delete(this)
-    this.stranger?.gone()
-    this.cancelTimer?.()
-    this.throttle?.stop()
-    this.handlers?.closed(reason, code)
-    this.held?.release()
+    if (this.#isOver) return
+    this.#isOver = true
+    this.#lobby.visits.delete(this)
+    this.#stranger?.gone()
+    this.#cancelTimer?.()
+    this.#throttle?.stop()
+    this.#handlers?.closed(reason, code)
+    this.#held?.release()
   }
 
   isAccepted(): boolean {
-    return this.ticket !== undefined
+    return this.#ticket !== undefined
   }
 
-  reauthorize({ room = this.room, user }: ClientFilter): void {
+  reauthorize({ room = this.#room, user }: ClientFilter): void {
     // A running `authorize` may have read the old permissions, so its connection ends too.
-    const isUser = user === undefined || this.ticket === undefined || matchesUser(this.ticket.permissions.user, user)
-    if (room === this.room && isUser) this.end('permissions have changed')
+    const isUser = user === undefined || this.#ticket === undefined || matchesUser(this.#ticket.permissions.user, user)
+    if (room === this.#room && isUser) this.#end('permissions have changed')
   }
 
   /**
    * A room that drains accepts nothing more, so that its last save has everything. The client sends the rest to the
    * next owner.
    */
-  private deliver(frame: Uint8Array): void {
-    if (this.held?.room.draining !== undefined && !this.ticket?.isServer) return
-    this.handlers?.frame(frame)
-    this.lobby.received(frame.length)
+  #deliver(frame: Uint8Array): void {
+    if (this.#held?.room.draining !== undefined && !this.#ticket?.isServer) return
+    this.#handlers?.frame(frame)
+    this.#lobby.received(frame.length)
   }
 
-  private first(frame: Uint8Array): void {
-    const lookup = this.lookup
+  #first(frame: Uint8Array): void {
+    const lookup = this.#lookup
     const problem =
-      lookup === undefined ? 'data was sent before the handshake finished' : this.stranger?.sent(frame.length)
-    this.lookup = undefined
-    if (problem !== undefined) this.end(problem)
-    else this.enter(frame, lookup as Promise<boolean>).catch(error => this.fail(error, 'the room cannot be opened'))
+      lookup === undefined ? 'data was sent before the handshake finished' : this.#stranger?.sent(frame.length)
+    this.#lookup = undefined
+    if (problem !== undefined) this.#end(problem)
+    else this.#enter(frame, lookup as Promise<boolean>).catch(error => this.#fail(error, 'the room cannot be opened'))
   }
 
-  private async findRoom(): Promise<boolean> {
+  async #findRoom(): Promise<boolean> {
     try {
-      if (await this.lobby.exists(this.room)) return true
-      this.refuse('there is no such room', 'unknown', 'final')
+      if (await this.#lobby.exists(this.#room)) return true
+      this.#refuse('there is no such room', 'unknown', 'final')
     } catch (error) {
-      this.fail(error, 'the room cannot be looked up')
+      this.#fail(error, 'the room cannot be looked up')
     }
     return false
   }
 
-  private async enter(frame: Uint8Array, lookup: Promise<boolean>): Promise<void> {
-    const hello = this.helloIn(frame)
+  async #enter(frame: Uint8Array, lookup: Promise<boolean>): Promise<void> {
+    const hello = this.#helloIn(frame)
     if (hello === undefined || !(await lookup)) return
-    this.ticket ??= await this.authorize(hello)
-    if (this.ticket === undefined || this.isOver) return
-    if (hello.room !== undefined && roomNameIn(hello.room) !== this.room)
-      return this.refuse(otherRoom(hello.room, this.room), 'invalid', 'final')
-    const { permissions, untilMs, isServer = false } = this.ticket
-    if (!isServer && this.lobby.budget.isExhausted()) return this.refuse(outOfMemory, 'memory')
-    this.stranger?.gone()
-    this.stranger = undefined
-    this.cancelTimer?.()
-    this.expireAt(untilMs)
-    const admitted = Object.assign(this.connection, { storeName: hello.store, permissions, isServer, info: noInfo })
-    for (let attempt = 0; attempt < attemptsMax && !this.isOver; attempt++) {
-      if (this.lobby.isClosing && !isServer) return this.end(closing)
-      await this.connect(admitted, hello.room)
-      if (this.handlers === undefined) continue
-      if (!isServer) this.limit(permissions.user)
+    this.#ticket ??= await this.#authorize(hello)
+    if (this.#ticket === undefined || this.#isOver) return
+    if (hello.room !== undefined && roomNameIn(hello.room) !== this.#room)
+      return this.#refuse(otherRoom(hello.room, this.#room), 'invalid', 'final')
+    const { permissions, untilMs, isServer = false } = this.#ticket
+    if (!isServer && this.#lobby.budget.isExhausted()) return this.#refuse(outOfMemory, 'memory')
+    this.#stranger?.gone()
+    this.#stranger = undefined
+    this.#cancelTimer?.()
+    this.#expireAt(untilMs)
+    const admitted = Object.assign(this.#connection, { storeName: hello.store, permissions, isServer, info: noInfo })
+    for (let attempt = 0; attempt < attemptsMax && !this.#isOver; attempt++) {
+      if (this.#lobby.isClosing && !isServer) return this.#end(closing)
+      await this.#connect(admitted, hello.room)
+      if (this.#handlers === undefined) continue
+      if (!isServer) this.#limit(permissions.user)
       return this.frame(frame)
     }
-    this.end('the process that owns the room does not respond')
+    this.#end('the process that owns the room does not respond')
   }
 
   /** Keeps the room only if it takes the connection. @param identity the room and generation of the client's data. */
-  private async connect(connection: Admitted, identity: string | undefined): Promise<void> {
-    const held = await this.lobby.registry.hold(this.room, { isClient: !connection.isServer, identity })
+  async #connect(connection: Admitted, identity: string | undefined): Promise<void> {
+    const held = await this.#lobby.registry.hold(this.#room, { isClient: !connection.isServer, identity })
     const { room } = held
     try {
       if (identity !== undefined && identity !== (room.identity ?? identity))
-        this.refuse('the room was deleted', 'deleted', 'final')
-      else if (room.lacksMemory && !connection.isServer) this.refuse(outOfMemory, 'memory')
-      const handlers = this.isOver ? undefined : await room.connect(connection)
-      if (this.isOver) handlers?.closed('the connection was lost', 'ended')
-      else this.handlers = handlers
+        this.#refuse('the room was deleted', 'deleted', 'final')
+      else if (room.lacksMemory && !connection.isServer) this.#refuse(outOfMemory, 'memory')
+      const handlers = this.#isOver ? undefined : await room.connect(connection)
+      if (this.#isOver) handlers?.closed('the connection was lost', 'ended')
+      else this.#handlers = handlers
     } finally {
-      if (this.handlers !== undefined) this.held = held
+      if (this.#handlers !== undefined) this.#held = held
       else if (room.isGone()) void held.evict()
       else held.release()
     }
   }
 
   /** The process that has authorized a client limits its user, and the owner limits the room. */
-  private limit(user: unknown): void {
-    const lobby = this.lobby
+  #limit(user: unknown): void {
+    const lobby = this.#lobby
     const ofUser = lobby.visits.has(this) ? lobby.limiter.user(user) : undefined
-    const buckets = [ofUser, this.held?.room.opened && lobby.limiter.room(this.room)].filter(each => each !== undefined)
-    if (buckets.length > 0) this.throttle = new Throttle(this.connection, buckets, lobby, frame => this.deliver(frame))
+    const buckets = [ofUser, this.#held?.room.opened && lobby.limiter.room(this.#room)].filter(
+      each => each !== undefined,
+    )
+    if (buckets.length > 0)
+      this.#throttle = new Throttle(this.#connection, buckets, lobby, frame => this.#deliver(frame))
   }
 
-  private helloIn(frame: Uint8Array): RoomHello | undefined {
+  #helloIn(frame: Uint8Array): RoomHello | undefined {
     try {
-      const received = new FrameReader(this.lobby.limits).take(frame)
+      const received = new FrameReader(this.#lobby.limits).take(frame)
       if (received?.kind !== 'hello') throw new DecodeError('malformed', 1, 'hello as the first frame', received?.kind)
       const hello = decodeHello(received.body, protocol)
       // A client that names its document must not be merged into another.
-      if (hello.store === 'meldkit' || hello.store === this.room) return hello
-      this.refuse('the store option must be the room name, or omitted', 'invalid', 'final')
+      if (hello.store === 'meldkit' || hello.store === this.#room) return hello
+      this.#refuse('the store option must be the room name, or omitted', 'invalid', 'final')
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
-      this.refuse(`input was refused: ${error.message}`, 'invalid')
+      this.#refuse(`input was refused: ${error.message}`, 'invalid')
     }
     return undefined
   }
 
-  private async authorize({ name, credentials }: Hello): Promise<Ticket | undefined> {
-    const { headers, address } = this.connection.info as { headers: IncomingHttpHeaders; address: string }
-    const answer = await this.lobby
-      .admit({ room: this.room, name, credentials, headers, address })
+  async #authorize({ name, credentials }: Hello): Promise<Ticket | undefined> {
+    const { headers, address } = this.#connection.info as { headers: IncomingHttpHeaders; address: string }
+    const answer = await this.#lobby
+      .admit({ room: this.#room, name, credentials, headers, address })
       .catch((error): Refusal => {
-        this.lobby.onError(error, this.room)
+        this.#lobby.onError(error, this.#room)
         return { refuse: 'not authorized' }
       })
-    if (isRefusal(answer)) this.refuse(answer.refuse, 'unauthorized', answer.retry === false ? 'final' : 'refused')
-    else if ((answer.untilMs ?? Infinity) <= this.lobby.clock.wallMs()) this.refuse(expired, 'unauthorized')
+    if (isRefusal(answer)) this.#refuse(answer.refuse, 'unauthorized', answer.retry === false ? 'final' : 'refused')
+    else if ((answer.untilMs ?? Infinity) <= this.#lobby.clock.wallMs()) this.#refuse(expired, 'unauthorized')
     else return answer
     return undefined
   }
 
-  private expireAt(untilMs: number | undefined): void {
-    const { clock } = this.lobby
-    this.cancelTimer = undefined
+  #expireAt(untilMs: number | undefined): void {
+    const { clock } = this.#lobby
+    this.#cancelTimer = undefined
     if (untilMs === undefined) return
     const leftMs = untilMs - clock.wallMs()
-    if (leftMs <= 0) this.end(expired)
-    else this.cancelTimer = clock.after(Math.min(leftMs, dayMs), () => this.expireAt(untilMs), false)
+    if (leftMs <= 0) this.#end(expired)
+    else this.#cancelTimer = clock.after(Math.min(leftMs, dayMs), () => this.#expireAt(untilMs), false)
   }
 
-  private refuse(reason: string, cause: RefusalCause, code: CloseCode = 'refused'): void {
-    if (!this.isOver) this.lobby.refused(this.room, reason, cause)
-    this.end(reason, code)
+  #refuse(reason: string, cause: RefusalCause, code: CloseCode = 'refused'): void {
+    if (!this.#isOver) this.#lobby.refused(this.#room, reason, cause)
+    this.#end(reason, code)
   }
 
   /** The client learns nothing about the error, and tries again. */
-  private fail(error: unknown, reason: string): void {
-    if (this.lobby.isClosing) this.end(closing)
+  #fail(error: unknown, reason: string): void {
+    if (this.#lobby.isClosing) this.#end(closing)
     else {
-      this.lobby.onError(error, this.room)
-      this.lobby.counts.refusals.failed++
+      this.#lobby.onError(error, this.#room)
+      this.#lobby.counts.refusals.failed++
     }
-    this.end(reason, 'refused')
+    this.#end(reason, 'refused')
   }
 
-  private end(reason: string, code: CloseCode = 'ended'): void {
-    if (this.isOver) return
-    this.connection.close(reason, code)
+  #end(reason: string, code: CloseCode = 'ended'): void {
+    if (this.#isOver) return
+    this.#connection.close(reason, code)
     this.closed(reason, code)
   }
 }
