@@ -8,9 +8,9 @@ import { postgresRelay, postgresStrong } from 'meldkit/engine/postgres'
 import { redisCache, redisRelay, redisStrong } from 'meldkit/engine/redis'
 import type { RelayListener } from 'meldkit/store'
 import { afterEach, expect, test, vi } from 'vitest'
-import { answers } from '../../src/adapters/engine/answers'
 import type { Session } from '../../src/adapters/engine/postgres-session'
 import { notificationsOf, wake } from '../../src/adapters/engine/postgres-wake'
+import { pendingRequests } from '../../src/adapters/engine/requests'
 import { heldTimers } from '../support/timers'
 
 const listener: RelayListener = { message() {}, gap() {}, connected() {} }
@@ -109,7 +109,7 @@ test('PostgreSQL is not looked at any more, and gets its connections back', asyn
 
 test('an answer that came leaves no timer', async () => {
   const timers = heldTimers(ms => ms === 30_001)
-  expect(await answers().within(30_001, async () => 7)).toBe(7)
+  expect(await pendingRequests(() => {}).within(30_001, async () => 7)).toBe(7)
   expect(timers.count()).toBe(0)
   timers.end()
 })

@@ -8,7 +8,7 @@ import * as client from 'etcd3'
 import { invariant } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
-import { answers } from './answers'
+import { asRead, closedReason, countdown, lateReason, messageOf, pendingRequests, uncertain } from './requests'
 
 /** Connection options of `etcd`. */
 export interface EtcdOptions {
@@ -35,7 +35,6 @@ export interface EtcdClient {
   readonly watchClient: client.WatchClient
 }
 export type EtcdResponse = client.ITxnResponse
-export type EtcdWatchResponse = client.IWatchResponse
 
 /** Sends a request to one server, which must answer by `options.deadline`. */
 type Ask<T> = (server: EtcdClient, options: { readonly deadline: number }) => Promise<T>
@@ -52,7 +51,7 @@ export interface EtcdCluster {
   readonly turn: () => void
   readonly pause: (ms: number) => Promise<void>
   readonly isClosed: () => boolean
-  readonly close: () => void
+  readonly close: () => Promise<void>
 }
 
 /** How often all servers are tried when none can be reached, and the first pause between two rounds. */
@@ -135,18 +134,19 @@ export function etcdCluster(options: EtcdOptions): EtcdCluster {
     return 'etcd: hosts cannot contain a user and a password. Pass them as auth: { username, password }.'
   })
   const servers = hosts.map(host => etcdServer(host, options))
-  const { within, pause, isClosed, close } = answers()
+  const { within, pause, isClosed, close } = pendingRequests(() => {
+    for (const each of servers) each.close()
+  })
   let asked = 0
   const server = () => servers[asked % servers.length] as (typeof servers)[number]
 
   async function call<T>(ask: Ask<T>, { deadlineMs }: EngineDeadline, isRead: boolean): Promise<EngineOutcome<T>> {
-    const endMs = performance.now() + deadlineMs
-    const leftMs = () => endMs - performance.now()
+    const leftMs = countdown(deadlineMs)
     // Logins and reads get half of the remaining time, so that a hung server leaves time to try another.
     const shareMs = () => (servers.length > 1 ? Math.max(leftMs() / 2, Math.min(leftMs(), 50)) : leftMs())
-    let reason = 'The deadline passed before the request was sent.'
+    let reason = lateReason
     for (let tried = 1; ; tried++) {
-      if (isClosed()) return failed('The engine is closed.')
+      if (isClosed()) return failed(closedReason)
       if (leftMs() <= (tried > 1 ? retryMsMin : 0) || tried > roundsMax * servers.length) return failed(reason)
       const [now, chosen] = [asked, server()]
       let isSent = false
@@ -162,7 +162,7 @@ export function etcdCluster(options: EtcdOptions): EtcdCluster {
         if (auth && staleToken.test(text)) continue
         if (isRefusal(error) || (isRead && isFull(text))) return failed(text)
         if (asked === now) asked++
-        if (isSent && !isRead && !isUnsent(error)) return { kind: 'unknown', reason: text }
+        if (isSent && !isRead && !isUnsent(error)) return uncertain(text)
       }
       const round = Math.floor(tried / servers.length)
       if (tried % servers.length === 0) await pause(Math.min(pauseMs * 2 ** round, leftMs()))
@@ -170,20 +170,13 @@ export function etcdCluster(options: EtcdOptions): EtcdCluster {
   }
 
   return {
-    async read(ask, deadline) {
-      const outcome = await call(ask, deadline, true)
-      return outcome.kind === 'unknown' ? failed(outcome.reason) : outcome
-    },
+    read: (ask, deadline) => call(ask, deadline, true).then(asRead),
     write: (ask, deadline) => call(ask, deadline, false),
     server,
     turn: () => void asked++,
     pause,
     isClosed,
-    close() {
-      if (isClosed()) return
-      close()
-      for (const each of servers) each.close()
-    },
+    close,
   }
 }
 
@@ -218,4 +211,4 @@ function isUnsent(error: unknown): boolean {
   return error instanceof client.ClientClosedError || texts.some(text => reasonOf(error).includes(text))
 }
 
-const reasonOf = (error: unknown): string => `etcd: ${error instanceof Error ? error.message : String(error)}`
+const reasonOf = (error: unknown): string => `etcd: ${messageOf(error)}`

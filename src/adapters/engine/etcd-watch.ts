@@ -6,7 +6,8 @@
  * compacted, and a silent connection may be dead.
  */
 import type { EngineEntry } from '../../store/engine-adapter'
-import type { EtcdCluster, EtcdWatchResponse } from './etcd-cluster'
+import type { EtcdCluster } from './etcd-cluster'
+import { absent } from './requests'
 
 /** The keys at one revision of the cluster. */
 export interface EtcdState {
@@ -34,56 +35,74 @@ export async function watchEtcd(
   let seen = 0
   let isOver = false
   let wake = () => {}
-  let stream: { readonly isOpen: () => boolean; readonly cancel: () => void } | undefined
+  /** Cancels the last event stream. */
+  let cancel = () => {}
+  /** Identifies the open event stream; undefined while there is none. */
+  let open: object | undefined
+  const isActive = () => !isOver && !cluster.isClosed()
 
   /** Reports an entry and returns true, unless it is already known. */
   function tell(entry: EngineEntry, upTo: number): boolean {
     const before = known.get(entry.key)
-    if (isOver || cluster.isClosed() || (before !== undefined && upTo <= before.upTo)) return false
+    if (!isActive() || (before && upTo <= before.upTo)) return false
     known.set(entry.key, { upTo, revision: entry.revision })
     if (before?.revision === entry.revision) return false
     changed(entry)
     return true
   }
 
-  function hear({ events }: EtcdWatchResponse): void {
-    for (const { type, kv } of events) {
-      const isPut = type === 'Put'
-      const revision = Number(kv.mod_revision)
-      const value = isPut ? new Uint8Array(kv.value) : undefined
-      tell({ key: kv.key.toString(), value, revision: isPut ? `${revision}` : '0' }, revision)
+  /** Subscribes to the events of the keys, starting at the revision `from`. */
+  async function subscribe(from: number): Promise<void> {
+    const stream = await cluster.server().watchClient.watch()
+    const end = () => {
+      if (open !== stream) return
+      open = undefined
+      wake()
     }
+    cancel = () => {
+      open = undefined
+      stream.cancel()
+    }
+    stream.on('error', end)
+    stream.on('end', end)
+    stream.on('data', ({ canceled, events }) => {
+      // The server has compacted that revision, or is shutting down.
+      if (canceled) end()
+      if (open !== stream) return
+      for (const { type, kv } of events)
+        tell(entryOf(kv.key.toString(), type === 'Put' ? kv : undefined), Number(kv.mod_revision))
+    })
+    for (const key of keys) stream.write({ create_request: { key: Buffer.from(key), start_revision: from } })
+    open = stream
   }
 
   async function look(): Promise<void> {
     const state = await read()
-    if (isOver || cluster.isClosed()) return
-    if (state === undefined) {
-      stream?.cancel()
-      return
-    }
+    if (!isActive()) return
+    if (state === undefined) return cancel()
     // After a restore from a backup, revisions go backwards.
     if (state.revision < seen) for (const [key, { revision }] of known) known.set(key, { upTo: 0, revision })
     seen = state.revision
     const isBehind = state.entries.map(entry => tell(entry, state.revision)).includes(true)
-    if (stream?.isOpen() && !isBehind) return
+    if (open && !isBehind) return
     // An open stream that lags is replaced too, since another server may be faster.
-    if (stream?.isOpen()) cluster.turn()
-    stream?.cancel()
-    stream = await openStream(cluster, keys, state.revision + 1, { hear, ended: () => wake() })
+    if (open) cluster.turn()
+    cancel()
+    // After a failure no stream is open, so the loop retries.
+    await subscribe(state.revision + 1).catch(() => {})
   }
 
   async function goOn(): Promise<void> {
-    while (!isOver && !cluster.isClosed()) {
+    while (isActive()) {
       await new Promise<void>(resolve => {
         wake = resolve
-        void cluster.pause(stream?.isOpen() ? trustedMs : failureMs).then(resolve)
+        void cluster.pause(open ? trustedMs : failureMs).then(resolve)
       })
       // Avoids a busy loop when streams break immediately.
-      if (!stream?.isOpen()) await cluster.pause(failureMs)
+      if (!open) await cluster.pause(failureMs)
       await look()
     }
-    stream?.cancel()
+    cancel()
   }
 
   const before = await read()
@@ -92,43 +111,12 @@ export async function watchEtcd(
   void goOn()
   return () => {
     isOver = true
-    stream?.cancel()
+    cancel()
     wake()
   }
 }
 
-interface StreamListener {
-  readonly hear: (response: EtcdWatchResponse) => void
-  readonly ended: () => void
-}
-
-/** Subscribes to the events of the keys, starting at the revision `from`. */
-async function openStream(cluster: EtcdCluster, keys: readonly string[], from: number, listener: StreamListener) {
-  let isOpen = true
-  const end = () => {
-    if (!isOpen) return
-    isOpen = false
-    listener.ended()
-  }
-  try {
-    const stream = await cluster.server().watchClient.watch()
-    stream.on('error', end)
-    stream.on('end', end)
-    stream.on('data', response => {
-      // The server has compacted that revision, or is shutting down.
-      if (response.canceled) end()
-      else if (isOpen) listener.hear(response)
-    })
-    for (const key of keys) stream.write({ create_request: { key: Buffer.from(key), start_revision: from } })
-    return {
-      isOpen: () => isOpen,
-      cancel() {
-        isOpen = false
-        stream.cancel()
-      },
-    }
-  } catch {
-    end()
-    return undefined
-  }
+/** Converts etcd's record of a key, which is undefined if the key does not exist. */
+export function entryOf(key: string, found: { value: Buffer; mod_revision: string } | undefined): EngineEntry {
+  return { key, value: found && new Uint8Array(found.value), revision: found?.mod_revision ?? absent }
 }

@@ -9,9 +9,7 @@ import { Client, Server, Utils } from 'memjs'
 import { InvariantError, show } from '../../core/base/error'
 import { publicAddress } from '../../core/base/public-address'
 
-export interface MemcachedServerOptions {
-  /** For example `127.0.0.1:11211`. */
-  readonly address: string
+interface Login {
   readonly username?: string | undefined
   readonly password?: string | undefined
 }
@@ -64,7 +62,7 @@ function parseAddress(address: string) {
  *
  * @throws InvariantError `argument` when the address cannot be read.
  */
-export function memcachedServer({ address, username, password }: MemcachedServerOptions): MemcachedServer {
+export function memcachedServer(address: string, { username, password }: Login): MemcachedServer {
   // Like memjs, accept several servers separated by commas.
   const places = address.split(',').map(parseAddress)
   let client: Client | undefined

@@ -8,8 +8,8 @@ import { InvariantError, show } from '../../core/base/error'
 import { publicAddress } from '../../core/base/public-address'
 import { placement, replicasOf } from '../../quorum/systems/placement'
 import type { CacheEngine } from '../../store/engine-adapter'
-import { answers } from './answers'
 import { type MemcachedServer, memcachedServer } from './memcached-server'
+import { countdown, pendingRequests } from './requests'
 
 /** Connection options of `memcached`. */
 export interface MemcachedOptions {
@@ -46,7 +46,7 @@ const restMs = 200
  *
  * @see docs/engines/memcached.md
  */
-export function memcached({ servers: addresses, username, password }: MemcachedOptions): CacheEngine {
+export function memcached({ servers: addresses, ...login }: MemcachedOptions): CacheEngine {
   const shown = addresses.map(publicAddress)
   if (addresses.length === 0 || new Set(addresses).size < addresses.length) {
     const message = `memcached: expected a list of distinct servers, such as ["127.0.0.1:11211"], got ${show(shown)}.`
@@ -54,9 +54,11 @@ export function memcached({ servers: addresses, username, password }: MemcachedO
   }
   const places = placement({ members: addresses.map(id => ({ id })), replicas: 1 })
   const servers = new Map(
-    addresses.map(address => [address, { server: memcachedServer({ address, username, password }), restsUntilMs: 0 }]),
+    addresses.map(address => [address, { server: memcachedServer(address, login), restsUntilMs: 0 }]),
   )
-  const { within, isClosed, close } = answers()
+  const { within, isClosed, close } = pendingRequests(() => {
+    for (const { server } of servers.values()) server.drop()
+  })
 
   /** Calls the key's server. After a failure, this and the next calls resolve to undefined without waiting. */
   async function ask<T>(
@@ -83,18 +85,15 @@ export function memcached({ servers: addresses, username, password }: MemcachedO
     async update(key, change, expireMs, { deadlineMs }) {
       // memcached's clock ticks once a second, so a value could expire up to a second early.
       const expireS = Math.min(Math.ceil(expireMs / 1000) + 1, expireSMax)
-      const endMs = performance.now() + deadlineMs
+      const leftMs = countdown(deadlineMs)
       await ask(key, deadlineMs, async server => {
-        for (let isDone = false; !isDone && performance.now() < endMs; ) {
+        for (let isDone = false; !isDone && leftMs() > 0; ) {
           const before = await server.get(key)
           const value = change(before?.value)
           isDone = value.length > valueBytesMax || (await server.store(key, value, expireS, before))
         }
       })
     },
-    async close() {
-      close()
-      for (const { server } of servers.values()) server.drop()
-    },
+    close,
   }
 }

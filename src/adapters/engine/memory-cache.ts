@@ -1,60 +1,45 @@
 /** The in-memory cache engine. */
 import type { CacheEngine } from '../../store/engine-adapter'
 import { type Net, wayOver } from './memory-connection'
+import { callAll, valueIfOk } from './requests'
 
-interface Slot {
+export type CacheListener = (key: string, value: Uint8Array) => void
+
+export interface Slot {
   readonly value: Uint8Array
   readonly untilMs: number
 }
 
-/** The expiring values that all cache clients share. */
-export interface CacheServer {
-  readonly slots: Map<string, Slot>
-  readonly listeners: Set<(key: string, value: Uint8Array) => void>
-}
+const cachedBytesMax = 1024 * 1024
 
-const valueBytesMax = 1024 * 1024
-
-export function cacheClient({ slots, listeners }: CacheServer, net: Net, label: string): CacheEngine {
-  const way = wayOver(net)
-  const ends = new Set<() => void>()
-  const now = (key: string): Uint8Array | undefined => {
+/** `slots` and `listeners` belong to the server, so all clients share them. */
+export function cacheClient(slots: Map<string, Slot>, listeners: Set<CacheListener>, net: Net): CacheEngine {
+  const { read, write, subscribe, close } = wayOver(net)
+  const copyAt = (key: string): Uint8Array | undefined => {
     const slot = slots.get(key)
-    if (slot === undefined || slot.untilMs > performance.now()) return slot?.value
+    if (slot === undefined || slot.untilMs > performance.now()) return slot?.value.slice()
     slots.delete(key)
     return undefined
   }
   return {
     capability: 'cache',
-    label,
-    valueBytesMax,
-    async get(key, deadline) {
-      const outcome = await way.read(() => now(key)?.slice(), deadline)
-      return outcome.kind === 'ok' ? outcome.value : undefined
-    },
+    label: 'memory',
+    valueBytesMax: cachedBytesMax,
+    get: (key, deadline) => read(() => copyAt(key), deadline).then(valueIfOk),
     async update(key, change, expireMs, deadline) {
-      await way.write(() => {
-        const value = change(now(key)?.slice()).slice()
-        if (value.length > valueBytesMax) return
+      await write(() => {
+        const value = change(copyAt(key)).slice()
+        if (value.length > cachedBytesMax) return
         slots.set(key, { value, untilMs: performance.now() + expireMs })
-        for (const told of [...listeners]) told(key, value)
+        callAll(listeners, key, value)
       }, deadline)
     },
     async listen(keys, changed) {
-      const told = (key: string, value: Uint8Array) => {
-        if (!keys.includes(key)) return
-        setTimeout(() => {
-          if (way.isOpen() && listeners.has(told) && net.state === 'whole') changed(key, value.slice())
-        }, net.delayMs / 2)
-      }
-      const end = () => void listeners.delete(told)
-      listeners.add(told)
-      ends.add(end)
+      const { isUp, end } = subscribe([listeners], (key, value) => {
+        if (keys.includes(key) && isUp()) changed(key, value.slice())
+      })
       return end
     },
-    async close() {
-      way.close()
-      for (const end of ends) end()
-    },
+    close,
   }
 }

@@ -5,7 +5,8 @@
  * arrives, and a lost response.
  */
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
-import type { EngineDeadline, EngineOutcome, EngineUnknown } from '../../store/engine-adapter'
+import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
+import { asRead, brokenReason, callAll, closedReason, lateReason, pendingRequests, sleep, uncertain } from './requests'
 
 /** While the network is `stalled`, requests arrive but responses do not. */
 export type WayState = 'whole' | 'cut' | 'stalled'
@@ -24,58 +25,66 @@ export interface Way {
   readonly read: <T>(run: () => T, deadline: EngineDeadline) => Promise<Ok<T> | Failed>
   /** Runs a request with side effects. */
   readonly write: <T>(run: () => T, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
-  readonly isOpen: () => boolean
-  readonly close: () => void
+  /** Calls `listener` half a round trip after each event of the sources, until it ends or the connection closes. */
+  readonly subscribe: <Args extends unknown[]>(
+    sources: readonly Set<(...args: Args) => void>[],
+    listener: (...args: Args) => void,
+  ) => Subscription<Args>
+  readonly close: () => Promise<void>
 }
 
+interface Subscription<Args extends unknown[]> {
+  /** Schedules a call of the listener, as an event does. */
+  readonly wake: (...args: Args) => void
+  /** Returns true while the subscription lasts and the network is up. */
+  readonly isUp: () => boolean
+  readonly end: () => void
+}
+
+export const unreachableReason = 'The engine cannot be reached.'
+
 export function wayOver(net: Net): Way {
-  let isClosed = false
-  const closing = new Set<() => void>()
+  const onChange = () => net.state === 'cut' && interrupt(brokenReason)
+  const ends = new Set<() => void>([() => net.changed.delete(onChange)])
+  const { within, interrupt, isClosed, close } = pendingRequests(
+    () => callAll(ends),
+    ms => `No answer within ${ms} ms.`,
+  )
+  net.changed.add(onChange)
 
   /** Waits half a round trip. Resolves to false if the connection broke meanwhile. */
-  async function pass(): Promise<boolean> {
-    if (net.delayMs === 0) await Promise.resolve()
-    else await new Promise<void>(resolve => void setTimeout(resolve, net.delayMs / 2))
-    return net.state !== 'cut' && !isClosed
+  async function travel(): Promise<boolean> {
+    await (net.delayMs === 0 ? undefined : sleep(net.delayMs / 2))
+    return net.state !== 'cut' && !isClosed()
+  }
+
+  async function roundTrip<T>(run: () => T): Promise<EngineOutcome<T>> {
+    if (!(await travel())) return uncertain(brokenReason)
+    const response = run()
+    if (!(await travel())) return uncertain(brokenReason)
+    return net.state === 'stalled' ? new Promise(() => {}) : ok(response)
   }
 
   async function write<T>(run: () => T, { deadlineMs }: EngineDeadline): Promise<EngineOutcome<T>> {
-    if (isClosed) return failed('The engine is closed.')
-    if (net.state === 'cut') return failed('The engine cannot be reached.')
-    if (deadlineMs <= 0) return failed('The deadline passed before the request was sent.')
-    const broke: EngineUnknown = { kind: 'unknown', reason: 'The connection broke.' }
-    const answered = async (): Promise<EngineOutcome<T>> => {
-      if (!(await pass())) return broke
-      const answer = run()
-      if (!(await pass())) return broke
-      return net.state === 'stalled' ? new Promise(() => {}) : ok(answer)
-    }
-    return new Promise((resolve, reject) => {
-      const end = (outcome: EngineOutcome<T>) => {
-        clearTimeout(timer)
-        net.changed.delete(cut)
-        closing.delete(closed)
-        resolve(outcome)
-      }
-      const cut = () => net.state === 'cut' && end(broke)
-      const closed = () => end({ kind: 'unknown', reason: 'The engine was closed.' })
-      const timer = setTimeout(() => end({ kind: 'unknown', reason: `No answer within ${deadlineMs} ms.` }), deadlineMs)
-      net.changed.add(cut)
-      closing.add(closed)
-      answered().then(end, reject)
-    })
+    if (isClosed()) return failed(closedReason)
+    if (net.state === 'cut') return failed(unreachableReason)
+    if (deadlineMs <= 0) return failed(lateReason)
+    return within(deadlineMs, () => roundTrip(run), uncertain)
   }
 
   return {
     write,
-    async read(run, deadline) {
-      const outcome = await write(run, deadline)
-      return outcome.kind === 'unknown' ? failed(outcome.reason) : outcome
+    read: (run, deadline) => write(run, deadline).then(asRead),
+    subscribe(sources, listener) {
+      const wake: typeof listener = (...args) => setTimeout(() => ends.has(end) && listener(...args), net.delayMs / 2)
+      const end = () => {
+        ends.delete(end)
+        for (const source of sources) source.delete(wake)
+      }
+      if (!isClosed()) ends.add(end)
+      for (const source of sources) source.add(wake)
+      return { wake, end, isUp: () => ends.has(end) && net.state === 'whole' }
     },
-    isOpen: () => !isClosed,
-    close() {
-      isClosed = true
-      for (const end of [...closing]) end()
-    },
+    close,
   }
 }

@@ -1,7 +1,6 @@
-/** The in-memory strong engine. */
-import { failed } from '../../core/base/outcome'
 import type { EngineEntry, EngineSwap, EngineWrite, StrongEngine } from '../../store/engine-adapter'
 import { type Net, wayOver } from './memory-connection'
+import { absent, callAll, changeReporter, conflict, oversizedValue, swapped } from './requests'
 
 /** The keys that all strong clients share. */
 export interface StrongServer {
@@ -13,69 +12,41 @@ export interface StrongServer {
 
 const valueBytesMax = 16 * 1024 * 1024
 
-export function strongClient(server: StrongServer, net: Net, label: string): StrongEngine {
-  const way = wayOver(net)
-  const ends = new Set<() => void>()
+export function strongClient(server: StrongServer, net: Net): StrongEngine {
+  const { read, write, subscribe, close } = wayOver(net)
+  const entryOf = (key: string): EngineEntry => server.entries.get(key) ?? { key, value: undefined, revision: absent }
+
+  function swap(writes: readonly EngineWrite[]): EngineSwap {
+    if (writes.some(({ key, revision }) => entryOf(key).revision !== revision)) return conflict()
+    const entries = writes.map(write => ({ ...write, revision: `${++server.revision}` }))
+    for (const entry of entries) server.entries.set(entry.key, entry)
+    callAll(server.watchers)
+    return swapped(entries.map(copyOf))
+  }
+
   return {
     capability: 'strong',
-    label,
+    label: 'memory',
     isTransactional: true,
     valueBytesMax,
-    read: (keys, deadline) => way.read(() => keys.map(key => copyOf(entryOf(server, key))), deadline),
+    read: (keys, deadline) => read(() => keys.map(entryOf).map(copyOf), deadline),
     async compareAndSet(writes, deadline) {
-      const large = writes.find(({ value }) => value !== undefined && value.length > valueBytesMax)
-      if (large !== undefined)
-        return failed(`A value has at most ${valueBytesMax} bytes, got ${large.value?.length} for ${large.key}.`)
-      const sent = writes.map(write => ({ ...write, value: write.value?.slice() }))
-      return way.write(() => swap(server, sent), deadline)
+      const sent = writes.map(copyOf)
+      return oversizedValue(sent, valueBytesMax) ?? write(() => swap(sent), deadline)
     },
     async watch(keys, changed) {
-      const end = watch(server, net, keys, entry => way.isOpen() && changed(entry))
-      ends.add(end)
+      const report = changeReporter(keys.map(entryOf), entry => changed(copyOf(entry)))
+      // Changes during an outage are reported when it ends.
+      const { isUp, end } = subscribe([server.watchers, net.changed], () => {
+        for (const key of keys) if (isUp()) report(entryOf(key))
+      })
       return end
     },
-    async close() {
-      way.close()
-      for (const end of ends) end()
-    },
+    close,
   }
-}
-
-function entryOf({ entries }: StrongServer, key: string): EngineEntry {
-  return entries.get(key) ?? { key, value: undefined, revision: '0' }
 }
 
 /** Copies the value, so that callers cannot modify the server's bytes. */
 function copyOf({ key, value, revision }: EngineEntry): EngineEntry {
   return { key, value: value?.slice(), revision }
-}
-
-function swap(server: StrongServer, writes: readonly EngineWrite[]): EngineSwap {
-  if (writes.some(({ key, revision }) => entryOf(server, key).revision !== revision)) return { kind: 'changed' }
-  const entries = writes.map(({ key, value }): EngineEntry => ({ key, value, revision: `${++server.revision}` }))
-  for (const entry of entries) server.entries.set(entry.key, entry)
-  for (const told of [...server.watchers]) told()
-  return { kind: 'swapped', entries: entries.map(copyOf) }
-}
-
-/** Reports each key whose revision changed. Changes during an outage are reported when it ends. */
-function watch(server: StrongServer, net: Net, keys: readonly string[], changed: (entry: EngineEntry) => void) {
-  const told = new Map(keys.map(key => [key, entryOf(server, key).revision]))
-  let isOver = false
-  const tell = () => {
-    for (const key of keys) {
-      const entry = entryOf(server, key)
-      if (isOver || net.state !== 'whole' || told.get(key) === entry.revision) continue
-      told.set(key, entry.revision)
-      changed(copyOf(entry))
-    }
-  }
-  const later = () => void setTimeout(tell, net.delayMs / 2)
-  server.watchers.add(later)
-  net.changed.add(later)
-  return () => {
-    isOver = true
-    server.watchers.delete(later)
-    net.changed.delete(later)
-  }
 }

@@ -1,9 +1,11 @@
 /** An in-memory engine for application tests. It behaves like etcd, Redis or PostgreSQL, and can simulate faults. */
 import type { CacheEngine, RelayEngine, StrongEngine } from '../../store/engine-adapter'
-import { type CacheServer, cacheClient } from './memory-cache'
+import type { CacheListener, Slot } from './memory-cache'
+import { cacheClient } from './memory-cache'
 import type { Net, WayState } from './memory-connection'
-import { loseStream, type RelayServer, relayClient } from './memory-relay'
+import { type RelayServer, relayClient } from './memory-relay'
 import { type StrongServer, strongClient } from './memory-strong'
+import { callAll } from './requests'
 
 /** Options of `memoryEngine`. */
 export interface MemoryEngineOptions {
@@ -75,15 +77,16 @@ export function memoryEngine({ delayMs = 0 }: MemoryEngineOptions = {}): MemoryE
   const net: Net = { state: 'whole', delayMs, changed: new Set() }
   const strong: StrongServer = { entries: new Map(), revision: 0, watchers: new Set() }
   const relay: RelayServer = new Map()
-  const cache: CacheServer = { slots: new Map(), listeners: new Set() }
+  const cache = new Map<string, Slot>()
+  const cacheListeners = new Set<CacheListener>()
   const become = (state: WayState) => () => {
     net.state = state
-    for (const told of [...net.changed]) told()
+    callAll(net.changed)
   }
   return {
-    strong: () => strongClient(strong, net, 'memory'),
-    relay: () => relayClient(relay, net, 'memory'),
-    cache: () => cacheClient(cache, net, 'memory'),
+    strong: () => strongClient(strong, net),
+    relay: () => relayClient(relay, net),
+    cache: () => cacheClient(cache, cacheListeners, net),
     setDelay(ms) {
       net.delayMs = ms
     },
@@ -91,9 +94,8 @@ export function memoryEngine({ delayMs = 0 }: MemoryEngineOptions = {}): MemoryE
     stall: become('stalled'),
     heal: become('whole'),
     lose() {
-      strong.entries.clear()
-      cache.slots.clear()
-      for (const stream of relay.values()) loseStream(stream)
+      for (const stream of relay.values()) callAll(stream.followers)
+      for (const data of [strong.entries, relay, cache]) data.clear()
     },
   }
 }

@@ -14,7 +14,18 @@ import { type ConnectionOptions, connect, headers, type MsgHdrs, type NatsConnec
 import { invariant } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
-import { answers } from './answers'
+import {
+  asRead,
+  brokenReason,
+  callAll,
+  closedReason,
+  countdown,
+  interruptedReason,
+  lateReason,
+  messageOf,
+  pendingRequests,
+  uncertain,
+} from './requests'
 
 /** Options of `natsRelay` and `natsStrong`. */
 export interface NatsOptions {
@@ -97,7 +108,12 @@ export function natsLink(options: NatsOptions): NatsLink {
   })
   const { servers, name = 'meldkit', replicas = 3, payloadBytesMax = 1024 * 1024, connection } = options
   invariant(/^[^\s.*>/\\]+$/.test(name), 'argument', () => `NATS: name "${name}" must be letters, digits, - and _.`)
-  const { within, interrupt, pause, isClosed, close } = answers()
+  const { within, interrupt, pause, isClosed, close } = pendingRequests(() => {
+    // Wakes the watchers, so that they notice the close and stop.
+    callAll(listeners)
+    // `open` closes a connection that is still being established.
+    return current?.close()
+  })
   const listeners = new Set<() => void>()
   let isOpen: (made: NatsConnection) => void
   const opened = new Promise<NatsConnection>(resolve => {
@@ -110,15 +126,22 @@ export function natsLink(options: NatsOptions): NatsLink {
 
   async function open(): Promise<NatsClient> {
     const made = await connect({
-      ...{ reconnectTimeWait: 100, reconnectJitter: 100, pingInterval: pingMs, maxPingOut: pingsMax, timeout: 2000 },
+      reconnectTimeWait: 100,
+      reconnectJitter: 100,
+      pingInterval: pingMs,
+      maxPingOut: pingsMax,
+      timeout: 2000,
       // Otherwise the client stops reconnecting after two authentication errors, as while a user is being changed.
       ignoreAuthErrorAbort: true,
       ...connection,
-      ...{ servers: [...servers], reconnect: true, maxReconnectAttempts: -1, noEcho: false },
+      servers: [...servers],
+      reconnect: true,
+      maxReconnectAttempts: -1,
+      noEcho: false,
     })
     if (isClosed()) {
       await made.close()
-      throw new Error('The engine was closed.')
+      throw new Error(interruptedReason)
     }
     current = made
     isConnected = true
@@ -133,9 +156,11 @@ export function natsLink(options: NatsOptions): NatsLink {
     for await (const { type } of made.status()) {
       if (type !== 'disconnect' && type !== 'reconnect') continue
       isConnected = type === 'reconnect'
-      if (!isConnected) breaks++
-      if (!isConnected) interrupt('The connection broke.')
-      for (const heard of [...listeners]) heard()
+      if (!isConnected) {
+        breaks++
+        interrupt(brokenReason)
+      }
+      callAll(listeners)
     }
   }
 
@@ -156,9 +181,8 @@ export function natsLink(options: NatsOptions): NatsLink {
     startMs: number,
     isOpenAfter: (error: unknown) => boolean,
   ): Promise<EngineOutcome<T>> {
-    const endMs = performance.now() + deadlineMs
-    const leftMs = () => endMs - performance.now()
-    let reason = 'The deadline passed before the request was sent.'
+    const leftMs = countdown(deadlineMs)
+    let reason = lateReason
     let isServersReason = false
     // A late answer still counts: on a slow connection each retry waits behind it.
     let answered: (answer: T) => void
@@ -175,8 +199,8 @@ export function natsLink(options: NatsOptions): NatsLink {
           await within(Math.min(leftMs(), patienceMs), () => Promise.race([answer, attempt().then(() => answer)])),
         )
       } catch (error) {
-        const text = `NATS: ${error instanceof Error ? error.message : String(error)}`
-        if (isSent && isOpenAfter(error)) return { kind: 'unknown', reason: text }
+        const text = `NATS: ${messageOf(error)}`
+        if (isSent && isOpenAfter(error)) return uncertain(text)
         // A starting cluster lacks space until more servers have joined, so reads retry for half of their time.
         if (isRefusal(error) || (isFull(error) && (startMs === Infinity || leftMs() < deadlineMs / 2)))
           return failed(text)
@@ -186,17 +210,14 @@ export function natsLink(options: NatsOptions): NatsLink {
       }
       await pause(Math.min(pauseMs, leftMs()))
     }
-    return failed(isClosed() ? 'The engine is closed.' : reason)
+    return failed(isClosed() ? closedReason : reason)
   }
 
   return {
     name,
     replicas,
     bytesMax: () => payloadOf(Math.min(payloadBytesMax, current?.info?.max_payload ?? payloadBytesMax)),
-    async read(ask, deadline, patienceMs = firstMs) {
-      const outcome = await call(ask, deadline, patienceMs, () => false)
-      return outcome.kind === 'unknown' ? failed(outcome.reason) : outcome
-    },
+    read: (ask, deadline, patienceMs = firstMs) => call(ask, deadline, patienceMs, () => false).then(asRead),
     // Each replica checks its own space, so another one may have stored what the leader refused.
     write: (ask, deadline, isSingle) =>
       call(ask, deadline, Infinity, error => (isFull(error) ? !isSingle : !isRefusal(error) && !isUnheard(error))),
@@ -215,14 +236,7 @@ export function natsLink(options: NatsOptions): NatsLink {
     isConnected: () => isConnected && !isClosed(),
     breaks: () => breaks,
     isClosed,
-    async close() {
-      if (isClosed()) return
-      close()
-      // Wakes the watchers, so that they notice the close and stop.
-      for (const heard of [...listeners]) heard()
-      // `open` closes a connection that is still being established.
-      await current?.close()
-    },
+    close,
   }
 }
 
@@ -261,15 +275,11 @@ export function streamOf(
   let done: Ok<StreamFound> | undefined
   /** The number of disconnects when the stream was found; undefined if it must be looked up again. */
   let doneAt: number | undefined
-  const add = async ({ manager }: NatsClient): Promise<StreamFound> => {
-    const find = () =>
-      manager.streams.info(config.name).catch(error => {
-        if (error instanceof JetStreamApiError && error.status === 404) return undefined
-        throw error
-      })
+  const add = async (client: NatsClient): Promise<StreamFound> => {
+    const find = () => unlessMissing(streamInfo(client, config.name))
     // If two clients create a stream at once, one may get the error that its subjects are taken.
     const create = () =>
-      manager.streams
+      client.manager.streams
         .add({ ...config, num_replicas: replicas })
         .catch(async error => (await find()) ?? Promise.reject(error))
     return (await find()) ?? create()
@@ -298,24 +308,29 @@ export function streamOf(
   }
 }
 
-export function timeLeft({ deadlineMs }: EngineDeadline): () => EngineDeadline {
-  const endMs = performance.now() + deadlineMs
-  return () => ({ deadlineMs: endMs - performance.now() })
-}
+export const streamInfo = (client: NatsClient, stream: string): Promise<StreamFound> =>
+  client.manager.streams.info(stream)
 
-/** Fetches the last message of a subject from the stream's leader. */
-export const lastOf = ({ manager }: NatsClient, stream: string, subject: string): Promise<StoredMsg | null> =>
-  manager.streams.getMessage(stream, { last_by_subj: subject })
+/** Resolves to undefined if the stream of a request does not exist. */
+export const unlessMissing = <T>(request: Promise<T>): Promise<T | undefined> =>
+  request.catch(error => {
+    if (error.status === 404) return undefined
+    throw error
+  })
 
-/**
- * Fetches the first message of a subject at or after `seq`. The leader supports this, but the client's types omit it.
- */
-export const nextOf = (
-  { manager }: NatsClient,
+/** Fetches a message from the stream's leader. The leader supports `next_by_subj`, but the client's types omit it. */
+export const fetchMessage = (
+  client: NatsClient,
   stream: string,
-  subject: string,
-  seq: number,
-): Promise<StoredMsg | null> => manager.streams.getMessage(stream, { seq, next_by_subj: subject } as MsgRequest)
+  query: MsgRequest | { seq: number; next_by_subj: string },
+): Promise<StoredMsg | null> => client.manager.streams.getMessage(stream, query)
+
+/** Removes the messages before `seq`, optionally only those of some subjects. */
+export const purge = (client: NatsClient, stream: string, range: { seq: number; filter?: string }): Promise<unknown> =>
+  client.manager.streams.purge(stream, range)
+
+/** Encodes any name as one token of a subject. */
+export const subjectToken = (name: string): string => Buffer.from(name).toString('base64url')
 
 export function writeHeaders(values: Readonly<Record<string, string>>): MsgHdrs {
   const written = headers()

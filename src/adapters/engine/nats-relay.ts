@@ -1,48 +1,15 @@
 /** The relay engine on NATS JetStream. */
-import { failed, ok } from '../../core/base/outcome'
-import type {
-  EngineDeadline,
-  EngineOutcome,
-  EnginePosition,
-  RelayEngine,
-  RelayInspector,
-} from '../../store/engine-adapter'
+import { ok } from '../../core/base/outcome'
+import type { RelayEngine, RelayInspector } from '../../store/engine-adapter'
 import { followStream } from './nats-follow'
-import { type NatsClient, type NatsLink, timeLeft } from './nats-link'
+import type { NatsClient, NatsLink } from './nats-link'
 import { snapshotsOver } from './nats-snapshot'
-import { birthOf, infoOf, isWhole, positionIn, positionText, type StreamPlace, streamPlace } from './nats-stream'
+import { birthOf, infoOf, positionText, type StreamPlace, streamPlace } from './nats-stream'
+import { getOrAdd, mapOk, oversizedMessage, timeLeft, uncertain } from './requests'
 
 export function relayOver(link: NatsLink, label: string): RelayEngine {
   const places = new Map<string, StreamPlace>()
-  function placeOf(name: string): StreamPlace {
-    const place = places.get(name) ?? streamPlace(link, name)
-    places.set(name, place)
-    return place
-  }
-
-  async function publish(
-    name: string,
-    message: Uint8Array,
-    deadline: EngineDeadline,
-  ): Promise<EngineOutcome<EnginePosition>> {
-    const { made, subject, news } = placeOf(name)
-    const left = timeLeft(deadline)
-    const stream = await made.ensure(left())
-    if (stream.kind !== 'ok') return stream
-    if (message.length > made.bytesMax())
-      return failed(`A message has at most ${made.bytesMax()} bytes, got ${message.length}.`)
-    const append = async ({ jetstream }: NatsClient, timeout: number) =>
-      jetstream.publish(subject, message, { timeout })
-    const outcome = await made.write(append, left())
-    if (outcome.kind !== 'failed') link.tell(news)
-    return outcome.kind === 'ok' ? ok(positionText({ born: birthOf(stream.value), seq: outcome.value.seq })) : outcome
-  }
-
-  async function drop({ manager }: NatsClient, name: string, upTo: EnginePosition): Promise<void> {
-    const { stream } = placeOf(name)
-    const { born, seq } = positionIn(upTo)
-    if (birthOf(await manager.streams.info(stream)) === born) await manager.streams.purge(stream, { seq: seq + 1 })
-  }
+  const placeOf = (name: string): StreamPlace => getOrAdd(places, name, () => streamPlace(link, name))
 
   return {
     capability: 'relay',
@@ -50,9 +17,19 @@ export function relayOver(link: NatsLink, label: string): RelayEngine {
     get messageBytesMax() {
       return [...places.values()].reduce((least, { made }) => Math.min(least, made.bytesMax()), link.bytesMax())
     },
-    publish: async (stream, message, deadline) => publish(stream, message.slice(), deadline),
+    async publish(name, message, deadline) {
+      const { made, subject, news } = placeOf(name)
+      const sent = message.slice()
+      const left = timeLeft(deadline)
+      const stream = await made.ensure(left())
+      if (stream.kind !== 'ok') return stream
+      const append = async ({ jetstream }: NatsClient, timeout: number) => jetstream.publish(subject, sent, { timeout })
+      const outcome = oversizedMessage(sent, made.bytesMax()) ?? (await made.write(append, left()))
+      if (outcome.kind !== 'failed') link.tell(news)
+      return mapOk(outcome, ({ seq }) => positionText(birthOf(stream.value), seq))
+    },
     follow: async (stream, after, listener) => followStream(link, placeOf(stream), after, listener),
-    ...snapshotsOver(link, label, { drop, isWhole: (client, stream) => isWhole(client, placeOf(stream)) }),
+    ...snapshotsOver(link, label, placeOf),
     inspector: inspectorOf(link),
     close: link.close,
   }
@@ -60,26 +37,23 @@ export function relayOver(link: NatsLink, label: string): RelayEngine {
 
 /** A client cannot read the server's `sync_interval`, so there are no warnings. */
 function inspectorOf(link: NatsLink): RelayInspector {
-  async function namesIn({ manager }: NatsClient): Promise<string[]> {
+  async function namesIn({ manager }: NatsClient, prefix: string): Promise<string[]> {
     const names: string[] = []
     for await (const { config, state } of manager.streams.list(`${link.name}.stream.*`))
       if (state.last_seq > 0) names.push(JSON.parse(config.description ?? '""'))
-    return names
+    return names.filter(name => name.startsWith(prefix))
   }
   return {
     async check(deadline) {
       const outcome = await link.read(({ manager }) => manager.getAccountInfo(), deadline)
       if (outcome.kind === 'ok') return ok([])
-      return /Violation|not enabled/i.test(outcome.reason) ? outcome : { kind: 'unknown', reason: outcome.reason }
+      return /Violation|not enabled/i.test(outcome.reason) ? outcome : uncertain(outcome.reason)
     },
-    async streams(prefix, deadline) {
-      const outcome = await link.read(namesIn, deadline, deadline.deadlineMs)
-      return outcome.kind === 'ok' ? ok(outcome.value.filter(name => name.startsWith(prefix))) : outcome
-    },
+    streams: (prefix, deadline) => link.read(client => namesIn(client, prefix), deadline, deadline.deadlineMs),
     end: (stream, deadline) =>
       link.read(async client => {
         const found = await infoOf(client, streamPlace(link, stream))
-        return found?.state.last_seq ? positionText({ born: birthOf(found), seq: found.state.last_seq }) : undefined
+        return found?.state.last_seq ? positionText(birthOf(found), found.state.last_seq) : undefined
       }, deadline),
   }
 }

@@ -7,10 +7,20 @@
  * together and lose their latest writes.
  */
 import { failed, ok } from '../../core/base/outcome'
-import type { EngineDeadline, RelayEngine, RelaySnapshot } from '../../store/engine-adapter'
-import { lastOf, type NatsClient, type NatsLink, streamOf, timeLeft } from './nats-link'
-import { isAfter } from './nats-stream'
+import type { EngineDeadline, EngineEntry, RelayEngine, RelaySnapshot } from '../../store/engine-adapter'
+import {
+  fetchMessage,
+  type NatsClient,
+  type NatsLink,
+  purge,
+  streamInfo,
+  streamOf,
+  subjectToken,
+  unlessMissing,
+} from './nats-link'
+import { birthOf, infoOf, isAfter, positionIn, type StreamPlace } from './nats-stream'
 import { strongOver } from './nats-strong'
+import { mapOk, timeLeft } from './requests'
 
 interface Saved {
   readonly upTo: string
@@ -25,33 +35,25 @@ interface Head extends Saved {
   readonly before?: Saved | undefined
 }
 
-/** The messages of a stream. */
-interface Messages {
-  /** Removes the messages up to a position. */
-  readonly drop: (client: NatsClient, stream: string, upTo: string) => Promise<unknown>
-  /** Resolves to true if no message was removed. */
-  readonly isWhole: (client: NatsClient, stream: string) => Promise<boolean>
-}
-
 /** How long one part may take before it is requested again. */
 const partMs = 4000
 
 export function snapshotsOver(
   link: NatsLink,
   label: string,
-  { drop, isWhole }: Messages,
+  placeOf: (stream: string) => StreamPlace,
 ): Pick<RelayEngine, 'saveSnapshot' | 'loadSnapshot'> {
   const { name } = link
   const heads = strongOver(link, label, 'snapshot')
   const partsStream = `${name}-parts`
   const { ensure, forget, bytesMax } = streamOf(link, { name: partsStream, subjects: [`${name}.parts.>`] })
-  const partsOf = (stream: string) => `${name}.parts.${Buffer.from(stream).toString('base64url')}`
+  const partsOf = (stream: string) => `${name}.parts.${subjectToken(stream)}`
 
   async function readHead(stream: string, deadline: EngineDeadline) {
-    const outcome = await heads.read([stream], deadline)
-    if (outcome.kind !== 'ok') return outcome
-    const { value, revision } = outcome.value[0] ?? { revision: '0' }
-    return ok({ revision, head: value && (JSON.parse(new TextDecoder().decode(value)) as Head) })
+    return mapOk(await heads.read([stream], deadline), ([entry]) => {
+      const { value, revision } = entry as EngineEntry
+      return { revision, head: value && (JSON.parse(Buffer.from(value).toString()) as Head) }
+    })
   }
 
   /** Resolves to undefined when a part is missing. */
@@ -59,13 +61,10 @@ export function snapshotsOver(
     const found: Uint8Array[] = []
     for (let at = 0; at < parts; at++) {
       const load = (client: NatsClient) =>
-        lastOf(client, partsStream, `${partsOf(stream)}.${id}.${at}`).catch(error => {
-          if (error.status === 404) return null
-          throw error
-        })
+        unlessMissing(fetchMessage(client, partsStream, { last_by_subj: `${partsOf(stream)}.${id}.${at}` }))
       const part = await link.read(load, left(), partMs)
       if (part.kind !== 'ok') return part
-      if (part.value === null) return ok(undefined)
+      if (!part.value) return ok(undefined)
       found.push(part.value.data)
     }
     return ok({ bytes: new Uint8Array(Buffer.concat(found)), upTo })
@@ -84,7 +83,18 @@ export function snapshotsOver(
     return ok({ first, parts })
   }
 
-  async function save(stream: string, { bytes, upTo }: RelaySnapshot, left: () => EngineDeadline) {
+  /** Removes the messages up to a position, unless the stream was recreated since. */
+  async function drop(client: NatsClient, { stream }: StreamPlace, upTo: string): Promise<void> {
+    const { born, seq } = positionIn(upTo)
+    if (birthOf(await streamInfo(client, stream)) === born) await purge(client, stream, { seq: seq + 1 })
+  }
+
+  async function saveSnapshot(stream: string, { bytes, upTo }: RelaySnapshot, deadline: EngineDeadline) {
+    const left = timeLeft(deadline)
+    // The stream of parts may have been deleted, or its size limit changed.
+    forget()
+    const prepared = await ensure(left())
+    if (prepared.kind !== 'ok') return prepared
     for (;;) {
       const known = await readHead(stream, left())
       if (known.kind !== 'ok') return known
@@ -102,12 +112,11 @@ export function snapshotsOver(
       if (written.value.kind === 'changed') continue
       // If this cleanup fails, the next snapshot catches up on it.
       await link.read(async client => {
-        if (head !== undefined) await drop(client, stream, head.upTo)
+        if (head) await drop(client, placeOf(stream), head.upTo)
         // A stream that lost its tail reuses sequence numbers, so the new parts may precede the old ones.
         const keptFrom = Math.min(first, before?.first ?? first)
         // NATS treats a purge up to sequence 1 as a purge of everything.
-        if (keptFrom > 1)
-          await client.manager.streams.purge(partsStream, { filter: `${partsOf(stream)}.>`, seq: keptFrom })
+        if (keptFrom > 1) await purge(client, partsStream, { filter: `${partsOf(stream)}.>`, seq: keptFrom })
       }, left())
       return ok(undefined)
     }
@@ -117,34 +126,27 @@ export function snapshotsOver(
    * A missing snapshot is harmless while the stream is complete. Messages are dropped only from the second snapshot on.
    */
   async function withoutSnapshot(stream: string, deadline: EngineDeadline) {
-    const whole = await link.read(client => isWhole(client, stream), deadline)
-    if (whole.kind !== 'ok') return whole
-    return whole.value ? ok(undefined) : failed(lostText(stream))
+    const found = await link.read(client => infoOf(client, placeOf(stream)), deadline)
+    if (found.kind !== 'ok') return found
+    return found.value && found.value.state.first_seq > 1 ? failed(lostText(stream)) : ok(undefined)
   }
 
   return {
-    async saveSnapshot(stream, snapshot, deadline) {
-      const left = timeLeft(deadline)
-      // The stream of parts may have been deleted, or its size limit changed.
-      forget()
-      const prepared = await ensure(left())
-      return prepared.kind === 'ok' ? save(stream, snapshot, left) : prepared
-    },
+    saveSnapshot,
     async loadSnapshot(stream, deadline) {
       const left = timeLeft(deadline)
       for (let missing = ''; left().deadlineMs > 0; ) {
         const found = await readHead(stream, left())
         if (found.kind !== 'ok') return found
         const { head } = found.value
-        if (head === undefined) return withoutSnapshot(stream, left())
         // If parts were missing and the head is unchanged, they were lost rather than replaced.
-        const isLost = head.id === missing
-        const wanted = isLost ? head.before : head
+        const isLost: boolean = head?.id === missing
+        const wanted: Saved | undefined = isLost ? head?.before : head
         if (wanted === undefined) return withoutSnapshot(stream, left())
         const loaded = await loadParts(stream, wanted, left)
         if (loaded.kind !== 'ok' || loaded.value !== undefined) return loaded
         if (isLost) return failed(lostText(stream))
-        missing = head.id
+        missing = wanted.id
       }
       return failed('NATS: the snapshot was replaced during every attempt to read it.')
     },

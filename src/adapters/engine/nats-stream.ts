@@ -6,7 +6,17 @@
  */
 import { createHash } from 'node:crypto'
 import type { EnginePosition } from '../../store/engine-adapter'
-import { type NatsClient, type NatsLink, nextOf, type StreamFound, type StreamMaker, streamOf } from './nats-link'
+import {
+  fetchMessage,
+  type NatsClient,
+  type NatsLink,
+  type StoredMessage,
+  type StreamFound,
+  type StreamMaker,
+  streamInfo,
+  streamOf,
+  unlessMissing,
+} from './nats-link'
 
 /** The names of a stream on the servers. */
 export interface StreamPlace {
@@ -25,12 +35,6 @@ export interface StreamPosition {
   readonly storedMs?: number
 }
 
-export interface Numbered {
-  readonly seq: number
-  readonly storedMs: number
-  readonly data: Uint8Array
-}
-
 /** NATS uses stream names as folder names and limits their length, so the name is hashed. */
 export function streamPlace(link: NatsLink, name: string): StreamPlace {
   const token = createHash('sha256').update(name).digest('base64url')
@@ -39,11 +43,11 @@ export function streamPlace(link: NatsLink, name: string): StreamPlace {
   return { stream, subject, news: `${link.name}-news.${token}`, made: streamOf(link, config) }
 }
 
-export const positionText = ({ born, seq }: StreamPosition): EnginePosition => `${born}-${seq}`
+export const positionText = (born: number, seq: number): EnginePosition => `${born}-${seq}`
 
 export function positionIn(text: EnginePosition): StreamPosition {
-  const [born, seq] = text.split('-').map(Number)
-  return { born: born ?? 0, seq: seq ?? 0 }
+  const [born = 0, seq = 0] = text.split('-').map(Number)
+  return { born, seq }
 }
 
 /** Orders positions. All positions of a newer stream come after those of an older one. */
@@ -59,32 +63,19 @@ export const birthOf = ({ created }: StreamFound): number => Date.parse(created)
  */
 export function placeAfter(after: EnginePosition | undefined, found: StreamFound): StreamPosition {
   const born = birthOf(found)
-  const position = after === undefined ? { born, seq: 0 } : positionIn(after)
+  const position = positionIn(after ?? '')
   return { born, seq: position.born === born ? Math.min(position.seq, found.state.last_seq) : 0 }
 }
 
-export const infoOf = ({ manager }: NatsClient, { stream }: StreamPlace): Promise<StreamFound | undefined> =>
-  manager.streams.info(stream).catch(error => {
-    if (error.status === 404) return undefined
-    throw error
-  })
-
-/** Resolves to true if no message was dropped from the start. */
-export async function isWhole(client: NatsClient, place: StreamPlace): Promise<boolean> {
-  const found = await infoOf(client, place)
-  return found === undefined || found.state.first_seq <= 1
-}
-
-/** Returns true if the stream has never had a message. Rejects if there is no such stream. */
-export const isUnused = async ({ manager }: NatsClient, { stream }: StreamPlace): Promise<boolean> =>
-  (await manager.streams.info(stream)).state.last_seq === 0
+export const infoOf = (client: NatsClient, place: StreamPlace): Promise<StreamFound | undefined> =>
+  unlessMissing(streamInfo(client, place.stream))
 
 /** Resolves to true if the stream was deleted or recreated, or lost the message at a position. */
 export async function isLost(client: NatsClient, place: StreamPlace, at: StreamPosition): Promise<boolean> {
   const found = await infoOf(client, place)
   if (found === undefined || birthOf(found) !== at.born || found.state.last_seq < at.seq) return true
   if (at.storedMs === undefined) return false
-  const there = await client.manager.streams.getMessage(place.stream, { seq: at.seq })
+  const there = await fetchMessage(client, place.stream, { seq: at.seq })
   return there !== null && there.time.getTime() !== at.storedMs
 }
 
@@ -94,17 +85,20 @@ export async function messagesFrom(
   { stream, subject }: StreamPlace,
   from: number,
   count: number,
-): Promise<readonly Numbered[]> {
+): Promise<readonly StoredMessage[]> {
   // Only the leader knows which messages were dropped, so it serves the first. Any replica may serve the rest, since
   // messages never change.
-  const direct = (seq: number) => client.manager.direct.getMessage(stream, { seq }).catch(() => null)
-  const others = Array.from({ length: count - 1 }, (_, at) => direct(from + at + 1))
-  const [first, ...rest] = await Promise.all([nextOf(client, stream, subject, from), ...others])
-  if (first === undefined || first === null) return []
-  const messages: Numbered[] = []
-  for (const stored of first.seq === from ? [first, ...rest] : [first]) {
-    if (stored === null) break
-    messages.push({ seq: stored.seq, storedMs: stored.time.getTime(), data: new Uint8Array(stored.data) })
+  const rest = Array.from({ length: count - 1 }, (_, at) =>
+    client.manager.direct.getMessage(stream, { seq: from + at + 1 }).catch(() => null),
+  )
+  const messages: StoredMessage[] = []
+  for (const stored of await Promise.all([
+    fetchMessage(client, stream, { seq: from, next_by_subj: subject }),
+    ...rest,
+  ])) {
+    if (!stored) break
+    messages.push(stored)
+    if (messages[0]?.seq !== from) break
   }
   return messages
 }

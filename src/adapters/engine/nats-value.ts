@@ -9,7 +9,7 @@
  * - A read first appends an empty mark, which needs a majority. It accepts only responses from a server that has this
  *   mark.
  */
-import { type NatsClient, nextOf, type StoredMessage, writeHeaders } from './nats-link'
+import { fetchMessage, type NatsClient, purge, type StoredMessage, writeHeaders } from './nats-link'
 
 /** The stream and subjects of one key. */
 export interface ValuePlace {
@@ -33,11 +33,12 @@ export interface Written {
 const replacesHeader = 'Meldkit-Replaces'
 const deletesHeader = 'Meldkit-Deletes'
 
-/** Returns the first of the writes that replace the highest sequence number. */
-function counting(messages: readonly Written[]): Written | undefined {
-  let found: Written | undefined
-  for (const message of messages) if (found === undefined || message.replaces > found.replaces) found = message
-  return found
+/** Returns the current write at a mark: the first of those that replace the highest sequence number. */
+async function winnerAt(client: NatsClient, place: ValuePlace, known: Written | undefined, mark: number) {
+  let winner = known
+  for (const written of await messagesUpTo(client, place, (known?.seq ?? 0) + 1, mark))
+    if (!winner || written.replaces > winner.replaces) winner = written
+  return winner
 }
 
 /**
@@ -48,7 +49,7 @@ export async function readValue(
   place: ValuePlace,
   known: Written | undefined,
 ): Promise<Written | undefined> {
-  return counting(await messagesSince(client, place, known, await leaveMark(client, place)))
+  return winnerAt(client, place, known, await leaveMark(client, place))
 }
 
 /**
@@ -57,18 +58,12 @@ export async function readValue(
  */
 export async function tidyValue(client: NatsClient, place: ValuePlace, known: Written | undefined): Promise<void> {
   const mark = await leaveMark(client, place)
-  const found = counting(await messagesSince(client, place, known, mark))
-  if (found === undefined || found.seq > mark) return
-  await client.manager.streams.purge(place.stream, { filter: place.value, seq: found.seq })
+  const found = await winnerAt(client, place, known, mark)
+  if (found && found.seq <= mark) await purge(client, place.stream, { filter: place.value, seq: found.seq })
 }
 
 async function leaveMark({ jetstream }: NatsClient, { mark }: ValuePlace): Promise<number> {
   return (await jetstream.publish(mark, undefined, { headers: writeHeaders({ 'Nats-Rollup': 'sub' }) })).seq
-}
-
-async function messagesSince(client: NatsClient, place: ValuePlace, known: Written | undefined, mark: number) {
-  const since = await messagesUpTo(client, place, (known?.seq ?? 0) + 1, mark)
-  return known === undefined ? since : [known, ...since]
 }
 
 /** Appends a write and resolves to its sequence number. The write may still lose. */
@@ -107,7 +102,7 @@ export async function isCounting(
 async function messagesUpTo(client: NatsClient, place: ValuePlace, from: number, upTo: number): Promise<Written[]> {
   const found: Written[] = []
   for (let seq = from; ; ) {
-    const next = await nextOf(client, place.stream, place.both, seq)
+    const next = await fetchMessage(client, place.stream, { seq, next_by_subj: place.both })
     if (next === null) throw new Error('The server that answered is behind the rest of the cluster.')
     const written = next.subject === place.value ? writtenIn(next) : undefined
     // A write that replaces a later one is based on a lost stream. It is skipped, or it would beat valid writes.

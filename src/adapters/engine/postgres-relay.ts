@@ -9,7 +9,8 @@ import type { RelayEngine, RelayInspector, RelayListener } from '../../store/eng
 import { bytesOfName, hexOfName, plainBytes } from './postgres-bytes'
 import { channel, followsOnly } from './postgres-schema'
 import type { Asking, Statement } from './postgres-session'
-import { again, type Wake } from './postgres-wake'
+import type { Wake } from './postgres-wake'
+import { connectionReporter, oversizedMessage, poller } from './requests'
 
 const messageBytesMax = 8 * 1024 * 1024
 /** The timeout of one poll. */
@@ -94,13 +95,14 @@ export function relayOver(label: string, asking: Asking, wake: Wake, ignored: re
     label,
     messageBytesMax,
     async publish(stream, message, deadline) {
-      if (message.length > messageBytesMax)
-        return failed(`A message has at most ${messageBytesMax} bytes, got ${message.length}.`)
-      return write(async ({ ask }) => {
-        const [row] = await ask(append, [bytesOfName(stream), message, hexOfName(stream)])
-        wake.wrote(hexOfName(stream))
-        return String(row?.position)
-      }, deadline)
+      return (
+        oversizedMessage(message, messageBytesMax) ??
+        write(async ({ ask }) => {
+          const [row] = await ask(append, [bytesOfName(stream), message, hexOfName(stream)])
+          wake.wrote(hexOfName(stream))
+          return String(row?.position)
+        }, deadline)
+      )
     },
     follow: async (stream, after, listener) => follow(asking, wake, stream, after ?? '0', listener),
     async saveSnapshot(stream, { bytes, upTo }, deadline) {
@@ -122,7 +124,7 @@ export function relayOver(label: string, asking: Asking, wake: Wake, ignored: re
 }
 
 function follow(
-  { read, isOpen }: Asking,
+  { read, isClosed }: Asking,
   { on }: Wake,
   stream: string,
   after: string,
@@ -131,24 +133,21 @@ function follow(
   let last = after
   /** The digest of the message at `last`, once one was read. */
   let known: unknown
-  let isOver = false
-  let isConnected: boolean | undefined
-  const goesOn = () => !isOver && isOpen()
+  const report = connectionReporter(listener)
+  const goesOn = () => !isOver() && !isClosed()
 
   /** Delivers one batch. Resolves to true if there may be more. */
   async function give(): Promise<boolean> {
     const outcome = await read(({ ask }) => ask(next, [bytesOfName(stream), last]), { deadlineMs: lookMs })
     if (!goesOn()) return false
-    if (isConnected !== (outcome.kind === 'ok')) {
-      isConnected = outcome.kind === 'ok'
-      listener.connected(isConnected, outcome.kind === 'ok' ? undefined : outcome.reason)
-    }
+    report(outcome)
     if (outcome.kind !== 'ok') return false
     const rows = outcome.value
+    const bounds = rows[0] as { readonly known: string | null; readonly dropped: string; readonly last: string }
     const at = BigInt(last)
     // A server that lost data reuses positions, perhaps between two polls.
-    const isOther = known !== undefined && (rows[0]?.known ?? known) !== known
-    if (isOther || at < BigInt(String(rows[0]?.dropped)) || at > BigInt(String(rows[0]?.last))) {
+    const isOther = known !== undefined && (bounds.known ?? known) !== known
+    if (isOther || at < BigInt(bounds.dropped) || at > BigInt(bounds.last)) {
       end()
       listener.gap()
       return false
@@ -162,14 +161,13 @@ function follow(
     return true
   }
 
-  const look = again(async () => {
-    while (goesOn() && (await give()));
-  })
-  const off = on(hexOfName(stream), look)
-  function end(): void {
-    isOver = true
-    off()
-  }
-  look()
+  const { wake, end, isOver } = poller(
+    async () => {
+      while (goesOn() && (await give()));
+    },
+    () => unsubscribe(),
+  )
+  const unsubscribe = on(hexOfName(stream), wake)
+  wake()
   return end
 }

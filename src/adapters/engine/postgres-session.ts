@@ -5,6 +5,7 @@
  */
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
+import { asRead, closedReason, lateReason, messageOf, pendingRequests, uncertain } from './requests'
 
 /** A prepared statement. Changed text needs a new name, because connections cache statements by name. */
 export interface Statement {
@@ -62,25 +63,24 @@ export interface Asking {
    * `unknown`.
    */
   readonly check: Asking['write']
-  readonly isOpen: () => boolean
-  readonly close: () => void
+  readonly isClosed: () => boolean
+  readonly close: () => Promise<void>
 }
 
-/** @param prepare is done once on the first session, before anything else, and again when what it has made is gone. */
+export const timeoutReason = (ms: number): string => `PostgreSQL did not answer within ${ms} ms.`
+
+/** @param prepare runs before the first work, and again if a table turns out to be missing. */
 export function asking(database: Database, prepare: (session: Session) => Promise<void>): Asking {
-  let isClosed = false
+  const { within, isClosed, close } = pendingRequests(database.close, timeoutReason)
   let prepared: Promise<void> | undefined
-  const closing = new Set<() => void>()
 
   /** Shares one `prepare` among all callers, and repeats it after a failure. */
-  async function ready(session: Session): Promise<void> {
-    prepared ??= prepare(session)
-    try {
-      await prepared
-    } catch (error) {
+  function ready(session: Session): Promise<void> {
+    prepared ??= prepare(session).catch(error => {
       prepared = undefined
       throw error
-    }
+    })
+    return prepared
   }
 
   async function write<T>(
@@ -88,80 +88,60 @@ export function asking(database: Database, prepare: (session: Session) => Promis
     { deadlineMs }: EngineDeadline,
     caught?: (error: unknown) => void,
   ): Promise<EngineOutcome<T>> {
-    if (isClosed) return failed('The engine is closed.')
-    /** `isSent`: a statement may have taken effect. `end` closes the session at the deadline. */
-    const call = { isSent: false, isOver: false, end: () => {} }
-    const answered = async (): Promise<EngineOutcome<T>> => {
-      const session = await database.connect()
+    if (isClosed()) return failed(closedReason)
+    let session: Session | undefined
+    /** True while a statement may have taken effect. */
+    let isSent = false
+    let isAbandoned = false
+
+    async function run(): Promise<EngineOutcome<T>> {
       let isBroken = false
-      call.end = () => session.end(true)
-      if (call.isOver) {
-        session.end(false)
-        return failed('The deadline passed before the request was sent.')
-      }
       try {
-        for (;;) {
+        session = await database.connect()
+        if (isAbandoned) session.end(false)
+        while (!isAbandoned) {
           try {
             await ready(session)
-            if (call.isOver) return failed('The deadline passed before the request was sent.')
-            call.isSent = true
+            if (isAbandoned) break
+            isSent = true
             return ok(await work(session))
           } catch (error) {
-            if (!retried.includes(stateOf(error)) || call.isOver) throw error
-            call.isSent = false
+            if (!retried.includes(stateOf(error))) throw error
+            isSent = false
           }
         }
+        return failed(lateReason)
       } catch (error) {
         caught?.(error)
-        if (stateOf(error) === noTable) prepared = undefined
-        isBroken = isOpenEnded(error)
-        return call.isSent && isBroken ? { kind: 'unknown', reason: messageOf(error) } : failed(messageOf(error))
+        const [state, reason] = [stateOf(error), reasonOf(error)]
+        if (!session) return failed(`No connection to PostgreSQL: ${reason}`)
+        if (state === noTable) prepared = undefined
+        isBroken = state === '' || openStates.test(state)
+        return isSent && isBroken ? uncertain(reason) : failed(reason)
       } finally {
-        if (!call.isOver) session.end(isBroken)
+        if (!isAbandoned) session?.end(isBroken)
       }
     }
-    return new Promise(resolve => {
-      const finish = (outcome: EngineOutcome<T>) => {
-        clearTimeout(timer)
-        closing.delete(closed)
-        resolve(outcome)
-      }
-      const giveUp = (reason: string) => {
-        call.isOver = true
-        call.end()
-        finish(call.isSent ? { kind: 'unknown', reason } : failed(reason))
-      }
-      const closed = () => giveUp('The engine was closed.')
-      const timer = setTimeout(() => giveUp(`PostgreSQL did not answer within ${deadlineMs} ms.`), deadlineMs)
-      closing.add(closed)
-      // Without a connection, nothing was sent.
-      answered().then(finish, error => {
-        caught?.(error)
-        finish(failed(`No connection to PostgreSQL: ${messageOf(error)}`))
-      })
+
+    return within(deadlineMs, run, reason => {
+      isAbandoned = true
+      session?.end(true)
+      return isSent ? uncertain(reason) : failed(reason)
     })
   }
 
   return {
     write,
-    async read(work, deadline) {
-      const outcome = await write(work, deadline)
-      return outcome.kind === 'unknown' ? failed(outcome.reason) : outcome
-    },
+    read: (work, deadline) => write(work, deadline).then(asRead),
     async check(work, deadline) {
       let isRefused = false
       const outcome = await write(work, deadline, error => {
         isRefused = refusedStates.test(stateOf(error)) || messageOf(error).startsWith('SASL:')
       })
-      return outcome.kind === 'ok' || isRefused ? outcome : { kind: 'unknown', reason: outcome.reason }
+      return outcome.kind === 'ok' || isRefused ? outcome : uncertain(outcome.reason)
     },
-    isOpen: () => !isClosed,
-    close() {
-      if (isClosed) return
-      isClosed = true
-      database.close()
-      for (const end of [...closing]) end()
-    },
+    isClosed,
+    close,
   }
 }
 
@@ -176,12 +156,5 @@ function stateOf(error: unknown): string {
   return typeof code === 'string' && severity !== undefined ? code : ''
 }
 
-/** Returns true if the statement may have been applied despite the error. */
-function isOpenEnded(error: unknown): boolean {
-  const state = stateOf(error)
-  return state === '' || openStates.test(state)
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error && error.message !== '' ? error.message : String(error)
-}
+/** The `AggregateError` of a failed connection has an empty message. */
+const reasonOf = (error: unknown): string => messageOf(error) || String(error)

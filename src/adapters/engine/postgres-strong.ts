@@ -10,103 +10,108 @@ import { bytesOfName, hexOf, hexOfName, plainBytes } from './postgres-bytes'
 import { channel, followsOnly } from './postgres-schema'
 import type { Ask, Asking, Row, Session, Statement } from './postgres-session'
 import type { SharedUpdate, Updates } from './postgres-updates'
-import { again, type Wake } from './postgres-wake'
+import type { Wake } from './postgres-wake'
+import {
+  absent,
+  callAll,
+  changeReporter,
+  conflict,
+  countdown,
+  messageOf,
+  oversizedValue,
+  poller,
+  sleep,
+  swapped,
+  valueIfOk,
+} from './requests'
 
 const valueBytesMax = 32 * 1024 * 1024
 /** The timeout of each read of a watch. */
-const watchMs = 5_000
+const watchDeadline = { deadlineMs: 5_000 }
 
-/** The revision of a key that has no row. */
-const never = '0'
+/** Ends both statements that write a key. */
+const notifyChange = `SELECT revision::text, pg_notify('${channel}', $3)::text FROM done`
+
+const placeholders = (count: number): string => Array.from({ length: count }, (_, at) => `$${at + 1}`).join(', ')
 
 const create: Statement = {
   name: 'meldkit_create_at',
   isWrite: true,
   text: `WITH done AS (INSERT INTO meldkit_key (key, revision, value) VALUES ($1, $4, $2) ON CONFLICT DO NOTHING RETURNING revision)
-    SELECT revision::text, pg_notify('${channel}', $3)::text FROM done`,
+    ${notifyChange}`,
 }
 const replace: Statement = {
   name: 'meldkit_replace_at',
   isWrite: true,
   text: `WITH done AS (UPDATE meldkit_key SET value = $2, revision = $4 WHERE key = $1 AND revision = $5 RETURNING revision)
-    SELECT revision::text, pg_notify('${channel}', $3)::text FROM done`,
+    ${notifyChange}`,
 }
 
 /** Locks rows in key order, to avoid deadlocks. A new key has no row to lock, so its insert can still conflict. */
 function lock(count: number): Statement {
-  const places = Array.from({ length: count }, (_, at) => `$${at + 1}`).join(', ')
   return {
     name: `meldkit_lock_${count}`,
-    text: `SELECT key, revision::text, value FROM meldkit_key WHERE key IN (${places}) ORDER BY key FOR UPDATE`,
+    text: `SELECT key, revision::text, value FROM meldkit_key WHERE key IN (${placeholders(count)}) ORDER BY key FOR UPDATE`,
   }
 }
 
 /** Always returns a row, so that a standby is detected even if no key exists. */
 function find(count: number): Statement {
-  const places = Array.from({ length: count }, (_, at) => `$${at + 1}`).join(', ')
   return {
     name: `meldkit_find_${count}`,
-    text: `SELECT pg_is_in_recovery() AS follows, key, revision::text, value FROM (VALUES (1)) AS one LEFT JOIN meldkit_key ON key IN (${places})`,
+    text: `SELECT pg_is_in_recovery() AS follows, key, revision::text, value FROM (VALUES (1)) AS one LEFT JOIN meldkit_key ON key IN (${placeholders(count)})`,
   }
 }
 
-/** Thrown inside a transaction to roll it back. */
-const changed: EngineSwap = { kind: 'changed' }
+/** Thrown when a key has another revision than expected. It rolls the transaction back. */
+const mismatch = Symbol()
+
+/** Resolves to false if writes end with `mismatch`. */
+const isSwapped = (writing: Promise<void>): Promise<boolean> =>
+  writing.then(
+    () => true,
+    error => {
+      if (error !== mismatch) throw error
+      return false
+    },
+  )
 
 export function strongOver(
   label: string,
-  { read, write, isOpen, close }: Asking,
-  { on, close: rest }: Wake,
-  { update, close: leave }: Updates,
-  copies: EngineCopies | undefined,
+  primary: Asking,
+  standbys: readonly Asking[],
+  notifications: Wake,
+  updates: Updates,
 ): StrongEngine {
-  const engine: StrongEngine = {
+  const read: StrongEngine['read'] = (keys, deadline) => primary.read(({ ask }) => findAll(ask, keys), deadline)
+  return {
     capability: 'strong',
     label,
     isTransactional: true,
     valueBytesMax,
-    ...(copies && { copies }),
-    read: (keys, deadline) => read(({ ask }) => findAll(ask, keys), deadline),
-    async compareAndSet(writes, deadline) {
-      const large = writes.find(({ value }) => (value?.length ?? 0) > valueBytesMax)
-      if (large !== undefined)
-        return failed(`A value has at most ${valueBytesMax} bytes, got ${large.value?.length} for ${large.key}.`)
-      return write(
-        ({ ask, together }) => (writes.length === 1 ? swapAll(ask, writes) : undone(together, writes)),
-        deadline,
+    ...(standbys.length > 0 && { copies: copiesOver(primary, standbys) }),
+    read,
+    compareAndSet: async (writes, deadline) =>
+      oversizedValue(writes, valueBytesMax) ?? primary.write(session => swap(session, writes), deadline),
+    update: updates.update,
+    async watch(keys, changed) {
+      const readNow = () => read(keys, watchDeadline).then(valueIfOk)
+      const report = changeReporter(await readNow(), changed)
+      const { wake, end, isOver } = poller(
+        async () => {
+          for (const entry of (await readNow()) ?? []) if (!isOver() && !primary.isClosed()) report(entry)
+        },
+        () => callAll(unsubscribes),
       )
-    },
-    update,
-    async watch(keys, told) {
-      const known = new Map<string, string>()
-      const start = await engine.read(keys, { deadlineMs: watchMs })
-      if (start.kind === 'ok') for (const { key, revision } of start.value) known.set(key, revision)
-      const look = again(async () => {
-        const now = await engine.read(keys, { deadlineMs: watchMs })
-        if (now.kind !== 'ok') return
-        for (const entry of now.value) {
-          if (isOver || !isOpen() || known.get(entry.key) === entry.revision) continue
-          // If the first read failed, only keys that exist are reported.
-          if (known.has(entry.key) || entry.revision !== never) told(entry)
-          known.set(entry.key, entry.revision)
-        }
-      })
-      let isOver = false
-      const ends = keys.map(key => on(hexOfName(key), look))
+      const unsubscribes = keys.map(key => notifications.on(hexOfName(key), wake))
       // A notification may have arrived between the first read and the subscription.
-      look()
-      return () => {
-        isOver = true
-        for (const end of ends) end()
-      }
+      wake()
+      return end
     },
     async close() {
-      leave()
-      close()
-      rest()
+      for (const part of [...standbys, updates, primary, notifications]) part.close()
     },
   }
-  return engine
 }
 
 /** Applies a batch of updates in one transaction. Each sees the result of the previous one. */
@@ -115,22 +120,17 @@ export async function updateAll(
   keys: readonly string[],
   updates: readonly SharedUpdate[],
 ): Promise<void> {
-  for (;;) {
-    const isDone = await together(async ask => {
-      const before = entriesOf(await ask(lock(keys.length), keys.map(bytesOfName)), keys)
-      const after = updates.reduce(updated, before)
-      const writes = after.flatMap((entry, at) => {
-        const { key, revision } = before[at] as EngineEntry
-        return entry.revision === revision ? [] : [{ key, revision, value: entry.value, next: entry.revision }]
-      })
-      if ((await swapAll(ask, writes)).kind === 'changed') throw changed
-      return true
-    }, 'READ COMMITTED').catch(error => {
-      if (error !== changed) throw error
-      return false
+  async function attempt(ask: Ask): Promise<void> {
+    const before = entriesOf(await ask(lock(keys.length), keys.map(bytesOfName)), keys)
+    const after = updates.reduce(updated, before)
+    const writes = after.flatMap((entry, at) => {
+      const { key, revision } = before[at] as EngineEntry
+      return entry.revision === revision ? [] : [{ key, revision, value: entry.value, next: entry.revision }]
     })
-    if (isDone) return
+    await swapAll(ask, writes)
   }
+  // A mismatch means that another client created a key, which had no row to lock. The retry locks that row.
+  while (!(await isSwapped(together(attempt, 'READ COMMITTED'))));
 }
 
 /** Returns the entries after one update, and records that update's outcome. */
@@ -139,21 +139,23 @@ function updated(found: readonly EngineEntry[], each: SharedUpdate): readonly En
   try {
     const writes = each.make(found)
     each.isSent = writes !== undefined
-    if (writes === undefined) {
-      each.answer = ok(found)
-      return found
-    }
-    const next = writes.map(({ key, revision, value }) => ({ key, value, revision: nextRevision(revision) }))
-    each.answer = ok(next)
-    return found.map(entry => next.find(({ key }) => key === entry.key) ?? entry)
+    const next = writes?.map(entryAfter)
+    each.answer = ok(next ?? found)
+    return found.map(entry => next?.find(({ key }) => key === entry.key) ?? entry)
   } catch (error) {
     each.isSent = false
-    each.answer = failed(error instanceof Error ? error.message : String(error))
+    each.answer = failed(messageOf(error))
     return found
   }
 }
 
 const nextRevision = (revision: string) => String(BigInt(revision) + 1n)
+
+const entryAfter = ({ key, value, revision }: EngineWrite): EngineEntry => ({
+  key,
+  value,
+  revision: nextRevision(revision),
+})
 
 /** Reads keys. Throws on a standby, unless a `copy` is wanted. */
 export async function findAll(
@@ -172,39 +174,63 @@ function entriesOf(rows: readonly Row[], keys: readonly string[]): readonly Engi
   return keys.map(key => {
     const row = found.get(hexOfName(key))
     const value = row?.value == null ? undefined : plainBytes(row.value)
-    return { key, value, revision: row === undefined ? never : String(row.revision) }
+    return { key, value, revision: String(row?.revision ?? absent) }
   })
 }
 
-/** Writes the keys in order, and stops at the first whose revision has changed. */
-async function swapAll(ask: Ask, writes: readonly (EngineWrite & { readonly next?: string })[]): Promise<EngineSwap> {
-  const entries: EngineEntry[] = []
+/** Writes the keys in order. Throws `mismatch` at the first whose revision has changed. */
+async function swapAll(ask: Ask, writes: readonly (EngineWrite & { readonly next?: string })[]): Promise<void> {
   for (const { key, revision, value, next = nextRevision(revision) } of writes) {
     const given = [bytesOfName(key), value ?? null, hexOfName(key), next]
-    const [row] = revision === never ? await ask(create, given) : await ask(replace, [...given, revision])
-    if (row === undefined) return changed
-    entries.push({ key, value, revision: String(row.revision) })
+    const [row] = await (revision === absent ? ask(create, given) : ask(replace, [...given, revision]))
+    if (!row) throw mismatch
   }
-  return { kind: 'swapped', entries }
 }
 
 /** Writes all keys or none. Sorting them avoids deadlocks between transactions. */
-async function undone(
-  together: <T>(work: (ask: Ask) => Promise<T>) => Promise<T>,
-  writes: readonly EngineWrite[],
-): Promise<EngineSwap> {
+async function swap({ ask, together }: Session, writes: readonly EngineWrite[]): Promise<EngineSwap> {
   const sorted = writes.toSorted((a, b) => (a.key < b.key ? -1 : 1))
-  try {
-    return await together(async ask => {
-      const swap = await swapAll(ask, sorted)
-      if (swap.kind === 'changed') throw changed
-      return {
-        kind: 'swapped',
-        entries: writes.map(({ key }) => swap.entries.find(entry => entry.key === key) as EngineEntry),
+  const writing = writes.length === 1 ? swapAll(ask, writes) : together(inside => swapAll(inside, sorted))
+  return (await isSwapped(writing)) ? swapped(writes.map(entryAfter)) : conflict()
+}
+// Reads from standbys that have replayed the primary's WAL up to a given position.
+
+/** Every acknowledged commit precedes the WAL insert position. */
+const written: Statement = { name: 'meldkit_written', text: 'SELECT pg_current_wal_insert_lsn()::text AS at' }
+/** Runs before the read, so the data is at least as new as this position. */
+const replayed: Statement = {
+  name: 'meldkit_replayed',
+  text: `SELECT at::text, at IS NOT NULL AND at >= ALL (string_to_array($1, ' ')::pg_lsn[]) AS has
+    FROM (SELECT pg_last_wal_replay_lsn() AS at) AS now`,
+}
+/** The first and the longest delay between attempts. */
+const [firstPauseMs, pauseMsMax] = [2, 50]
+
+/** Each read takes the first standby that has caught up, starting round-robin. */
+function copiesOver(primary: Asking, standbys: readonly Asking[]): EngineCopies {
+  let turn = 0
+  return {
+    position: deadline => primary.read(async ({ ask }) => String((await ask(written, []))[0]?.at), deadline),
+    async read(keys, since, { deadlineMs }) {
+      const leftMs = countdown(deadlineMs)
+      const allowedMs = () => Math.max(1, Math.ceil(leftMs()))
+      const first = turn++
+      for (let tries = 0; ; tries++) {
+        const standby = standbys[(first + tries) % standbys.length] as Asking
+        const outcome = await standby.read(
+          async ({ ask }) => {
+            const [now] = await ask(replayed, [since.join(' ')])
+            if (now?.has !== true) return undefined
+            return { entries: await findAll(ask, keys, 'copy'), position: String(now.at) }
+          },
+          { deadlineMs: allowedMs() },
+        )
+        const found = valueIfOk(outcome)
+        if (found) return ok(found)
+        if (leftMs() <= 0 || standby.isClosed())
+          return outcome.kind === 'ok' ? failed('No standby caught up with this session before the deadline.') : outcome
+        await sleep(Math.min(firstPauseMs << Math.min(tries, 10), pauseMsMax, allowedMs()))
       }
-    })
-  } catch (error) {
-    if (error === changed) return changed
-    throw error
+    },
   }
 }

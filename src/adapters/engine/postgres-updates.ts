@@ -7,6 +7,8 @@
 import { failed } from '../../core/base/outcome'
 import type { EngineDeadline, EngineEntry, EngineOutcome, EngineWrite } from '../../store/engine-adapter'
 import type { Asking, Session } from './postgres-session'
+import { timeoutReason } from './postgres-session'
+import { closedReason, countdown, getOrAdd, pendingRequests, uncertain } from './requests'
 
 /** Computes an update's writes from the current entries. Returns undefined to write nothing. */
 type Make = (found: readonly EngineEntry[]) => readonly EngineWrite[] | undefined
@@ -18,13 +20,13 @@ export interface SharedUpdate {
   /** The outcome to report once the transaction commits. */
   answer: Answer
   /** True if it has writes that may be committed. */
-  isSent: boolean
+  isSent?: boolean
   /** True once the caller has its outcome. A retry of the transaction must then skip it. */
-  isOver: boolean
+  isOver?: boolean
 }
 
 interface Waiting extends SharedUpdate {
-  readonly endMs: number
+  readonly leftMs: () => number
   readonly finish: (answer: Answer) => void
 }
 
@@ -48,67 +50,52 @@ interface Shared {
 
 const pools = new WeakMap<object, Map<unknown, Shared>>()
 
-/** @param kind tells apart engines that use a pool in different ways. */
+/** @param kind separates engines with different commit settings, which cannot share a transaction. */
 export function updatesOn(pool: object, kind: unknown, make: () => Asking, work: Work): Updates {
-  const kinds = pools.get(pool) ?? new Map<unknown, Shared>()
-  pools.set(pool, kinds)
-  const shared = kinds.get(kind) ?? { asking: make(), lines: new Map(), users: 0 }
-  kinds.set(kind, shared)
+  const kinds = getOrAdd(pools, pool, () => new Map())
+  const shared = getOrAdd(kinds, kind, () => ({ asking: make(), lines: new Map(), users: 0 }))
   shared.users++
   const { asking, lines } = shared
-  const own = new Set<(reason: string) => void>()
-  let isClosed = false
+  const { within, isClosed, close } = pendingRequests(() => {
+    if (--shared.users > 0) return
+    kinds.delete(kind)
+    asking.close()
+  }, timeoutReason)
 
-  async function run(keys: readonly string[], name: string, line: Waiting[]): Promise<void> {
+  /** The first update of some keys starts their queue, and works it off. */
+  async function enqueue(keys: readonly string[], update: Waiting): Promise<void> {
+    const name = JSON.stringify(keys)
+    const isRunning = lines.has(name)
+    const line = getOrAdd(lines, name, () => [])
+    line.push(update)
+    if (isRunning) return
     while (line.length > 0) {
       const all = line.splice(0, togetherMax).filter(({ isOver }) => !isOver)
       if (all.length === 0) continue
-      const deadlineMs = Math.max(1, Math.max(...all.map(({ endMs }) => endMs)) - performance.now())
+      const deadlineMs = Math.max(1, ...all.map(each => each.leftMs()))
       const outcome = await asking.write(session => work(session, keys, all), { deadlineMs })
-      for (const each of all) each.finish(outcome.kind === 'ok' ? each.answer : outcome)
+      for (const each of all) {
+        each.isOver = true
+        each.finish(outcome.kind === 'ok' ? each.answer : outcome)
+      }
     }
     lines.delete(name)
   }
 
   return {
-    update(keys, make, { deadlineMs }) {
-      if (isClosed) return Promise.resolve(failed('The engine is closed.'))
-      return new Promise(resolve => {
-        const finish = (answer: Answer) => {
-          clearTimeout(timer)
-          own.delete(giveUp)
-          each.isOver = true
-          resolve(answer)
-        }
-        const giveUp = (reason: string) => finish(each.isSent ? { kind: 'unknown', reason } : failed(reason))
-        const timer = setTimeout(() => giveUp(`PostgreSQL did not answer within ${deadlineMs} ms.`), deadlineMs)
-        const endMs = performance.now() + deadlineMs
-        const each: Waiting = {
-          make,
-          answer: failed('The update was not attempted.'),
-          isSent: false,
-          isOver: false,
-          endMs,
-          finish,
-        }
-        own.add(giveUp)
-        const name = JSON.stringify(keys)
-        const line = lines.get(name)
-        if (line !== undefined) line.push(each)
-        else {
-          const next = [each]
-          lines.set(name, next)
-          void run(keys, name, next)
-        }
+    async update(keys, make, { deadlineMs }) {
+      if (isClosed()) return failed(closedReason)
+      let update: Waiting
+      const start = () =>
+        new Promise<Answer>(finish => {
+          update = { make, answer: failed('The update was not attempted.'), leftMs: countdown(deadlineMs), finish }
+          void enqueue(keys, update)
+        })
+      return within(deadlineMs, start, reason => {
+        update.isOver = true
+        return update.isSent ? uncertain(reason) : failed(reason)
       })
     },
-    close() {
-      if (isClosed) return
-      isClosed = true
-      for (const giveUp of [...own]) giveUp('The engine was closed.')
-      if (--shared.users > 0) return
-      kinds.delete(kind)
-      asking.close()
-    },
+    close,
   }
 }

@@ -5,6 +5,7 @@
  */
 import { channel } from './postgres-schema'
 import type { Database, Session } from './postgres-session'
+import { addTo, callAll, getOrAdd, removeFrom } from './requests'
 
 /** The subscriptions of one engine. */
 export interface Wake {
@@ -16,7 +17,7 @@ export interface Wake {
 }
 
 /** The first and the longest delay before a reconnect. */
-const againMs = { least: 50, most: 5_000 }
+const [firstRetryMs, retryMsMax] = [50, 5_000]
 
 /** The least time between two heartbeats on the listening connection. */
 const pingMs = 10_000
@@ -32,9 +33,7 @@ const shared = new WeakMap<object, Notifications>()
 
 /** Returns the notifications that all engines on a pool share. */
 export function notificationsOf(pool: object, database: Database): Notifications {
-  const found = shared.get(pool) ?? notifications(database)
-  shared.set(pool, found)
-  return found
+  return getOrAdd(shared, pool, () => notifications(database))
 }
 
 /** Wakes the subscribers of one engine: on a notification, and every `everyMs`. */
@@ -68,7 +67,7 @@ export function wake(source: Notifications | undefined, everyMs: number): Wake {
     },
     close() {
       isClosed = true
-      for (const end of [...looks.keys()]) end()
+      callAll(looks.keys())
     },
   }
 }
@@ -82,25 +81,20 @@ function notifications(database: Database): Notifications {
   /** The session that has not answered its heartbeat yet. */
   let asked: Session | undefined
   let pingedMs = 0
-  /** Numbers the attempts to connect. Only the latest is valid, and none after `disconnect`. */
+  /** Numbers the attempts to connect. Only the latest is valid, and none after the last unsubscribe. */
   let attempts = 0
 
-  const lookAll = () => {
-    for (const all of looking.values()) for (const look of [...all]) look()
-  }
-
-  function heard(name: string): void {
-    for (const look of [...(looking.get(name) ?? [])]) look()
+  function disconnect(): void {
+    const last = session
+    session = undefined
+    isListening = false
+    clearTimeout(retry)
+    last?.end(true)
   }
 
   function lost(): void {
-    session?.end(true)
-    session = undefined
-    isListening = false
-    if (looking.size === 0) return
-    const waitMs = Math.min(againMs.least * (1 << Math.min(failures++, 10)), againMs.most)
-    clearTimeout(retry)
-    retry = setTimeout(() => void listen(), waitMs)
+    disconnect()
+    if (looking.size > 0) retry = setTimeout(listen, Math.min(firstRetryMs << Math.min(failures++, 10), retryMsMax))
   }
 
   /** Subscribes before it wakes the watchers, so that no change is missed. */
@@ -113,10 +107,14 @@ function notifications(database: Database): Notifications {
       if (mine !== attempts) return next.end(false)
       session = next
       pingedMs = performance.now()
-      await next.listen(channel, heard, () => session === next && lost())
+      await next.listen(
+        channel,
+        name => callAll(looking.get(name)),
+        () => session === next && lost(),
+      )
       if (mine !== attempts) return next.end(true)
       failures = 0
-      lookAll()
+      for (const listeners of looking.values()) callAll(listeners)
     } catch {
       if (mine === attempts) lost()
     }
@@ -137,45 +135,18 @@ function notifications(database: Database): Notifications {
 
   return {
     on(name, look) {
-      const all = looking.get(name) ?? new Set()
-      looking.set(name, all.add(look))
+      addTo(looking, name, look)
       void listen()
       return () => {
-        if (!all.delete(look)) return
-        if (all.size === 0) looking.delete(name)
-        if (looking.size === 0) rest()
+        if (!removeFrom(looking, name, look) || looking.size > 0) return
+        // Release the connection, so that the process can exit.
+        failures = 0
+        attempts++
+        disconnect()
       }
     },
     check() {
       if (session !== undefined && performance.now() - pingedMs >= pingMs) void ping(session)
     },
-  }
-
-  /** Releases the connection after the last unsubscribe, so that the process can exit. */
-  function rest(): void {
-    clearTimeout(retry)
-    failures = 0
-    attempts++
-    const last = session
-    session = undefined
-    isListening = false
-    last?.end(true)
-  }
-}
-
-export function again(work: () => Promise<void>): () => void {
-  let isRunning = false
-  let isAsked = false
-  return function run(): void {
-    isAsked = true
-    if (isRunning) return
-    isRunning = true
-    void (async () => {
-      while (isAsked) {
-        isAsked = false
-        await work()
-      }
-      isRunning = false
-    })()
   }
 }

@@ -7,7 +7,6 @@ import { invariant, kindOf } from '../../core/base/error'
 import { publicAddress } from '../../core/base/public-address'
 import { sharedListener } from '../../core/base/shared-listener'
 import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
-import { copiesOver } from './postgres-copies'
 import { relayOver } from './postgres-relay'
 import { migrate } from './postgres-schema'
 import { type Ask, asking, type Database, isFromPooler, type Session } from './postgres-session'
@@ -107,20 +106,7 @@ export function postgresStrong(
     () => asking(databaseOf(database, options), migrate),
     updateAll,
   )
-  const engine = strongOver(
-    label,
-    primary,
-    wakeOf(database, from, options),
-    updates,
-    standbys.length > 0 ? copiesOver(primary, standbys) : undefined,
-  )
-  return {
-    ...engine,
-    async close() {
-      for (const standby of standbys) standby.close()
-      await engine.close()
-    },
-  }
+  return strongOver(label, primary, standbys, wakeOf(database, from, options), updates)
 }
 
 /**
@@ -156,8 +142,11 @@ function labelOf({ label = '' }: PostgresOptions): string {
   return /^postgres/i.test(shown) ? shown : `postgres ${shown}`.trim()
 }
 
+const hasProperty = (value: unknown, name: string): boolean =>
+  typeof value === 'object' && value !== null && name in value
+
 function databaseOf(database: PostgresPool | PostgresInProcess, options: PostgresOptions): Database {
-  const has = (name: string): boolean => typeof database === 'object' && database !== null && name in database
+  const has = (name: string): boolean => hasProperty(database, name)
   return !has('connect') && has('transaction') && has('listen')
     ? inProcess(database as PostgresInProcess)
     : poolOf(database as PostgresPool, options)
@@ -166,7 +155,7 @@ function databaseOf(database: PostgresPool | PostgresInProcess, options: Postgre
 /** @throws InvariantError `argument`. It never shows the argument, which may hold a password. */
 function checkPool(pool: PostgresPool): void {
   // A `pg.Client` has the same methods, but can connect only once.
-  const isClient = typeof pool === 'object' && pool !== null && 'connectionParameters' in pool
+  const isClient = hasProperty(pool, 'connectionParameters')
   invariant(typeof pool?.connect === 'function' && typeof pool.on === 'function' && !isClient, 'argument', () => {
     const got = isClient
       ? 'a pg.Client'
@@ -187,25 +176,11 @@ function wakeOf(database: PostgresPool | PostgresInProcess, from: Database, opti
 /** The routine that warns when PostgreSQL stops waiting for standbys. The write may then be on the primary only. */
 const givenUp = 'SyncRepWaitForLSN'
 
-/** The state of a pool client. `isDoubtful` is set if standbys did not confirm a write of its current session. */
-interface Known {
-  isDoubtful: boolean
-}
-
-/** Each client gets its listeners once, however many sessions and engines use it. */
-const clients = new WeakMap<PostgresClient, Known>()
-
-function knownOf(client: PostgresClient): Known {
-  const known = clients.get(client)
-  if (known !== undefined) return known
-  const next: Known = { isDoubtful: false }
-  client.on('error', ignore)
-  client.on('notice', ({ routine }) => {
-    next.isDoubtful ||= routine === givenUp
-  })
-  clients.set(client, next)
-  return next
-}
+/**
+ * True for a client if standbys did not confirm a write of its current session. A client with an entry has its
+ * listeners, which are added once for all sessions and engines.
+ */
+const isUnconfirmed = new WeakMap<PostgresClient, boolean>()
 
 // Without an error listener, an idle connection that breaks would crash the process.
 const ignore = () => {}
@@ -238,11 +213,15 @@ function poolOf(pool: PostgresPool, { synchronousCommit }: PostgresOptions): Dat
 
 function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresOptions['synchronousCommit']): Session {
   let isEnded = false
-  const known = knownOf(client)
-  known.isDoubtful = false
+  if (!isUnconfirmed.has(client)) {
+    client.on('error', ignore)
+    client.on('notice', ({ routine }) => routine === givenUp && isUnconfirmed.set(client, true))
+  }
+  isUnconfirmed.set(client, false)
   // Both settings end with the transaction, since a pooler may give the connection to another application after it.
-  // The first lets the warning about standbys through.
-  const settings = `SELECT set_config('client_min_messages', 'warning', true)${commit ? ` || set_config('synchronous_commit', '${commit}', true)` : ''}`
+  // The log level lets the warning about standbys through.
+  const commitSetting = commit ? ` || set_config('synchronous_commit', '${commit}', true)` : ''
+  const settings = `SELECT set_config('client_min_messages', 'warning', true)${commitSetting}`
   const ask: Ask = async ({ name, text, isWrite }, values) => {
     try {
       const { rows } = await client.query({
@@ -251,7 +230,7 @@ function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresO
         text: isWrite ? `${text} WHERE (${settings}) <> ''` : text,
         values: [...values],
       })
-      if (known.isDoubtful)
+      if (isUnconfirmed.get(client))
         throw new Error('The write is on the primary server, but the standbys have not confirmed it.')
       return rows as never
     } catch (error) {
@@ -267,11 +246,11 @@ function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresO
         await plain(`BEGIN ISOLATION LEVEL ${isolation}; ${settings}`)
         const result = await work(ask)
         await plain('COMMIT')
-        if (known.isDoubtful)
+        if (isUnconfirmed.get(client))
           throw new Error('The writes are on the primary server, but the standbys have not confirmed them.')
         return result
       } catch (error) {
-        await plain('ROLLBACK').catch(() => {})
+        await plain('ROLLBACK').catch(ignore)
         throw error
       }
     },
@@ -287,22 +266,27 @@ function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresO
   }
 }
 
+const queryOn =
+  (target: Pick<PostgresInProcess, 'query'>): Ask =>
+  async ({ text }, values) =>
+    (await target.query(text, [...values])).rows as never
+
 function inProcess(database: PostgresInProcess): Database {
   return {
     close() {},
     async connect() {
       let off = async () => {}
       return {
-        ask: async ({ text }, values) => (await database.query(text, [...values])).rows as never,
+        ask: queryOn(database),
         together: (work, isolation = 'SERIALIZABLE') =>
           database.transaction(async inside => {
             await inside.query(`SET TRANSACTION ISOLATION LEVEL ${isolation}`)
-            return work(async ({ text }, values) => (await inside.query(text, [...values])).rows as never)
+            return work(queryOn(inside))
           }),
         async listen(channel, heard) {
           off = await database.listen(channel, heard)
         },
-        end: () => void off().catch(() => {}),
+        end: () => void off().catch(ignore),
       }
     },
   }

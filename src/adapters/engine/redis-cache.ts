@@ -1,6 +1,7 @@
 /** The cache engine on Redis: expiring values, with notifications through Pub/Sub. */
 import type { CacheEngine, EngineDeadline } from '../../store/engine-adapter'
 import { noCluster, type RedisAddress, type RedisLink, redisLink } from './redis-link'
+import { addTo, backgroundDeadline, callAll, removeFrom, timeLeft, valueIfOk } from './requests'
 
 const valueBytesMax = 1024 * 1024
 
@@ -25,11 +26,30 @@ const nameOf = (key: string): string => `meldkit:cache:${key}`
 const channelOf = ({ prefix, db }: RedisLink, key: string): string =>
   `${prefix}meldkit:cache${db === 0 ? '' : `@${db}`}:${key}`
 
-/** Opens one connection, and a second one for the first listener. */
-export function cacheOver(address: RedisAddress): CacheEngine {
+// Opens one connection, and a second one for the first listener.
+// An update is a compare-and-set. Listeners are notified by Redis, and read again after a lost connection. Cost: a get
+// is one round trip, an update two, plus two for each conflict. Listening needs its own connection.
+/**
+ * Creates an engine that shares `weak` data through Redis. An unreachable server causes cache misses, never errors.
+ *
+ * @example
+ * ```ts
+ * import { presence, weak } from 'meldkit'
+ * import { redisCache } from 'meldkit/engine/redis'
+ * import { open } from 'meldkit/store'
+ *
+ * const schema = { position: weak(presence<{ x: number; y: number }>(), { expire: '10s' }) }
+ * const openGame = () => open(schema, { engine: { cache: redisCache('redis://127.0.0.1:6379') } })
+ * ```
+ *
+ * @see docs/engines/redis.md
+ */
+export function redisCache(address: RedisAddress): CacheEngine {
   const connect = () => redisLink(address, { acceptsReplica: true })
   const link = connect()
-  let news: RedisNews | undefined
+  const listeners = new Map<string, Set<(key: string, value: Uint8Array) => void>>()
+  /** The connection that all listeners share. */
+  let subscriber: RedisLink | undefined
   // A cache has no errors and no status, so this mistake would otherwise look like misses forever.
   const unwatch = link.watch((_, reason) => {
     if (!reason?.endsWith(noCluster)) return
@@ -39,8 +59,28 @@ export function cacheOver(address: RedisAddress): CacheEngine {
   })
 
   async function get(key: string, deadline: EngineDeadline): Promise<Uint8Array | undefined> {
-    const outcome = await link.read(['GET', nameOf(key)], deadline)
-    return outcome.kind === 'ok' && outcome.value !== null ? new Uint8Array(outcome.value as Buffer) : undefined
+    return bytesIn(valueIfOk(await link.read(['GET', nameOf(key)], deadline)))
+  }
+
+  const send = (command: 'subscribe' | 'unsubscribe', keys: readonly string[]) =>
+    keys.length > 0 && subscriber?.read([command, ...keys.map(key => channelOf(link, key))], backgroundDeadline)
+
+  function notify(key: string, value: Uint8Array | undefined): void {
+    if (value && !link.isClosed()) callAll(listeners.get(key), key, value)
+  }
+
+  function connectSubscriber(): void {
+    subscriber = connect()
+    subscriber.hear((channel, message) =>
+      notify(channel.toString().slice(channelOf(link, '').length), bytesIn(message)),
+    )
+    subscriber.watch(async isConnected => {
+      if (!isConnected) return
+      const keys = [...listeners.keys()]
+      await send('subscribe', keys)
+      // Messages published during the outage are lost, so read the current values.
+      for (const key of keys) notify(key, await get(key, backgroundDeadline))
+    })
   }
 
   return {
@@ -48,80 +88,35 @@ export function cacheOver(address: RedisAddress): CacheEngine {
     label: `Redis ${link.label}`,
     valueBytesMax,
     get,
-    async update(key, change, expireMs, { deadlineMs }) {
-      const endMs = performance.now() + deadlineMs
-      for (let leftMs = deadlineMs; leftMs > 0; leftMs = endMs - performance.now()) {
-        const found = await link.read(['GET', nameOf(key)], { deadlineMs: leftMs })
+    async update(key, change, expireMs, deadline) {
+      for (const left = timeLeft(deadline); left().deadlineMs > 0; ) {
+        const found = await link.read(['GET', nameOf(key)], left())
         if (found.kind !== 'ok') return
         const before = found.value as Buffer | null
-        const value = change(before === null ? undefined : new Uint8Array(before))
+        const value = change(bytesIn(before))
         if (value.length > valueBytesMax) return
         const known = before === null ? ['0', ''] : ['1', before]
         const given = [Buffer.from(value), Math.max(1, Math.ceil(expireMs)), channelOf(link, key)]
-        const stored = await link.write(['EVAL', updateScript, 1, nameOf(key), ...known, ...given], {
-          deadlineMs: endMs - performance.now(),
-        })
+        const stored = await link.write(['EVAL', updateScript, 1, nameOf(key), ...known, ...given], left())
         if (stored.kind !== 'ok' || stored.value === 1) return
       }
     },
     async listen(keys, changed) {
       if (link.isClosed()) return () => {}
-      news ??= redisNews(connect(), get)
-      return news.listen(keys, changed)
+      if (!subscriber) connectSubscriber()
+      const added = keys.filter(key => !listeners.has(key))
+      for (const key of keys) addTo(listeners, key, changed)
+      await send('subscribe', added)
+      return () => {
+        const unused = keys.filter(key => removeFrom(listeners, key, changed))
+        void send('unsubscribe', unused)
+      }
     },
     async close() {
       link.close()
-      news?.close()
+      subscriber?.close()
     },
   }
 }
 
-type Changed = (key: string, value: Uint8Array) => void
-
-interface RedisNews {
-  readonly listen: (keys: readonly string[], changed: Changed) => Promise<() => void>
-  readonly close: () => void
-}
-
-/** The timeout of a subscription, and of a read after a reconnect. */
-const deadline: EngineDeadline = { deadlineMs: 3000 }
-
-/** Serves all listeners of an engine over one connection. */
-function redisNews(link: RedisLink, get: (key: string, deadline: EngineDeadline) => Promise<Uint8Array | undefined>) {
-  const listeners = new Map<string, Set<Changed>>()
-  const tell = (key: string, value: Uint8Array) => {
-    if (!link.isClosed()) for (const changed of [...(listeners.get(key) ?? [])]) changed(key, value)
-  }
-  const channel = (key: string) => channelOf(link, key)
-  const subscribe = (keys: readonly string[]) =>
-    keys.length === 0 ? undefined : link.read(['subscribe', ...keys.map(channel)], deadline)
-
-  link.hear((name, message) => tell(name.toString().slice(channel('').length), new Uint8Array(message)))
-  link.watch(async isConnected => {
-    if (!isConnected) return
-    const keys = [...listeners.keys()]
-    await subscribe(keys)
-    // Messages published during the outage are lost, so read the current values.
-    for (const key of keys) {
-      const value = await get(key, deadline)
-      if (value !== undefined) tell(key, value)
-    }
-  })
-
-  return {
-    async listen(keys: readonly string[], changed: Changed) {
-      const fresh = keys.filter(key => !listeners.has(key))
-      for (const key of keys) listeners.set(key, new Set([...(listeners.get(key) ?? []), changed]))
-      await subscribe(fresh)
-      return () => {
-        const gone = keys.filter(key => {
-          const left = listeners.get(key)
-          left?.delete(changed)
-          return left?.size === 0 && listeners.delete(key)
-        })
-        if (gone.length > 0) void link.read(['unsubscribe', ...gone.map(channel)], deadline)
-      }
-    },
-    close: link.close,
-  }
-}
+const bytesIn = (reply: unknown): Uint8Array | undefined => (reply ? new Uint8Array(reply as Buffer) : undefined)

@@ -2,6 +2,7 @@
 import { ok } from '../../core/base/outcome'
 import type { EngineDeadline, RelayInspector } from '../../store/engine-adapter'
 import type { RedisLink } from './redis-link'
+import { mapOk, uncertain, valueIfOk } from './requests'
 
 /** Wrong credentials, a wrong database number, or a kind of server that `redis-link.ts` rejects. */
 const refusals = /NOAUTH|NOPERM|WRONGPASS|\bAUTH\b|Cannot select database|not supported|This is a (sentinel|replica)/
@@ -12,7 +13,7 @@ export function redisInspector(link: RedisLink, keyPrefix: string): RelayInspect
     async check(deadline) {
       const outcome = await link.read(['EXISTS', keyPrefix], deadline)
       if (outcome.kind === 'ok') return ok(await warningsOf(link, deadline))
-      return refusals.test(outcome.reason) ? outcome : { kind: 'unknown', reason: outcome.reason }
+      return refusals.test(outcome.reason) ? outcome : uncertain(outcome.reason)
     },
     async streams(prefix, deadline) {
       // ioredis adds its own prefix to keys, but not to patterns.
@@ -31,7 +32,7 @@ export function redisInspector(link: RedisLink, keyPrefix: string): RelayInspect
     },
     async end(stream, deadline) {
       const found = await link.read(['XREVRANGE', keyPrefix + stream, '+', '-', 'COUNT', 1], deadline)
-      return found.kind === 'ok' ? ok((found.value as readonly Buffer[][])[0]?.[0]?.toString()) : found
+      return mapOk(found, entries => (entries as readonly Buffer[][])[0]?.[0]?.toString())
     },
   }
 }
@@ -39,7 +40,7 @@ export function redisInspector(link: RedisLink, keyPrefix: string): RelayInspect
 /** Hosted services often forbid `CONFIG`, so `INFO` comes first. A setting that cannot be read causes no warning. */
 async function warningsOf(link: RedisLink, deadline: EngineDeadline): Promise<readonly string[]> {
   const answers = await Promise.all([['INFO'], ['CONFIG', 'GET', 'appendfsync']].map(ask => link.read(ask, deadline)))
-  const text = answers.map(answer => (answer.kind === 'ok' ? String(answer.value) : '')).join()
+  const text = answers.map(valueIfOk).join()
   const warnings: string[] = []
   if (/aof_enabled:0|appendfsync,(everysec|no)/.test(text))
     warnings.push('A crash can lose acknowledged writes. Set appendonly yes and appendfsync always.')

@@ -11,7 +11,7 @@ import { InvariantError } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import { checkPeer } from '../../core/base/peer-version'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
-import { answers } from './answers'
+import { asRead, closedReason, countdown, lateReason, messageOf, pendingRequests, uncertain } from './requests'
 
 /**
  * The address of a server: a URL such as `redis://127.0.0.1:6379`, options of ioredis, or an ioredis client.
@@ -117,7 +117,7 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
   const client = new ioredis.Redis({ ...redisOptions(address), retryStrategy })
   const { host = '', port, path, sentinels, name, db, keyPrefix = '' } = client.options
   const label = sentinels ? `${name} (Sentinel)` : path || `${host.includes(':') ? `[${host}]` : host}:${port}`
-  const { within, pause, isClosed, close } = answers()
+  const { within, pause, isClosed, close } = pendingRequests(() => client.disconnect())
   let problem = 'There is no connection yet.'
   let isUsable = false
   /** Set when the server cannot be used over the current connection. */
@@ -170,9 +170,9 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
   let attempt: Promise<void> | undefined
 
   /** Resolves once connected. Rejects if the current attempt fails, or during the delay after a failed one. */
-  function connected(): Promise<void> {
-    if (isUsable) return Promise.resolve()
-    if (client.status === 'reconnecting') return Promise.reject(new Error(problem))
+  async function connected(): Promise<void> {
+    if (isUsable) return
+    if (client.status === 'reconnecting') throw new Error(problem)
     attempt ??= new Promise<void>((resolve, reject) => {
       const unwatch = watch(isConnected => {
         unwatch()
@@ -192,29 +192,26 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
   }
 
   async function write([name = '', ...rest]: readonly RedisArgument[], { deadlineMs }: EngineDeadline) {
-    const endMs = performance.now() + deadlineMs
-    if (isClosed()) return failed('The engine is closed.')
-    if (deadlineMs <= 0) return failed('The deadline passed before the request was sent.')
+    const leftMs = countdown(deadlineMs)
+    if (isClosed()) return failed(closedReason)
+    if (deadlineMs <= 0) return failed(lateReason)
+    let isSent = false
     try {
       await within(deadlineMs, connected)
-    } catch (error) {
-      renewSilent()
-      return failed(`Redis ${label}: ${messageOf(error)}`)
-    }
-    silentSince ??= performance.now()
-    try {
-      const answer = await within(endMs - performance.now(), () => call(`${name}`, rest))
+      isSent = true
+      silentSince ??= performance.now()
+      const answer = await within(leftMs(), () => call(`${name}`, rest))
       silentSince = undefined
       return ok(answer)
     } catch (error) {
       const reason = `Redis ${label}: ${messageOf(error)}`
       const isAnswer = (error as Error).name === 'ReplyError'
-      const isRefused = isAnswer || messageOf(error).startsWith('Stream isn')
+      const isRefused = !isSent || isAnswer || messageOf(error).startsWith('Stream isn')
       if (isAnswer) silentSince = undefined
       else renewSilent()
       // A demoted primary keeps its clients. A new connection to the same address may reach the new primary.
       if (isAnswer && isDemoted(reason)) giveUp(messageOf(error))
-      return isRefused ? failed(reason) : ({ kind: 'unknown', reason } as const)
+      return isRefused ? failed(reason) : uncertain(reason)
     }
   }
 
@@ -239,20 +236,12 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
     db: db || 0,
     prefix: `${keyPrefix}`,
     write,
-    async read(command, deadline) {
-      const outcome = await write(command, deadline)
-      return outcome.kind === 'unknown' ? failed(outcome.reason) : outcome
-    },
+    read: (command, deadline) => write(command, deadline).then(asRead),
     watch,
     hear: heard => void client.on('messageBuffer', heard),
     pause,
     renew,
     isClosed,
-    close() {
-      close()
-      client.disconnect()
-    },
+    close,
   }
 }
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))

@@ -10,6 +10,7 @@ import { type Ballot, ballotOf, noBallot } from '../../quorum/protocols/ballot'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 import type { RedisArgument, RedisLink, RedisReply } from './redis-link'
+import { mapOk } from './requests'
 
 /** The content of one key's register. */
 export type RedisState = CasState<Uint8Array>
@@ -36,14 +37,18 @@ export const identity = `
   end
 `
 
-/** ARGV: member name, key, kind of request, ballot, value, next ballot. A ballot is a counter and a proposer. */
+/**
+ * ARGV: member name, key, kind of request, ballot, value, next ballot. A ballot is a counter and a proposer.
+ *
+ * `isLess` compares bytes, since Lua's `<` depends on the server's locale. PUBLISH runs in `pcall`, so that a user who
+ * may not publish can still write. Watchers then find the change by polling.
+ */
 const script = `${identity}
   if redis.call('GET', KEYS[1]) ~= identity(ARGV[1]) then return {'stranger'} end
   local key, kind = ARGV[2], ARGV[3]
   local accepted = redis.call('HGET', KEYS[3], key) or ''
   if kind == 'look' then return {'found', accepted, redis.call('HGET', KEYS[4], key)} end
 
-  -- Not with "<", which goes by the locale of the server.
   local function isLess(a, b)
     for at = 1, math.min(#a, #b) do
       local left, right = a:byte(at), b:byte(at)
@@ -68,10 +73,14 @@ const script = `${identity}
   redis.call('HSET', KEYS[2], key, ARGV[6])
   redis.call('HSET', KEYS[3], key, ballot)
   redis.call('HSET', KEYS[4], key, ARGV[5])
-  -- Also for who may not publish: what was accepted is accepted, and who watches looks now and then.
   redis.pcall('PUBLISH', '${newsChannel}', key)
   return {'accepted'}
 `
+
+/** Returns the command that runs a script on a member's keys. */
+export function evalCommand(lua: string, ...args: readonly RedisArgument[]): readonly RedisArgument[] {
+  return ['EVAL', lua, memberKeys.length, ...memberKeys, ...args]
+}
 
 /** Sends a request about one key to a member. */
 export async function askMember(
@@ -81,33 +90,25 @@ export async function askMember(
   ask: RedisAsk,
   deadline: EngineDeadline,
 ): Promise<EngineOutcome<RedisAnswer>> {
-  const command = ['EVAL', script, memberKeys.length, ...memberKeys, name, key, ...argumentsOf(ask)]
+  const command = evalCommand(script, name, key, ...argumentsOf(ask))
   const outcome = await (ask.kind === 'look' ? link.read(command, deadline) : link.write(command, deadline))
-  return outcome.kind === 'ok' ? { ...outcome, value: answerOf(outcome.value) } : outcome
+  return mapOk(outcome, answerOf)
 }
 
 function argumentsOf(ask: RedisAsk): readonly RedisArgument[] {
   if (ask.kind === 'look') return [ask.kind]
   const ballot = ballotText(ask.ballot)
   if (ask.kind === 'prepare') return [ask.kind, ballot]
-  return [ask.kind, ballot, bytesOf(ask.value), ask.next === undefined ? ballot : ballotText(ask.next)]
+  return [ask.kind, ballot, bytesOf(ask.value), ballotText(ask.next ?? ask.ballot)]
 }
 
 function answerOf(reply: RedisReply): RedisAnswer {
-  const [kind, ballot, value] = reply as readonly (Buffer | null)[]
-  const state = value ? stateOf(value) : undefined
-  switch (String(kind)) {
-    case 'accepted':
-      return { kind: 'accepted' }
-    case 'refused':
-      return { kind: 'refused', ballot: ballotFrom(String(ballot)) }
-    case 'promised':
-      return { kind: 'promised', accepted: ballotFrom(String(ballot)), value: state }
-    case 'found':
-      return { kind: 'found', ballot: String(ballot), value: state }
-    default:
-      return { kind: 'stranger' }
-  }
+  const [first, second, bytes] = reply as readonly (Buffer | null)[]
+  const [kind, ballot, value] = [String(first), String(second), bytes ? stateOf(bytes) : undefined]
+  if (kind === 'refused') return { kind, ballot: ballotFrom(ballot) }
+  if (kind === 'promised') return { kind, accepted: ballotFrom(ballot), value }
+  if (kind === 'found') return { kind, ballot, value }
+  return { kind: kind === 'accepted' ? kind : 'stranger' }
 }
 
 const ballotText = ({ counter, proposer }: Ballot): string => `${counter} ${proposer}`

@@ -6,11 +6,12 @@
  */
 import { InvariantError } from '../../core/base/error'
 import { counts, majorityOf } from '../../quorum/systems/counts'
+import type { EngineOutcome } from '../../store/engine-adapter'
 import type { RedisAddress, RedisArgument, RedisLink, RedisReply } from './redis-link'
 import { redisLink } from './redis-link'
-import { identity, memberKeys } from './redis-member'
+import { evalCommand, identity, memberKeys } from './redis-member'
 import { redisRegisters } from './redis-register'
-import { checkInstances, type RedisInstances } from './redis-strong'
+import { checkInstances, closeLinks, linksTo, type RedisInstances } from './redis-strong'
 
 /** The timeout of one command. */
 const deadline = { deadlineMs: 5000 }
@@ -31,27 +32,24 @@ const nameScript = `${identity}
   return 'ok'
 `
 
-async function tell(link: RedisLink, script: string, ...args: readonly RedisArgument[]): Promise<RedisReply> {
-  return answerOf(link, ['EVAL', script, memberKeys.length, ...memberKeys, ...args])
-}
-
-async function answerOf(link: RedisLink, command: readonly RedisArgument[]): Promise<RedisReply> {
-  const outcome = await link.write(command, deadline)
+function valueOrThrow<T>(outcome: EngineOutcome<T>): T {
   if (outcome.kind === 'ok') return outcome.value
   throw new Error(outcome.reason)
 }
 
+const answerOf = (link: RedisLink, command: readonly RedisArgument[]): Promise<RedisReply> =>
+  link.write(command, deadline).then(valueOrThrow)
+
+/** Opens one connection for the duration of `work`. */
+function withLink<T>(address: RedisAddress, work: (link: RedisLink) => Promise<T>): Promise<T> {
+  const link = redisLink(address)
+  return work(link).finally(link.close)
+}
+
 /** Opens connections for the duration of `work`. */
-async function linked<T>(
-  instances: RedisInstances,
-  work: (links: ReadonlyMap<string, RedisLink>) => Promise<T>,
-): Promise<T> {
-  const links = new Map(Object.entries(instances).map(([name, address]) => [name, redisLink(address)]))
-  try {
-    return await work(links)
-  } finally {
-    for (const link of links.values()) link.close()
-  }
+function linked<T>(instances: RedisInstances, work: (links: ReadonlyMap<string, RedisLink>) => Promise<T>): Promise<T> {
+  const links = linksTo(instances)
+  return work(links).finally(() => closeLinks(links))
 }
 
 async function nameServer(link: RedisLink, name: string, floor: number): Promise<void> {
@@ -61,7 +59,7 @@ async function nameServer(link: RedisLink, name: string, floor: number): Promise
     evicts !== undefined,
     `Redis ${link.label}: a member must not evict keys. Set maxmemory-policy to noeviction, got ${evicts}.`,
   )
-  const answer = String(await tell(link, nameScript, name, floor))
+  const answer = String(await answerOf(link, evalCommand(nameScript, name, floor)))
   refuse(
     answer === 'used',
     `Redis ${link.label}: a new member must be empty, and this one has registers or another name. Run FLUSHALL on it if you do not need its data.`,
@@ -72,8 +70,21 @@ function refuse(isWrong: boolean, message: string): void {
   if (isWrong) throw new InvariantError('argument', message)
 }
 
-/** See `introduceRedis`. */
-export async function introduce(instances: RedisInstances): Promise<void> {
+/**
+ * Assigns member names to new, empty servers for `redisStrong`. It is safe to repeat until a store has used them.
+ *
+ * @throws InvariantError `argument` if there are fewer than three servers, or one holds registers, has another name, or
+ * evicts keys.
+ * @throws Error if a server does not answer.
+ *
+ * @example
+ * ```ts
+ * import { introduceRedis } from 'meldkit/engine/redis'
+ *
+ * const install = () => introduceRedis({ a: 'redis://redis-a', b: 'redis://redis-b', c: 'redis://redis-c' })
+ * ```
+ */
+export async function introduceRedis(instances: RedisInstances): Promise<void> {
   checkInstances(instances)
   await linked(instances, async links => {
     // Check all servers before naming any. If one holds registers, an empty one must have lost its data.
@@ -100,34 +111,41 @@ export interface RedisReplacement {
   readonly isGone?: boolean
 }
 
-/** See `replaceRedis`. */
-export async function replaceMember({
-  instances,
-  lost,
-  by,
-  isGone = false,
-}: RedisReplacement): Promise<RedisInstances> {
+/**
+ * Replaces a lost or restarted member of `redisStrong` with an empty server, and resolves to the new members.
+ *
+ * Stores can keep running. Restart them all with the new members before you replace another one. It reads and writes
+ * every key once.
+ *
+ * @throws InvariantError `argument` if `lost` is not a member, the new name is in use, or the new server is not empty.
+ * @throws Error if the lost server does not answer and `isGone` is not set, or if the remaining servers are not a
+ * majority.
+ *
+ * @example
+ * ```ts
+ * import { replaceRedis } from 'meldkit/engine/redis'
+ *
+ * const instances = { a: 'redis://redis-a', b: 'redis://redis-b', c: 'redis://redis-c' }
+ * const readmit = () => replaceRedis({ instances, lost: 'c', by: { name: 'c2', address: instances.c } })
+ * ```
+ */
+export async function replaceRedis({ instances, lost, by, isGone = false }: RedisReplacement): Promise<RedisInstances> {
   checkInstances(instances)
   const { [lost]: address, ...others } = instances
   refuse(address === undefined, `Redis: "lost" must be the name of a member, got ${lost}.`)
   refuse(by.name in instances, `Redis: a new member needs a name that no member has had, got ${by.name}.`)
-  if (!isGone) await silence(lost, address as RedisAddress)
+  if (!isGone) await withLink(address as RedisAddress, link => erase(link, lost))
   const floor = await linked(others, links => settleAll(links, Object.keys(instances).length))
-  await linked({ [by.name]: by.address }, links => nameServer(links.get(by.name) as RedisLink, by.name, floor))
+  await withLink(by.address, link => nameServer(link, by.name, floor))
   return { ...others, [by.name]: by.address }
 }
 
 /** Deletes the lost member's name and data, so that it refuses all requests if it is still running. */
-async function silence(lost: string, address: RedisAddress): Promise<void> {
-  await linked({ [lost]: address }, async links => {
-    const link = links.get(lost) as RedisLink
-    try {
-      await answerOf(link, ['DEL', ...memberKeys])
-    } catch (error) {
-      throw new Error(
-        `${(error as Error).message} If ${lost} returned with its data, it could contradict its replacement. Shut it down permanently, then pass isGone: true.`,
-      )
-    }
+function erase(link: RedisLink, lost: string): Promise<unknown> {
+  return answerOf(link, ['DEL', ...memberKeys]).catch(error => {
+    throw new Error(
+      `${error.message} If ${lost} returned with its data, it could contradict its replacement. Shut it down permanently, then pass isGone: true.`,
+    )
   })
 }
 
@@ -143,13 +161,12 @@ async function settleAll(links: ReadonlyMap<string, RedisLink>, size: number): P
   if (lists.length < needed)
     throw new Error(`Redis: ${lists.length} of the other members answered, but ${needed} are needed.`)
   const registers = redisRegisters(links, counts(names, { read: needed, write: needed }))
-  const keys = new Set(lists.flatMap(list => list.filter((_, at) => at % 2 === 0).map(String)))
-  for (const key of keys) {
-    const outcome = await registers.read(key, settling)
-    if (outcome.kind !== 'ok') throw new Error(`${outcome.reason} ${registers.problems()}`)
-  }
-  const counters = lists.flatMap(list =>
-    list.filter((_, at) => at % 2 === 1).map(ballot => Number.parseInt(String(ballot), 10)),
-  )
-  return counters.reduce((a, b) => Math.max(a, b), 0) + margin
+  // HGETALL lists each key followed by its ballot.
+  const column = (index: 0 | 1) =>
+    lists
+      .flat()
+      .filter((_, at) => at % 2 === index)
+      .map(String)
+  for (const key of new Set(column(0))) valueOrThrow(await registers.read(key, settling))
+  return column(1).reduce((highest, ballot) => Math.max(highest, Number.parseInt(ballot, 10)), 0) + margin
 }

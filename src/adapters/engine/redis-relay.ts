@@ -7,9 +7,9 @@
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { EnginePosition, RelayEngine, RelayListener } from '../../store/engine-adapter'
-import { again } from './polling'
 import { redisInspector } from './redis-inspector'
-import { isDemoted, type RedisAddress, type RedisLink, type RedisReply, redisLink } from './redis-link'
+import { isDemoted, type RedisAddress, type RedisLink, redisLink } from './redis-link'
+import { addTo, mapOk, oversizedMessage, type Poller, poller, removeFrom } from './requests'
 
 const messageBytesMax = 1024 * 1024
 
@@ -52,14 +52,30 @@ const saveScript = `${order}
 const streamPrefix = 'meldkit:stream:'
 const keysOf = (stream: string) => [streamPrefix + stream, `meldkit:snapshot:${stream}`] as const
 
+// Opens at most four connections, however many streams are followed: one for messages, one for snapshots, one on which the first stream waits, and one that all other followers poll over.
+// Cost: a publish is one round trip. Following needs another connection, and two round trips for up to 16 messages. The
+// stream holds the messages since the second newest snapshot.
 /**
- * Opens at most four connections, however many streams are followed: one for messages, one for snapshots, one on which
- * the first stream waits, and one that all other followers poll over.
+ * Creates an engine that syncs `eventual` and `causal` data through a Redis stream. It needs Redis 6.2 or newer.
+ *
+ * If Redis loses messages in a crash, the stores send again what they still have.
+ *
+ * @example
+ * ```ts
+ * import { addWinsSet, eventual } from 'meldkit'
+ * import { redisRelay } from 'meldkit/engine/redis'
+ * import { open } from 'meldkit/store'
+ *
+ * const schema = { cart: eventual(addWinsSet<string>()) }
+ * const openShop = () => open(schema, { engine: { relay: redisRelay('redis://127.0.0.1:6379') } })
+ * ```
+ *
+ * @see docs/engines/redis.md
  */
-export function relayOver(address: RedisAddress): RelayEngine {
+export function redisRelay(address: RedisAddress): RelayEngine {
   const link = redisLink(address)
   const [snapshots, waiting, polling] = [0, 1, 2].map(() => sharedLink(address)) as [Shared, Shared, Shared]
-  const followers = new Map<string, Set<Follower>>()
+  const followers = new Map<string, Set<Poller>>()
   /**
    * A store follows one stream. A room server follows its notices first, and a room only to read its own writes back.
    */
@@ -75,9 +91,10 @@ export function relayOver(address: RedisAddress): RelayEngine {
     label: `Redis ${link.label}`,
     messageBytesMax,
     async publish(stream, message, deadline) {
-      if (message.length > messageBytesMax)
-        return failed(`A message has at most ${messageBytesMax} bytes, got ${message.length}.`)
+      const oversized = oversizedMessage(message, messageBytesMax)
+      if (oversized) return oversized
       const added = await link.write(['XADD', keysOf(stream)[0], '*', 'm', Buffer.from(message)], deadline)
+      // A follower that polls reads this engine's own message at once.
       for (const follower of followers.get(stream) ?? []) follower.wake()
       if (added.kind === 'ok') return ok(String(added.value))
       // Followers only read, so they may not notice that their server was demoted.
@@ -88,13 +105,11 @@ export function relayOver(address: RedisAddress): RelayEngine {
       if (link.isClosed()) return () => {}
       first ??= stream
       const shared = stream === first && waiting.current() === undefined ? waiting : polling
-      const all = followers.get(stream) ?? new Set()
-      const follower = follow(shared.take(), shared === waiting, stream, after ?? '', listener, () => {
-        all.delete(follower)
-        if (all.size === 0) followers.delete(stream)
+      const follower: Poller = follow(shared.take(), shared === waiting, stream, after ?? '', listener, () => {
+        removeFrom(followers, stream, follower)
         shared.release()
       })
-      followers.set(stream, all.add(follower))
+      addTo(followers, stream, follower)
       return follower.end
     },
     async saveSnapshot(stream, { bytes, upTo }, deadline) {
@@ -105,9 +120,10 @@ export function relayOver(address: RedisAddress): RelayEngine {
     },
     async loadSnapshot(stream, deadline) {
       const loaded = await apart(own => own.read(['HMGET', keysOf(stream)[1], 'upTo', 'bytes'], deadline))
-      if (loaded.kind !== 'ok') return loaded
-      const [upTo, bytes] = loaded.value as readonly (Buffer | null)[]
-      return ok(upTo ? { upTo: upTo.toString(), bytes: new Uint8Array(bytes as Buffer) } : undefined)
+      return mapOk(loaded, reply => {
+        const [upTo, bytes] = reply as readonly (Buffer | null)[]
+        return upTo ? { upTo: upTo.toString(), bytes: new Uint8Array(bytes as Buffer) } : undefined
+      })
     },
     inspector: redisInspector(link, streamPrefix),
     async close() {
@@ -143,12 +159,6 @@ function sharedLink(address: RedisAddress): Shared {
   }
 }
 
-interface Follower {
-  /** Reports a message of this engine, so that a follower that polls reads it at once. */
-  readonly wake: () => void
-  readonly end: () => void
-}
-
 /**
  * Delivers the messages in order. With `isBlocking` it waits for them in Redis, which needs a connection of its own.
  */
@@ -159,70 +169,56 @@ function follow(
   after: EnginePosition,
   listener: RelayListener,
   ended: () => void,
-): Follower {
+): Poller {
   const keys = keysOf(stream)
   const unwatch = link.watch(listener.connected)
   let last = after
   /** Drops to 1 after a failure, because a full batch of large messages may never arrive in time on a slow link. */
   let batch = batchMax
 
-  function end(): void {
-    if (reading.isOver()) return
-    reading.end()
+  /** Delivers batches until the follower has to wait, and resolves to the delay before the next read. */
+  async function deliver(): Promise<number> {
+    while (!reading.isOver()) {
+      const count = batch
+      const block = isBlocking ? ['BLOCK', waitMs] : []
+      const command = ['XREAD', 'COUNT', batch, ...block, 'STREAMS', keys[0], last === '' ? '0-0' : last]
+      const deadline = { deadlineMs: waitMs + answerMs }
+      // Redis runs the check after it has answered the read, so the check covers all that was dropped before.
+      const [found, isWhole] = await Promise.all([
+        link.read(command, deadline),
+        link.read(['EVAL', wholeScript, 2, ...keys, last], deadline),
+      ])
+      batch = found.kind === 'ok' ? Math.min(batch + 1, batchMax) : 1
+      if (reading.isOver()) break
+      if (found.kind !== 'ok' || isWhole.kind !== 'ok') {
+        if (!isBlocking) break
+        link.renew()
+        return failureMs
+      }
+      if (isWhole.value !== 1) {
+        reading.end()
+        listener.gap()
+        break
+      }
+      const entries = (found.value as ReadReply)?.[0]?.[1] ?? []
+      for (const [id, [, bytes]] of entries) {
+        last = id.toString()
+        if (!reading.isOver()) await listener.message(new Uint8Array(bytes), last)
+      }
+      if (!isBlocking && entries.length < count) break
+    }
+    return pollMs
+  }
+
+  const reading = poller(deliver, () => {
     unwatch()
     ended()
-  }
-
-  /** Returns the next messages, perhaps none; undefined if Redis did not answer. */
-  async function next(): Promise<readonly Message[] | 'gap' | undefined> {
-    const block = isBlocking ? ['BLOCK', waitMs] : []
-    const command = ['XREAD', 'COUNT', batch, ...block, 'STREAMS', keys[0], last === '' ? '0-0' : last]
-    const deadline = { deadlineMs: waitMs + answerMs }
-    // Redis runs the check after it has answered the read, so the check covers all that was dropped before.
-    const [found, isWhole] = await Promise.all([
-      link.read(command, deadline),
-      link.read(['EVAL', wholeScript, 2, ...keys, last], deadline),
-    ])
-    batch = found.kind === 'ok' ? Math.min(batch + 1, batchMax) : 1
-    if (found.kind !== 'ok' || isWhole.kind !== 'ok') return undefined
-    return isWhole.value === 1 ? messagesOf(found.value) : 'gap'
-  }
-
-  const reading = again(async () => {
-    for (;;) {
-      const count = batch
-      const messages = await next()
-      if (reading.isOver()) return 0
-      if (messages === 'gap') {
-        end()
-        listener.gap()
-        return 0
-      }
-      if (messages === undefined) {
-        if (isBlocking) link.renew()
-        return isBlocking ? failureMs : pollMs
-      }
-      for (const { bytes, position } of messages) {
-        await listener.message(bytes, position)
-        if (reading.isOver()) return 0
-        last = position
-      }
-      if (!isBlocking && messages.length < count) return pollMs
-    }
   })
   reading.wake()
-  return { wake: reading.wake, end }
+  return reading
 }
 
-interface Message {
-  readonly bytes: Uint8Array
-  readonly position: EnginePosition
-}
-
-/** Redis answers with a list of streams, each with its entries, each an id and its fields. */
-function messagesOf(reply: RedisReply): readonly Message[] {
-  const [stream] = (reply ?? []) as readonly (readonly [name: Buffer, entries: readonly Entry[]])[]
-  return (stream?.[1] ?? []).map(([id, [, bytes]]) => ({ bytes: new Uint8Array(bytes), position: id.toString() }))
-}
+/** XREAD replies with a list of streams, or with null if there are no entries. */
+type ReadReply = readonly (readonly [stream: Buffer, entries: readonly Entry[]])[] | null
 
 type Entry = readonly [id: Buffer, fields: readonly [name: Buffer, bytes: Buffer]]

@@ -1,11 +1,25 @@
 /** The strong engine on several Redis servers. */
 import { InvariantError } from '../../core/base/error'
+import type { Failed, Ok } from '../../core/base/outcome'
 import { failed, ok } from '../../core/base/outcome'
 import { majorities } from '../../quorum/systems/counts'
 import type { EngineDeadline, EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../store/engine-adapter'
 import { type RedisAddress, type RedisLink, redisLink, redisOptions } from './redis-link'
-import { type RedisRegisters, redisRegisters, type Versioned } from './redis-register'
-import { watchRegisters } from './redis-watch'
+import { newsChannel } from './redis-member'
+import { type RedisRegisters, redisRegisters } from './redis-register'
+import {
+  allOk,
+  asRead,
+  backgroundDeadline,
+  callAll,
+  lateReason,
+  oversizedValue,
+  poller,
+  sleep,
+  swapped,
+  timeLeft,
+  valueIfOk,
+} from './requests'
 
 /** The addresses of the servers, by member name. A name is valid only until its server restarts. */
 export type RedisInstances = Readonly<Record<string, RedisAddress>>
@@ -34,46 +48,56 @@ export function checkInstances(instances: RedisInstances | undefined): void {
   )
 }
 
-export function strongOver(instances: RedisInstances): StrongEngine {
+// A majority agrees on each change by CASPaxos, in scripts: Rystsov, "CASPaxos: Replicated State Machines without Logs"
+// (2018). Cost: a read is one round trip to all servers. A change is two, or one if the same client changed the key
+// last. Watching needs another connection to each server.
+/**
+ * Creates an engine that keeps `strong` data on three or five independent Redis servers.
+ *
+ * Call `introduceRedis` once before the first use, and `replaceRedis` after a server restarts. Fields that
+ * change together must be in one `group`.
+ *
+ * @throws InvariantError `argument` if there are fewer than three servers.
+ *
+ * @example
+ * ```ts
+ * import { register, strong } from 'meldkit'
+ * import { redisStrong } from 'meldkit/engine/redis'
+ * import { open } from 'meldkit/store'
+ *
+ * const instances = { a: 'redis://redis-a', b: 'redis://redis-b', c: 'redis://redis-c' }
+ * const schema = { stock: strong(register(10)) }
+ * const openShop = () => open(schema, { engine: { strong: redisStrong(instances) } })
+ * ```
+ *
+ * @see docs/engines/redis.md#strong-data-on-several-servers
+ */
+export function redisStrong(instances: RedisInstances): StrongEngine {
   checkInstances(instances)
-  const names = Object.keys(instances)
-  const links = new Map(names.map(name => [name, redisLink(instances[name] as RedisAddress)]))
-  const registers = redisRegisters(links, majorities(names))
+  const links = linksTo(instances)
+  const registers = redisRegisters(links, majorities([...links.keys()]))
   const closing = new Set<() => void>()
-  const isClosed = () => ([...links.values()] as [RedisLink])[0].isClosed()
+  const [{ isClosed }] = [...links.values()] as [RedisLink]
   return {
     capability: 'strong',
-    label: `Redis ${names.map(name => `${name} ${links.get(name)?.label}`).join(', ')}`,
+    label: `Redis ${[...links].map(([name, link]) => `${name} ${link.label}`).join(', ')}`,
     isTransactional: false,
     valueBytesMax,
-    async read(keys, deadline) {
-      const entries = await Promise.all(keys.map(key => readKey(registers, key, deadline)))
-      const without = entries.find(entry => typeof entry === 'string')
-      if (without !== undefined) return failed(without)
-      return ok(entries as EngineEntry[])
-    },
+    read: (keys, deadline) => allOk(keys.map(key => readKey(registers, key, deadline))),
     async compareAndSet(writes, deadline): Promise<EngineOutcome<EngineSwap>> {
       const [write, ...others] = writes
-      if (write === undefined) return ok({ kind: 'swapped', entries: [] })
+      if (write === undefined) return ok(swapped([]))
       if (others.length > 0)
         return failed(
           'Redis: a compare-and-set can change only one key. Put the fields in one group, or use etcd or PostgreSQL.',
         )
-      const { key, revision, value } = write
-      if (value !== undefined && value.length > valueBytesMax)
-        return failed(`A value has at most ${valueBytesMax} bytes, got ${value.length} for ${key}.`)
-      if (deadline.deadlineMs <= 0) return failed('The deadline passed before the request was sent.')
-      const outcome = await registers.replace(key, Number(revision), value?.slice(), deadline)
-      if (outcome.kind === 'failed') return failed(`${outcome.reason} ${registers.problems()}`)
-      if (outcome.kind === 'unknown') return { kind: 'unknown', reason: `${outcome.reason} ${registers.problems()}` }
-      const { isReplaced, version } = outcome.value
-      return ok(
-        isReplaced ? { kind: 'swapped', entries: [{ key, value, revision: `${version}` }] } : { kind: 'changed' },
+      return (
+        oversizedValue(writes, valueBytesMax) ??
+        (deadline.deadlineMs <= 0 ? failed(lateReason) : registers.replace(write, deadline))
       )
     },
     async watch(keys, changed) {
-      const parts = { addresses: Object.values(instances), registers, isClosed }
-      const end = await watchRegisters(parts, keys, (key, versioned) => changed(entryOf(key, versioned)))
+      const end = await watchRegisters(linksTo(instances), registers, keys, changed)
       if (isClosed()) end()
       else closing.add(end)
       return () => {
@@ -82,31 +106,95 @@ export function strongOver(instances: RedisInstances): StrongEngine {
       }
     },
     async close() {
-      for (const link of links.values()) link.close()
-      for (const end of closing) end()
+      closeLinks(links)
+      callAll(closing)
     },
   }
 }
 
-const entryOf = (key: string, { value, version }: Versioned): EngineEntry => ({ key, value, revision: `${version}` })
+/** Opens a connection to each member. */
+export const linksTo = (instances: RedisInstances): ReadonlyMap<string, RedisLink> =>
+  new Map(Object.entries(instances).map(([name, address]) => [name, redisLink(address)]))
 
-/**
- * Returns the entry, or the reason for a failure. It tries read-only requests first, because a Paxos round can abort
- * concurrent writes.
- */
+export function closeLinks(links: ReadonlyMap<string, RedisLink>): void {
+  for (const link of links.values()) link.close()
+}
+
+/** Tries read-only requests first, because a Paxos round can abort concurrent writes. */
 async function readKey(
   registers: RedisRegisters,
   key: string,
-  { deadlineMs }: EngineDeadline,
-): Promise<EngineEntry | string> {
-  const endMs = performance.now() + deadlineMs
-  const left = () => ({ deadlineMs: endMs - performance.now() })
+  deadline: EngineDeadline,
+): Promise<Ok<EngineEntry> | Failed> {
+  const left = timeLeft(deadline)
   for (let looks = 1; looks <= looksMax; looks++) {
     // A hung member must not use up the whole deadline.
     const seen = await registers.look(key, { deadlineMs: left().deadlineMs / 2 })
-    if (seen !== undefined) return entryOf(key, seen)
-    if (looks < looksMax) await new Promise(resolve => setTimeout(resolve, lookMs * looks))
+    if (seen) return ok(seen)
+    if (looks < looksMax) await sleep(lookMs * looks)
   }
-  const outcome = await registers.read(key, left())
-  return outcome.kind === 'ok' ? entryOf(key, outcome.value) : `${outcome.reason} ${registers.problems()}`
+  return asRead(await registers.read(key, left()))
+}
+
+/** The polling interval of a watch without notifications, and its delay while no majority agrees. */
+const [quietMs, soonMs] = [1000, 5]
+
+/**
+ * Calls `changed` with each newer version that a majority has, in order. Resolves after the first read, even if that
+ * failed. The returned function ends the watch and closes `subscribers`.
+ *
+ * Members publish each key that they accept. Those messages are lost with a connection, so this also polls.
+ */
+async function watchRegisters(
+  subscribers: ReadonlyMap<string, RedisLink>,
+  registers: RedisRegisters,
+  keys: readonly string[],
+  changed: (entry: EngineEntry) => void,
+): Promise<() => void> {
+  const links = [...subscribers.values()]
+  const due = new Set<string>()
+  const look = (key: string) => registers.look(key, backgroundDeadline)
+
+  /** Waits briefly for a write in progress, and then completes it with a Paxos round. */
+  async function newest(key: string): Promise<EngineEntry | undefined> {
+    for (let looks = 0; looks <= 4; looks++) {
+      if (looks > 0) await links[0]?.pause(soonMs * looks)
+      const seen = await look(key)
+      if (seen || isOver()) return seen
+    }
+    return valueIfOk(await registers.read(key, backgroundDeadline))
+  }
+
+  async function poll(key: string): Promise<void> {
+    const entry = await newest(key)
+    if (!entry) due.add(key)
+    else if (!isOver() && Number(entry.revision) > Number(reported.get(key) ?? -1)) {
+      reported.set(key, entry.revision)
+      changed(entry)
+    }
+  }
+
+  const { wake, end, isOver } = poller(
+    async () => {
+      const polled = due.size > 0 ? [...due] : keys
+      due.clear()
+      await Promise.all(polled.map(poll))
+      return quietMs
+    },
+    () => closeLinks(subscribers),
+  )
+
+  for (const link of links)
+    link.watch(isConnected => isConnected && link.read(['subscribe', newsChannel], backgroundDeadline))
+  const reported = new Map(await Promise.all(keys.map(async key => [key, (await look(key))?.revision] as const)))
+  for (const link of links)
+    link.hear((_, message) => {
+      const key = message.toString()
+      if (!keys.includes(key)) return
+      due.add(key)
+      wake()
+    })
+  // This poll of all keys covers the notifications during the first read.
+  wake()
+  return end
 }
