@@ -3,7 +3,7 @@
  */
 
 import { valuesEqual } from '../codec/value'
-import { type Block, paragraph, readBlock, type Values } from './blocks'
+import { type Block, filtered, paragraph, readBlock, type Values } from './blocks'
 import { type Changes, changedRange, oldLength } from './changes'
 
 /** Text with equal marks. */
@@ -128,5 +128,5 @@ export function withoutFillers(lines: readonly Line[]): Line[] {
 }
 
 function withMarks(marks: Values, changes: Values | undefined): Values {
-  return Object.fromEntries(Object.entries({ ...marks, ...changes }).filter(([, value]) => value !== null))
+  return filtered({ ...marks, ...changes }, (_, value) => value !== null)
 }

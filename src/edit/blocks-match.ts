@@ -61,3 +61,15 @@ export function commonText(older: string, newer: string, caret = newer.length): 
   const isRelated = 3 * middle.reduce((sum, run) => sum + run[2], 0) > left
   return [[0, 0, start], ...(isRelated ? middle : []), [older.length - end, newer.length - end, end]]
 }
+
+/** Returns the range of an old list that lies between its common start and end with a list that is `grown` longer. */
+export function differingRange(
+  length: number,
+  grown: number,
+  isSame: (oldIndex: number, newIndex: number) => boolean,
+): [from: number, to: number] {
+  let [from, to] = [0, length]
+  while (from < to && isSame(from, from)) from++
+  while (from < Math.min(to, to + grown) && isSame(to - 1, to - 1 + grown)) to--
+  return [from, to]
+}

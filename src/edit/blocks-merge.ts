@@ -1,12 +1,13 @@
 /** Merges changes of blocks and marks. */
 
 import { isPlainObject, type Json, valuesEqual } from '../codec/value'
-import { type Block, compact, type Parent, readShape, type Shape, type Values } from './blocks'
+import { type Block, compact, filtered, type Parent, readShape, type Shape, type Values } from './blocks'
 import { commonItems } from './blocks-match'
 import { isCell } from './blocks-tables'
 
-function mergedAttrs(stored: Values = {}, was: Values = {}, now: Values = {}): Values {
-  return { ...Object.fromEntries(Object.entries(stored).filter(([name]) => !Object.hasOwn(was, name))), ...now }
+/** Carries a change from `was` to `now` over to the stored attributes, which may be more than the editor shows. */
+function mergedAttrs(stored?: Values, was: Values = {}, now?: Values): Values {
+  return { ...filtered(stored, name => !Object.hasOwn(was, name)), ...now }
 }
 
 function mergedShape(stored: Shape, was: Shape, now: Shape): Shape {

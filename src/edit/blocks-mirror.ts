@@ -38,7 +38,7 @@ export function mirror<Shown extends Line>(areTied?: (a: Shown, b: Shown) => boo
   const shown: Shown[] = []
   /** Further paragraphs of an item or a cell, which the editor has to show as items or cells of their own. */
   const continuing = new WeakSet<Line>()
-  let valid: readonly [head: number, tail: number] | undefined
+  let valid: ValidEnds | undefined
 
   const isNested = (i: number): boolean =>
     [stored[i], shown[i]].some(line => line?.block.parents || line?.block.type === 'codeBlock')
@@ -79,13 +79,12 @@ export function mirror<Shown extends Line>(areTied?: (a: Shown, b: Shown) => boo
       const newer = read.map(line =>
         valuesEqual(parents.get(line.key), line.block.parents ?? []) ? continued(line) : line,
       )
-      const [changes, lines] = editOf(stored.slice(...range), older, newer, caret)
-      splice(stored, range, lines)
+      const changes = editLines(stored, range, older, newer, caret)
       splice(shown, range, newer)
-      return changes.length > 0 ? [{ retain: lineStart(stored, range[0]) }, ...changes] : []
+      return changes
     },
-    invalidate([from, to]) {
-      valid = [Math.min(from, valid?.[0] ?? from), Math.min(shown.length - to, valid?.[1] ?? shown.length)]
+    invalidate(range) {
+      valid = withoutRange(valid, range, shown.length)
     },
     takeInvalid() {
       const range = valid && ([valid[0], shown.length - valid[1]] as const)
@@ -96,8 +95,29 @@ export function mirror<Shown extends Line>(areTied?: (a: Shown, b: Shown) => boo
 }
 
 /** Spreading the lines of a long paste into `Array.splice` would overflow the stack. */
-function splice<T>(list: T[], [from, to]: LineRange, items: readonly T[]): void {
+export function splice<T>(list: T[], [from, to]: LineRange, items: readonly T[]): void {
   const rest = items.length === to - from ? [] : list.splice(from).slice(to - from)
   let at = from
   for (const item of items.concat(rest)) list[at++] = item
+}
+
+/** Applies an editor's edit of a range to the stored lines, and returns it as changes of the whole text. */
+export function editLines(
+  stored: Line[],
+  range: LineRange,
+  older: readonly Line[],
+  newer: readonly Line[],
+  caret?: number,
+): Changes {
+  const [changes, lines] = editOf(stored.slice(...range), older, newer, caret)
+  splice(stored, range, lines)
+  return changes.length > 0 ? [{ retain: lineStart(stored, range[0]) }, ...changes] : []
+}
+
+/** How many lines at the start and at the end need no redraw. Unlike a range, this survives edits between them. */
+export type ValidEnds = readonly [head: number, tail: number]
+
+/** Marks a range of `length` lines for a redraw. Undefined means that all lines were valid. */
+export function withoutRange(valid: ValidEnds | undefined, [from, to]: LineRange, length: number): ValidEnds {
+  return [Math.min(from, valid?.[0] ?? from), Math.min(length - to, valid?.[1] ?? length)]
 }

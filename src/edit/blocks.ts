@@ -32,11 +32,14 @@ export const paragraph: Block = { type: 'paragraph' }
 /** Editors render recursively, so deeper parents are ignored. */
 const depthMax = 100
 
+/** Returns the properties that pass a test. */
+export function filtered(values: object | undefined, keeps: (name: string, value: Json) => unknown): Values {
+  return Object.fromEntries(Object.entries(values ?? {}).filter(([name, value]) => keeps(name, value)))
+}
+
 /** Returns an object without the properties that are falsy or empty. */
 export function compact<T extends object>(value: { readonly [Key in keyof T]: T[Key] | undefined }): T {
-  return Object.fromEntries(
-    Object.entries(value).filter(([, part]) => part && (typeof part !== 'object' || Object.keys(part).length > 0)),
-  ) as T
+  return filtered(value, (_, part) => part && (typeof part !== 'object' || Object.keys(part).length > 0)) as T
 }
 
 /** Returns the value of a mark with several items: each one once, in a fixed order. A single item stands for itself. */

@@ -143,10 +143,7 @@ export function readRecord(journal: Journal, bytes: Uint8Array, schemas: Schemas
 /** Identifies the initial content, which the snapshot before the first edit shows but does not hold. */
 function initialHash({ type, at }: Journal): number {
   const state: unknown = shownState(type, type.bottom)[at]
-  if (state === type.bottom[at]) return 0
-  const writer = hashWriter(0)
-  type.children[at]?.[1].write(writer, state)
-  return writer.hash()
+  return state === type.bottom[at] ? 0 : hashOf(type.children[at]?.[1], state)
 }
 
 /** A known step has grown: its last edit has a new end, and more edits may follow. */
@@ -185,19 +182,18 @@ function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): vo
     editionOf(tip.seen) === editionOf(seen)
   const delta = follows ? diff(type, version, tip) : undefined
   // A row enters or leaves without new dots, which a difference cannot express.
-  const isExact = follows && (!journal.isOfRows || hasSameState(type, merge(type, tip, delta as Snapshot), version))
+  const isExact =
+    follows &&
+    (!journal.isOfRows || hashOf(type, merge(type, tip, delta as Snapshot).state) === hashOf(type, version.state))
   to.head.uint(Number(isExact))
   to.blob(encodeQuickly(type, isExact ? (delta as Snapshot) : version))
   journal.tip = version
 }
 
-function hasSameState(type: AnyCrdt, a: Snapshot, b: Snapshot): boolean {
-  const hashOf = ({ state }: Snapshot): number => {
-    const writer = hashWriter(0)
-    type.write(writer, state)
-    return writer.hash()
-  }
-  return hashOf(a) === hashOf(b)
+function hashOf(type: AnyCrdt | undefined, state: unknown): number {
+  const writer = hashWriter(0)
+  type?.write(writer, state)
+  return writer.hash()
 }
 
 function readSnapshot(journal: Journal, from: BlobReader, schemas: Schemas | undefined): Snapshot {

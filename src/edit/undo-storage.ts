@@ -12,6 +12,7 @@ import type { UndoRecords } from '../store/persistence/disk'
 import { shownFields } from '../store/plan'
 import { soon } from '../store/platform'
 import { emptyJournal, type Journal, keysOfEdit, readRecord, type Update, updateFor, writeRecord } from './undo-journal'
+import type { Step } from './undo-state'
 import { addSteps, hasEdit, type Recorder, type Steps, type Track } from './undo-state'
 
 /** A journal is rewritten once it has grown by the size of its first record, plus this. */
@@ -49,7 +50,8 @@ function startSaving(recorder: Recorder): () => void {
   const saving: Saving = { recorder, stored: new Map(), records: undefined, garbage: [] }
   let hasStorage = false
   let found: ReturnType<typeof keysIn> = []
-  const keysOf = (field: string): string[] => found.filter(({ name }) => name === field).map(({ key }) => key)
+  const keysOf = (isWanted: (field: string) => boolean): string[] =>
+    found.filter(({ name }) => isWanted(name)).map(({ key }) => key)
 
   function save(): void {
     const records = context.currentNode().disk.undo
@@ -62,18 +64,20 @@ function startSaving(recorder: Recorder): () => void {
       found = keysIn(saving.records)
       numberAfter(recorder, found.at(-1)?.number ?? 0)
       const names = shownFields(context.plan.local).map(({ name }) => name)
-      saving.garbage.push(
-        found.filter(({ name }) => !names.includes(name) || isHidden(context, name)).map(({ key }) => key),
-      )
+      saving.garbage.push(keysOf(name => !names.includes(name) || isHidden(context, name)))
     }
     for (const track of tracks.values()) {
       const isNew = !saving.stored.has(track)
-      if (isNew) load(saving, track, keysOf(track.place.name))
+      if (isNew)
+        load(
+          saving,
+          track,
+          keysOf(name => name === track.place.name),
+        )
       const isOutdated = hasSomeRows(context, track) && !saving.stored.get(track)?.journal.isOfRows
       if (isOutdated) keepRows(context, track)
       if (isOutdated || (isNew && saving.records !== context.undoRecords)) restart(saving, track)
-      if (isHidden(context, track.place.name))
-        for (const step of [...track.stack.undo, ...track.stack.redo]) step.edits.delete(track)
+      if (isHidden(context, track.place.name)) for (const step of allSteps(track.stack)) step.edits.delete(track)
     }
     soon(() => context.watchers.tell())
     if (records !== saving.records) {
@@ -92,6 +96,10 @@ function startSaving(recorder: Recorder): () => void {
   return save
 }
 
+function allSteps({ undo, redo }: Steps): Step[] {
+  return [...undo, ...redo]
+}
+
 /** Returns true if the store may not read a field. Then no copy of it stays in a history. */
 function isHidden(context: StoreContext, name: string): boolean {
   return context.state().partial.lacks.includes(name)
@@ -105,7 +113,7 @@ function hasSomeRows(context: StoreContext, { place }: Track): boolean {
 /** Keeps the rows of all steps loaded. The node knows only those that were changed since it started. */
 function keepRows(context: StoreContext, track: Track): void {
   const { place, stack } = track
-  const keys = [...stack.undo, ...stack.redo].flatMap(step => step.edits.get(track)?.flatMap(keysOfEdit) ?? [])
+  const keys = allSteps(stack).flatMap(step => step.edits.get(track)?.flatMap(keysOfEdit) ?? [])
   const request: WrittenRows = { kind: 'written rows', field: place.name, keys }
   // Without `onDemand`, a node has no part for rows before its first patch. The request then has no answer.
   if (keys.length > 0 && !context.isClosed) context.currentNode().shell.request(request)
@@ -125,8 +133,8 @@ function keysIn(records: UndoRecords | undefined): { key: string; number: number
 /** Puts the steps that were made before the storage was read after all stored ones. */
 function numberAfter(recorder: Recorder, highest: number): void {
   recorder.count += highest
-  for (const { undo, redo } of new Set(Array.from(recorder.tracks.values(), ({ stack }) => stack)))
-    for (const step of [...undo, ...redo]) step.id += highest
+  for (const stack of new Set(Array.from(recorder.tracks.values(), ({ stack }) => stack)))
+    for (const step of allSteps(stack)) step.id += highest
 }
 
 /** Starts an empty journal for a field, and deletes its previous one with the next write. */
@@ -162,7 +170,7 @@ function load(saving: Saving, track: Track, keys: string[]): void {
     return
   }
   if (!stack.persist || track.isCleared) return
-  const isEdited = [...stack.undo, ...stack.redo].some(step => step.edits.has(track))
+  const isEdited = allSteps(stack).some(step => step.edits.has(track))
   const steps: Steps = { undo: [], redo: [] }
   for (const [id, { isRedo, selection, edits }] of stored.journal.steps)
     if (!(isRedo && isEdited))

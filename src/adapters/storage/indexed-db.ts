@@ -144,25 +144,25 @@ function waitForLock(
   whenFree: (session: StorageSession) => void,
 ): WaitingForLock {
   const request = new AbortController()
-  let isCancelled = false
+  const { signal } = request
   /** Frees the lock while the database is being opened. */
   let release = nothing
   let timer: ReturnType<typeof setTimeout> | undefined
   const ask = () => {
-    locks.request(name, { signal: request.signal }, hold).catch(() => {})
+    locks.request(name, { signal }, hold).catch(() => {})
   }
   const hold = () =>
     new Promise<void>(free => {
       release = free
-      if (isCancelled) return free()
+      if (signal.aborted) return free()
       session(free).then(
         opened => {
           release = nothing
-          return isCancelled ? opened.close() : whenFree(opened)
+          return signal.aborted ? opened.close() : whenFree(opened)
         },
         // `whenFree` cannot receive an error. The lock is released, and the next attempt may succeed.
         () => {
-          if (!isCancelled) timer = setTimeout(ask, retryMs)
+          if (!signal.aborted) timer = setTimeout(ask, retryMs)
         },
       )
     })
@@ -170,7 +170,6 @@ function waitForLock(
   return {
     kind: 'waiting',
     cancel() {
-      isCancelled = true
       clearTimeout(timer)
       // Abort now: a frozen page would stay in the queue, and then hold the lock.
       request.abort()

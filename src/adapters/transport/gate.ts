@@ -17,7 +17,7 @@ export interface Gate {
   readonly watch: (server: EventEmitter) => () => void
 }
 
-/** @throws InvariantError `argument` when there are two checks, or one of the origins is none. */
+/** @throws InvariantError `argument` if both options are set, or an origin is invalid. */
 export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllowed: OriginCheck | undefined): Gate {
   if (allowedOrigins !== undefined && isOriginAllowed !== undefined)
     throw new InvariantError(
@@ -25,7 +25,7 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
       'webSocketServer accepts either allowedOrigins or isOriginAllowed, but not both.',
     )
   const check = allowedOrigins === undefined ? isOriginAllowed : originIn(allowedOrigins)
-  /** The problems that were already reported. */
+  /** The problems that were already reported. Created on demand, since a server may have thousands of stores. */
   let told: ReadonlySet<string> | undefined
   /** Reports each problem once, across requests and restarts of the store. */
   function once(reason: string, tell: () => void): void {

@@ -65,13 +65,13 @@ export interface InProcessHub {
 /** A route with its connection and reconnect state. */
 interface Way extends Route {
   /** The client's running transport, if the route has a client. */
-  client: TransportHost | undefined
+  client?: TransportHost | undefined
   /** True if the client was refused with `retry: false`. */
-  isFinal: boolean
+  isFinal?: boolean
   /** Undefined while there is no connection. */
-  close: ((reason: string) => void) | undefined
+  close?: ((reason: string) => void) | undefined
   failures: number
-  timer: ReturnType<typeof setTimeout> | undefined
+  timer?: ReturnType<typeof setTimeout>
 }
 
 /**
@@ -101,10 +101,7 @@ export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions
   function wayOf(a: string, b: string, hasServer = false): Way {
     const names = hasServer || a < b ? ([a, b] as const) : ([b, a] as const)
     const key = JSON.stringify([names, hasServer])
-    const known = ways.get(key)
-    if (known !== undefined) return known
-    const unused = { client: undefined, isFinal: false, close: undefined, failures: 0, timer: undefined }
-    const way: Way = { names, hasServer, state: 'whole', ...unused }
+    const way = ways.get(key) ?? { names, hasServer, state: 'whole', failures: 0 }
     ways.set(key, way)
     return way
   }

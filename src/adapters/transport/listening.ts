@@ -1,20 +1,18 @@
 /** Waits until a server listens. */
 import type { EventEmitter } from 'node:events'
+import { sharedListener } from '../../core/base/shared-listener'
 
-const waiting = new WeakMap<EventEmitter, Set<() => void>>()
+/** All stores on a server share one listener, so that Node does not warn of a leak. */
+const onListening = /* @__PURE__ */ sharedListener((server: EventEmitter, notify) => {
+  server.on('listening', notify)
+  return () => server.off('listening', notify)
+})
 
-/** Calls `run` once the server listens. All stores share one listener on it. Returns an unsubscribe function. */
+/** Calls `run` once the server listens. Returns an unsubscribe function. */
 export function whenListening(server: EventEmitter, run: () => void): () => void {
-  const runs = waiting.get(server) ?? new Set()
-  if (runs.size === 0) server.once('listening', runAll)
-  waiting.set(server, runs.add(run))
-  return () => {
-    if (runs.delete(run) && runs.size === 0) server.off('listening', runAll)
-  }
-}
-
-function runAll(this: EventEmitter): void {
-  const runs = [...(waiting.get(this) ?? [])]
-  waiting.get(this)?.clear()
-  for (const run of runs) run()
+  const unsubscribe = onListening(server, () => {
+    unsubscribe()
+    run()
+  })
+  return unsubscribe
 }

@@ -36,7 +36,7 @@ const reasonLengthMax = 200
 
 /** Returns a connection that is not open yet. `post` sends a message to the peer. */
 export function portWay(
-  post: (message: unknown) => void,
+  post: (message: Word) => void,
   label: string,
   info: Readonly<Record<string, unknown>>,
   host: TransportHost,
@@ -52,12 +52,11 @@ export function portWay(
   /** The backoff timer. */
   let pause: ReturnType<typeof setTimeout> | undefined
   let isStopped = false
-  const say = (word: Word): void => post(word)
 
   function open(): void {
     if (isStopped || handlers !== undefined) return
     if (mine === 0) mine = 1 + host.random()
-    say({ meldkit: 'open', mine, yours: theirs === 0 ? undefined : theirs })
+    post({ meldkit: 'open', mine, yours: theirs === 0 ? undefined : theirs })
   }
 
   function opened(number: number): void {
@@ -79,7 +78,7 @@ export function portWay(
     send(frame) {
       if (own !== mine) return
       sentBytes += frame.length
-      say({ meldkit: 'frame', to: theirs, frame })
+      post({ meldkit: 'frame', to: theirs, frame })
     },
     bufferedBytes: () => (own === mine ? sentBytes : 0),
     // Deferred, because the caller may be inside `connected` and have no handlers yet.
@@ -93,7 +92,7 @@ export function portWay(
     }
     takenBytes += bytes.length
     if (takenBytes >= confirmBytes) {
-      say({ meldkit: 'taken', to: theirs, bytes: takenBytes })
+      post({ meldkit: 'taken', to: theirs, bytes: takenBytes })
       takenBytes = 0
     }
     handlers?.frame(bytes instanceof Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length))
@@ -121,7 +120,7 @@ export function portWay(
 
   function close(reason: string, code: CloseCode = 'ended'): void {
     if (handlers === undefined) return
-    say({ meldkit: 'close', to: theirs, reason: reason.slice(0, reasonLengthMax), code })
+    post({ meldkit: 'close', to: theirs, reason: reason.slice(0, reasonLengthMax), code })
     end(reason, code)
   }
 

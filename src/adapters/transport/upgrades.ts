@@ -19,21 +19,15 @@ export interface UpgradeTaker {
 }
 
 /** The handlers of each server. The last one wins, since a program may reopen a store before it closes the old one. */
-const takersOf = new WeakMap<EventEmitter, readonly UpgradeTaker[]>()
+const takersOf = new WeakMap<EventEmitter, Set<UpgradeTaker>>()
 
 /** Adds a handler, and returns a function that removes it. The listener is removed with the last handler. */
 export function takeUpgrades(server: EventEmitter, taker: UpgradeTaker): () => void {
-  const before = takersOf.get(server)
-  if (before === undefined) server.on('upgrade', upgrade)
-  takersOf.set(server, [...(before ?? []), taker])
+  const takers = takersOf.get(server) ?? new Set()
+  if (takers.size === 0) server.on('upgrade', upgrade)
+  takersOf.set(server, takers.add(taker))
   return () => {
-    const left = takersOf.get(server)?.filter(other => other !== taker) ?? []
-    if (left.length > 0) {
-      takersOf.set(server, left)
-      return
-    }
-    takersOf.delete(server)
-    server.off('upgrade', upgrade)
+    if (takers.delete(taker) && takers.size === 0) server.off('upgrade', upgrade)
   }
 }
 
@@ -42,7 +36,7 @@ function upgrade(this: EventEmitter, request: IncomingMessage, socket: Duplex, h
   // Any client can cause a socket error, which would crash the process without a listener.
   socket.on('error', ignore)
   const isShared = this.listenerCount('upgrade') > 1
-  const taker = takerOf(takersOf.get(this) ?? [], request, isShared)
+  const taker = takerOf([...(takersOf.get(this) ?? [])], request, isShared)
   if (taker !== undefined) taker.take(request, socket, head)
   else if (isShared) endUnanswered(socket as Socket)
   else refuse(socket, 404)

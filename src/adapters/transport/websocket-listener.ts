@@ -6,6 +6,7 @@
  * authentication to `authorize`.
  */
 import type { EventEmitter } from 'node:events'
+import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerOptions, type ServerResponse } from 'node:http'
 import { InvariantError } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
@@ -123,8 +124,11 @@ export function webSocketListener(options: WebSocketServerOptions, subpaths?: Su
         },
       })
       const unwatch = isGuarded ? () => {} : requests.watch(http)
-      if (own !== undefined)
-        await untilListening(own.listen({ port, host: options.host, exclusive: subpaths?.isExclusive }))
+      if (own !== undefined) {
+        await once(own.listen({ port, host: options.host, exclusive: subpaths?.isExclusive }), 'listening')
+        // A later error of the listening socket concerns single connections.
+        own.on('error', () => {})
+      }
       listening = own
       return async () => {
         listening = undefined
@@ -164,18 +168,6 @@ const timesOf = (ms: number): ServerOptions => ({
 /** Answers a plain HTTP request: this server accepts only WebSocket connections. */
 function askForUpgrade(_: IncomingMessage, response: ServerResponse): void {
   response.writeHead(426, { Connection: 'close' }).end()
-}
-
-function untilListening(server: Server): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once('error', reject)
-    server.once('listening', () => {
-      server.off('error', reject)
-      // A later error of the listening socket concerns single connections.
-      server.on('error', () => {})
-      resolve()
-    })
-  })
 }
 
 /** Connections without a request would keep the server from closing. */

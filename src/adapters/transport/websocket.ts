@@ -151,7 +151,6 @@ function keepConnected(
   options: WebSocketOptions,
 ): Attempts {
   let isStopped = false
-  let isFirst = true
   let isFinal = false
   let hasFailed = false
   let failures = 0
@@ -176,11 +175,10 @@ function keepConnected(
     }).finally(() => clearTimeout(timer))
   }
 
-  async function attempt(): Promise<void> {
+  /** Only the first attempt with a fixed address reports that the address is invalid. */
+  async function attempt(mayThrow = false): Promise<void> {
     pause = undefined
     hasFailed = false
-    const mayThrow = isFirst && options.url === undefined
-    isFirst = false
     try {
       const address = options.url === undefined ? url : await inTime(options.url())
       if (isStopped) return
@@ -216,7 +214,7 @@ function keepConnected(
 
   const unsubscribe = host.subscribeNetwork?.(networkChanged)
   return {
-    first: attempt(),
+    first: attempt(options.url === undefined),
     now,
     hasFailed: () => hasFailed,
     stop() {

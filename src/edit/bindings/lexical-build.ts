@@ -6,7 +6,6 @@
 import {
   $createLineBreakNode,
   $createParagraphNode,
-  $getEditor,
   $isDecoratorNode,
   $isElementNode,
   $isLineBreakNode,
@@ -20,7 +19,7 @@ import type { Line, Span } from '../blocks-lines'
 import { squared } from '../blocks-tables'
 import { linesIn, type Tree, treesOf } from '../blocks-tree'
 import { $number } from './lexical-patch'
-import { $create, jsonOf, listTypes, type NodeJson, textJson, wrapperJson } from './lexical-shapes'
+import { $create, $hasType, jsonOf, listTypes, type NodeJson, textJson, wrapperJson } from './lexical-shapes'
 
 /** Returns the element with children. */
 export function $filled(element: ElementNode, children: LexicalNode[]): ElementNode {
@@ -63,7 +62,7 @@ function $spans(spans: readonly Span[], [name, ...inner]: readonly string[], isC
 export function $inlines(lines: readonly Line[]): LexicalNode[] {
   return lines.flatMap(({ spans, block }, i) => {
     const names = [...new Set(spans.flatMap(span => Object.keys(span.marks)))]
-    const nodes = $spans(spans, names.filter(name => $getEditor()._nodes.has(name)).sort(), block.type === 'codeBlock')
+    const nodes = $spans(spans, names.filter($hasType).sort(), block.type === 'codeBlock')
     return i > 0 ? [$createLineBreakNode(), ...nodes] : nodes
   })
 }
@@ -76,7 +75,6 @@ function $element(json: NodeJson | undefined): ElementNode | undefined {
 /** Returns top-level nodes, and their lines: the given ones, and fillers in tables. */
 export function $blocks(stored: readonly Line[]): [LexicalNode[], Line[]] {
   const placed: Line[] = []
-  const has = (...types: string[]): boolean => types.every(type => $getEditor()._nodes.has(type))
 
   function $textBlock(element: ElementNode, lines: readonly Line[]): ElementNode {
     for (const line of lines) placed.push(line)
@@ -122,8 +120,8 @@ export function $blocks(stored: readonly Line[]): [LexicalNode[], Line[]] {
       return [node]
     }
     if (type === 'blockquote') return $inside(tree, 'quote')
-    if (listTypes.has(type) && has('list', 'listitem')) return [$list(tree)]
-    if (type === 'table' && has(type, 'tablerow', 'tablecell')) {
+    if (listTypes.has(type) && ['list', 'listitem'].every($hasType)) return [$list(tree)]
+    if (type === 'table' && [type, 'tablerow', 'tablecell'].every($hasType)) {
       const rows = squared(children).map(row => {
         // Cells from above may cover a whole row.
         placed.push(...(row.lines ?? []))

@@ -1,7 +1,7 @@
 /** Patches nodes. */
 
 import { $isElementNode, $isTextNode, type ElementNode, type LexicalNode } from 'lexical'
-import { commonItems } from '../blocks-match'
+import { commonItems, differingRange } from '../blocks-match'
 import { $propertiesOf, $typeOf } from './lexical-shapes'
 
 type Described = { readonly node: LexicalNode; readonly kind: string; readonly text: string }
@@ -39,9 +39,7 @@ export function $patch(
     j = to + 1
   }
   const grown = result.length - older.length
-  let [start, end] = [0, older.length]
-  while (start < end && older[start] === result[start]) start++
-  while (start < Math.min(end, end + grown) && older[end - 1] === result[end - 1 + grown]) end--
+  const [start, end] = differingRange(older.length, grown, (i, j) => older[i] === result[j])
   if (start < end || grown > 0)
     parent.splice((after?.getIndexWithinParent() ?? -1) + 1 + start, end - start, result.slice(start, end + grown))
   $number(parent)

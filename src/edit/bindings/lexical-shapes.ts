@@ -24,6 +24,9 @@ const reserved = /^(root|artificial|text|tab|linebreak|list|listitem|quote|code|
 /** Other properties would let a user cover the page, or load from a server. */
 const safeStyle = /^(color|background-color|(font|text|letter|line)-[a-z-]+): [^;\\]+;$/
 
+/** Returns true if the editor has registered a node type. */
+export const $hasType = (type: string): boolean => $getEditor()._nodes.has(type)
+
 /** Returns the type of a node, or that of the node which the application replaces with it. */
 export function $typeOf(node: LexicalNode): string {
   for (const [type, { replaceWithKlass }] of $getEditor()._nodes) if (replaceWithKlass === node.constructor) return type
@@ -46,7 +49,7 @@ export function $propertiesOf(node: LexicalNode): Values {
 
 /** Returns undefined if the editor lacks the type, or the node rejects the JSON. */
 export function $create(json: NodeJson | undefined): LexicalNode | undefined {
-  if (!json || !$getEditor()._nodes.has(json.type)) return undefined
+  if (!json || !$hasType(json.type)) return undefined
   const safe = Object.entries(json).map(([name, value]) => {
     return [name, /src|url|href/i.test(name) && typeof value === 'string' && isScriptUrl(value) ? 'about:blank' : value]
   })
@@ -185,7 +188,7 @@ export function wrapperJson(name: string, value: Json): NodeJson | undefined {
   if (name !== 'link')
     return jsonOf({ type: name, attrs: name === 'mark' && attrs.ids ? { ...attrs, ids: idsOf(value) } : attrs })
   const { href, auto, ...others } = typeof value === 'string' ? { href: value } : Object(value)
-  const type = auto && $getEditor()._nodes.has('autolink') ? 'autolink' : name
+  const type = auto && $hasType('autolink') ? 'autolink' : name
   return typeof href === 'string' ? { rel: 'noreferrer', ...others, type, url: href } : undefined
 }
 

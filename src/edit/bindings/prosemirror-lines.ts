@@ -3,6 +3,7 @@
  */
 
 import type { Fragment, Node } from 'prosemirror-model'
+import { countLeading } from '../../core/collections/search'
 import type { Block } from '../blocks'
 import { type Line, lineOf } from '../blocks-lines'
 import { linesOf, type Tree } from '../blocks-tree'
@@ -73,16 +74,12 @@ export function positionIn({ at, content }: ShownLine, offset: number): number {
 
 /** Returns the line at or after a position, and the offset in it. */
 export function lineAround(lines: readonly ShownLine[], position: number): readonly [index: number, offset: number] {
-  let [low, high] = [0, lines.length - 1]
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (endOf(lines[middle] as ShownLine) < position) low = middle + 1
-    else high = middle
-  }
-  const { at, content } = lines[low] as ShownLine
+  const before = countLeading(lines, line => endOf(line) < position)
+  const index = Math.min(before, lines.length - 1)
+  const { at, content } = lines[index] as ShownLine
   let offset = 0
   content.forEach((node, start) => {
     offset += Math.max(Math.min(position - at - start, node.text?.length ?? 1), 0)
   })
-  return [low, offset]
+  return [index, offset]
 }

@@ -7,10 +7,9 @@
 
 import { type ContentMatch, Fragment, type Node } from 'prosemirror-model'
 import type { EditorState, Transaction } from 'prosemirror-state'
-import { spliced } from '../../core/collections/search'
 import { paragraph } from '../blocks'
-import { editOf } from '../blocks-edit'
 import { changedLines, filler, type Line, lineAt, lineStart, withoutFillers } from '../blocks-lines'
+import { editLines, splice, type ValidEnds, withoutRange } from '../blocks-mirror'
 import type { Changes } from '../changes'
 import { built } from './prosemirror-build'
 import { endOf, lineAround, positionIn, type ShownLine, shownLine, shownLines, unitsOf } from './prosemirror-lines'
@@ -43,8 +42,7 @@ export interface Mirror {
 export function mirror(schema: Translator, content: Changes): Mirror {
   let lines = changedLines([], content)[2]
   let shown: ShownLine[] = []
-  /** How many lines at the start and at the end need no settling. */
-  let settled: readonly [number, number] | undefined
+  let settled: ValidEnds | undefined
   let hasTail = false
 
   const isBorder = (i: number): boolean => {
@@ -72,10 +70,10 @@ export function mirror(schema: Translator, content: Changes): Mirror {
   const readBlocks = (doc: Node, start: number, end: number): ShownLine[] =>
     doc.inlineContent ? shownLines(schema, [doc], -1) : shownLines(schema, doc.content.cut(start, end).content, start)
 
-  function update(from: number, to: number, stored: Line[], now: ShownLine[], growth: number): void {
+  /** Replaces shown lines, and moves the later ones by `growth` positions. */
+  function update(from: number, to: number, now: ShownLine[], growth: number): void {
     for (let i = to; i < shown.length; i++) (shown[i] as ShownLine).at += growth
-    lines = replaced(lines, from, to, stored)
-    shown = replaced(shown, from, to, now)
+    splice(shown, [from, to], now)
   }
 
   /** Shows `changed` in place of some lines. */
@@ -120,7 +118,8 @@ export function mirror(schema: Translator, content: Changes): Mirror {
       tr = state.tr
       replace(tr, start, end, wanted)
     }
-    update(from, isLast ? Math.max(lines.length, to) : to, result.lines, now, growthOf(tr))
+    splice(lines, [from, isLast ? lines.length : to], result.lines)
+    update(from, to, now, growthOf(tr))
     return tr
   }
 
@@ -148,18 +147,20 @@ export function mirror(schema: Translator, content: Changes): Mirror {
       }
       const [index, offset] = newer[0] ? lineAround(newer, end + growth) : [0, 0]
       const keyed = isInline ? newer : newer.map(now => ({ ...now, key: endOf(now) }))
-      const [changes, stored] = editOf(lines.slice(from, to), older, keyed, lineStart(newer, index) + offset)
-      if (!isInline || changes.some(step => 'retain' in step && step.marks))
-        settled = [Math.min(from, settled?.[0] ?? from), Math.min(lines.length - to, settled?.[1] ?? lines.length)]
-      update(from, to, stored, newer, growth)
-      return changes.length > 0 ? [{ retain: lineStart(lines, from) }, ...changes] : []
+      const unsettled = withoutRange(settled, [from, to], lines.length)
+      const changes = editLines(lines, [from, to], older, keyed, lineStart(newer, index) + offset)
+      if (!isInline || changes.some(step => 'retain' in step && step.marks)) settled = unsettled
+      update(from, to, newer, growth)
+      return changes
     },
     keepTail(tr) {
       const [{ doc }, growth] = [tr, growthOf(tr)]
       if (growth !== 2 && (growth || !lines.at(-1)?.isFiller)) return false
       const tail = readBlocks(doc, doc.content.size - 2, doc.content.size)
       hasTail = true
-      update(shown.length - Number(growth === 0), shown.length, [filler()], tail, 0)
+      const range = [shown.length - Number(growth === 0), shown.length] as const
+      splice(lines, range, [filler()])
+      splice(shown, range, tail)
       return true
     },
     show(state, changes) {
@@ -183,7 +184,8 @@ export function mirror(schema: Translator, content: Changes): Mirror {
       for (const [i, line, content] of patches) {
         const old = shown[i] as ShownLine
         patchInline(tr, old.at, old.content, content)
-        update(i, i + 1, [line], [shownLine(schema, { ...old, content }, old.block)], content.size - old.content.size)
+        lines[i] = line
+        update(i, i + 1, [shownLine(schema, { ...old, content }, old.block)], content.size - old.content.size)
       }
       return tr
     },
@@ -244,11 +246,4 @@ function changedRange({ steps, docs, before }: Transaction): readonly [number, n
     rest = Math.min(rest, size - to)
   })
   return [start, before.content.size - rest]
-}
-
-/** Replaces items, in place if it is one for one. */
-function replaced<T>(all: T[], from: number, to: number, items: readonly T[]): T[] {
-  if (to - from !== 1 || items.length !== 1) return spliced(all, from, to, items)
-  all[from] = items[0] as T
-  return all
 }

@@ -8,6 +8,7 @@ import { isWellFormed } from '../../clocks/replica-id'
 import { valuesEqual } from '../../codec/value'
 import { objectUnit, sharedDepth } from '../blocks'
 import { changedLines, type Line, lineOf, lineStart, sliced } from '../blocks-lines'
+import { differingRange } from '../blocks-match'
 import { isInlineChange, type LineRange, mirror } from '../blocks-mirror'
 import { type Changes, newLength, oldLength, total } from '../changes'
 import { lineFormats, type QuillFormats } from './quill-formats'
@@ -111,9 +112,7 @@ export function quillDocument(quill: Quill, formats: QuillFormats): QuillDocumen
     const grown = blots.length - shown.length
     const isSame = (i: number, j: number): boolean =>
       shown[i]?.key === blots[j] && valuesEqual(shown[i]?.ops, blots[j]?.delta().ops)
-    let [from, to] = [0, shown.length]
-    while (from < to && isSame(from, from)) from++
-    while (from < Math.min(to, to + grown) && isSame(to - 1, to - 1 + grown)) to--
+    const [from, to] = differingRange(shown.length, grown, isSame)
     return from < to || grown ? [from, to, blots] : undefined
   }
 
@@ -152,9 +151,7 @@ export function quillDocument(quill: Quill, formats: QuillFormats): QuillDocumen
       if (!line) return []
       const text = domText(line.key.domNode)
       const grown = text.length - line.text.length
-      let [from, to] = [0, line.text.length]
-      while (from < to && text[from] === line.text[from]) from++
-      while (from < Math.min(to, to + grown) && text[to - 1 + grown] === line.text[to - 1]) to--
+      const [from, to] = differingRange(line.text.length, grown, (i, j) => line.text[i] === text[j])
       const head = sliced(line.spans, 0, from)
       const { embed: _, ...marks } = head.at(-1)?.marks ?? {}
       const word = sliced([{ text, marks }], from, to + grown)

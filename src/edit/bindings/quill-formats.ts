@@ -8,6 +8,7 @@ import type { Json } from '../../codec/value'
 import {
   type Block,
   compact,
+  filtered,
   isScriptUrl,
   objectUnit,
   type Parent,
@@ -29,8 +30,6 @@ export interface QuillFormats {
 
 const indentMax = 8
 const isList = ({ type }: Shape): boolean => /^(bullet|ordered|task)List$/.test(type)
-const filtered = (values: object | undefined, keeps: (name: string, value: Json) => unknown): Values =>
-  Object.fromEntries(Object.entries(values ?? {}).filter(([name, value]) => keeps(name, value)))
 
 /** The attribute that holds the value of a blot. */
 const valueName = (type: string): string => (type === 'image' || type === 'video' ? 'src' : 'value')

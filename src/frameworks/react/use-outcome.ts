@@ -45,7 +45,7 @@ export function useOutcome<V>(
   ask: (options: Required<Pick<ReachedOptions, 'signal'>>) => Promise<Outcome<V>>,
   deps: readonly unknown[],
 ): Asked<V> {
-  // biome-ignore lint/correctness/useExhaustiveDependencies: the caller says what it depends on.
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the caller lists the dependencies.
   const question = useMemo((): Question<V> => ({ ask }), deps)
   const [answer, setAnswer] = useState<Answer<V> | undefined>(undefined)
   useEffect(() => {
@@ -54,13 +54,13 @@ export function useOutcome<V>(
       if (!end.signal.aborted) setAnswer(next)
     }
     question.ask({ signal: end.signal }).then(
-      outcome => answered({ question, outcome, thrown: [] }),
-      error => answered({ question, outcome: undefined, thrown: [error] }),
+      outcome => answered({ question, outcome }),
+      error => answered({ question, error }),
     )
     return () => end.abort()
   }, [question])
   if (answer?.question !== question) return { kind: 'pending', last: answer?.outcome }
-  if (answer.outcome === undefined) throw answer.thrown[0]
+  if (answer.outcome === undefined) throw answer.error
   return answer.outcome
 }
 
@@ -71,6 +71,6 @@ interface Question<V> {
 /** The result of a read: an outcome, or an error. */
 interface Answer<V> {
   readonly question: Question<V>
-  readonly outcome: Outcome<V> | undefined
-  readonly thrown: readonly unknown[]
+  readonly outcome?: Outcome<V>
+  readonly error?: unknown
 }
