@@ -85,14 +85,14 @@ export function addTrack(recorder: Recorder, place: LocalField): Track {
 /** Returns the newest step whose changes the store still has, unless one of its fields cannot be changed now. */
 export function nextStep(context: StoreContext, steps: readonly Step[]): Step | undefined {
   const step = steps.findLast(step =>
-    [...step.edits].some(([{ place }, edits]) => edits.some(edit => counts(context, place.of, edit))),
+    [...step.edits].some(([{ place }, edits]) => edits.some(edit => isRevertible(context, place.of, edit))),
   )
   for (const [{ place, facets }] of step?.edits ?? []) if (!facets || context.rights.problemOf(place.label)) return
   return step
 }
 
 /** Returns true if the store has an edit, no part of it was rejected, and undoing it restores no rejected content. */
-function counts(context: StoreContext, of: DataClass, edit: FieldEdit): boolean {
+function isRevertible(context: StoreContext, of: DataClass, edit: FieldEdit): boolean {
   const { ledger, irreversible } = context.state().outbox[of]
   return (
     hasEdit(shownOf(context.state(), of).seen, edit) &&
@@ -175,7 +175,7 @@ function cross(recorder: Recorder, stack: UndoStack, direction: Direction, selec
         const undoes = [...restored.keys()]
           .flatMap(track => edits.get(track) ?? [])
           .reduce(
-            (all, edit) => (counts(context, of, edit) ? joinContexts(all, dotsOfEdit(edit)) : all),
+            (all, edit) => (isRevertible(context, of, edit) ? joinContexts(all, dotsOfEdit(edit)) : all),
             emptyContext(),
           )
         const operation = context.change(of, edit => revert(context, edit, edits, restored, direction), undoes)
@@ -209,7 +209,7 @@ function revert(
     const scope = partScope(classScope(mutators), type.bottom, at)
     const shown = ({ state }: Snapshot) => shownState(type, type.bottom.with(at, state))[at]
     for (const edit of edits.get(track)?.toReversed() ?? [])
-      if (counts(context, of, edit))
+      if (isRevertible(context, of, edit))
         track.facets?.inverse(scope, shown(edit.before), shown(edit.after), {
           find: dot => restoredAs(dots, dot),
           note(from, to, keeps) {

@@ -184,7 +184,7 @@ function collect(saving: Saving, changes: Changes, token: number): void {
   for (const [track, stored] of saving.stored)
     try {
       const update = updateFor(stored.journal, track)
-      if (isNews(stored.journal, update) && isSaved(saving.recorder.context, track, update, token))
+      if (hasChanges(stored.journal, update) && isSaved(saving.recorder.context, track, update, token))
         append(saving, track, stored, update, added)
     } catch (error) {
       // The data in this write must still be saved.
@@ -200,7 +200,7 @@ function collect(saving: Saving, changes: Changes, token: number): void {
  * A step that was added and removed between two writes leaves only the new ids of restored items, which older steps
  * need.
  */
-function isNews(journal: Journal, { removed, changed, restored }: Update): boolean {
+function hasChanges(journal: Journal, { removed, changed, restored }: Update): boolean {
   return removed.length + changed.length > 0 || (journal.steps.size > 0 && restored !== journal.restored)
 }
 

@@ -9,18 +9,20 @@ import type { StoreStatus } from '../store/status/status'
 import {
   type AnyStatus,
   checkedField,
+  combined,
   follow,
+  kept,
   type Live,
+  listOf,
   roomOf,
+  type Sources,
   statusOf,
+  type ValuesOf,
   type WithClientStatus,
   type WithStatus,
-} from './follow'
-import { kept } from './kept'
-import { combined, listOf, type Sources, type ValuesOf } from './sources'
+} from './live'
 
-export type { Live, WithClientStatus, WithStatus } from './follow'
-export type { Sources, ValuesOf } from './sources'
+export type { Live, Sources, ValuesOf, WithClientStatus, WithStatus } from './live'
 
 /** A read-only Svelte store. Read it with the `$` prefix, or pass it to the functions of `svelte/store`. */
 export interface SvelteReadable<V> {

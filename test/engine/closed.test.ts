@@ -117,7 +117,7 @@ test('an answer that came leaves no timer', async () => {
 test('PostgreSQL is left alone when nobody waits for anything any more', async () => {
   const timers = heldTimers(ms => ms === 20_001)
   const end = vi.fn()
-  const session = { listen: async () => {}, ask: async () => [], end } as unknown as Session
+  const session = { listen: async () => {}, query: async () => [], end } as unknown as Session
   const all = wake(notificationsOf({}, { connect: async () => session, close: async () => {} }), 20_001)
   const off = all.on('a', () => {})
   await new Promise(resolve => setImmediate(resolve))

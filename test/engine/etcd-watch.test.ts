@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import type { EtcdCluster } from '../../src/adapters/engine/etcd-cluster'
-import { type EtcdState, watchEtcd } from '../../src/adapters/engine/etcd-watch'
+import { type EtcdState, watchEtcd } from '../../src/adapters/engine/etcd-cluster'
 import type { EngineEntry } from '../../src/store/engine-adapter'
 
 test('who watches is told what there is when revisions go back', async () => {
@@ -10,7 +10,7 @@ test('who watches is told what there is when revisions go back', async () => {
   const stream = { on() {}, write() {}, cancel() {} }
   const cluster = {
     server: () => ({ watchClient: { watch: async () => stream } }),
-    turn() {},
+    rotate() {},
     pause: () => new Promise(resolve => setTimeout(resolve, 1)),
     isClosed: () => isClosed,
   } as unknown as EtcdCluster

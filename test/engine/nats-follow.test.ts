@@ -1,9 +1,8 @@
 // Follows a mock NATS stream whose server loses data during a disconnection.
 
 import { expect, onTestFinished, test } from 'vitest'
-import { followStream } from '../../src/adapters/engine/nats-follow'
 import type { NatsClient, NatsLink } from '../../src/adapters/engine/nats-link'
-import { streamPlace } from '../../src/adapters/engine/nats-stream'
+import { followStream, streamAddress } from '../../src/adapters/engine/nats-stream'
 
 /** Follows a stream of one-byte messages. A test changes `server`, and then calls `server.notify`. */
 function follow(messages: number[]) {
@@ -33,7 +32,7 @@ function follow(messages: number[]) {
     isClosed: () => false,
   } as unknown as NatsLink
   const events: string[] = []
-  const place = streamPlace(link, 's')
+  const place = streamAddress(link, 's')
   onTestFinished(
     followStream(link, place, undefined, {
       message: bytes => void events.push(`${bytes}`),
@@ -54,12 +53,12 @@ test('a follower reports a gap before any message that replaced a lost one', asy
   await expect.poll(() => events).toEqual(['connected', '1', '2', '3', '4'])
   server.messages = [1, 12, 13, 14, 15]
   server.breaks++
-  await place.made.ensure({ deadlineMs: 1000 })
+  await place.lazy.ensure({ deadlineMs: 1000 })
   server.notify()
   await expect.poll(() => events[5]).toBe('gap')
   // The whole stream may be gone, so the next follower looks it up again.
   server.infoRequests = 0
-  await place.made.ensure({ deadlineMs: 1000 })
+  await place.lazy.ensure({ deadlineMs: 1000 })
   expect(server.infoRequests).toBe(1)
 })
 

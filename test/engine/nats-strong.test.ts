@@ -30,7 +30,7 @@ test('a client that remembers a lost value sees what all others see, once the se
     value: await asked(client, 1000),
   })
   const link = {
-    ...{ name: 'x', replicas: 1, bytesMax: () => 1000, read: ask, write: ask, tell() {} },
+    ...{ name: 'x', replicas: 1, bytesMax: () => 1000, read: ask, write: ask, notify() {} },
     breaks: () => breaks,
   } as unknown as NatsLink
 

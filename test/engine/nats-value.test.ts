@@ -6,15 +6,15 @@ import { describe, expect, test } from 'vitest'
 import type { NatsClient } from '../../src/adapters/engine/nats-link'
 import {
   appendValue,
-  isCounting,
+  hasWon,
+  purgeOldWrites,
   readValue,
-  tidyValue,
-  type ValuePlace,
+  type ValueSubjects,
   type Written,
-} from '../../src/adapters/engine/nats-value'
+} from '../../src/adapters/engine/nats-strong'
 import { randomFrom, randomInt } from '../../src/core/base/random'
 
-const place: ValuePlace = { stream: 's', value: 'x.value', mark: 'x.mark', both: 'x.*' }
+const place: ValueSubjects = { stream: 's', value: 'x.value', mark: 'x.mark', both: 'x.*' }
 
 interface Stored {
   readonly seq: number
@@ -85,8 +85,8 @@ async function race(seed: number, variant: Variant): Promise<Verdict> {
   const recorder = historyRecorder()
   const {
     read = (by, known) => readValue(by, place, known),
-    counts = (by, written) => isCounting(by, place, written),
-    tidy = (by, known) => tidyValue(by, place, known),
+    counts = (by, written) => hasWon(by, place, written),
+    tidy = (by, known) => purgeOldWrites(by, place, known),
   } = variant
   const text = (written: Written | undefined) => (written?.value === undefined ? null : written.value[0]!)
   /** Asks again while a server is behind. */

@@ -12,7 +12,7 @@ import type { ServerNode } from '../../scripts/servers/process'
 import { haveServers } from '../../scripts/servers/programs'
 import { startRedis } from '../../scripts/servers/redis'
 import { redisLink } from '../../src/adapters/engine/redis-link'
-import { askMember, identity, memberKeys, type RedisState } from '../../src/adapters/engine/redis-member'
+import { identity, memberKeys, type RedisState, sendToMember } from '../../src/adapters/engine/redis-register'
 import { type Network, networkTo } from './support/faults'
 
 const isHere = haveServers('redis')
@@ -177,7 +177,7 @@ test.skipIf(!isHere)('the script answers as the function does that it is made af
         below(2) === 0 ? ({ kind: 'prepare', ballot } as const) : ({ kind: 'accept', ballot, value, ...next } as const)
       const expected = answer(state, asked)
       state = expected.state
-      expect(await askMember(link, 'a', 'x', asked, deadline)).toEqual({ kind: 'ok', value: expected.answer })
+      expect(await sendToMember(link, 'a', 'x', asked, deadline)).toEqual({ kind: 'ok', value: expected.answer })
       kinds.add(`${asked.kind} ${expected.answer.kind}`)
     }
     expect([...kinds].sort()).toEqual(['accept accepted', 'accept refused', 'prepare promised', 'prepare refused'])

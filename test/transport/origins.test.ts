@@ -3,7 +3,7 @@
 import type { IncomingMessage } from 'node:http'
 import { sameOrigin, webSocketServer } from 'meldkit/transport/websocket-server'
 import { describe, expect, test } from 'vitest'
-import { originIn } from '../../src/adapters/transport/origins'
+import { originIn } from '../../src/adapters/transport/gate'
 
 const request = (headers: IncomingMessage['headers'], socket: object = {}) => ({ headers, socket }) as IncomingMessage
 

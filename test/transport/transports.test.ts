@@ -10,7 +10,7 @@ import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { expect, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { backoffMs } from '../../src/adapters/transport/backoff'
-import { portWay } from '../../src/adapters/transport/port-connection'
+import { portLink } from '../../src/adapters/transport/port-connection'
 import { behavesAsTransport, recordingHost, until } from './support'
 
 const fast = { firstMs: 5, mostMs: 20 }
@@ -95,15 +95,15 @@ test('waits grow by a quarter up to their bound, and chance shortens them by at 
 test('bytes that waited on a lost connection do not count on the next one', async () => {
   const { host, seen } = recordingHost('a')
   const words: unknown[] = []
-  const way = portWay(word => words.push(word), 'port', {}, host, { firstMs: 1 })
-  way.hear({ meldkit: 'open', mine: 7 })
+  const way = portLink(word => words.push(word), 'port', {}, host, { firstMs: 1 })
+  way.receive({ meldkit: 'open', mine: 7 })
   seen[0]!.connection.send(new Uint8Array(500))
   expect(seen[0]!.connection.bufferedBytes()).toBe(500)
   // The other side has started again; ours answers after a pause.
   const said = words.length
-  way.hear({ meldkit: 'open', mine: 8 })
+  way.receive({ meldkit: 'open', mine: 8 })
   await until('it says that it is there', () => words.length > said)
-  way.hear({ meldkit: 'open', mine: 8 })
+  way.receive({ meldkit: 'open', mine: 8 })
   expect(seen[1]?.connection.bufferedBytes()).toBe(0)
   way.stop('over')
 })

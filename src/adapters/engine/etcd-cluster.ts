@@ -4,11 +4,12 @@
  * The client's own retries are off. They repeat writes that may have been applied, and a repeated compare-and-set
  * mistakes its first attempt for a conflict.
  */
+
 import * as client from 'etcd3'
 import { invariant } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
-import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
-import { asRead, closedReason, countdown, lateReason, messageOf, pendingRequests, uncertain } from './requests'
+import type { EngineDeadline, EngineEntry, EngineOutcome } from '../../store/engine-adapter'
+import { absent, asRead, closedReason, countdown, lateReason, messageOf, pendingRequests, uncertain } from './requests'
 
 /** Connection options of `etcd`. */
 export interface EtcdOptions {
@@ -37,18 +38,18 @@ export interface EtcdClient {
 export type EtcdResponse = client.ITxnResponse
 
 /** Sends a request to one server, which must answer by `options.deadline`. */
-type Ask<T> = (server: EtcdClient, options: { readonly deadline: number }) => Promise<T>
+type EtcdRequest<T> = (server: EtcdClient, options: { readonly deadline: number }) => Promise<T>
 
 /** A client for the whole cluster. */
 export interface EtcdCluster {
   /** Sends a request without side effects, and retries it on other servers if needed. */
-  readonly read: <T>(ask: Ask<T>, deadline: EngineDeadline) => Promise<Ok<T> | Failed>
+  readonly read: <T>(send: EtcdRequest<T>, deadline: EngineDeadline) => Promise<Ok<T> | Failed>
   /** Sends a request with side effects. Retries only if it was certainly not applied. */
-  readonly write: <T>(ask: Ask<T>, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
+  readonly write: <T>(send: EtcdRequest<T>, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
   /** Returns the server in use. */
   readonly server: () => EtcdClient
   /** Switches to the next server. */
-  readonly turn: () => void
+  readonly rotate: () => void
   readonly pause: (ms: number) => Promise<void>
   readonly isClosed: () => boolean
   readonly close: () => Promise<void>
@@ -64,7 +65,7 @@ const [loginMsMin, loginMsMax] = [1000, 5000]
 
 /** The client requires a retry policy. This one never retries. */
 type Policy = NonNullable<NonNullable<client.IOptions['faultHandling']>['global']>
-const once = { execute: async (run: (context: object) => unknown) => run({}) } as unknown as Policy
+const noRetry = { execute: async (run: (context: object) => unknown) => run({}) } as unknown as Policy
 
 /**
  * Returns the client of one server. It logs in by itself: the login of etcd3 has no deadline, keeps a dead connection,
@@ -73,7 +74,7 @@ const once = { execute: async (run: (context: object) => unknown) => run({}) } a
 function etcdServer(host: string, { auth, credentials }: EtcdOptions) {
   const driver = new client.Etcd3({
     hosts: [host],
-    faultHandling: { global: once, host: () => once },
+    faultHandling: { global: noRetry, host: () => noRetry },
     // Without a local pool, gRPC would reuse a hung connection when the client reconnects.
     grpcOptions: { 'grpc.max_receive_message_length': -1, 'grpc.use_local_subchannel_pool': 1 },
     ...(credentials && { credentials }),
@@ -137,10 +138,14 @@ export function etcdCluster(options: EtcdOptions): EtcdCluster {
   const { within, pause, isClosed, close } = pendingRequests(() => {
     for (const each of servers) each.close()
   })
-  let asked = 0
-  const server = () => servers[asked % servers.length] as (typeof servers)[number]
+  let current = 0
+  const server = () => servers[current % servers.length] as (typeof servers)[number]
 
-  async function call<T>(ask: Ask<T>, { deadlineMs }: EngineDeadline, isRead: boolean): Promise<EngineOutcome<T>> {
+  async function call<T>(
+    send: EtcdRequest<T>,
+    { deadlineMs }: EngineDeadline,
+    isRead: boolean,
+  ): Promise<EngineOutcome<T>> {
     const leftMs = countdown(deadlineMs)
     // Logins and reads get half of the remaining time, so that a hung server leaves time to try another.
     const shareMs = () => (servers.length > 1 ? Math.max(leftMs() / 2, Math.min(leftMs(), 50)) : leftMs())
@@ -148,20 +153,20 @@ export function etcdCluster(options: EtcdOptions): EtcdCluster {
     for (let tried = 1; ; tried++) {
       if (isClosed()) return failed(closedReason)
       if (leftMs() <= (tried > 1 ? retryMsMin : 0) || tried > roundsMax * servers.length) return failed(reason)
-      const [now, chosen] = [asked, server()]
+      const [now, chosen] = [current, server()]
       let isSent = false
       try {
         if (auth) await within(shareMs(), () => chosen.logIn(shareMs()))
         const ms = isRead ? shareMs() : leftMs()
         isSent = true
-        return ok(await within(ms, () => ask(chosen, { deadline: Date.now() + ms })))
+        return ok(await within(ms, () => send(chosen, { deadline: Date.now() + ms })))
       } catch (error) {
         const text = reasonOf(error)
         // A timeout does not replace the reason that a server gave.
         if (text.includes('etcdserver:') || !reason.includes('etcdserver:')) reason = text
         if (auth && staleToken.test(text)) continue
         if (isRefusal(error) || (isRead && isFull(text))) return failed(text)
-        if (asked === now) asked++
+        if (current === now) current++
         if (isSent && !isRead && !isUnsent(error)) return uncertain(text)
       }
       const round = Math.floor(tried / servers.length)
@@ -170,10 +175,10 @@ export function etcdCluster(options: EtcdOptions): EtcdCluster {
   }
 
   return {
-    read: (ask, deadline) => call(ask, deadline, true).then(asRead),
-    write: (ask, deadline) => call(ask, deadline, false),
+    read: (send, deadline) => call(send, deadline, true).then(asRead),
+    write: (send, deadline) => call(send, deadline, false),
     server,
-    turn: () => void asked++,
+    rotate: () => void current++,
     pause,
     isClosed,
     close,
@@ -212,3 +217,121 @@ function isUnsent(error: unknown): boolean {
 }
 
 const reasonOf = (error: unknown): string => `etcd: ${messageOf(error)}`
+
+// Watches keys in etcd without missing their latest change.
+//
+// Every few seconds, and whenever the event stream breaks, a linearizable read fetches the keys. The stream continues
+// from the revision of that read. A stream alone is not enough: its server may be partitioned, its events may be
+// compacted, and a silent connection may be dead.
+
+/** The keys at one revision of the cluster. */
+export interface EtcdState {
+  readonly revision: number
+  readonly entries: readonly EngineEntry[]
+}
+
+/** Reads the keys. Resolves to undefined if that fails. */
+export type ReadState = () => Promise<EtcdState | undefined>
+
+/** The interval between reads while the stream is open, and the delay after a failure. */
+const refreshMs = 5000
+const failureMs = 50
+
+/** Calls `changed` with each new entry. Resolves after the first attempt to subscribe, even if that failed. */
+export async function watchEtcd(
+  cluster: EtcdCluster,
+  keys: readonly string[],
+  read: ReadState,
+  changed: (entry: EngineEntry) => void,
+): Promise<() => void> {
+  /** For each key: the cluster revision up to which it is known, and its last reported revision. */
+  const known = new Map<string, { readonly upTo: number; readonly revision: string }>()
+  /** The revision of the last read. */
+  let seen = 0
+  let isOver = false
+  let wake = () => {}
+  /** Cancels the last event stream. */
+  let cancel = () => {}
+  /** Identifies the open event stream; undefined while there is none. */
+  let open: object | undefined
+  const isActive = () => !isOver && !cluster.isClosed()
+
+  /** Reports an entry and returns true, unless it is already known. */
+  function report(entry: EngineEntry, upTo: number): boolean {
+    const before = known.get(entry.key)
+    if (!isActive() || (before && upTo <= before.upTo)) return false
+    known.set(entry.key, { upTo, revision: entry.revision })
+    if (before?.revision === entry.revision) return false
+    changed(entry)
+    return true
+  }
+
+  /** Subscribes to the events of the keys, starting at the revision `from`. */
+  async function subscribe(from: number): Promise<void> {
+    const stream = await cluster.server().watchClient.watch()
+    const end = () => {
+      if (open !== stream) return
+      open = undefined
+      wake()
+    }
+    cancel = () => {
+      open = undefined
+      stream.cancel()
+    }
+    stream.on('error', end)
+    stream.on('end', end)
+    stream.on('data', ({ canceled, events }) => {
+      // The server has compacted that revision, or is shutting down.
+      if (canceled) end()
+      if (open !== stream) return
+      for (const { type, kv } of events)
+        report(entryOf(kv.key.toString(), type === 'Put' ? kv : undefined), Number(kv.mod_revision))
+    })
+    for (const key of keys) stream.write({ create_request: { key: Buffer.from(key), start_revision: from } })
+    open = stream
+  }
+
+  async function refresh(): Promise<void> {
+    const state = await read()
+    if (!isActive()) return
+    if (state === undefined) return cancel()
+    // After a restore from a backup, revisions go backwards.
+    if (state.revision < seen) for (const [key, { revision }] of known) known.set(key, { upTo: 0, revision })
+    seen = state.revision
+    const isBehind = state.entries.map(entry => report(entry, state.revision)).includes(true)
+    if (open && !isBehind) return
+    // An open stream that lags is replaced too, since another server may be faster.
+    if (open) cluster.rotate()
+    cancel()
+    // After a failure no stream is open, so the loop retries.
+    await subscribe(state.revision + 1).catch(() => {})
+  }
+
+  async function keepWatching(): Promise<void> {
+    while (isActive()) {
+      await new Promise<void>(resolve => {
+        wake = resolve
+        void cluster.pause(open ? refreshMs : failureMs).then(resolve)
+      })
+      // Avoids a busy loop when streams break immediately.
+      if (!open) await cluster.pause(failureMs)
+      await refresh()
+    }
+    cancel()
+  }
+
+  const before = await read()
+  for (const { key, revision } of before?.entries ?? []) known.set(key, { upTo: before?.revision ?? 0, revision })
+  await refresh()
+  void keepWatching()
+  return () => {
+    isOver = true
+    cancel()
+    wake()
+  }
+}
+
+/** Converts etcd's record of a key, which is undefined if the key does not exist. */
+export function entryOf(key: string, found: { value: Buffer; mod_revision: string } | undefined): EngineEntry {
+  return { key, value: found && new Uint8Array(found.value), revision: found?.mod_revision ?? absent }
+}

@@ -7,8 +7,16 @@
  */
 import { failed } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome, EngineSwap, EngineWrite, StrongEngine } from '../../store/engine-adapter'
-import { type EtcdCluster, type EtcdOptions, type EtcdResponse, etcdCluster, isFull } from './etcd-cluster'
-import { type EtcdState, entryOf, watchEtcd } from './etcd-watch'
+import {
+  type EtcdCluster,
+  type EtcdOptions,
+  type EtcdResponse,
+  type EtcdState,
+  entryOf,
+  etcdCluster,
+  isFull,
+  watchEtcd,
+} from './etcd-cluster'
 import { absent, backgroundDeadline, conflict, mapOk, oversizedValue, swapped, timeLeft, valueIfOk } from './requests'
 
 export type { EtcdOptions } from './etcd-cluster'

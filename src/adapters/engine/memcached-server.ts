@@ -64,29 +64,29 @@ function parseAddress(address: string) {
  */
 export function memcachedServer(address: string, { username, password }: Login): MemcachedServer {
   // Like memjs, accept several servers separated by commas.
-  const places = address.split(',').map(parseAddress)
+  const endpoints = address.split(',').map(parseAddress)
   let client: Client | undefined
 
   function connect(): Client {
-    const servers = places.map(place =>
+    const servers = endpoints.map(endpoint =>
       // Set the credentials afterwards: the constructor would take missing ones from the environment.
-      Object.assign(new Server(place.host, place.port, '', '', { timeout: 60, conntimeout: 5 }), {
-        username: place.username || username,
-        password: place.password || password,
+      Object.assign(new Server(endpoint.host, endpoint.port, '', '', { timeout: 60, conntimeout: 5 }), {
+        username: endpoint.username || username,
+        password: endpoint.password || password,
       }),
     )
     // The caller retries, and has its own deadline.
     return new Client(servers, { retries: 1, logger: { log() {} } })
   }
 
-  function ask(key: string, code: number, extras: Buffer, value: Buffer, version?: Buffer): Promise<Response> {
+  function send(key: string, code: number, extras: Buffer, value: Buffer, version?: Buffer): Promise<Response> {
     client ??= connect()
-    const asked = client
-    asked.incrSeq()
-    const request = Utils.makeRequestBuffer(code, key, extras, value, asked.seq)
+    const sender = client
+    sender.incrSeq()
+    const request = Utils.makeRequestBuffer(code, key, extras, value, sender.seq)
     version?.copy(request, 16)
     return new Promise((resolve, reject) => {
-      asked.perform(key, request, asked.seq, (error, response: Response) => {
+      sender.perform(key, request, sender.seq, (error, response: Response) => {
         if (error === null) resolve(response)
         else reject(error)
       })
@@ -95,7 +95,7 @@ export function memcachedServer(address: string, { username, password }: Login):
 
   return {
     async get(key) {
-      const { header, val } = await ask(key, getCode, Buffer.alloc(0), Buffer.alloc(0))
+      const { header, val } = await send(key, getCode, Buffer.alloc(0), Buffer.alloc(0))
       if (header.status !== done) return undefined
       return { value: new Uint8Array(val), version: Buffer.from(header.cas) }
     },
@@ -103,7 +103,7 @@ export function memcachedServer(address: string, { username, password }: Login):
       const extras = Buffer.alloc(8)
       extras.writeUInt32BE(expireS, 4)
       const code = before === undefined ? addCode : replaceCode
-      const { header } = await ask(key, code, extras, Buffer.from(value), before?.version)
+      const { header } = await send(key, code, extras, Buffer.from(value), before?.version)
       return header.status !== missing && header.status !== exists
     },
     drop() {

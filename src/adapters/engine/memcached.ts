@@ -26,7 +26,7 @@ const valueBytesMax = 1_000_000
 /** memcached reads a longer expiry as a Unix timestamp. */
 const expireSMax = 30 * 24 * 3600
 /** How long a server is skipped after a failure. */
-const restMs = 200
+const skipMs = 200
 
 // Cost: a get is one round trip. An update is a compare-and-set of two, plus two for each conflict.
 /**
@@ -52,7 +52,7 @@ export function memcached({ servers: addresses, ...login }: MemcachedOptions): C
     const message = `memcached: expected a list of distinct servers, such as ["127.0.0.1:11211"], got ${show(shown)}.`
     throw new InvariantError('argument', message, shown)
   }
-  const places = placement({ members: addresses.map(id => ({ id })), replicas: 1 })
+  const ring = placement({ members: addresses.map(id => ({ id })), replicas: 1 })
   const servers = new Map(
     addresses.map(address => [address, { server: memcachedServer(address, login), restsUntilMs: 0 }]),
   )
@@ -61,18 +61,18 @@ export function memcached({ servers: addresses, ...login }: MemcachedOptions): C
   })
 
   /** Calls the key's server. After a failure, this and the next calls resolve to undefined without waiting. */
-  async function ask<T>(
+  async function callServer<T>(
     key: string,
     ms: number,
     call: (server: MemcachedServer) => Promise<T>,
   ): Promise<T | undefined> {
-    const place = servers.get(replicasOf(places, key)[0] as string)
-    if (place === undefined || isClosed() || performance.now() < place.restsUntilMs) return undefined
+    const member = servers.get(replicasOf(ring, key)[0] as string)
+    if (member === undefined || isClosed() || performance.now() < member.restsUntilMs) return undefined
     try {
-      return await within(ms, () => call(place.server))
+      return await within(ms, () => call(member.server))
     } catch {
-      place.restsUntilMs = performance.now() + restMs
-      place.server.drop()
+      member.restsUntilMs = performance.now() + skipMs
+      member.server.drop()
       return undefined
     }
   }
@@ -81,12 +81,12 @@ export function memcached({ servers: addresses, ...login }: MemcachedOptions): C
     capability: 'cache',
     label: `memcached ${shown.join(' ')}`,
     valueBytesMax,
-    get: async (key, { deadlineMs }) => (await ask(key, deadlineMs, server => server.get(key)))?.value,
+    get: async (key, { deadlineMs }) => (await callServer(key, deadlineMs, server => server.get(key)))?.value,
     async update(key, change, expireMs, { deadlineMs }) {
       // memcached's clock ticks once a second, so a value could expire up to a second early.
       const expireS = Math.min(Math.ceil(expireMs / 1000) + 1, expireSMax)
       const leftMs = countdown(deadlineMs)
-      await ask(key, deadlineMs, async server => {
+      await callServer(key, deadlineMs, async server => {
         for (let isDone = false; !isDone && leftMs() > 0; ) {
           const before = await server.get(key)
           const value = change(before?.value)

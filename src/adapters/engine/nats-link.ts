@@ -64,7 +64,7 @@ export interface NatsClient {
 export type StoredMessage = StoredMsg
 export type StreamFound = StreamInfo
 
-type Ask<T> = (client: NatsClient, ms: number) => Promise<T>
+type NatsRequest<T> = (client: NatsClient, ms: number) => Promise<T>
 
 /** A connection to the cluster. */
 export interface NatsLink {
@@ -74,15 +74,15 @@ export interface NatsLink {
   /** Returns the largest payload without its headers. It may shrink once the server is known. */
   readonly bytesMax: () => number
   /** Sends an idempotent request, and retries if there is no response after `patienceMs`. */
-  readonly read: <T>(ask: Ask<T>, deadline: EngineDeadline, patienceMs?: number) => Promise<Ok<T> | Failed>
+  readonly read: <T>(send: NatsRequest<T>, deadline: EngineDeadline, patienceMs?: number) => Promise<Ok<T> | Failed>
   /**
    * Sends a request with side effects. Retries only if no server received it. `isSingle` means that the stream has one
    * replica.
    */
-  readonly write: <T>(ask: Ask<T>, deadline: EngineDeadline, isSingle: boolean) => Promise<EngineOutcome<T>>
+  readonly write: <T>(send: NatsRequest<T>, deadline: EngineDeadline, isSingle: boolean) => Promise<EngineOutcome<T>>
   /** Calls the listener on each notification, disconnect and reconnect. Notifications can be lost. */
-  readonly listen: (subject: string, heard: () => void) => () => void
-  readonly tell: (subject: string) => void
+  readonly listen: (subject: string, listener: () => void) => () => void
+  readonly notify: (subject: string) => void
   readonly isConnected: () => boolean
   /** Counts the disconnects. After each, the server may have restarted and lost data. */
   readonly breaks: () => number
@@ -115,9 +115,9 @@ export function natsLink(options: NatsOptions): NatsLink {
     return current?.close()
   })
   const listeners = new Set<() => void>()
-  let isOpen: (made: NatsConnection) => void
+  let resolveOpened: (made: NatsConnection) => void
   const opened = new Promise<NatsConnection>(resolve => {
-    isOpen = resolve
+    resolveOpened = resolve
   })
   let client: Promise<NatsClient> | undefined
   let current: NatsConnection | undefined
@@ -145,7 +145,7 @@ export function natsLink(options: NatsOptions): NatsLink {
     }
     current = made
     isConnected = true
-    isOpen(made)
+    resolveOpened(made)
     void follow(made)
     // `within` gives each request its own deadline.
     const options = { timeout: 60_000, checkAPI: false }
@@ -176,10 +176,10 @@ export function natsLink(options: NatsOptions): NatsLink {
   }
 
   async function call<T>(
-    ask: Ask<T>,
+    send: NatsRequest<T>,
     { deadlineMs }: EngineDeadline,
     startMs: number,
-    isOpenAfter: (error: unknown) => boolean,
+    mayBeApplied: (error: unknown) => boolean,
   ): Promise<EngineOutcome<T>> {
     const leftMs = countdown(deadlineMs)
     let reason = lateReason
@@ -194,13 +194,13 @@ export function natsLink(options: NatsOptions): NatsLink {
       try {
         const found = await connected(leftMs())
         isSent = true
-        const attempt = () => ask(found, leftMs()).then(answered)
+        const attempt = () => send(found, leftMs()).then(answered)
         return ok(
           await within(Math.min(leftMs(), patienceMs), () => Promise.race([answer, attempt().then(() => answer)])),
         )
       } catch (error) {
         const text = `NATS: ${messageOf(error)}`
-        if (isSent && isOpenAfter(error)) return uncertain(text)
+        if (isSent && mayBeApplied(error)) return uncertain(text)
         // A starting cluster lacks space until more servers have joined, so reads retry for half of their time.
         if (isRefusal(error) || (isFull(error) && (startMs === Infinity || leftMs() < deadlineMs / 2)))
           return failed(text)
@@ -217,20 +217,22 @@ export function natsLink(options: NatsOptions): NatsLink {
     name,
     replicas,
     bytesMax: () => payloadOf(Math.min(payloadBytesMax, current?.info?.max_payload ?? payloadBytesMax)),
-    read: (ask, deadline, patienceMs = firstMs) => call(ask, deadline, patienceMs, () => false).then(asRead),
+    read: (send, deadline, patienceMs = firstMs) => call(send, deadline, patienceMs, () => false).then(asRead),
     // Each replica checks its own space, so another one may have stored what the leader refused.
-    write: (ask, deadline, isSingle) =>
-      call(ask, deadline, Infinity, error => (isFull(error) ? !isSingle : !isRefusal(error) && !isUnheard(error))),
-    listen(subject, heard) {
+    write: (send, deadline, isSingle) =>
+      call(send, deadline, Infinity, error =>
+        isFull(error) ? !isSingle : !isRefusal(error) && !hasNoResponder(error),
+      ),
+    listen(subject, listener) {
       if (isClosed()) return () => {}
-      listeners.add(heard)
-      const subscribed = opened.then(made => made.subscribe(subject, { callback: heard }))
+      listeners.add(listener)
+      const subscribed = opened.then(made => made.subscribe(subject, { callback: listener }))
       return () => {
-        listeners.delete(heard)
+        listeners.delete(listener)
         void subscribed.then(subscription => subscription.unsubscribe()).catch(() => {})
       }
     },
-    tell(subject) {
+    notify(subject) {
       if (isConnected) void opened.then(made => made.publish(subject)).catch(() => {})
     },
     isConnected: () => isConnected && !isClosed(),
@@ -254,10 +256,10 @@ function isRefusal(error: unknown): boolean {
 const isFull = (error: unknown): boolean => error instanceof JetStreamApiError && [10023, 10002].includes(error.code)
 
 /** Returns true if the request had no responder, as during a leader election. */
-const isUnheard = (error: unknown): boolean => error instanceof Error && error.name === 'JetStreamNotEnabled'
+const hasNoResponder = (error: unknown): boolean => error instanceof Error && error.name === 'JetStreamNotEnabled'
 
 /** A stream that is created on demand. */
-export interface StreamMaker {
+export interface LazyStream {
   /** Finds or creates the stream. The result is cached until the connection breaks. */
   readonly ensure: (deadline: EngineDeadline) => Promise<Ok<StreamFound> | Failed>
   /** Makes the next `ensure` look the stream up again. */
@@ -265,13 +267,13 @@ export interface StreamMaker {
   /** Returns the largest payload that both the server and the stream take. */
   readonly bytesMax: () => number
   /** Appends a message to the stream, after `ensure`. */
-  readonly write: <T>(ask: Ask<T>, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
+  readonly write: <T>(send: NatsRequest<T>, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
 }
 
 export function streamOf(
   { read, write, bytesMax, replicas, breaks }: NatsLink,
   config: Partial<StreamConfig> & { readonly name: string },
-): StreamMaker {
+): LazyStream {
   let done: Ok<StreamFound> | undefined
   /** The number of disconnects when the stream was found; undefined if it must be looked up again. */
   let doneAt: number | undefined
@@ -299,8 +301,8 @@ export function streamOf(
       const limit = done?.value.config.max_msg_size ?? 0
       return limit > 0 ? Math.min(bytesMax(), payloadOf(limit)) : bytesMax()
     },
-    async write(ask, deadline) {
-      const outcome = await write(ask, deadline, done?.value.config.num_replicas === 1)
+    async write(send, deadline) {
+      const outcome = await write(send, deadline, done?.value.config.num_replicas === 1)
       // The stream's `max_msg_size` was lowered.
       if (outcome.kind === 'failed' && /exceeds maximum|too? large/.test(outcome.reason)) doneAt = undefined
       return outcome

@@ -1,35 +1,200 @@
 /** The relay engine on NATS JetStream. */
-import { ok } from '../../core/base/outcome'
-import type { RelayEngine, RelayInspector } from '../../store/engine-adapter'
-import { followStream } from './nats-follow'
-import type { NatsClient, NatsLink } from './nats-link'
-import { snapshotsOver } from './nats-snapshot'
-import { birthOf, infoOf, positionText, type StreamPlace, streamPlace } from './nats-stream'
+
+import { failed, ok } from '../../core/base/outcome'
+import type {
+  EngineDeadline,
+  EngineEntry,
+  RelayEngine,
+  RelayInspector,
+  RelaySnapshot,
+} from '../../store/engine-adapter'
+import {
+  fetchMessage,
+  type NatsClient,
+  type NatsLink,
+  purge,
+  streamInfo,
+  streamOf,
+  subjectToken,
+  unlessMissing,
+} from './nats-link'
+import {
+  createdMsOf,
+  followStream,
+  infoOf,
+  isAfter,
+  positionIn,
+  positionText,
+  type StreamAddress,
+  streamAddress,
+} from './nats-stream'
+import { strongOver } from './nats-strong'
 import { getOrAdd, mapOk, oversizedMessage, timeLeft, uncertain } from './requests'
 
+// Stores the snapshots of streams in NATS. A snapshot may exceed the message size, so it is split into parts, which a
+// head record lists.
+//
+// The head is written last, by compare-and-set, so the second of two concurrent savers sees the first. It also lists
+// the previous snapshot, whose parts and later messages are kept. That one is the fallback if all servers crash
+// together and lose their latest writes.
+
+interface Saved {
+  readonly upTo: string
+  readonly parts: number
+  /** Identifies the parts in their subjects. */
+  readonly id: string
+  /** The sequence number of the first part, or 0 if there is none. */
+  readonly first: number
+}
+
+interface Head extends Saved {
+  readonly before?: Saved | undefined
+}
+
+/** How long one part may take before it is requested again. */
+const partMs = 4000
+
+function snapshotsOver(
+  link: NatsLink,
+  label: string,
+  addressOf: (stream: string) => StreamAddress,
+): Pick<RelayEngine, 'saveSnapshot' | 'loadSnapshot'> {
+  const { name } = link
+  const heads = strongOver(link, label, 'snapshot')
+  const partsStream = `${name}-parts`
+  const { ensure, forget, bytesMax } = streamOf(link, { name: partsStream, subjects: [`${name}.parts.>`] })
+  const partsOf = (stream: string) => `${name}.parts.${subjectToken(stream)}`
+
+  async function readHead(stream: string, deadline: EngineDeadline) {
+    return mapOk(await heads.read([stream], deadline), ([entry]) => {
+      const { value, revision } = entry as EngineEntry
+      return { revision, head: value && (JSON.parse(Buffer.from(value).toString()) as Head) }
+    })
+  }
+
+  /** Resolves to undefined when a part is missing. */
+  async function loadParts(stream: string, { id, parts, upTo }: Saved, left: () => EngineDeadline) {
+    const found: Uint8Array[] = []
+    for (let at = 0; at < parts; at++) {
+      const load = (client: NatsClient) =>
+        unlessMissing(fetchMessage(client, partsStream, { last_by_subj: `${partsOf(stream)}.${id}.${at}` }))
+      const part = await link.read(load, left(), partMs)
+      if (part.kind !== 'ok') return part
+      if (!part.value) return ok(undefined)
+      found.push(part.value.data)
+    }
+    return ok({ bytes: new Uint8Array(Buffer.concat(found)), upTo })
+  }
+
+  /** Resolves to the count of parts and the number of the first. A part that is stored twice does no harm. */
+  async function writeParts(stream: string, id: string, bytes: Uint8Array, left: () => EngineDeadline) {
+    let [first, parts] = [0, 0]
+    for (let from = 0; from < bytes.length; parts++) {
+      const [subject, part] = [`${partsOf(stream)}.${id}.${parts}`, bytes.subarray(from, from + bytesMax())]
+      const sent = await link.read(({ jetstream }) => jetstream.publish(subject, part), left(), partMs)
+      if (sent.kind !== 'ok') return sent
+      first ||= sent.value.seq
+      from += part.length
+    }
+    return ok({ first, parts })
+  }
+
+  /** Removes the messages up to a position, unless the stream was recreated since. */
+  async function drop(client: NatsClient, { stream }: StreamAddress, upTo: string): Promise<void> {
+    const { born, seq } = positionIn(upTo)
+    if (createdMsOf(await streamInfo(client, stream)) === born) await purge(client, stream, { seq: seq + 1 })
+  }
+
+  async function saveSnapshot(stream: string, { bytes, upTo }: RelaySnapshot, deadline: EngineDeadline) {
+    const left = timeLeft(deadline)
+    // The stream of parts may have been deleted, or its size limit changed.
+    forget()
+    const prepared = await ensure(left())
+    if (prepared.kind !== 'ok') return prepared
+    for (;;) {
+      const known = await readHead(stream, left())
+      if (known.kind !== 'ok') return known
+      const { revision, head } = known.value
+      if (head !== undefined && !isAfter(upTo, head.upTo)) return ok(undefined)
+      const id = `${upTo}-${Math.random().toString(36).slice(2)}`
+      const stored = await writeParts(stream, id, bytes, left)
+      if (stored.kind !== 'ok') return stored
+      const { first, parts } = stored.value
+      const before = head && { upTo: head.upTo, parts: head.parts, id: head.id, first: head.first }
+      const next: Head = { upTo, id, parts, first, before }
+      const write = { key: stream, revision, value: new TextEncoder().encode(JSON.stringify(next)) }
+      const written = await heads.compareAndSet([write], left())
+      if (written.kind !== 'ok') return written
+      if (written.value.kind === 'changed') continue
+      // If this cleanup fails, the next snapshot catches up on it.
+      await link.read(async client => {
+        if (head) await drop(client, addressOf(stream), head.upTo)
+        // A stream that lost its tail reuses sequence numbers, so the new parts may precede the old ones.
+        const keptFrom = Math.min(first, before?.first ?? first)
+        // NATS treats a purge up to sequence 1 as a purge of everything.
+        if (keptFrom > 1) await purge(client, partsStream, { filter: `${partsOf(stream)}.>`, seq: keptFrom })
+      }, left())
+      return ok(undefined)
+    }
+  }
+
+  /**
+   * A missing snapshot is harmless while the stream is complete. Messages are dropped only from the second snapshot on.
+   */
+  async function withoutSnapshot(stream: string, deadline: EngineDeadline) {
+    const found = await link.read(client => infoOf(client, addressOf(stream)), deadline)
+    if (found.kind !== 'ok') return found
+    return found.value && found.value.state.first_seq > 1 ? failed(lostText(stream)) : ok(undefined)
+  }
+
+  return {
+    saveSnapshot,
+    async loadSnapshot(stream, deadline) {
+      const left = timeLeft(deadline)
+      for (let missing = ''; left().deadlineMs > 0; ) {
+        const found = await readHead(stream, left())
+        if (found.kind !== 'ok') return found
+        const { head } = found.value
+        // If parts were missing and the head is unchanged, they were lost rather than replaced.
+        const isLost: boolean = head?.id === missing
+        const wanted: Saved | undefined = isLost ? head?.before : head
+        if (wanted === undefined) return withoutSnapshot(stream, left())
+        const loaded = await loadParts(stream, wanted, left)
+        if (loaded.kind !== 'ok' || loaded.value !== undefined) return loaded
+        if (isLost) return failed(lostText(stream))
+        missing = wanted.id
+      }
+      return failed('NATS: the snapshot was replaced during every attempt to read it.')
+    },
+  }
+}
+
+const lostText = (stream: string) =>
+  `NATS has lost parts of the snapshots of ${stream}. A running store will write a new one. If none is running, pass a new \`name\` to \`natsRelay\` in every store.`
+
 export function relayOver(link: NatsLink, label: string): RelayEngine {
-  const places = new Map<string, StreamPlace>()
-  const placeOf = (name: string): StreamPlace => getOrAdd(places, name, () => streamPlace(link, name))
+  const addresses = new Map<string, StreamAddress>()
+  const addressOf = (name: string): StreamAddress => getOrAdd(addresses, name, () => streamAddress(link, name))
 
   return {
     capability: 'relay',
     label,
     get messageBytesMax() {
-      return [...places.values()].reduce((least, { made }) => Math.min(least, made.bytesMax()), link.bytesMax())
+      return [...addresses.values()].reduce((least, { lazy }) => Math.min(least, lazy.bytesMax()), link.bytesMax())
     },
     async publish(name, message, deadline) {
-      const { made, subject, news } = placeOf(name)
+      const { lazy, subject, news } = addressOf(name)
       const sent = message.slice()
       const left = timeLeft(deadline)
-      const stream = await made.ensure(left())
+      const stream = await lazy.ensure(left())
       if (stream.kind !== 'ok') return stream
       const append = async ({ jetstream }: NatsClient, timeout: number) => jetstream.publish(subject, sent, { timeout })
-      const outcome = oversizedMessage(sent, made.bytesMax()) ?? (await made.write(append, left()))
-      if (outcome.kind !== 'failed') link.tell(news)
-      return mapOk(outcome, ({ seq }) => positionText(birthOf(stream.value), seq))
+      const outcome = oversizedMessage(sent, lazy.bytesMax()) ?? (await lazy.write(append, left()))
+      if (outcome.kind !== 'failed') link.notify(news)
+      return mapOk(outcome, ({ seq }) => positionText(createdMsOf(stream.value), seq))
     },
-    follow: async (stream, after, listener) => followStream(link, placeOf(stream), after, listener),
-    ...snapshotsOver(link, label, placeOf),
+    follow: async (stream, after, listener) => followStream(link, addressOf(stream), after, listener),
+    ...snapshotsOver(link, label, addressOf),
     inspector: inspectorOf(link),
     close: link.close,
   }
@@ -52,8 +217,8 @@ function inspectorOf(link: NatsLink): RelayInspector {
     streams: (prefix, deadline) => link.read(client => namesIn(client, prefix), deadline, deadline.deadlineMs),
     end: (stream, deadline) =>
       link.read(async client => {
-        const found = await infoOf(client, streamPlace(link, stream))
-        return found?.state.last_seq ? positionText(birthOf(found), found.state.last_seq) : undefined
+        const found = await infoOf(client, streamAddress(link, stream))
+        return found?.state.last_seq ? positionText(createdMsOf(found), found.state.last_seq) : undefined
       }, deadline),
   }
 }

@@ -4,31 +4,34 @@
  * Each relay stream has its own JetStream stream, so its sequence numbers have no gaps. A position includes the
  * stream's creation time, because NATS can lose a stream, and its replacement counts from 1 again.
  */
+
 import { createHash } from 'node:crypto'
-import type { EnginePosition } from '../../store/engine-adapter'
+import { type Failed, failed, type Ok } from '../../core/base/outcome'
+import type { EnginePosition, RelayListener } from '../../store/engine-adapter'
 import {
   fetchMessage,
+  type LazyStream,
   type NatsClient,
   type NatsLink,
   type StoredMessage,
   type StreamFound,
-  type StreamMaker,
   streamInfo,
   streamOf,
   unlessMissing,
 } from './nats-link'
+import { backgroundDeadline, brokenReason, connectionReporter, poller, timeLeft } from './requests'
 
 /** The names of a stream on the servers. */
-export interface StreamPlace {
+export interface StreamAddress {
   readonly stream: string
   readonly subject: string
   /** The subject for notifications of new messages. */
   readonly news: string
-  readonly made: StreamMaker
+  readonly lazy: LazyStream
 }
 
 /** A sequence number in the stream that was created at the time `born`. */
-export interface StreamPosition {
+interface StreamPosition {
   readonly born: number
   readonly seq: number
   /** The message's timestamp, if this client read it. After a data loss, another message may get the same number. */
@@ -36,11 +39,11 @@ export interface StreamPosition {
 }
 
 /** NATS uses stream names as folder names and limits their length, so the name is hashed. */
-export function streamPlace(link: NatsLink, name: string): StreamPlace {
+export function streamAddress(link: NatsLink, name: string): StreamAddress {
   const token = createHash('sha256').update(name).digest('base64url')
   const [stream, subject] = [`${link.name}-stream-${token}`, `${link.name}.stream.${token}`]
   const config = { name: stream, subjects: [subject], allow_direct: true, description: JSON.stringify(name) }
-  return { stream, subject, news: `${link.name}-news.${token}`, made: streamOf(link, config) }
+  return { stream, subject, news: `${link.name}-news.${token}`, lazy: streamOf(link, config) }
 }
 
 export const positionText = (born: number, seq: number): EnginePosition => `${born}-${seq}`
@@ -56,33 +59,33 @@ export function isAfter(text: EnginePosition, other: EnginePosition): boolean {
   return a.born === b.born ? a.seq > b.seq : a.born > b.born
 }
 
-export const birthOf = ({ created }: StreamFound): number => Date.parse(created)
+export const createdMsOf = ({ created }: StreamFound): number => Date.parse(created)
 
 /**
  * Returns the position to resume from. It moves back if the stream lost its tail, and to the start if it was recreated.
  */
-export function placeAfter(after: EnginePosition | undefined, found: StreamFound): StreamPosition {
-  const born = birthOf(found)
+function resumePosition(after: EnginePosition | undefined, found: StreamFound): StreamPosition {
+  const born = createdMsOf(found)
   const position = positionIn(after ?? '')
   return { born, seq: position.born === born ? Math.min(position.seq, found.state.last_seq) : 0 }
 }
 
-export const infoOf = (client: NatsClient, place: StreamPlace): Promise<StreamFound | undefined> =>
-  unlessMissing(streamInfo(client, place.stream))
+export const infoOf = (client: NatsClient, address: StreamAddress): Promise<StreamFound | undefined> =>
+  unlessMissing(streamInfo(client, address.stream))
 
 /** Resolves to true if the stream was deleted or recreated, or lost the message at a position. */
-export async function isLost(client: NatsClient, place: StreamPlace, at: StreamPosition): Promise<boolean> {
-  const found = await infoOf(client, place)
-  if (found === undefined || birthOf(found) !== at.born || found.state.last_seq < at.seq) return true
+export async function isLost(client: NatsClient, address: StreamAddress, at: StreamPosition): Promise<boolean> {
+  const found = await infoOf(client, address)
+  if (found === undefined || createdMsOf(found) !== at.born || found.state.last_seq < at.seq) return true
   if (at.storedMs === undefined) return false
-  const there = await fetchMessage(client, place.stream, { seq: at.seq })
+  const there = await fetchMessage(client, address.stream, { seq: at.seq })
   return there !== null && there.time.getTime() !== at.storedMs
 }
 
 /** Fetches consecutive messages, starting at `from`. If that one was dropped, returns only the first that remains. */
-export async function messagesFrom(
+async function messagesFrom(
   client: NatsClient,
-  { stream, subject }: StreamPlace,
+  { stream, subject }: StreamAddress,
   from: number,
   count: number,
 ): Promise<readonly StoredMessage[]> {
@@ -101,4 +104,120 @@ export async function messagesFrom(
     if (messages[0]?.seq !== from) break
   }
   return messages
+}
+
+/** The limits of a batch: its messages, and roughly its bytes. */
+const [batchMax, batchBytes] = [16, 1024 * 1024]
+/** The polling interval without notifications. */
+const pollMs = 1000
+/** Every so many polls, the follower checks that the stream was not lost or recreated. */
+const verifyEvery = 10
+
+/** Delivers the messages after a position until there is a gap. Returns an unsubscribe function. */
+export function followStream(
+  link: NatsLink,
+  address: StreamAddress,
+  after: EnginePosition | undefined,
+  listener: RelayListener,
+): () => void {
+  let at: StreamPosition | undefined
+  let [batch, polls, isFailing] = [1, 0, false]
+  /** The number of disconnects when the stream was last verified. */
+  let verifiedAt = link.breaks()
+
+  const isActive = () => !isOver() && !link.isClosed()
+  const reportConnection = connectionReporter(listener)
+
+  function gap(): void {
+    end()
+    listener.gap()
+  }
+
+  function report(poll: Ok<unknown> | Failed): void {
+    isFailing = poll.kind !== 'ok'
+    if (isActive()) reportConnection(poll)
+  }
+
+  /** Fetches the next batch. The first call looks up the position to start from. */
+  async function fetchNext(): Promise<Ok<readonly StoredMessage[]> | Failed> {
+    const left = timeLeft(backgroundDeadline)
+    if (at === undefined) {
+      const made = await address.lazy.ensure(left())
+      const now = made.kind === 'ok' ? await link.read(client => streamInfo(client, address.stream), left()) : made
+      if (now.kind !== 'ok') return now
+      at = resumePosition(after, now.value)
+    }
+    const { seq } = at
+    return link.read(client => fetchAfter(client, seq), left())
+  }
+
+  /**
+   * Fetches the messages after `seq`.
+   *
+   * NATS 2.9.10 crashes if it is asked for a message of a stream that it is still creating. A stream with a message is
+   * complete, so this waits for one: at the start, and after a reconnect, when the stream may be a new one.
+   */
+  async function fetchAfter(client: NatsClient, seq: number): Promise<readonly StoredMessage[]> {
+    const isComplete =
+      (seq > 0 && verifiedAt === link.breaks()) || (await streamInfo(client, address.stream)).state.last_seq > 0
+    return isComplete ? messagesFrom(client, address, seq + 1, batch) : []
+  }
+
+  /** Passes the next messages to the listener. Returns false if there are none. */
+  async function deliver(): Promise<boolean> {
+    const next = await fetchNext()
+    report(next)
+    if (next.kind !== 'ok') {
+      // Several large messages may never arrive in time together.
+      batch = 1
+      return false
+    }
+    // After a reconnect the stream may be a new one, so these may not be the next messages.
+    if (verifiedAt !== link.breaks()) {
+      await verify()
+      return !isOver() && verifiedAt === link.breaks()
+    }
+    const messages = next.value
+    let largest = 1
+    for (const { seq, time, data } of messages) {
+      if (!isActive()) return false
+      if (at?.seq !== seq - 1) {
+        gap()
+        return false
+      }
+      largest = Math.max(largest, data.length)
+      at = { ...at, seq, storedMs: time.getTime() }
+      await listener.message(new Uint8Array(data), positionText(at.born, seq))
+    }
+    batch = messages.length === batch ? Math.min(2 * batch, batchMax, Math.ceil(batchBytes / largest)) : 1
+    return messages.length > 0
+  }
+
+  /** Reports a gap if messages or the whole stream were lost, as when all servers crash together. */
+  async function verify(): Promise<void> {
+    const [now, breaks] = [at, link.breaks()]
+    if (now === undefined || isOver() || !link.isConnected()) return
+    const lost = await link.read(client => isLost(client, address, now), backgroundDeadline)
+    if (lost.kind !== 'ok') return
+    verifiedAt = breaks
+    if (!lost.value || !isActive()) return
+    address.lazy.forget()
+    gap()
+  }
+
+  const { wake, end, isOver } = poller(
+    async () => {
+      while (await deliver());
+      if (link.isClosed()) end()
+      if (isFailing || ++polls % verifyEvery === 0) await verify()
+      return pollMs
+    },
+    () => unsubscribe(),
+  )
+  const unsubscribe = link.listen(address.news, () => {
+    if (!link.isConnected()) report(failed(brokenReason))
+    wake()
+  })
+  wake()
+  return end
 }

@@ -6,15 +6,14 @@
  */
 import { failed, ok } from '../../core/base/outcome'
 import type { RelayEngine, RelayInspector, RelayListener } from '../../store/engine-adapter'
-import { bytesOfName, hexOfName, plainBytes } from './postgres-bytes'
-import { channel, followsOnly } from './postgres-schema'
-import type { Asking, Statement } from './postgres-session'
+import { bytesOfName, channel, hexOfName, plainBytes, standbyError } from './postgres-schema'
+import type { Executor, Statement } from './postgres-session'
 import type { Wake } from './postgres-wake'
 import { connectionReporter, oversizedMessage, poller } from './requests'
 
 const messageBytesMax = 8 * 1024 * 1024
 /** The timeout of one poll. */
-const lookMs = 10_000
+const pollTimeoutMs = 10_000
 
 const append: Statement = {
   name: 'meldkit_append',
@@ -66,30 +65,30 @@ const settings: Statement = {
 }
 
 /** @param ignored the settings of the server that do not matter to this client. */
-function inspectorOf({ read, check }: Asking, ignored: readonly string[]): RelayInspector {
+function inspectorOf({ read, check }: Executor, ignored: readonly string[]): RelayInspector {
   return {
     check: deadline =>
-      check(async ({ ask }) => {
-        const [{ fsync, commit, follows } = {}] = await ask(settings, [])
-        if (follows === true) throw followsOnly()
+      check(async ({ query }) => {
+        const [{ fsync, commit, follows } = {}] = await query(settings, [])
+        if (follows === true) throw standbyError()
         return Object.entries({ fsync, synchronous_commit: commit })
           .filter(([name, value]) => value === 'off' && !ignored.includes(name))
           .map(([name]) => `${name} is off, so a crash can lose acknowledged writes. Turn it on.`)
       }, deadline),
     streams: (prefix, deadline) =>
-      read(async ({ ask }) => {
-        const rows = await ask(names, [bytesOfName(prefix)])
+      read(async ({ query }) => {
+        const rows = await query(names, [bytesOfName(prefix)])
         return rows.map(({ name }) =>
           new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(plainBytes(name)),
         )
       }, deadline),
     end: (stream, deadline) =>
-      read(async ({ ask }) => (await ask(end, [bytesOfName(stream)]))[0]?.last as string | undefined, deadline),
+      read(async ({ query }) => (await query(end, [bytesOfName(stream)]))[0]?.last as string | undefined, deadline),
   }
 }
 
-export function relayOver(label: string, asking: Asking, wake: Wake, ignored: readonly string[]): RelayEngine {
-  const { read, write } = asking
+export function relayOver(label: string, executor: Executor, wake: Wake, ignored: readonly string[]): RelayEngine {
+  const { read, write } = executor
   return {
     capability: 'relay',
     label,
@@ -97,34 +96,34 @@ export function relayOver(label: string, asking: Asking, wake: Wake, ignored: re
     async publish(stream, message, deadline) {
       return (
         oversizedMessage(message, messageBytesMax) ??
-        write(async ({ ask }) => {
-          const [row] = await ask(append, [bytesOfName(stream), message, hexOfName(stream)])
+        write(async ({ query }) => {
+          const [row] = await query(append, [bytesOfName(stream), message, hexOfName(stream)])
           wake.wrote(hexOfName(stream))
           return String(row?.position)
         }, deadline)
       )
     },
-    follow: async (stream, after, listener) => follow(asking, wake, stream, after ?? '0', listener),
+    follow: async (stream, after, listener) => follow(executor, wake, stream, after ?? '0', listener),
     async saveSnapshot(stream, { bytes, upTo }, deadline) {
-      const saved = await write(({ ask }) => ask(save, [bytesOfName(stream), upTo, bytes]), deadline)
+      const saved = await write(({ query }) => query(save, [bytesOfName(stream), upTo, bytes]), deadline)
       if (saved.kind !== 'ok') return saved
       return saved.value.length > 0 ? ok(undefined) : failed('PostgreSQL has lost the stream of this snapshot.')
     },
     loadSnapshot: (stream, deadline) =>
-      read(async ({ ask }) => {
-        const [row] = await ask(load, [bytesOfName(stream)])
+      read(async ({ query }) => {
+        const [row] = await query(load, [bytesOfName(stream)])
         return row && { bytes: plainBytes(row.snapshot), upTo: String(row.up_to) }
       }, deadline),
-    inspector: inspectorOf(asking, ignored),
+    inspector: inspectorOf(executor, ignored),
     async close() {
-      asking.close()
+      executor.close()
       wake.close()
     },
   }
 }
 
 function follow(
-  { read, isClosed }: Asking,
+  { read, isClosed }: Executor,
   { on }: Wake,
   stream: string,
   after: string,
@@ -134,12 +133,12 @@ function follow(
   /** The digest of the message at `last`, once one was read. */
   let known: unknown
   const report = connectionReporter(listener)
-  const goesOn = () => !isOver() && !isClosed()
+  const isActive = () => !isOver() && !isClosed()
 
   /** Delivers one batch. Resolves to true if there may be more. */
-  async function give(): Promise<boolean> {
-    const outcome = await read(({ ask }) => ask(next, [bytesOfName(stream), last]), { deadlineMs: lookMs })
-    if (!goesOn()) return false
+  async function deliver(): Promise<boolean> {
+    const outcome = await read(({ query }) => query(next, [bytesOfName(stream), last]), { deadlineMs: pollTimeoutMs })
+    if (!isActive()) return false
     report(outcome)
     if (outcome.kind !== 'ok') return false
     const rows = outcome.value
@@ -153,7 +152,7 @@ function follow(
       return false
     }
     for (const { position, message, digest } of rows) {
-      if (position === null || !goesOn()) return false
+      if (position === null || !isActive()) return false
       last = String(position)
       known = digest
       await listener.message(plainBytes(message), last)
@@ -163,7 +162,7 @@ function follow(
 
   const { wake, end, isOver } = poller(
     async () => {
-      while (goesOn() && (await give()));
+      while (isActive() && (await deliver()));
     },
     () => unsubscribe(),
   )

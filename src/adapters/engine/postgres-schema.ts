@@ -1,5 +1,33 @@
 /** The engine's tables, which the first client creates, and the encoding of their columns. */
+
 import type { Session, Statement } from './postgres-session'
+
+const encoder = new TextEncoder()
+
+/** Names are stored as `bytea`, since `text` cannot hold every character. */
+export function bytesOfName(name: string): Uint8Array {
+  return encoder.encode(name)
+}
+
+/** Encodes a name for a NOTIFY payload, which must be text without NUL. */
+export function hexOfName(name: string): string {
+  return hexOf(bytesOfName(name))
+}
+
+const digits: readonly string[] = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
+
+/** Uses a lookup table, because every call of the engine runs this. */
+export function hexOf(bytes: Uint8Array): string {
+  let text = ''
+  for (const byte of bytes) text += digits[byte]
+  return text
+}
+
+/** Converts a driver's byte array, such as a Buffer, to a plain Uint8Array without copying. */
+export function plainBytes(value: unknown): Uint8Array {
+  const { buffer, byteOffset, length } = value as Uint8Array
+  return new Uint8Array(buffer, byteOffset, length)
+}
 
 /** The NOTIFY channel for changes. */
 export const channel = 'meldkit'
@@ -13,7 +41,7 @@ const tables = [
   'CREATE TABLE IF NOT EXISTS meldkit_snapshot (stream bytea PRIMARY KEY, up_to bigint NOT NULL, dropped bigint NOT NULL, snapshot bytea NOT NULL)',
 ]
 
-const isThere: Statement = {
+const hasTables: Statement = {
   name: 'meldkit_is_there',
   text: "SELECT to_regclass('meldkit_snapshot') IS NOT NULL AS there, pg_is_in_recovery() AS follows",
 }
@@ -21,18 +49,18 @@ const isThere: Statement = {
 const lock: Statement = { name: 'meldkit_lock', text: 'SELECT pg_advisory_xact_lock(5567443215)' }
 
 /** Returns the error for a standby that was passed as the primary. Its SQLSTATE means that nothing was written. */
-export function followsOnly(): Error {
+export function standbyError(): Error {
   const text = 'This server is a standby, so its data may be stale. Connect to the primary.'
   return Object.assign(new Error(text), { code: '25006', severity: 'ERROR' })
 }
 
 /** Creates the tables if they are missing. */
 export async function migrate(session: Session): Promise<void> {
-  const [row] = await session.ask(isThere, [])
+  const [row] = await session.query(hasTables, [])
   if (row?.there === true) return
-  if (row?.follows === true) throw followsOnly()
-  await session.together(async ask => {
-    await ask(lock, [])
-    for (const [at, text] of tables.entries()) await ask({ name: `meldkit_table_${at}`, text }, [])
+  if (row?.follows === true) throw standbyError()
+  await session.transact(async query => {
+    await query(lock, [])
+    for (const [at, text] of tables.entries()) await query({ name: `meldkit_table_${at}`, text }, [])
   })
 }

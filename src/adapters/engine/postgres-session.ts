@@ -19,18 +19,18 @@ export interface Statement {
 export type Row = Readonly<Record<string, unknown>>
 
 /** Runs one statement. */
-export type Ask = (statement: Statement, values: readonly unknown[]) => Promise<readonly Row[]>
+export type Query = (statement: Statement, values: readonly unknown[]) => Promise<readonly Row[]>
 
 /** A transaction that locks rows needs READ COMMITTED, so that each statement sees all earlier commits. */
 export type Isolation = 'SERIALIZABLE' | 'READ COMMITTED'
 
 /** A connection that one caller has checked out. */
 export interface Session {
-  readonly ask: Ask
+  readonly query: Query
   /** Runs `work` in a transaction, SERIALIZABLE by default. Rolls back if `work` throws. */
-  readonly together: <T>(work: (ask: Ask) => Promise<T>, isolation?: Isolation) => Promise<T>
+  readonly transact: <T>(work: (query: Query) => Promise<T>, isolation?: Isolation) => Promise<T>
   /** Runs LISTEN. Calls the listener with each payload, and `lost` when the connection ends. */
-  readonly listen: (channel: string, heard: (text: string) => void, lost: () => void) => Promise<void>
+  readonly listen: (channel: string, listener: (text: string) => void, lost: () => void) => Promise<void>
   /** Returns the connection to the pool, or closes it if its state is unknown. */
   readonly end: (isBroken: boolean) => void
 }
@@ -54,7 +54,7 @@ const refusedStates = /^(28|3D|3F|42501|25006)/
 const noTable = '42P01'
 
 /** Runs work on a database, with deadlines. */
-export interface Asking {
+export interface Executor {
   /** Runs work with side effects. Retries only after a certain rollback. */
   readonly write: <T>(work: (session: Session) => Promise<T>, deadline: EngineDeadline) => Promise<EngineOutcome<T>>
   readonly read: <T>(work: (session: Session) => Promise<T>, deadline: EngineDeadline) => Promise<Ok<T> | Failed>
@@ -62,7 +62,7 @@ export interface Asking {
    * Like `read`, but `failed` means that PostgreSQL refuses this user or database. Other problems may pass, and are
    * `unknown`.
    */
-  readonly check: Asking['write']
+  readonly check: Executor['write']
   readonly isClosed: () => boolean
   readonly close: () => Promise<void>
 }
@@ -70,7 +70,7 @@ export interface Asking {
 export const timeoutReason = (ms: number): string => `PostgreSQL did not answer within ${ms} ms.`
 
 /** @param prepare runs before the first work, and again if a table turns out to be missing. */
-export function asking(database: Database, prepare: (session: Session) => Promise<void>): Asking {
+export function executorOn(database: Database, prepare: (session: Session) => Promise<void>): Executor {
   const { within, isClosed, close } = pendingRequests(database.close, timeoutReason)
   let prepared: Promise<void> | undefined
 

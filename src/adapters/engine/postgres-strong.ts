@@ -4,26 +4,132 @@
  * One statement changes one key: it waits for the row lock, and then compares the revision. A SERIALIZABLE transaction
  * of such statements changes several keys. Both are linearizable on a single primary.
  */
+
 import { failed, ok } from '../../core/base/outcome'
-import type { EngineCopies, EngineEntry, EngineSwap, EngineWrite, StrongEngine } from '../../store/engine-adapter'
-import { bytesOfName, hexOf, hexOfName, plainBytes } from './postgres-bytes'
-import { channel, followsOnly } from './postgres-schema'
-import type { Ask, Asking, Row, Session, Statement } from './postgres-session'
-import type { SharedUpdate, Updates } from './postgres-updates'
+import type {
+  EngineCopies,
+  EngineDeadline,
+  EngineEntry,
+  EngineOutcome,
+  EngineSwap,
+  EngineWrite,
+  StrongEngine,
+} from '../../store/engine-adapter'
+import { bytesOfName, channel, hexOf, hexOfName, plainBytes, standbyError } from './postgres-schema'
+import { type Executor, type Query, type Row, type Session, type Statement, timeoutReason } from './postgres-session'
 import type { Wake } from './postgres-wake'
 import {
   absent,
   callAll,
   changeReporter,
+  closedReason,
   conflict,
   countdown,
+  getOrAdd,
   messageOf,
   oversizedValue,
+  pendingRequests,
   poller,
   sleep,
   swapped,
+  uncertain,
   valueIfOk,
 } from './requests'
+
+// Batches the updates of the same keys into one transaction, across all engines on a pool.
+//
+// Otherwise each update would hold a connection while it waits for the same row lock, and then hold the lock for its
+// own round trips. The statements are in `postgres-strong.ts`.
+
+/** Computes an update's writes from the current entries. Returns undefined to write nothing. */
+type Make = (found: readonly EngineEntry[]) => readonly EngineWrite[] | undefined
+type Answer = EngineOutcome<readonly EngineEntry[]>
+
+/** One update in a transaction. */
+interface SharedUpdate {
+  readonly make: Make
+  /** The outcome to report once the transaction commits. */
+  answer: Answer
+  /** True if it has writes that may be committed. */
+  isSent?: boolean
+  /** True once the caller has its outcome. A retry of the transaction must then skip it. */
+  isOver?: boolean
+}
+
+interface Waiting extends SharedUpdate {
+  readonly leftMs: () => number
+  readonly finish: (answer: Answer) => void
+}
+
+/** Applies updates of these keys in order, in one transaction. */
+type Work = (session: Session, keys: readonly string[], updates: readonly SharedUpdate[]) => Promise<void>
+
+/** Updates of one engine. */
+interface Updates {
+  readonly update: (keys: readonly string[], make: Make, deadline: EngineDeadline) => Promise<Answer>
+  readonly close: () => void
+}
+
+/** The largest batch. It stays below the 128 operations that a strong field remembers for deduplication. */
+const batchMax = 64
+
+interface Shared {
+  readonly executor: Executor
+  readonly queues: Map<string, Waiting[]>
+  users: number
+}
+
+const pools = new WeakMap<object, Map<unknown, Shared>>()
+
+/** @param kind separates engines with different commit settings, which cannot share a transaction. */
+export function updatesOn(pool: object, kind: unknown, make: () => Executor, work: Work): Updates {
+  const kinds = getOrAdd(pools, pool, () => new Map())
+  const shared = getOrAdd(kinds, kind, () => ({ executor: make(), queues: new Map(), users: 0 }))
+  shared.users++
+  const { executor, queues } = shared
+  const { within, isClosed, close } = pendingRequests(() => {
+    if (--shared.users > 0) return
+    kinds.delete(kind)
+    executor.close()
+  }, timeoutReason)
+
+  /** The first update of some keys starts their queue, and works it off. */
+  async function enqueue(keys: readonly string[], update: Waiting): Promise<void> {
+    const name = JSON.stringify(keys)
+    const isRunning = queues.has(name)
+    const queue = getOrAdd(queues, name, () => [])
+    queue.push(update)
+    if (isRunning) return
+    while (queue.length > 0) {
+      const all = queue.splice(0, batchMax).filter(({ isOver }) => !isOver)
+      if (all.length === 0) continue
+      const deadlineMs = Math.max(1, ...all.map(each => each.leftMs()))
+      const outcome = await executor.write(session => work(session, keys, all), { deadlineMs })
+      for (const each of all) {
+        each.isOver = true
+        each.finish(outcome.kind === 'ok' ? each.answer : outcome)
+      }
+    }
+    queues.delete(name)
+  }
+
+  return {
+    async update(keys, make, { deadlineMs }) {
+      if (isClosed()) return failed(closedReason)
+      let update: Waiting
+      const start = () =>
+        new Promise<Answer>(finish => {
+          update = { make, answer: failed('The update was not attempted.'), leftMs: countdown(deadlineMs), finish }
+          void enqueue(keys, update)
+        })
+      return within(deadlineMs, start, reason => {
+        update.isOver = true
+        return update.isSent ? uncertain(reason) : failed(reason)
+      })
+    },
+    close,
+  }
+}
 
 const valueBytesMax = 32 * 1024 * 1024
 /** The timeout of each read of a watch. */
@@ -78,12 +184,12 @@ const isSwapped = (writing: Promise<void>): Promise<boolean> =>
 
 export function strongOver(
   label: string,
-  primary: Asking,
-  standbys: readonly Asking[],
+  primary: Executor,
+  standbys: readonly Executor[],
   notifications: Wake,
   updates: Updates,
 ): StrongEngine {
-  const read: StrongEngine['read'] = (keys, deadline) => primary.read(({ ask }) => findAll(ask, keys), deadline)
+  const read: StrongEngine['read'] = (keys, deadline) => primary.read(({ query }) => findAll(query, keys), deadline)
   return {
     capability: 'strong',
     label,
@@ -116,21 +222,21 @@ export function strongOver(
 
 /** Applies a batch of updates in one transaction. Each sees the result of the previous one. */
 export async function updateAll(
-  { together }: Session,
+  { transact }: Session,
   keys: readonly string[],
   updates: readonly SharedUpdate[],
 ): Promise<void> {
-  async function attempt(ask: Ask): Promise<void> {
-    const before = entriesOf(await ask(lock(keys.length), keys.map(bytesOfName)), keys)
+  async function attempt(query: Query): Promise<void> {
+    const before = entriesOf(await query(lock(keys.length), keys.map(bytesOfName)), keys)
     const after = updates.reduce(updated, before)
     const writes = after.flatMap((entry, at) => {
       const { key, revision } = before[at] as EngineEntry
       return entry.revision === revision ? [] : [{ key, revision, value: entry.value, next: entry.revision }]
     })
-    await swapAll(ask, writes)
+    await swapAll(query, writes)
   }
   // A mismatch means that another client created a key, which had no row to lock. The retry locks that row.
-  while (!(await isSwapped(together(attempt, 'READ COMMITTED'))));
+  while (!(await isSwapped(transact(attempt, 'READ COMMITTED'))));
 }
 
 /** Returns the entries after one update, and records that update's outcome. */
@@ -159,12 +265,12 @@ const entryAfter = ({ key, value, revision }: EngineWrite): EngineEntry => ({
 
 /** Reads keys. Throws on a standby, unless a `copy` is wanted. */
 export async function findAll(
-  ask: Ask,
+  query: Query,
   keys: readonly string[],
   what: 'original' | 'copy' = 'original',
 ): Promise<readonly EngineEntry[]> {
-  const rows = await ask(find(keys.length), keys.map(bytesOfName))
-  if (what === 'original' && rows[0]?.follows === true) throw followsOnly()
+  const rows = await query(find(keys.length), keys.map(bytesOfName))
+  if (what === 'original' && rows[0]?.follows === true) throw standbyError()
   return entriesOf(rows, keys)
 }
 
@@ -179,18 +285,18 @@ function entriesOf(rows: readonly Row[], keys: readonly string[]): readonly Engi
 }
 
 /** Writes the keys in order. Throws `mismatch` at the first whose revision has changed. */
-async function swapAll(ask: Ask, writes: readonly (EngineWrite & { readonly next?: string })[]): Promise<void> {
+async function swapAll(query: Query, writes: readonly (EngineWrite & { readonly next?: string })[]): Promise<void> {
   for (const { key, revision, value, next = nextRevision(revision) } of writes) {
     const given = [bytesOfName(key), value ?? null, hexOfName(key), next]
-    const [row] = await (revision === absent ? ask(create, given) : ask(replace, [...given, revision]))
+    const [row] = await (revision === absent ? query(create, given) : query(replace, [...given, revision]))
     if (!row) throw mismatch
   }
 }
 
 /** Writes all keys or none. Sorting them avoids deadlocks between transactions. */
-async function swap({ ask, together }: Session, writes: readonly EngineWrite[]): Promise<EngineSwap> {
+async function swap({ query, transact }: Session, writes: readonly EngineWrite[]): Promise<EngineSwap> {
   const sorted = writes.toSorted((a, b) => (a.key < b.key ? -1 : 1))
-  const writing = writes.length === 1 ? swapAll(ask, writes) : together(inside => swapAll(inside, sorted))
+  const writing = writes.length === 1 ? swapAll(query, writes) : transact(inside => swapAll(inside, sorted))
   return (await isSwapped(writing)) ? swapped(writes.map(entryAfter)) : conflict()
 }
 // Reads from standbys that have replayed the primary's WAL up to a given position.
@@ -207,21 +313,21 @@ const replayed: Statement = {
 const [firstPauseMs, pauseMsMax] = [2, 50]
 
 /** Each read takes the first standby that has caught up, starting round-robin. */
-function copiesOver(primary: Asking, standbys: readonly Asking[]): EngineCopies {
+function copiesOver(primary: Executor, standbys: readonly Executor[]): EngineCopies {
   let turn = 0
   return {
-    position: deadline => primary.read(async ({ ask }) => String((await ask(written, []))[0]?.at), deadline),
+    position: deadline => primary.read(async ({ query }) => String((await query(written, []))[0]?.at), deadline),
     async read(keys, since, { deadlineMs }) {
       const leftMs = countdown(deadlineMs)
       const allowedMs = () => Math.max(1, Math.ceil(leftMs()))
       const first = turn++
       for (let tries = 0; ; tries++) {
-        const standby = standbys[(first + tries) % standbys.length] as Asking
+        const standby = standbys[(first + tries) % standbys.length] as Executor
         const outcome = await standby.read(
-          async ({ ask }) => {
-            const [now] = await ask(replayed, [since.join(' ')])
+          async ({ query }) => {
+            const [now] = await query(replayed, [since.join(' ')])
             if (now?.has !== true) return undefined
-            return { entries: await findAll(ask, keys, 'copy'), position: String(now.at) }
+            return { entries: await findAll(query, keys, 'copy'), position: String(now.at) }
           },
           { deadlineMs: allowedMs() },
         )

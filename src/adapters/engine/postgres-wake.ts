@@ -10,7 +10,7 @@ import { addTo, callAll, getOrAdd, removeFrom } from './requests'
 /** The subscriptions of one engine. */
 export interface Wake {
   /** Calls the listener when a key or stream may have changed. Returns an unsubscribe function. */
-  readonly on: (name: string, look: () => void) => () => void
+  readonly on: (name: string, poll: () => void) => () => void
   /** Reports the engine's own write. Without notifications, its subscribers would wait for the next poll. */
   readonly wrote: (name: string) => void
   readonly close: () => void
@@ -39,47 +39,47 @@ export function notificationsOf(pool: object, database: Database): Notifications
 /** Wakes the subscribers of one engine: on a notification, and every `everyMs`. */
 export function wake(source: Notifications | undefined, everyMs: number): Wake {
   /** Each subscription, by its unsubscribe function. */
-  const looks = new Map<() => void, { readonly name: string; readonly look: () => void }>()
+  const subscriptions = new Map<() => void, { readonly name: string; readonly poll: () => void }>()
   let isClosed = false
   let every: ReturnType<typeof setTimeout> | undefined
 
   function tick(): void {
     every = setTimeout(tick, everyMs)
-    for (const { look } of [...looks.values()]) look()
+    for (const { poll } of [...subscriptions.values()]) poll()
     source?.check()
   }
 
   return {
-    on(name, look) {
+    on(name, poll) {
       if (isClosed) return () => {}
-      if (looks.size === 0) every = setTimeout(tick, everyMs)
-      const off = source?.on(name, look)
+      if (subscriptions.size === 0) every = setTimeout(tick, everyMs)
+      const off = source?.on(name, poll)
       const end = () => {
-        if (!looks.delete(end)) return
+        if (!subscriptions.delete(end)) return
         off?.()
-        if (looks.size === 0) clearTimeout(every)
+        if (subscriptions.size === 0) clearTimeout(every)
       }
-      looks.set(end, { name, look })
+      subscriptions.set(end, { name, poll })
       return end
     },
     wrote(name) {
-      if (source === undefined) for (const each of [...looks.values()]) if (each.name === name) each.look()
+      if (source === undefined) for (const each of [...subscriptions.values()]) if (each.name === name) each.poll()
     },
     close() {
       isClosed = true
-      callAll(looks.keys())
+      callAll(subscriptions.keys())
     },
   }
 }
 
 function notifications(database: Database): Notifications {
-  const looking = new Map<string, Set<() => void>>()
+  const subscribers = new Map<string, Set<() => void>>()
   let session: Session | undefined
   let isListening = false
   let failures = 0
   let retry: ReturnType<typeof setTimeout> | undefined
   /** The session that has not answered its heartbeat yet. */
-  let asked: Session | undefined
+  let pinged: Session | undefined
   let pingedMs = 0
   /** Numbers the attempts to connect. Only the latest is valid, and none after the last unsubscribe. */
   let attempts = 0
@@ -94,12 +94,12 @@ function notifications(database: Database): Notifications {
 
   function lost(): void {
     disconnect()
-    if (looking.size > 0) retry = setTimeout(listen, Math.min(firstRetryMs << Math.min(failures++, 10), retryMsMax))
+    if (subscribers.size > 0) retry = setTimeout(listen, Math.min(firstRetryMs << Math.min(failures++, 10), retryMsMax))
   }
 
   /** Subscribes before it wakes the watchers, so that no change is missed. */
   async function listen(): Promise<void> {
-    if (isListening || looking.size === 0) return
+    if (isListening || subscribers.size === 0) return
     isListening = true
     const mine = ++attempts
     try {
@@ -109,12 +109,12 @@ function notifications(database: Database): Notifications {
       pingedMs = performance.now()
       await next.listen(
         channel,
-        name => callAll(looking.get(name)),
+        name => callAll(subscribers.get(name)),
         () => session === next && lost(),
       )
       if (mine !== attempts) return next.end(true)
       failures = 0
-      for (const listeners of looking.values()) callAll(listeners)
+      for (const listeners of subscribers.values()) callAll(listeners)
     } catch {
       if (mine === attempts) lost()
     }
@@ -122,23 +122,23 @@ function notifications(database: Database): Notifications {
 
   /** Detects a connection that died without an error. */
   async function ping(of: Session): Promise<void> {
-    if (asked === of) return lost()
-    asked = of
+    if (pinged === of) return lost()
+    pinged = of
     pingedMs = performance.now()
     try {
-      await of.ask({ name: 'meldkit_ping', text: 'SELECT 1' }, [])
+      await of.query({ name: 'meldkit_ping', text: 'SELECT 1' }, [])
     } catch {
       // The connection also reports its end through `lost`.
     }
-    if (asked === of) asked = undefined
+    if (pinged === of) pinged = undefined
   }
 
   return {
-    on(name, look) {
-      addTo(looking, name, look)
+    on(name, poll) {
+      addTo(subscribers, name, poll)
       void listen()
       return () => {
-        if (!removeFrom(looking, name, look) || looking.size > 0) return
+        if (!removeFrom(subscribers, name, poll) || subscribers.size > 0) return
         // Release the connection, so that the process can exit.
         failures = 0
         attempts++

@@ -9,9 +9,8 @@ import { sharedListener } from '../../core/base/shared-listener'
 import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
 import { relayOver } from './postgres-relay'
 import { migrate } from './postgres-schema'
-import { type Ask, asking, type Database, isFromPooler, type Session } from './postgres-session'
-import { strongOver, updateAll } from './postgres-strong'
-import { updatesOn } from './postgres-updates'
+import { type Database, executorOn, isFromPooler, type Query, type Session } from './postgres-session'
+import { strongOver, updateAll, updatesOn } from './postgres-strong'
 import { notificationsOf, type Wake, wake } from './postgres-wake'
 
 /** The part of `pg.Pool` that the engine uses. */
@@ -38,7 +37,7 @@ export interface PostgresInProcess {
   transaction<T>(
     work: (inside: { query(text: string, values?: unknown[]): Promise<{ readonly rows: unknown[] }> }) => Promise<T>,
   ): Promise<T>
-  listen(channel: string, heard: (text: string) => void): Promise<() => Promise<void>>
+  listen(channel: string, listener: (text: string) => void): Promise<() => Promise<void>>
 }
 
 /** Options of `postgresRelay` and `postgresStrong`. */
@@ -97,13 +96,13 @@ export function postgresStrong(
   const { copies = [] } = options
   const label = labelOf(options)
   const from = databaseOf(database, options)
-  const primary = asking(from, migrate)
+  const primary = executorOn(from, migrate)
   // Standbys get the tables through replication.
-  const standbys = copies.map(pool => asking(poolOf(pool, {}), async () => {}))
+  const standbys = copies.map(pool => executorOn(poolOf(pool, {}), async () => {}))
   const updates = updatesOn(
     database,
     options.synchronousCommit,
-    () => asking(databaseOf(database, options), migrate),
+    () => executorOn(databaseOf(database, options), migrate),
     updateAll,
   )
   return strongOver(label, primary, standbys, wakeOf(database, from, options), updates)
@@ -133,7 +132,7 @@ export function postgresRelay(database: PostgresPool | PostgresInProcess, option
     ...('connect' in database ? [] : ['fsync']),
     ...(options.synchronousCommit ? ['synchronous_commit'] : []),
   ]
-  return relayOver(labelOf(options), asking(from, migrate), wakeOf(database, from, options), ignored)
+  return relayOver(labelOf(options), executorOn(from, migrate), wakeOf(database, from, options), ignored)
 }
 
 /** Every engine's label starts with the name of its system, which telemetry relies on. */
@@ -174,7 +173,7 @@ function wakeOf(database: PostgresPool | PostgresInProcess, from: Database, opti
 }
 
 /** The routine that warns when PostgreSQL stops waiting for standbys. The write may then be on the primary only. */
-const givenUp = 'SyncRepWaitForLSN'
+const standbyWaitRoutine = 'SyncRepWaitForLSN'
 
 /**
  * True for a client if standbys did not confirm a write of its current session. A client with an entry has its
@@ -184,9 +183,9 @@ const isUnconfirmed = new WeakMap<PostgresClient, boolean>()
 
 // Without an error listener, an idle connection that breaks would crash the process.
 const ignore = () => {}
-const onPoolError = /* @__PURE__ */ sharedListener((pool: PostgresPool, tell) => {
-  pool.on('error', tell)
-  return () => void pool.removeListener('error', tell)
+const onPoolError = /* @__PURE__ */ sharedListener((pool: PostgresPool, notify) => {
+  pool.on('error', notify)
+  return () => void pool.removeListener('error', notify)
 })
 
 /** Pools behind a pooler that does not support prepared statements. They get unnamed ones. */
@@ -215,14 +214,14 @@ function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresO
   let isEnded = false
   if (!isUnconfirmed.has(client)) {
     client.on('error', ignore)
-    client.on('notice', ({ routine }) => routine === givenUp && isUnconfirmed.set(client, true))
+    client.on('notice', ({ routine }) => routine === standbyWaitRoutine && isUnconfirmed.set(client, true))
   }
   isUnconfirmed.set(client, false)
   // Both settings end with the transaction, since a pooler may give the connection to another application after it.
   // The log level lets the warning about standbys through.
   const commitSetting = commit ? ` || set_config('synchronous_commit', '${commit}', true)` : ''
   const settings = `SELECT set_config('client_min_messages', 'warning', true)${commitSetting}`
-  const ask: Ask = async ({ name, text, isWrite }, values) => {
+  const query: Query = async ({ name, text, isWrite }, values) => {
     try {
       const { rows } = await client.query({
         ...(!unprepared.has(pool) && { name: isWrite ? `${name}_${commit ?? 'default'}` : name }),
@@ -240,11 +239,11 @@ function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresO
   }
   const plain = (text: string) => client.query({ text })
   return {
-    ask,
-    async together(work, isolation = 'SERIALIZABLE') {
+    query,
+    async transact(work, isolation = 'SERIALIZABLE') {
       try {
         await plain(`BEGIN ISOLATION LEVEL ${isolation}; ${settings}`)
-        const result = await work(ask)
+        const result = await work(query)
         await plain('COMMIT')
         if (isUnconfirmed.get(client))
           throw new Error('The writes are on the primary server, but the standbys have not confirmed them.')
@@ -254,8 +253,8 @@ function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresO
         throw error
       }
     },
-    async listen(channel, heard, lost) {
-      client.on('notification', ({ payload = '' }) => heard(payload))
+    async listen(channel, listener, lost) {
+      client.on('notification', ({ payload = '' }) => listener(payload))
       client.on('end', lost)
       await plain(`LISTEN ${channel}`)
     },
@@ -267,7 +266,7 @@ function sessionOf(pool: PostgresPool, client: PostgresClient, commit: PostgresO
 }
 
 const queryOn =
-  (target: Pick<PostgresInProcess, 'query'>): Ask =>
+  (target: Pick<PostgresInProcess, 'query'>): Query =>
   async ({ text }, values) =>
     (await target.query(text, [...values])).rows as never
 
@@ -277,14 +276,14 @@ function inProcess(database: PostgresInProcess): Database {
     async connect() {
       let off = async () => {}
       return {
-        ask: queryOn(database),
-        together: (work, isolation = 'SERIALIZABLE') =>
+        query: queryOn(database),
+        transact: (work, isolation = 'SERIALIZABLE') =>
           database.transaction(async inside => {
             await inside.query(`SET TRANSACTION ISOLATION LEVEL ${isolation}`)
             return work(queryOn(inside))
           }),
-        async listen(channel, heard) {
-          off = await database.listen(channel, heard)
+        async listen(channel, listener) {
+          off = await database.listen(channel, listener)
         },
         end: () => void off().catch(ignore),
       }

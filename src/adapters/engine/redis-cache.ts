@@ -71,7 +71,7 @@ export function redisCache(address: RedisAddress): CacheEngine {
 
   function connectSubscriber(): void {
     subscriber = connect()
-    subscriber.hear((channel, message) =>
+    subscriber.listen((channel, message) =>
       notify(channel.toString().slice(channelOf(link, '').length), bytesIn(message)),
     )
     subscriber.watch(async isConnected => {

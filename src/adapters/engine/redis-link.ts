@@ -37,7 +37,7 @@ export interface RedisLink {
   /** Reports each connect and disconnect, starting now if connected. Returns an unsubscribe function. */
   readonly watch: (changed: (isConnected: boolean, reason?: string) => void) => () => void
   /** Adds a listener for the messages of all subscribed channels. */
-  readonly hear: (heard: (channel: Buffer, message: Buffer) => void) => void
+  readonly listen: (listener: (channel: Buffer, message: Buffer) => void) => void
   readonly pause: (ms: number) => Promise<void>
   /** Drops the connection and reconnects. */
   readonly renew: () => void
@@ -185,10 +185,10 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
   }
 
   function watch(changed: (isConnected: boolean, reason?: string) => void): () => void {
-    const [stands, breaks] = [() => changed(true), () => changed(false, `Redis ${label}: ${problem}`)]
-    client.on('usable', stands).on('unusable', breaks)
-    if (isUsable) stands()
-    return () => void client.off('usable', stands).off('unusable', breaks)
+    const [onUsable, onUnusable] = [() => changed(true), () => changed(false, `Redis ${label}: ${problem}`)]
+    client.on('usable', onUsable).on('unusable', onUnusable)
+    if (isUsable) onUsable()
+    return () => void client.off('usable', onUsable).off('unusable', onUnusable)
   }
 
   async function write([name = '', ...rest]: readonly RedisArgument[], { deadlineMs }: EngineDeadline) {
@@ -238,7 +238,7 @@ export function redisLink(address: RedisAddress, { acceptsReplica = false } = {}
     write,
     read: (command, deadline) => write(command, deadline).then(asRead),
     watch,
-    hear: heard => void client.on('messageBuffer', heard),
+    listen: listener => void client.on('messageBuffer', listener),
     pause,
     renew,
     isClosed,

@@ -9,8 +9,7 @@ import { counts, majorityOf } from '../../quorum/systems/counts'
 import type { EngineOutcome } from '../../store/engine-adapter'
 import type { RedisAddress, RedisArgument, RedisLink, RedisReply } from './redis-link'
 import { redisLink } from './redis-link'
-import { evalCommand, identity, memberKeys } from './redis-member'
-import { redisRegisters } from './redis-register'
+import { evalCommand, identity, memberKeys, redisRegisters } from './redis-register'
 import { checkInstances, closeLinks, linksTo, type RedisInstances } from './redis-strong'
 
 /** The timeout of one command. */

@@ -5,11 +5,64 @@
  * follower can detect a gap: the entry that it read last must still exist, or be the last one trimmed. This also
  * detects entries lost in a crash without a synced log, after which each store resends what the stream lacks.
  */
+
 import { failed, ok } from '../../core/base/outcome'
-import type { EnginePosition, RelayEngine, RelayListener } from '../../store/engine-adapter'
-import { redisInspector } from './redis-inspector'
+import type {
+  EngineDeadline,
+  EnginePosition,
+  RelayEngine,
+  RelayInspector,
+  RelayListener,
+} from '../../store/engine-adapter'
 import { isDemoted, type RedisAddress, type RedisLink, redisLink } from './redis-link'
-import { addTo, mapOk, oversizedMessage, type Poller, poller, removeFrom } from './requests'
+import { addTo, mapOk, oversizedMessage, type Poller, poller, removeFrom, uncertain, valueIfOk } from './requests'
+
+/** Wrong credentials, a wrong database number, or a kind of server that `redis-link.ts` rejects. */
+const refusals = /NOAUTH|NOPERM|WRONGPASS|\bAUTH\b|Cannot select database|not supported|This is a (sentinel|replica)/
+
+/** @param keyPrefix starts the key of each stream. */
+function redisInspector(link: RedisLink, keyPrefix: string): RelayInspector {
+  return {
+    async check(deadline) {
+      const outcome = await link.read(['EXISTS', keyPrefix], deadline)
+      if (outcome.kind === 'ok') return ok(await warningsOf(link, deadline))
+      return refusals.test(outcome.reason) ? outcome : uncertain(outcome.reason)
+    },
+    async streams(prefix, deadline) {
+      // ioredis adds its own prefix to keys, but not to patterns.
+      const start = link.prefix + keyPrefix
+      const pattern = `${(start + prefix).replace(/[*?[\]\\]/g, '\\$&')}*`
+      const names = new Set<string>()
+      let cursor = '0'
+      do {
+        const page = await link.read(['SCAN', cursor, 'MATCH', pattern, 'COUNT', 1000], deadline)
+        if (page.kind !== 'ok') return page
+        const [next, keys] = page.value as readonly [Buffer, readonly Buffer[]]
+        for (const key of keys) names.add(key.toString().slice(start.length))
+        cursor = next.toString()
+      } while (cursor !== '0')
+      return ok([...names])
+    },
+    async end(stream, deadline) {
+      const found = await link.read(['XREVRANGE', keyPrefix + stream, '+', '-', 'COUNT', 1], deadline)
+      return mapOk(found, entries => (entries as readonly Buffer[][])[0]?.[0]?.toString())
+    },
+  }
+}
+
+/** Hosted services often forbid `CONFIG`, so `INFO` comes first. A setting that cannot be read causes no warning. */
+async function warningsOf(link: RedisLink, deadline: EngineDeadline): Promise<readonly string[]> {
+  const answers = await Promise.all(
+    [['INFO'], ['CONFIG', 'GET', 'appendfsync']].map(command => link.read(command, deadline)),
+  )
+  const text = answers.map(valueIfOk).join()
+  const warnings: string[] = []
+  if (/aof_enabled:0|appendfsync,(everysec|no)/.test(text))
+    warnings.push('A crash can lose acknowledged writes. Set appendonly yes and appendfsync always.')
+  if (text.includes('maxmemory_policy:allkeys'))
+    warnings.push('It deletes keys when its memory is full. Set maxmemory-policy noeviction.')
+  return warnings
+}
 
 const messageBytesMax = 1024 * 1024
 
@@ -52,9 +105,10 @@ const saveScript = `${order}
 const streamPrefix = 'meldkit:stream:'
 const keysOf = (stream: string) => [streamPrefix + stream, `meldkit:snapshot:${stream}`] as const
 
-// Opens at most four connections, however many streams are followed: one for messages, one for snapshots, one on which the first stream waits, and one that all other followers poll over.
-// Cost: a publish is one round trip. Following needs another connection, and two round trips for up to 16 messages. The
-// stream holds the messages since the second newest snapshot.
+// Opens at most four connections, however many streams are followed: one for messages, one for snapshots, one on which
+// the first stream waits, and one that all other followers poll over. Cost: a publish is one round trip. Following
+// needs another connection, and two round trips for up to 16 messages. The stream holds the messages since the second
+// newest snapshot.
 /**
  * Creates an engine that syncs `eventual` and `causal` data through a Redis stream. It needs Redis 6.2 or newer.
  *
@@ -82,7 +136,7 @@ export function redisRelay(address: RedisAddress): RelayEngine {
   let first: string | undefined
 
   /** Messages would wait behind a snapshot, time out, and break their connection. */
-  async function apart<T>(work: (link: RedisLink) => Promise<T>): Promise<T> {
+  async function onSnapshotLink<T>(work: (link: RedisLink) => Promise<T>): Promise<T> {
     return link.isClosed() ? work(link) : work(snapshots.take()).finally(snapshots.release)
   }
 
@@ -114,12 +168,12 @@ export function redisRelay(address: RedisAddress): RelayEngine {
     },
     async saveSnapshot(stream, { bytes, upTo }, deadline) {
       const command = ['EVAL', saveScript, 2, ...keysOf(stream), upTo, Buffer.from(bytes)]
-      const saved = await apart(own => own.write(command, deadline))
+      const saved = await onSnapshotLink(own => own.write(command, deadline))
       if (saved.kind !== 'ok') return saved
       return saved.value === 1 ? ok(undefined) : failed('Redis has lost the stream of this snapshot.')
     },
     async loadSnapshot(stream, deadline) {
-      const loaded = await apart(own => own.read(['HMGET', keysOf(stream)[1], 'upTo', 'bytes'], deadline))
+      const loaded = await onSnapshotLink(own => own.read(['HMGET', keysOf(stream)[1], 'upTo', 'bytes'], deadline))
       return mapOk(loaded, reply => {
         const [upTo, bytes] = reply as readonly (Buffer | null)[]
         return upTo ? { upTo: upTo.toString(), bytes: new Uint8Array(bytes as Buffer) } : undefined

@@ -5,8 +5,7 @@ import { failed, ok } from '../../core/base/outcome'
 import { majorities } from '../../quorum/systems/counts'
 import type { EngineDeadline, EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../store/engine-adapter'
 import { type RedisAddress, type RedisLink, redisLink, redisOptions } from './redis-link'
-import { newsChannel } from './redis-member'
-import { type RedisRegisters, redisRegisters } from './redis-register'
+import { newsChannel, type RedisRegisters, redisRegisters } from './redis-register'
 import {
   allOk,
   asRead,
@@ -27,7 +26,7 @@ export type RedisInstances = Readonly<Record<string, RedisAddress>>
 const valueBytesMax = 1024 * 1024
 
 /** The number of read-only attempts before a full Paxos round, and the delay between them. */
-const [looksMax, lookMs] = [3, 2]
+const [peeksMax, peekDelayMs] = [3, 2]
 
 /**
  * Throws unless there are at least three valid addresses.
@@ -127,11 +126,11 @@ async function readKey(
   deadline: EngineDeadline,
 ): Promise<Ok<EngineEntry> | Failed> {
   const left = timeLeft(deadline)
-  for (let looks = 1; looks <= looksMax; looks++) {
+  for (let attempt = 1; attempt <= peeksMax; attempt++) {
     // A hung member must not use up the whole deadline.
-    const seen = await registers.look(key, { deadlineMs: left().deadlineMs / 2 })
+    const seen = await registers.peek(key, { deadlineMs: left().deadlineMs / 2 })
     if (seen) return ok(seen)
-    if (looks < looksMax) await sleep(lookMs * looks)
+    if (attempt < peeksMax) await sleep(peekDelayMs * attempt)
   }
   return asRead(await registers.read(key, left()))
 }
@@ -153,13 +152,13 @@ async function watchRegisters(
 ): Promise<() => void> {
   const links = [...subscribers.values()]
   const due = new Set<string>()
-  const look = (key: string) => registers.look(key, backgroundDeadline)
+  const peek = (key: string) => registers.peek(key, backgroundDeadline)
 
   /** Waits briefly for a write in progress, and then completes it with a Paxos round. */
   async function newest(key: string): Promise<EngineEntry | undefined> {
-    for (let looks = 0; looks <= 4; looks++) {
-      if (looks > 0) await links[0]?.pause(soonMs * looks)
-      const seen = await look(key)
+    for (let attempt = 0; attempt <= 4; attempt++) {
+      if (attempt > 0) await links[0]?.pause(soonMs * attempt)
+      const seen = await peek(key)
       if (seen || isOver()) return seen
     }
     return valueIfOk(await registers.read(key, backgroundDeadline))
@@ -186,9 +185,9 @@ async function watchRegisters(
 
   for (const link of links)
     link.watch(isConnected => isConnected && link.read(['subscribe', newsChannel], backgroundDeadline))
-  const reported = new Map(await Promise.all(keys.map(async key => [key, (await look(key))?.revision] as const)))
+  const reported = new Map(await Promise.all(keys.map(async key => [key, (await peek(key))?.revision] as const)))
   for (const link of links)
-    link.hear((_, message) => {
+    link.listen((_, message) => {
       const key = message.toString()
       if (!keys.includes(key)) return
       due.add(key)

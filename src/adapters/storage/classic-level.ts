@@ -4,8 +4,7 @@ import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
 import { type LevelLike, openLevel, textOf } from './abstract-level'
-import { audited, markLost } from './classic-level-audit'
-import { checkTables, databaseFile } from './classic-level-tables'
+import { audited, checkTables, databaseFile, markLost } from './classic-level-damage'
 
 /** Options of `classicLevelStorage`. */
 export interface ClassicLevelOptions {
@@ -49,11 +48,11 @@ export function classicLevelStorage(folder: string, options: ClassicLevelOptions
     try {
       await checkTables(ClassicLevel, folder)
       const level = new ClassicLevel<string, Uint8Array>(folder, { keyEncoding: 'utf8', valueEncoding: 'view' })
-      return await openWhileThere(audited(level, folder), folder, label)
+      return await openWatchingFolder(audited(level, folder), folder, label)
     } catch (cause) {
       if (isLocked(cause)) return 'locked'
       if (isDamaged(cause)) {
-        if (mayRebuild) return setAside(folder).then(() => attempt(false))
+        if (mayRebuild) return quarantine(folder).then(() => attempt(false))
         throw new StorageError(
           'damaged',
           `The storage ${label} is damaged: ${textOf(cause)}. If other stores have its data, open it with { whenDamaged: 'rebuild' } to get the data from them. Otherwise restore the folder from a copy.`,
@@ -73,7 +72,7 @@ export function classicLevelStorage(folder: string, options: ClassicLevelOptions
     async open(whenFree) {
       const session = await attempt()
       if (session !== 'locked') return session
-      if (whenLocked === 'wait' && whenFree !== undefined) return tryAgain(attempt, whenFree, retryMs)
+      if (whenLocked === 'wait' && whenFree !== undefined) return retryUntilFree(attempt, whenFree, retryMs)
       throw new StorageError(
         'locked',
         `The storage ${label} is held by another process, or by another store in this process. Close that store, use another folder, or pass { whenLocked: 'wait' }.`,
@@ -86,7 +85,7 @@ export function classicLevelStorage(folder: string, options: ClassicLevelOptions
  * Opens a session whose writes fail once its folder is deleted. The OS would accept them, into unlinked files. After
  * the failure, the store opens a new folder and writes everything into it.
  */
-async function openWhileThere(level: LevelLike, folder: string, label: string): Promise<StorageSession> {
+async function openWatchingFolder(level: LevelLike, folder: string, label: string): Promise<StorageSession> {
   // LevelDB creates this file on open, and never replaces it while open.
   const find = () => stat(`${folder}/LOCK`).catch(() => undefined)
   let lock: Awaited<ReturnType<typeof find>>
@@ -103,12 +102,12 @@ async function openWhileThere(level: LevelLike, folder: string, label: string): 
 }
 
 /** Moves the files of a damaged database into a subfolder. */
-async function setAside(folder: string): Promise<void> {
+async function quarantine(folder: string): Promise<void> {
   // First, so that the empty database is known to lack writes even after a crash.
   await markLost(folder)
   const names = (await readdir(folder)).filter(name => databaseFile.test(name))
-  const aside = await mkdtemp(join(folder, 'damaged-'))
-  for (const name of names) await rename(join(folder, name), join(aside, name))
+  const target = await mkdtemp(join(folder, 'damaged-'))
+  for (const name of names) await rename(join(folder, name), join(target, name))
 }
 
 /** A damaged `CURRENT` names a missing manifest, and a damaged table names an offset beyond its end. */
@@ -118,7 +117,7 @@ const isDamaged = (error: unknown): boolean =>
 const isLocked = (error: unknown): boolean =>
   error instanceof Error && (error.cause as { readonly code?: unknown } | undefined)?.code === 'LEVEL_LOCKED'
 
-function tryAgain(
+function retryUntilFree(
   attempt: () => Promise<StorageSession | 'locked'>,
   whenFree: (session: StorageSession) => void,
   retryMs: number,

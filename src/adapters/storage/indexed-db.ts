@@ -148,7 +148,7 @@ function waitForLock(
   /** Frees the lock while the database is being opened. */
   let release = nothing
   let timer: ReturnType<typeof setTimeout> | undefined
-  const ask = () => {
+  const requestLock = () => {
     locks.request(name, { signal }, hold).catch(() => {})
   }
   const hold = () =>
@@ -162,11 +162,11 @@ function waitForLock(
         },
         // `whenFree` cannot receive an error. The lock is released, and the next attempt may succeed.
         () => {
-          if (!signal.aborted) timer = setTimeout(ask, retryMs)
+          if (!signal.aborted) timer = setTimeout(requestLock, retryMs)
         },
       )
     })
-  ask()
+  requestLock()
   return {
     kind: 'waiting',
     cancel() {

@@ -1,5 +1,12 @@
 /** Timers for transports, and exponential backoff with jitter for reconnecting. */
 
+/** Starts a timer that does not keep the process alive. */
+export function later(run: () => void, ms: number): ReturnType<typeof setTimeout> {
+  const timer = setTimeout(run, ms)
+  ;(timer as { readonly unref?: () => void }).unref?.()
+  return timer
+}
+
 /**
  * The delays between connection attempts. Each is a quarter longer than the last, and randomly shortened by up to half.
  */

@@ -9,8 +9,8 @@
 import { InvariantError } from '../../core/base/error'
 import type { Transport, TransportHost } from '../../store/adapter'
 import type { Backoff } from './backoff'
-import { type LifeLockOptions, lifeLock } from './liveness-lock'
-import { type PortWay, portWay } from './port-connection'
+import { type LifeLockOptions, livenessLock } from './liveness-lock'
+import { type PortLink, portLink } from './port-connection'
 
 export type { Backoff } from './backoff'
 export type { LifeLockOptions } from './liveness-lock'
@@ -40,7 +40,7 @@ interface Post {
 }
 
 /** Closed connections beyond this number are dropped, since their tabs have probably closed. */
-const closedWaysMax = 64
+const closedLinksMax = 64
 
 // A full mesh: n tabs have n × (n - 1) / 2 connections. The platform copies each frame to every participant, not only
 // to its recipient.
@@ -87,26 +87,26 @@ function joinBus(
   options: BroadcastChannelOptions,
 ): () => Promise<void> {
   const self = `${host.random().toString(36)}-${host.random().toString(36)}`
-  const ways = new Map<string, PortWay>()
+  const links = new Map<string, PortLink>()
   const post = (to: string | undefined, word: unknown): void => {
     channel.postMessage({ meldkit: 1, from: self, to, word } satisfies Post)
   }
-  const life = lifeLock(options, self, () => post(undefined, 'held'))
+  const lock = livenessLock(options, self, () => post(undefined, 'held'))
 
-  function wayTo(other: string): PortWay {
-    const known = ways.get(other)
+  function linkTo(other: string): PortLink {
+    const known = links.get(other)
     if (known !== undefined) return known
     forgetClosed()
-    const way = portWay(word => post(other, word), `${label} ${other}`, { participant: other }, host, options)
-    ways.set(other, way)
-    return way
+    const link = portLink(word => post(other, word), `${label} ${other}`, { participant: other }, host, options)
+    links.set(other, link)
+    return link
   }
 
   function forgetClosed(): void {
-    const closed = [...ways].filter(([, way]) => !way.isOpen())
-    for (const [other, way] of closed.slice(0, Math.max(0, closed.length - closedWaysMax))) {
-      way.stop('forgotten')
-      ways.delete(other)
+    const closed = [...links].filter(([, link]) => !link.isOpen())
+    for (const [other, link] of closed.slice(0, Math.max(0, closed.length - closedLinksMax))) {
+      link.stop('forgotten')
+      links.delete(other)
     }
   }
 
@@ -114,26 +114,26 @@ function joinBus(
     if (data?.meldkit !== 1 || typeof data.from !== 'string' || data.from === self) return
     const { from, to, word } = data
     if (to !== undefined && to !== self) return
-    if (word === 'held') life.awaitEnd(from, () => forget(from))
-    else if (to === self) wayTo(from).hear(word)
+    if (word === 'held') lock.awaitEnd(from, () => forget(from))
+    else if (to === self) linkTo(from).receive(word)
     else if (word === 'gone') forget(from)
     else if (word === 'here') {
-      wayTo(from).open()
-      if (life.isHeld()) post(from, 'held')
+      linkTo(from).open()
+      if (lock.isHeld()) post(from, 'held')
     }
   }
 
   function forget(other: string): void {
-    ways.get(other)?.stop('the other side has closed')
-    ways.delete(other)
-    life.forget(other)
+    links.get(other)?.stop('the other side has closed')
+    links.delete(other)
+    lock.forget(other)
   }
 
   post(undefined, 'here')
   return async () => {
     post(undefined, 'gone')
-    for (const way of ways.values()) way.stop('closed')
-    life.stop()
+    for (const link of links.values()) link.stop('closed')
+    lock.stop()
     channel.close()
   }
 }

@@ -1,11 +1,130 @@
-/** Checks the origin of upgrade requests, and warns about insecure server settings. */
+/** Guards a WebSocket server before authorize runs: origins, limits for new clients, and warnings. */
+
 import type { EventEmitter } from 'node:events'
 import type { IncomingMessage, Server } from 'node:http'
+import type { Duplex } from 'node:stream'
 import { InvariantError, show } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
+import { sharedListener } from '../../core/base/shared-listener'
 import { logWarning } from '../../store/platform'
-import { whenListening } from './listening'
-import { type OriginCheck, originIn, sameOrigin } from './origins'
+
+/** All stores on a server share one listener, so that Node does not warn of a leak. */
+const onListening = /* @__PURE__ */ sharedListener((server: EventEmitter, notify) => {
+  server.on('listening', notify)
+  return () => server.off('listening', notify)
+})
+
+/** Calls `run` once the server listens. Returns an unsubscribe function. */
+function whenListening(server: EventEmitter, run: () => void): () => void {
+  const unsubscribe = onListening(server, () => {
+    unsubscribe()
+    run()
+  })
+  return unsubscribe
+}
+
+// Decides which web pages may connect. Browsers set `Origin` and `Host`, and a page cannot change them.
+//
+// Other programs can send any headers, so only `authorize` can check them.
+
+/** A function that checks the `Origin` header of a request. Only `true` accepts the request. */
+export type OriginCheck = (origin: string | undefined, request: IncomingMessage) => boolean
+
+/** An origin, with any scheme, such as `capacitor://localhost`. */
+const originForm = /^[a-z][a-z\d+.-]*:\/\/[^\s/\\?#@*]+\/?$/i
+
+/** Returns an origin in lower case, without a default port or a trailing dot. Returns undefined for other text. */
+function normalized(origin: string): string | undefined {
+  if (!originForm.test(origin) || !URL.canParse(origin)) return undefined
+  const { protocol, host } = new URL(origin)
+  return `${protocol}//${host.toLowerCase().replace(/\.(?=:|$)/, '')}`
+}
+
+/**
+ * Accepts pages from the server's own host and port, and clients that are not browsers. Pass it as `isOriginAllowed`.
+ *
+ * Behind a proxy it compares with `X-Forwarded-Host`, or with `Host` if the proxy forwards that. On localhost or a
+ * local network use `allowedOrigins`, because any site can point its own name at such an address.
+ *
+ * @example
+ * ```ts
+ * import { sameOrigin, webSocketServer } from 'meldkit/transport/websocket-server'
+ *
+ * const listener = webSocketServer({ port: 8080, isOriginAllowed: sameOrigin })
+ * ```
+ */
+export function sameOrigin(origin: string | undefined, { headers, socket }: IncomingMessage): boolean {
+  if (origin === undefined) return true
+  const site = normalized(origin)
+  const scheme = site?.match(/^https?:/)?.[0]
+  if (scheme === undefined) return false
+  const asked = firstOf(headers['x-forwarded-proto']) ?? ('encrypted' in socket ? 'https' : '')
+  // An attacker can modify an http page, so it must not reach an https server.
+  if (/^(https|wss)$/i.test(asked) && scheme !== 'https:') return false
+  return site === normalized(`${scheme}//${firstOf(headers['x-forwarded-host']) ?? headers.host ?? ''}`)
+}
+
+/** The first of several proxies is the one that the browser has reached. */
+const firstOf = (header: string | string[] | undefined): string | undefined =>
+  header === undefined ? undefined : String(header).split(',', 1)[0]?.trim()
+
+/**
+ * Returns the check for a list of origins. Clients other than browsers send no origin, and pass.
+ *
+ * @throws InvariantError `argument` when one is no origin.
+ */
+export function originIn(origins: readonly string[]): OriginCheck {
+  const allowed = new Set(
+    (Array.isArray(origins) ? origins : [origins]).map(origin => {
+      const site = typeof origin === 'string' ? normalized(origin) : undefined
+      if (site !== undefined) return site
+      throw new InvariantError(
+        'argument',
+        `webSocketServer: allowedOrigins must be a list such as ["https://app.example"], got ${show(origin)}. For other rules use isOriginAllowed.`,
+      )
+    }),
+  )
+  return origin => origin === undefined || allowed.has(normalized(origin) ?? '')
+}
+
+/** One connection of a server. */
+export interface Client {
+  /** Without the port. */
+  readonly address: string
+  /** Returns true until `authorize` has accepted the client. */
+  readonly isPending: () => boolean
+  readonly end: (reason: string) => void
+}
+
+/** The longest handshake, including its framing. */
+const handshakeBytesMax = 20 * 1024
+
+/** Calls `exceeded` once if an unauthorized client sends more than a handshake. Partial messages count too. */
+export function limitHandshake(socket: Duplex, isPending: () => boolean, exceeded: (reason: string) => void): void {
+  let bytes = 0
+  function count(chunk: Uint8Array): void {
+    bytes += chunk.length
+    if (isPending() && bytes <= handshakeBytesMax) return
+    socket.off('data', count)
+    if (isPending()) exceeded(`more than ${handshakeBytesMax} bytes before the handshake finished`)
+  }
+  socket.prependListener('data', count)
+}
+
+/**
+ * Returns true if one more client fits. At the limit, it evicts the oldest unauthorized client of the address that has
+ * the most of them.
+ */
+export function makeRoom(clients: ReadonlySet<Client>, most: number): boolean {
+  if (clients.size < most) return true
+  const pending = [...clients].filter(client => client.isPending())
+  const counts = new Map<string, number>()
+  for (const { address } of pending) counts.set(address, (counts.get(address) ?? 0) + 1)
+  const crowd = Math.max(...counts.values())
+  const oldest = pending.find(({ address }) => counts.get(address) === crowd)
+  oldest?.end('too many connections')
+  return oldest !== undefined
+}
 
 /** Checks requests before they become connections, and warns about insecure settings. No request makes it throw. */
 export interface Gate {
@@ -26,12 +145,12 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
     )
   const check = allowedOrigins === undefined ? isOriginAllowed : originIn(allowedOrigins)
   /** The problems that were already reported. Created on demand, since a server may have thousands of stores. */
-  let told: ReadonlySet<string> | undefined
+  let reported: ReadonlySet<string> | undefined
   /** Reports each problem once, across requests and restarts of the store. */
-  function once(reason: string, tell: () => void): void {
-    if (told?.has(reason)) return
-    told = new Set(told).add(reason)
-    tell()
+  function once(reason: string, report: () => void): void {
+    if (reported?.has(reason)) return
+    reported = new Set(reported).add(reason)
+    report()
   }
 
   function warnOfCookies(request: IncomingMessage): void {
@@ -65,7 +184,7 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
     },
     watch(server) {
       const { listening, address } = server as Partial<Server>
-      const look = (): void => {
+      const warnIfPublic = (): void => {
         const at = address?.call(server)
         if (typeof at !== 'object' || at === null || /^(127\.|::1$|::ffff:127\.)/.test(at.address)) return
         once('open', () =>
@@ -74,8 +193,8 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
           ),
         )
       }
-      if (!listening) return whenListening(server, look)
-      look()
+      if (!listening) return whenListening(server, warnIfPublic)
+      warnIfPublic()
       return () => {}
     },
   }

@@ -1,7 +1,7 @@
 /** One connection within a process, with both of its ends. */
 import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../../store/adapter'
 import { soon } from '../../store/platform'
-import { later } from './later'
+import { later } from './backoff'
 
 /** The two participants, and the state of the network between them. */
 export interface Route {
@@ -27,7 +27,7 @@ const newEnd = (): End => ({ handlers: undefined, flying: [], inbox: [], isReadi
 
 /** Opens both ends, and returns a function that closes them. `onClosed` is called once, after both have closed. */
 export function openPair(
-  way: Route,
+  route: Route,
   hosts: readonly [Pick<TransportHost, 'connected'>, Pick<TransportHost, 'connected'>],
   delay: { readonly ms: number },
   onClosed: (code: CloseCode) => void,
@@ -59,16 +59,16 @@ export function openPair(
   const connectionOf = (from: End, to: End, label: string): Connection => ({
     label: `in-process ${label}`,
     info: { name: label },
-    ...(way.hasServer && { isIncoming: from === ends[0] }),
+    ...(route.hasServer && { isIncoming: from === ends[0] }),
     bufferedBytes: () => from.sentBytes,
     close,
     send(frame) {
-      if (isClosing || way.state === 'stalled') return
+      if (isClosing || route.state === 'stalled') return
       from.sentBytes += frame.length
       to.flying.push(frame)
       const arrive = () => {
         const first = to.flying.shift() as Uint8Array
-        if (way.state === 'stalled') {
+        if (route.state === 'stalled') {
           from.sentBytes -= first.length
           return
         }
@@ -84,7 +84,7 @@ export function openPair(
     },
   })
 
-  ends[0].handlers = hosts[0].connected(connectionOf(ends[0], ends[1], way.names[1]))
-  ends[1].handlers = hosts[1].connected(connectionOf(ends[1], ends[0], way.names[0]))
+  ends[0].handlers = hosts[0].connected(connectionOf(ends[0], ends[1], route.names[1]))
+  ends[1].handlers = hosts[1].connected(connectionOf(ends[1], ends[0], route.names[0]))
   return close
 }

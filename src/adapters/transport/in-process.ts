@@ -4,9 +4,8 @@
  * It does not copy bytes, so a sender must not modify a frame afterwards.
  */
 import type { Transport, TransportHost } from '../../store/adapter'
-import { backoffMs } from './backoff'
+import { backoffMs, later } from './backoff'
 import { openPair, type Route } from './in-process-pair'
-import { later } from './later'
 
 /** Options of `inProcessHub`. */
 export interface InProcessOptions {
@@ -63,7 +62,7 @@ export interface InProcessHub {
 }
 
 /** A route with its connection and reconnect state. */
-interface Way extends Route {
+interface HubRoute extends Route {
   /** The client's running transport, if the route has a client. */
   client?: TransportHost | undefined
   /** True if the client was refused with `retry: false`. */
@@ -94,39 +93,43 @@ interface Way extends Route {
 export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions = {}): InProcessHub {
   const hosts = new Map<string, TransportHost>()
   const servers = new Map<string, TransportHost>()
-  const ways = new Map<string, Way>()
+  const routes = new Map<string, HubRoute>()
   const delay = { ms: delayMs }
   const backoff = { firstMs: reconnectMs, mostMs: 100 * reconnectMs }
 
-  function wayOf(a: string, b: string, hasServer = false): Way {
+  function routeOf(a: string, b: string, hasServer = false): HubRoute {
     const names = hasServer || a < b ? ([a, b] as const) : ([b, a] as const)
     const key = JSON.stringify([names, hasServer])
-    const way = ways.get(key) ?? { names, hasServer, state: 'whole', failures: 0 }
-    ways.set(key, way)
-    return way
+    const route = routes.get(key) ?? { names, hasServer, state: 'whole', failures: 0 }
+    routes.set(key, route)
+    return route
   }
 
   /** Two participants may be equals, and either may be the other's server. */
-  const waysBetween = (a: string, b: string) => [wayOf(a, b), wayOf(a, b, true), wayOf(b, a, true)]
-  const waysTo = (server: string) => [...ways.values()].filter(way => way.hasServer && way.names[0] === server)
+  const routesBetween = (a: string, b: string) => [routeOf(a, b), routeOf(a, b, true), routeOf(b, a, true)]
+  const routesTo = (server: string) =>
+    [...routes.values()].filter(route => route.hasServer && route.names[0] === server)
 
-  function connect(way: Way): void {
-    const [a, b] = way.hasServer ? [servers.get(way.names[0]), way.client] : way.names.map(name => hosts.get(name))
-    if (a === undefined || b === undefined || way.state === 'cut' || way.close !== undefined || way.isFinal) return
-    way.close = openPair(way, [a, b], delay, code => {
-      way.close = undefined
-      way.isFinal = code === 'final' && way.client === b
-      way.failures++
-      way.timer = later(() => connect(way), backoffMs(way.failures, a.random(), backoff))
+  function connect(route: HubRoute): void {
+    const [a, b] = route.hasServer
+      ? [servers.get(route.names[0]), route.client]
+      : route.names.map(name => hosts.get(name))
+    if (a === undefined || b === undefined || route.state === 'cut' || route.close !== undefined || route.isFinal)
+      return
+    route.close = openPair(route, [a, b], delay, code => {
+      route.close = undefined
+      route.isFinal = code === 'final' && route.client === b
+      route.failures++
+      route.timer = later(() => connect(route), backoffMs(route.failures, a.random(), backoff))
     })
   }
 
   /** Connects a transport that has just started. It replaces an earlier one of its name, which may have crashed. */
-  function restart(way: Way): void {
-    way.failures = 0
-    clearTimeout(way.timer)
-    way.close?.('closed')
-    connect(way)
+  function restart(route: HubRoute): void {
+    route.failures = 0
+    clearTimeout(route.timer)
+    route.close?.('closed')
+    connect(route)
   }
 
   return {
@@ -135,27 +138,27 @@ export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions
       role: 'server',
       async start(host) {
         servers.set(name, host)
-        waysTo(name).forEach(restart)
+        routesTo(name).forEach(restart)
         return async () => {
           if (servers.get(name) !== host) return
           servers.delete(name)
-          for (const way of waysTo(name)) way.close?.('closed')
+          for (const route of routesTo(name)) route.close?.('closed')
         }
       },
     }),
     client: (name, server) => ({
       label: `in-process ${name}`,
       role: 'client',
-      hasFailed: () => !servers.has(server) || wayOf(server, name, true).state === 'cut',
+      hasFailed: () => !servers.has(server) || routeOf(server, name, true).state === 'cut',
       async start(host) {
-        const way = wayOf(server, name, true)
-        way.client = host
-        way.isFinal = false
-        restart(way)
+        const route = routeOf(server, name, true)
+        route.client = host
+        route.isFinal = false
+        restart(route)
         return async () => {
-          if (way.client !== host) return
-          way.client = undefined
-          way.close?.('closed')
+          if (route.client !== host) return
+          route.client = undefined
+          route.close?.('closed')
         }
       },
     }),
@@ -163,13 +166,13 @@ export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions
       label: `in-process ${name}`,
       async start(host) {
         hosts.set(name, host)
-        for (const other of hosts.keys()) if (other !== name) connect(wayOf(name, other))
+        for (const other of hosts.keys()) if (other !== name) connect(routeOf(name, other))
         return async () => {
           hosts.delete(name)
-          for (const way of ways.values()) {
-            if (way.hasServer || !way.names.includes(name)) continue
-            clearTimeout(way.timer)
-            way.close?.('closed')
+          for (const route of routes.values()) {
+            if (route.hasServer || !route.names.includes(name)) continue
+            clearTimeout(route.timer)
+            route.close?.('closed')
           }
         }
       },
@@ -178,21 +181,21 @@ export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions
       delay.ms = ms
     },
     cut(a, b) {
-      for (const way of waysBetween(a, b)) {
-        way.state = 'cut'
-        way.close?.('cut')
+      for (const route of routesBetween(a, b)) {
+        route.state = 'cut'
+        route.close?.('cut')
       }
     },
     stall(a, b) {
-      for (const way of waysBetween(a, b)) way.state = 'stalled'
+      for (const route of routesBetween(a, b)) route.state = 'stalled'
     },
     heal(a, b) {
-      for (const way of waysBetween(a, b)) {
-        way.state = 'whole'
-        way.isFinal = false
-        way.failures = 0
-        clearTimeout(way.timer)
-        connect(way)
+      for (const route of routesBetween(a, b)) {
+        route.state = 'whole'
+        route.isFinal = false
+        route.failures = 0
+        clearTimeout(route.timer)
+        connect(route)
       }
     },
   }

@@ -20,11 +20,11 @@ export interface LifeLockOptions {
 export type LifeLocksLike = NonNullable<LifeLockOptions['locks']>
 
 /** Holds this participant's lock, and waits for the locks of its peers. */
-export interface LifeLock {
+export interface LivenessLock {
   /** Returns true once the lock is held, so that peers can wait for it. */
   readonly isHeld: () => boolean
   /** Calls the listener when a peer releases its lock. Does nothing if that peer is already watched. */
-  readonly awaitEnd: (other: string, gone: () => void) => void
+  readonly awaitEnd: (other: string, listener: () => void) => void
   readonly forget: (other: string) => void
   /** Releases the lock and ends all waits. */
   readonly stop: () => void
@@ -33,7 +33,7 @@ export interface LifeLock {
 const nameOf = (participant: string): string => `meldkit participant ${participant}`
 
 /** Requests a participant's lock. `held` is called once it is granted, and should notify the peers. */
-export function lifeLock(options: LifeLockOptions, self: string, held: () => void): LifeLock {
+export function livenessLock(options: LifeLockOptions, self: string, held: () => void): LivenessLock {
   const locks = options.locks ?? (globalThis as { navigator?: { locks?: LifeLocksLike } }).navigator?.locks
   const awaited = new Map<string, { readonly abort: () => void }>()
   let isHeld = false
@@ -49,13 +49,13 @@ export function lifeLock(options: LifeLockOptions, self: string, held: () => voi
     })
   locks?.request(nameOf(self), {}, hold).catch(() => {})
 
-  async function wait(on: LifeLocksLike, other: string, signal: AbortSignal, gone: () => void): Promise<void> {
+  async function wait(on: LifeLocksLike, other: string, signal: AbortSignal, listener: () => void): Promise<void> {
     const name = nameOf(other)
     // A frame of another origin has separate locks, so its lock would look free from here.
     const seen = (await on.query()).held?.some(lock => lock.name === name)
     if (seen !== true || signal.aborted) return
     await on.request(name, { mode: 'shared', signal }, async () => {
-      if (!signal.aborted) gone()
+      if (!signal.aborted) listener()
     })
   }
 
@@ -66,11 +66,11 @@ export function lifeLock(options: LifeLockOptions, self: string, held: () => voi
 
   return {
     isHeld: () => isHeld,
-    awaitEnd(other, gone) {
+    awaitEnd(other, listener) {
       if (locks === undefined || awaited.has(other)) return
       const end = new AbortController()
       awaited.set(other, end)
-      wait(locks, other, end.signal, gone).catch(() => {})
+      wait(locks, other, end.signal, listener).catch(() => {})
     },
     forget,
     stop() {

@@ -6,8 +6,8 @@
  */
 import type { Transport } from '../../store/adapter'
 import type { Backoff } from './backoff'
-import { type LifeLockOptions, lifeLock } from './liveness-lock'
-import { portWay } from './port-connection'
+import { type LifeLockOptions, livenessLock } from './liveness-lock'
+import { portLink } from './port-connection'
 
 export type { Backoff } from './backoff'
 export type { LifeLockOptions } from './liveness-lock'
@@ -55,35 +55,35 @@ export function messagePort(port: MessagePortLike, options: MessagePortOptions =
   return {
     label,
     async start(host) {
-      const way = portWay(message => port.postMessage(message), label, {}, host, options)
+      const link = portLink(message => port.postMessage(message), label, {}, host, options)
       const self = `${host.random().toString(36)}-${host.random().toString(36)}`
-      const sayHeld = () => port.postMessage({ meldkit: 'held', by: self } satisfies Held)
-      const life = lifeLock(options, self, sayHeld)
+      const announceLock = () => port.postMessage({ meldkit: 'held', by: self } satisfies Held)
+      const lock = livenessLock(options, self, announceLock)
       let other: string | undefined
       // The port may be reused. Peers match this reason to recognize a normal end (`connections/refusals.ts`).
-      const lost = () => way.close('the peer has stopped')
+      const lost = () => link.close('the peer has stopped')
 
       function held(by: string): void {
         if (by === other) return
-        if (other !== undefined) life.forget(other)
+        if (other !== undefined) lock.forget(other)
         other = by
-        life.awaitEnd(by, lost)
+        lock.awaitEnd(by, lost)
         // A peer that started later has missed the first announcement.
-        if (life.isHeld()) sayHeld()
+        if (lock.isHeld()) announceLock()
       }
 
       const listener = ({ data }: { readonly data?: unknown }) => {
         if (isHeld(data)) held(data.by)
-        else way.hear(data)
+        else link.receive(data)
       }
       port.addEventListener('message', listener)
       port.addEventListener('close', lost)
       // A port delivers nothing until `start`. A `Worker` lacks that method.
       port.start?.()
-      way.open()
+      link.open()
       return async () => {
-        way.stop('closed')
-        life.stop()
+        link.stop('closed')
+        lock.stop()
         port.removeEventListener('message', listener)
         port.removeEventListener('close', lost)
       }

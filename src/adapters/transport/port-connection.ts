@@ -10,18 +10,18 @@ import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '.
 import { type Backoff, backoffMs, stableMsDefault } from './backoff'
 
 /** The wire format: plain objects that every platform can clone. */
-type Word =
+type PortMessage =
   | { readonly meldkit: 'open'; readonly mine: number; readonly yours: number | undefined }
   | { readonly meldkit: 'frame'; readonly to: number; readonly frame: Uint8Array }
   | { readonly meldkit: 'taken'; readonly to: number; readonly bytes: number }
   | { readonly meldkit: 'close'; readonly to: number; readonly reason: string; readonly code: CloseCode }
 
 /** A connection to one peer, which reconnects automatically. */
-export interface PortWay {
+export interface PortLink {
   /** Starts the handshake. */
   readonly open: () => void
   /** Handles a message. Ignores those of other protocols. */
-  readonly hear: (message: unknown) => void
+  readonly receive: (message: unknown) => void
   /** Closes the current connection. A reconnect may follow. */
   readonly close: (reason: string) => void
   /** Closes the current connection and stops reconnecting. */
@@ -35,13 +35,13 @@ const confirmBytes = 64 * 1024
 const reasonLengthMax = 200
 
 /** Returns a connection that is not open yet. `post` sends a message to the peer. */
-export function portWay(
-  post: (message: Word) => void,
+export function portLink(
+  post: (message: PortMessage) => void,
   label: string,
   info: Readonly<Record<string, unknown>>,
   host: TransportHost,
   backoff: Backoff,
-): PortWay {
+): PortLink {
   let mine = 0
   let theirs = 0
   let handlers: ConnectionHandlers | undefined
@@ -128,18 +128,18 @@ export function portWay(
     open,
     close,
     isOpen: () => handlers !== undefined,
-    hear(message) {
-      const word = message as Partial<Record<string, unknown>> | null
-      if (typeof word !== 'object' || word === null) return
-      if (word.meldkit === 'open' && isNumber(word.mine)) opened(word.mine)
-      else if (handlers === undefined || word.to !== mine) return
-      else if (word.meldkit === 'frame') frame(word.frame)
-      else if (word.meldkit === 'taken' && isNumber(word.bytes)) sentBytes = Math.max(0, sentBytes - word.bytes)
-      else if (word.meldkit === 'close')
+    receive(message) {
+      const data = message as Partial<Record<string, unknown>> | null
+      if (typeof data !== 'object' || data === null) return
+      if (data.meldkit === 'open' && isNumber(data.mine)) opened(data.mine)
+      else if (handlers === undefined || data.to !== mine) return
+      else if (data.meldkit === 'frame') frame(data.frame)
+      else if (data.meldkit === 'taken' && isNumber(data.bytes)) sentBytes = Math.max(0, sentBytes - data.bytes)
+      else if (data.meldkit === 'close')
         end(
-          typeof word.reason === 'string' ? escapeControls(word.reason.slice(0, reasonLengthMax)) : 'closed',
+          typeof data.reason === 'string' ? escapeControls(data.reason.slice(0, reasonLengthMax)) : 'closed',
           // Earlier releases send no code.
-          word.code === 'refused' || word.code === 'final' || word.code === 'ended' ? word.code : undefined,
+          data.code === 'refused' || data.code === 'final' || data.code === 'ended' ? data.code : undefined,
         )
     },
     stop(reason) {

@@ -10,7 +10,7 @@ import type { Duplex } from 'node:stream'
 import { subprotocol } from './websocket'
 
 /** A handler for upgrade requests. */
-export interface UpgradeTaker {
+export interface UpgradeHandler {
   /** The path to handle, or undefined for all paths without a handler. */
   readonly path: string | undefined
   /** True if it takes the paths below `path` as well. */
@@ -19,15 +19,15 @@ export interface UpgradeTaker {
 }
 
 /** The handlers of each server. The last one wins, since a program may reopen a store before it closes the old one. */
-const takersOf = new WeakMap<EventEmitter, Set<UpgradeTaker>>()
+const handlersOf = new WeakMap<EventEmitter, Set<UpgradeHandler>>()
 
 /** Adds a handler, and returns a function that removes it. The listener is removed with the last handler. */
-export function takeUpgrades(server: EventEmitter, taker: UpgradeTaker): () => void {
-  const takers = takersOf.get(server) ?? new Set()
-  if (takers.size === 0) server.on('upgrade', upgrade)
-  takersOf.set(server, takers.add(taker))
+export function handleUpgrades(server: EventEmitter, handler: UpgradeHandler): () => void {
+  const handlers = handlersOf.get(server) ?? new Set()
+  if (handlers.size === 0) server.on('upgrade', upgrade)
+  handlersOf.set(server, handlers.add(handler))
   return () => {
-    if (takers.delete(taker) && takers.size === 0) server.off('upgrade', upgrade)
+    if (handlers.delete(handler) && handlers.size === 0) server.off('upgrade', upgrade)
   }
 }
 
@@ -36,8 +36,8 @@ function upgrade(this: EventEmitter, request: IncomingMessage, socket: Duplex, h
   // Any client can cause a socket error, which would crash the process without a listener.
   socket.on('error', ignore)
   const isShared = this.listenerCount('upgrade') > 1
-  const taker = takerOf([...(takersOf.get(this) ?? [])], request, isShared)
-  if (taker !== undefined) taker.take(request, socket, head)
+  const handler = handlerOf([...(handlersOf.get(this) ?? [])], request, isShared)
+  if (handler !== undefined) handler.take(request, socket, head)
   else if (isShared) endUnanswered(socket as Socket)
   else refuse(socket, 404)
 }
@@ -61,22 +61,22 @@ function endUnanswered(socket: Socket): void {
  * Prefers an exact path, then the longest prefix, then a handler without a path. On a server with other listeners, the
  * latter gets only requests for our subprotocol.
  */
-function takerOf(
-  takers: readonly UpgradeTaker[],
+function handlerOf(
+  handlers: readonly UpgradeHandler[],
   { url = '/', headers }: IncomingMessage,
   isShared: boolean,
-): UpgradeTaker | undefined {
+): UpgradeHandler | undefined {
   const path = url.split('?', 1)[0] as string
   const names = headers['sec-websocket-protocol'] ?? ''
   const mayTakeRest = !isShared || names.split(',').some(name => name.trim() === subprotocol)
-  const above = (): readonly UpgradeTaker[] =>
-    takers
-      .filter(taker => taker.isPrefix && path.startsWith(`${taker.path}/`))
+  const above = (): readonly UpgradeHandler[] =>
+    handlers
+      .filter(handler => handler.isPrefix && path.startsWith(`${handler.path}/`))
       .sort((a, b) => String(a.path).length - String(b.path).length)
   return (
-    takers.findLast(taker => taker.path === path) ??
+    handlers.findLast(handler => handler.path === path) ??
     above().at(-1) ??
-    takers.findLast(taker => taker.path === undefined && mayTakeRest)
+    handlers.findLast(handler => handler.path === undefined && mayTakeRest)
   )
 }
 

@@ -12,10 +12,9 @@ import { InvariantError } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
 import type { ConnectionHandlers, Transport, TransportHost } from '../../store/adapter'
 import { reportError } from '../../store/platform'
-import { gate } from './gate'
-import type { OriginCheck } from './origins'
-import { type Client, limitStranger, makeRoom } from './strangers'
-import { refuse, takeUpgrades } from './upgrades'
+import type { OriginCheck } from './gate'
+import { type Client, gate, limitHandshake, makeRoom } from './gate'
+import { handleUpgrades, refuse } from './upgrades'
 import { closeNumbers, closeReason, codeOf, subprotocol } from './websocket'
 import { checkWs, newWebSocketServer, type RawData, type WebSocket, type WebSocketServer } from './ws'
 
@@ -104,7 +103,7 @@ export function webSocketListener(options: WebSocketServerOptions, subpaths?: Su
       const upgrader = upgraderFor(frameBytesMax)
       const own = port === undefined ? undefined : createServer(timesOf(requestMs), askForUpgrade)
       const http = (own ?? server) as EventEmitter
-      const detach = takeUpgrades(http, {
+      const detach = handleUpgrades(http, {
         path,
         isPrefix: subpaths !== undefined,
         take(request, socket, head) {
@@ -192,8 +191,8 @@ function acceptClient(
   const { socket: tcp, url, headers } = request
   const { remoteAddress: address = 'unknown', remotePort } = tcp
   const from = `${address}:${remotePort}`
-  const isStranger = (): boolean => handlers?.isAccepted?.() === false
-  const client: Client = { address, isStranger, end }
+  const isPending = (): boolean => handlers?.isAccepted?.() === false
+  const client: Client = { address, isPending, end }
 
   function end(reason: string, number = closeNumbers.ended): void {
     if (isOver) return
@@ -206,7 +205,7 @@ function acceptClient(
   }
 
   clients.add(client)
-  limitStranger(tcp, isStranger, reason => {
+  limitHandshake(tcp, isPending, reason => {
     end(reason)
     socket.terminate()
   })

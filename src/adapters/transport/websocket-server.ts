@@ -1,7 +1,7 @@
 /** The WebSocket server of one store. The listener, which rooms share, is in `websocket-listener.ts`. */
 import { type WebSocketServerOptions, type WebSocketServerTransport, webSocketListener } from './websocket-listener'
 
-export { type OriginCheck, sameOrigin } from './origins'
+export { type OriginCheck, sameOrigin } from './gate'
 export type { WebSocketServerOptions, WebSocketServerTransport }
 
 // Each frame is copied once, out of the socket's buffers.

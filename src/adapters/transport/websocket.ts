@@ -15,8 +15,7 @@ import type {
   Transport,
   TransportHost,
 } from '../../store/adapter'
-import { type Backoff, backoffMs, stableMsDefault } from './backoff'
-import { later } from './later'
+import { type Backoff, backoffMs, later, stableMsDefault } from './backoff'
 
 export type { Backoff } from './backoff'
 
@@ -159,7 +158,7 @@ function keepConnected(
   let pause: ReturnType<typeof setTimeout> | undefined
   let socket: FollowedSocket | undefined
 
-  function again(lastedMs: number, code?: CloseCode): void {
+  function scheduleRetry(lastedMs: number, code?: CloseCode): void {
     isFinal = code === 'final'
     hasFailed = lastedMs === 0
     if (isStopped || isFinal) return
@@ -182,7 +181,7 @@ function keepConnected(
     try {
       const address = options.url === undefined ? url : await inTime(options.url())
       if (isStopped) return
-      socket = followSocket(new Socket(address, [subprotocol]), label, host, options, again)
+      socket = followSocket(new Socket(address, [subprotocol]), label, host, options, scheduleRetry)
     } catch (cause) {
       if (mayThrow) {
         unsubscribe?.()
@@ -194,7 +193,7 @@ function keepConnected(
         )
       }
       // The address is unavailable or invalid. Nothing was opened, and the next attempt may succeed.
-      again(0)
+      scheduleRetry(0)
     }
   }
 

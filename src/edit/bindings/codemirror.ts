@@ -4,7 +4,9 @@
  * @packageDocumentation
  */
 
+import { historyField } from '@codemirror/commands'
 import {
+  Annotation,
   type ChangeSet,
   EditorSelection,
   EditorState,
@@ -21,10 +23,47 @@ import type { Binding, BindingControls, EditorCore, EditorOptions, EditorUpdate,
 import { applied, type Changes } from '../changes'
 import { editable } from '../editable'
 import { caretDecorations } from './codemirror-carets'
-import { historyRequest, redirectedHistory } from './codemirror-history'
-import { forwardEvents } from './dom-events'
-import { listenToEditContext } from './edit-context'
+import { forwardEvents, listenToEditContext } from './dom-events'
 import { fromReplacements, type Replacement, toReplacements } from './replacements'
+
+/** Marks an empty transaction that asks for an undo or a redo. */
+const historyRequest = /* @__PURE__ */ Annotation.define<'undo' | 'redo'>()
+
+/**
+ * Redirects CodeMirror's `undo` and `redo` to the store while the editor has the field `bound`.
+ *
+ * `basicSetup` always includes `history()`, whose transactions bypass filters. So its state is replaced by one that
+ * records nothing. The methods of that state are not public; the replacement inherits from the real one, so a method
+ * that it lacks still works.
+ */
+function redirectedHistory(bound: StateField<unknown>, can: (direction: 'undo' | 'redo') => boolean): Extension {
+  const empty = EditorState.create({ extensions: historyField }).field(historyField) as {
+    addChanges(...args: unknown[]): object
+  }
+  const same = (): object => history
+  // `undoDepth` and `redoDepth` count these.
+  const steps = (direction: 'undo' | 'redo'): readonly object[] =>
+    can(direction) ? [{ changes: true, toJSON: () => ({ selectionsAfter: [] }) }] : []
+  const history: object = {
+    __proto__: empty,
+    get done() {
+      return steps('undo')
+    },
+    get undone() {
+      return steps('redo')
+    },
+    isolate: same,
+    addMapping: same,
+    addSelection: same,
+    addChanges: (...args: unknown[]) =>
+      (args.at(-1) as Transaction).startState?.field(bound, false) ? history : empty.addChanges(...args),
+    pop(side: number, state: EditorState, isSelectionOnly: boolean) {
+      const direction = side ? 'redo' : 'undo'
+      return !isSelectionOnly && can(direction) && state.update({ annotations: historyRequest.of(direction) })
+    },
+  }
+  return historyField.init(same)
+}
 
 /**
  * A CodeMirror extension with `undo` and `redo`. Syncing stops when the view is destroyed or the extension is removed.

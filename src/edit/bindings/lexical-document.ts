@@ -21,8 +21,7 @@ import { paragraph } from '../blocks'
 import { changedLines, type Line, lineAt, lineOf, lineStart, withoutFillers } from '../blocks-lines'
 import { isInlineChange, type LineRange, mirror } from '../blocks-mirror'
 import type { Changes } from '../changes'
-import { $blocks, $filled, $inlines } from './lexical-build'
-import { $patch } from './lexical-patch'
+import { $blocks, $filled, $inlines, $patch } from './lexical-build'
 import { lexicalReader, type Point, type Shown } from './lexical-read'
 
 /** The content of one editor. */

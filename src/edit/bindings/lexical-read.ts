@@ -21,7 +21,7 @@ import { $marksOf, $propertiesOf, $shapeOf, $typeOf, $wrapperMarks } from './lex
  * Where a line is: in the node `parent` after its child `after`, within the top-level node `top`. `key` joins the first
  * two.
  */
-interface Place {
+interface LineLocation {
   readonly key: string
   readonly parent: string
   readonly after: string
@@ -29,9 +29,9 @@ interface Place {
 }
 
 /** A line of the editor. */
-export type Shown = Line & Place
+export type Shown = Line & LineLocation
 
-type Content = Place & { readonly spans: Span[] }
+type Content = LineLocation & { readonly spans: Span[] }
 
 /** A node, and an offset among its characters or children. */
 export type Point = readonly [node: LexicalNode, offset: number]
@@ -43,10 +43,10 @@ export interface LexicalReader {
   /** Reads `count` lines of one block again. */
   readonly $again: (first: Shown, count?: number) => Shown[]
   /** Returns the inline nodes of `count` lines of one block, and the line breaks between them. */
-  readonly $nodesOf: (first: Place, count?: number) => LexicalNode[]
+  readonly $nodesOf: (first: LineLocation, count?: number) => LexicalNode[]
   /** Returns the key of a point's line, and the offset in it. */
   readonly $locate: (...point: Point) => readonly [key: string, offset: number]
-  readonly $pointAt: (line: Place, offset: number) => Point
+  readonly $pointAt: (line: LineLocation, offset: number) => Point
 }
 
 /** A decorator's parent outweighs its own `isInline`, since editors disagree on whether images are inline. */
@@ -67,14 +67,14 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
   const $isLineFeed = (node: LexicalNode): boolean =>
     $isLineBreakNode(node) && (!hasBreaks || $typeOf(node.getParentOrThrow()) === 'code')
   const $endsLine = (node: LexicalNode): boolean => $isLineFeed(node) || $isBlock(node)
-  const placeOf = (top: string, parent: string, after = ''): Place => ({
+  const locationOf = (top: string, parent: string, after = ''): LineLocation => ({
     top,
     parent,
     after,
     key: `${parent} ${after}`,
   })
 
-  function $nodesOf({ parent, after }: Place, count = 1): LexicalNode[] {
+  function $nodesOf({ parent, after }: LineLocation, count = 1): LexicalNode[] {
     const nodes: LexicalNode[] = []
     const element = $getNodeByKey(parent)
     let node = after ? $getNodeByKey(after)?.getNextSibling() : $isElementNode(element) && element.getFirstChild()
@@ -82,11 +82,11 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
     return nodes
   }
 
-  function $contents(start: Place, nodes: readonly LexicalNode[]): Content[] {
+  function $contents(start: LineLocation, nodes: readonly LexicalNode[]): Content[] {
     let line: Content = { ...start, spans: [] }
     const lines = [line]
-    const begin = (place: Place): void => {
-      line = { ...place, spans: [] }
+    const begin = (location: LineLocation): void => {
+      line = { ...location, spans: [] }
       lines.push(line)
     }
     const $add = (node: LexicalNode, outer: Values): void => {
@@ -102,7 +102,7 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
         }
     }
     for (const node of nodes) {
-      if ($isLineFeed(node)) begin(placeOf(start.top, start.parent, node.getKey()))
+      if ($isLineFeed(node)) begin(locationOf(start.top, start.parent, node.getKey()))
       else $add(node, {})
     }
     return lines
@@ -122,7 +122,7 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
       const child = nodes[end]
       if (child && !$isBlock(child)) continue
       if (end > start || nodes.length === 0) {
-        const lines = $contents(placeOf(top, node.getKey(), nodes[start - 1]?.getKey()), nodes.slice(start, end))
+        const lines = $contents(locationOf(top, node.getKey(), nodes[start - 1]?.getKey()), nodes.slice(start, end))
         children.push({ ...(isContainer ? paragraph : shape), lines })
       }
       if (child) $addTree(children, child, top)
@@ -138,7 +138,7 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
   }
 
   function $locate(node: LexicalNode, offset: number): readonly [string, number] {
-    if (!$isElementNode(node) && $isBlock(node)) return [placeOf('', node.getKey()).key, 0]
+    if (!$isElementNode(node) && $isBlock(node)) return [locationOf('', node.getKey()).key, 0]
     let parent = $isElementNode(node) ? node : node.getParentOrThrow()
     let before = parent === node ? parent.getChildAtIndex(offset - 1) : node.getPreviousSibling()
     let length = parent === node ? 0 : offset
@@ -150,7 +150,7 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
     for (; ; parent = parent.getParentOrThrow()) {
       const isInline = parent.isInline()
       for (; before && (isInline || !$endsLine(before)); before = before.getPreviousSibling()) length += $size(before)
-      if (!isInline) return [placeOf('', parent.getKey(), before?.getKey()).key, length]
+      if (!isInline) return [locationOf('', parent.getKey(), before?.getKey()).key, length]
       before = parent.getPreviousSibling()
     }
   }

@@ -4,15 +4,158 @@
  * @packageDocumentation
  */
 
-import type { editor as monaco } from 'monaco-editor'
+import type { IDisposable, IRange, editor as monaco } from 'monaco-editor'
 import { invariant } from '../../core/base/error'
-import type { EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
-import { applied } from '../changes'
+import type { Editable, EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
+import type { CaretRenderer, ShownCaret } from '../carets'
+import { applied, type Changes } from '../changes'
 import { editable } from '../editable'
-import { forwardEvents } from './dom-events'
-import { listenToEditContext } from './edit-context'
-import { caretPainter } from './monaco-carets'
-import { rangeOf, redirectHistory, trackModel } from './monaco-model'
+import { caretElement, selectionColor } from './caret-element'
+import { forwardEvents, listenToEditContext } from './dom-events'
+import { fromReplacements, replacementsBetween, toReplacements } from './replacements'
+
+/** A model whose edits are reported. */
+interface TrackedModel extends IDisposable {
+  /** Edits the model without reporting it. */
+  readonly apply: (changes: Changes) => void
+  /** Reports edits whose event Monaco still holds back. */
+  readonly flush: () => void
+  readonly isReported: () => boolean
+}
+
+const lineFeed: monaco.EndOfLineSequence.LF = 0
+/** Monaco reports this many edits or more, as of "replace all", as one that spans them. */
+const collapsedEdits = 1000
+
+/** Returns the lines and columns of two offsets. */
+function rangeOf(model: monaco.ITextModel, from: number, to: number): IRange {
+  const [start, end] = [model.getPositionAt(from), model.getPositionAt(to)]
+  return {
+    startLineNumber: start.lineNumber,
+    startColumn: start.column,
+    endLineNumber: end.lineNumber,
+    endColumn: end.column,
+  }
+}
+
+/** Fills a model with `content`, keeps its line endings at `\n`, and reports its edits. */
+function trackModel(model: monaco.ITextModel, content: string, onEdit: (changes: Changes) => void): TrackedModel {
+  // `setValue` takes a byte order mark off the start.
+  if (model.getValue() !== content) model.setValue(content.replace(/^\uFEFF/, '$&$&'))
+  model.setEOL(lineFeed)
+  let value = content
+  let version = model.getVersionId()
+  let lastEvent = version
+  const isReported = (): boolean => version >= model.getVersionId()
+
+  /** Finds the edits with a diff, so that unchanged text keeps remote carets and concurrent edits. */
+  function flush(): void {
+    if (isReported()) return
+    model.setEOL(lineFeed)
+    const before = value
+    value = model.getValue()
+    version = model.getVersionId()
+    onEdit(fromReplacements(replacementsBetween(before, value)))
+  }
+
+  const listener = model.onDidChangeContent(event => {
+    const parts = event.changes
+      .map(({ rangeOffset, rangeLength, text }) => ({ from: rangeOffset, to: rangeOffset + rangeLength, insert: text }))
+      .reverse()
+    // When a listener edits, Monaco merges several versions into one event.
+    const isSingle = event.versionId === version + 1 && event.versionId === lastEvent + 1
+    const isCoarse = parts.some(({ from, to, insert }) => insert && to - from >= collapsedEdits - 1)
+    lastEvent = event.versionId
+    if (!isSingle || isCoarse || event.isFlush || event.eol !== '\n') return flush()
+    const changes = fromReplacements(parts)
+    value = applied(value, changes)
+    version++
+    onEdit(changes)
+  })
+  return {
+    flush,
+    isReported,
+    apply(changes) {
+      const edits = toReplacements(changes).map(({ from, to, insert }) => ({
+        range: rangeOf(model, from, to),
+        text: insert,
+      }))
+      if (edits.length === 0) return
+      value = applied(value, changes)
+      version++
+      model.applyEdits(edits)
+    },
+    dispose: () => listener.dispose(),
+  }
+}
+
+/** Redirects all of Monaco's undo commands to the store: each calls a method of the model. */
+function redirectHistory(model: monaco.ITextModel, core: Editable): IDisposable {
+  const methods = { undo: core.undo, redo: core.redo, canUndo: () => core.can('undo'), canRedo: () => core.can('redo') }
+  Object.assign(model, methods)
+  return {
+    dispose() {
+      for (const name in methods) Reflect.deleteProperty(model, name)
+      // Monaco's own undo steps are invalid after remote edits. The only public method that clears them, `setValue`,
+      // resets the editor.
+      Reflect.get(model, '_commandManager')?.clear?.()
+    },
+  }
+}
+
+const exactly: monaco.ContentWidgetPositionPreference.EXACT = 0
+
+interface CaretWidget extends monaco.IContentWidget {
+  head: number
+}
+
+/** Returns a function that replaces the remote carets and selections in an editor. */
+function caretPainter(
+  editor: monaco.ICodeEditor,
+  model: monaco.ITextModel,
+  render: CaretRenderer | undefined,
+): (carets: readonly ShownCaret[]) => void {
+  const selections = editor.createDecorationsCollection()
+  const widgets = new Map<string, CaretWidget>()
+  const keyOf = ({ id, name, color }: ShownCaret): string => JSON.stringify([model.id, id, name, color])
+  const classOf = ({ color }: ShownCaret): string => `meldkit-selection-${color.replace(/\W/g, '-')}`
+
+  function add(caret: ShownCaret): CaretWidget {
+    const document = editor.getContainerDomNode().ownerDocument
+    const [node, style, key] = [document.createElement('div'), document.createElement('style'), keyOf(caret)]
+    // A decoration has no style of its own, only a class.
+    style.textContent = `.${classOf(caret)}{background:${selectionColor(caret)}}`
+    // The zero-width space gives the caret a line.
+    node.append(caretElement(document, caret, render), '\u200b', style)
+    const widget: CaretWidget = {
+      head: caret.head,
+      getId: () => key,
+      getDomNode: () => node,
+      getPosition: () => ({ position: model.getPositionAt(widget.head), preference: [exactly] }),
+    }
+    widgets.set(key, widget)
+    editor.addContentWidget(widget)
+    return widget
+  }
+
+  return carets => {
+    const keys = new Set(carets.map(keyOf))
+    for (const [key, widget] of widgets) {
+      if (keys.has(key)) continue
+      widgets.delete(key)
+      editor.removeContentWidget(widget)
+    }
+    for (const caret of carets) {
+      const widget = widgets.get(keyOf(caret)) ?? add(caret)
+      widget.head = caret.head
+      editor.layoutContentWidget(widget)
+    }
+    const ranges = carets
+      .filter(({ anchor, head }) => anchor !== head)
+      .map(caret => ({ range: rangeOf(model, caret.anchor, caret.head), options: { className: classOf(caret) } }))
+    if (ranges.length + selections.length > 0) selections.set(ranges)
+  }
+}
 
 const boundModels = /* @__PURE__ */ new WeakSet<monaco.ITextModel>()
 

@@ -18,17 +18,17 @@ export interface ShownLine extends Line {
   readonly node: Node
 }
 
-type Place = Pick<ShownLine, 'at' | 'content' | 'node'>
+type LineLocation = Pick<ShownLine, 'at' | 'content' | 'node'>
 
 /** Reads one line. */
-export function shownLine(schema: Translator, { at, content, node }: Place, block: Block): ShownLine {
+export function shownLine(schema: Translator, { at, content, node }: LineLocation, block: Block): ShownLine {
   const { text, spans } = lineOf(schema.spansOf(content), block)
   return { text, spans, block, at, content, node }
 }
 
 /** Reads blocks that start at a position. */
 export function shownLines(schema: Translator, blocks: readonly Node[], start: number): ShownLine[] {
-  const trees = (nodes: readonly Node[], from: number): Tree<Place>[] => {
+  const trees = (nodes: readonly Node[], from: number): Tree<LineLocation>[] => {
     let next = from + 1
     return nodes.map(node => {
       const at = next
@@ -45,7 +45,7 @@ export function shownLines(schema: Translator, blocks: readonly Node[], start: n
       return { ...schema.shapeOf(node), lines }
     })
   }
-  return linesOf(trees(blocks, start), schema.isCode).map(([place, block]) => shownLine(schema, place, block))
+  return linesOf(trees(blocks, start), schema.isCode).map(([location, block]) => shownLine(schema, location, block))
 }
 
 /** Returns true for a node that holds blocks. */

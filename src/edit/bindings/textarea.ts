@@ -9,8 +9,7 @@ import { isLow } from '../../types/sequences/text/unicode'
 import type { EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import { applied, type Changes, newLength, oldLength } from '../changes'
 import { editable } from '../editable'
-import { forwardEvents, historyCommand } from './dom-events'
-import { isMenuBehind, withoutEvents } from './edit-menu'
+import { forwardEvents, historyCommand, isMenuBehind, withoutEvents } from './dom-events'
 import { listen } from './listen'
 
 /**

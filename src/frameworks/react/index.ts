@@ -5,13 +5,8 @@
  * @packageDocumentation
  */
 
-export type { Live, WithClientStatus, WithStatus } from '../follow'
-export type { Sources, ValuesOf } from '../sources'
+export type { Live, Sources, ValuesOf, WithClientStatus, WithStatus } from '../live'
 export { Hydration, type HydrationProps } from './hydration'
-export { type Asked, type Pending, useOutcome } from './use-outcome'
-export { usePendingCalls } from './use-pending-calls'
-export { useRoom } from './use-room'
-export { useReadOnly, useStatus } from './use-status'
-export { useTextarea } from './use-textarea'
-export { type UndoControls, useUndo } from './use-undo'
-export { useDatum, useField, useView } from './use-view'
+export { type UndoControls, useTextarea, useUndo } from './use-editing'
+export { usePendingCalls, useReadOnly, useRoom, useStatus } from './use-store'
+export { type Asked, type Pending, useDatum, useField, useOutcome, useView } from './use-view'

@@ -1,6 +1,6 @@
-/**
- * The part that all framework bindings share: the sources that a component can subscribe to, and how to subscribe.
- */
+/** The part that all framework bindings share: the sources that a component can subscribe to, and how to subscribe. */
+
+import { isPlainObject } from '../codec/value'
 import { invariant, show } from '../core/base/error'
 import type { RoomClientVerbs, RoomPath, WatchedRoom } from '../rooms/client/types'
 import type { StoreStatus } from '../store/status/status'
@@ -68,4 +68,66 @@ export function statusOf<Status>(caller: string, store: AnyStatus<Status>): Live
 export function follow<V>(source: Pick<Live<V>, 'subscribe'>, listener: (value: V) => void): () => void {
   // Sync, so that a render during an input event cannot write the old text back and move the caret.
   return source.subscribe(listener, { flush: 'sync' })
+}
+
+/** Returns `before` if it is shallowly equal to `next`, and `next` otherwise. */
+export function kept<R>(before: R, next: R): R {
+  return Object.is(before, next) || hasSameParts(before, next) ? before : next
+}
+
+function hasSameParts(a: unknown, b: unknown): boolean {
+  if (Array.isArray(a)) return Array.isArray(b) && a.length === b.length && a.every((part, i) => Object.is(part, b[i]))
+  if (!isPlain(a) || !isPlain(b)) return false
+  // The order matters too, because a component may render it.
+  const [names, others] = [Object.keys(a), Object.keys(b)]
+  return names.length === others.length && names.every((name, i) => name === others[i] && Object.is(a[name], b[name]))
+}
+
+function isPlain(value: unknown): value is { readonly [name: string]: unknown } {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && isPlainObject(value)
+}
+
+/** A store, a field, or an array of them. */
+export type Sources = Live<unknown> | readonly [] | readonly Live<unknown>[]
+
+/** The arguments of a selector: the value of each source. */
+export type ValuesOf<S extends Sources> = S extends readonly unknown[]
+  ? { -readonly [I in keyof S]: S[I] extends Live<infer V> ? V : never }
+  : [value: S extends Live<infer V> ? V : never]
+
+/** Returns the sources as an array. */
+export function listOf(sources: Sources): readonly Live<unknown>[] {
+  return Array.isArray(sources) ? sources : [sources as Live<unknown>]
+}
+
+/** Combines fields into one live array of their values. `caller` names the function in errors. */
+export function combined(caller: string, fields: readonly Live<unknown>[]): Live<unknown[]> {
+  for (const field of fields) checkedField(caller, field)
+  let values: unknown[] = []
+  // All fields are read again, so that a listener never sees half of a transaction.
+  const read = (): unknown[] => {
+    const current = fields.map(field => field.value)
+    values = kept(values, current)
+    return values
+  }
+  return {
+    get value() {
+      return read()
+    },
+    subscribe(listener) {
+      let delivered: unknown[] | undefined = read()
+      const deliver = (): void => {
+        if (delivered === undefined || delivered === read()) return
+        delivered = values
+        // A field reports no change that is reverted within its batch, but we may have read it. So check again.
+        if (fields.length > 1) void Promise.resolve().then(deliver)
+        listener(delivered)
+      }
+      const unsubscribes = fields.map(field => follow(field, deliver))
+      return () => {
+        delivered = undefined
+        for (const unsubscribe of unsubscribes) unsubscribe()
+      }
+    },
+  }
 }

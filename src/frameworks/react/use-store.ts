@@ -1,7 +1,12 @@
-/** Hooks for the status of a store. */
+/** Hooks for a store as a whole: opening a room, the status, and pending calls. */
 
+import { useMemo } from 'react'
+import { invariant, show } from '../../core/base/error'
+import type { CallsVerbs } from '../../guarantees/actions/handle'
+import type { RoomPath } from '../../rooms/client/types'
 import type { StoreStatus } from '../../store/status/status'
-import type { AnyStatus, WithClientStatus, WithStatus } from '../follow'
+import type { Store } from '../../store/store'
+import { type AnyStatus, roomOf, type WithClientStatus, type WithStatus } from '../live'
 import { useSyncExternalStore } from './external-store'
 import { useServerSide } from './hydration'
 
@@ -65,4 +70,61 @@ export function useReadOnly<S extends WithStatus>(store: S, field: keyof S & str
   const server = useServerSide(store)
   const isIn = (source: WithStatus) => (): boolean => source.status().readOnly.includes(field)
   return useSyncExternalStore(store.subscribeStatus, isIn(store), isIn(server))
+}
+
+/**
+ * Returns the store of a room. It suspends until the storage is open, and throws a failure to an error boundary.
+ *
+ * @example
+ * ```ts
+ * import type { RoomPath } from 'meldkit/rooms/client'
+ * import { useRoom } from 'meldkit/react'
+ *
+ * function useEvent<S>(events: RoomPath<S>, id: string) {
+ *   return useRoom(events, id)
+ * }
+ * ```
+ *
+ * @see docs/room-client.md#in-components
+ */
+export function useRoom<S>(path: RoomPath<S>, room: string): Store<S> {
+  const watched = useMemo(() => roomOf('useRoom', path, room), [path, room])
+  // Only a committed component subscribes. The room of any other render closes as an idle one.
+  const read = () => watched.value
+  const state = useSyncExternalStore(watched.subscribe, read, read)
+  if (state.kind === 'open') return state.store
+  // React 18 has no `use`.
+  throw state.kind === 'opening' ? state.settled : state.error
+}
+
+const none: readonly never[] = []
+
+/**
+ * Returns the calls that have no result yet, oldest first, and re-renders when they change. Server rendering has none.
+ *
+ * @example
+ * ```ts
+ * import { usePendingCalls } from 'meldkit/react'
+ * import type { CallsVerbs } from 'meldkit/store'
+ * import { createElement } from 'react'
+ *
+ * function Buy({ calls }: { calls: CallsVerbs }) {
+ *   const isBuying = usePendingCalls(calls).some(call => call.action === 'buy')
+ *   return createElement('button', { disabled: isBuying }, 'Buy')
+ * }
+ * ```
+ *
+ * @see docs/actions.md
+ */
+export function usePendingCalls<Pending>(
+  calls: Pick<CallsVerbs<Pending>, 'pending' | 'subscribe'>,
+): readonly Pending[] {
+  invariant(Array.isArray(calls?.pending), 'argument', () => {
+    return `usePendingCalls: expected the result of callsOf(store), got ${show(calls)}.`
+  })
+  return useSyncExternalStore(
+    calls.subscribe,
+    () => calls.pending,
+    () => none,
+  )
 }
