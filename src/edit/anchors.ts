@@ -149,7 +149,10 @@ export function authorsOf(
 
 function positionsOf<Position>(call: string, binding: BindingControls<Position>): Positions<Position> | undefined {
   invariant(typeof binding?.positions === 'function', 'argument', () => {
-    return `${call}: expected the binding of an editor, such as the result of bindQuill or tiptap, got ${show(binding)}.`
+    return (
+      `${call}: expected the binding of an editor, such as the result of bindQuill or tiptap, ` +
+      `got ${show(binding)}.`
+    )
   })
   return binding.positions()
 }

@@ -95,7 +95,11 @@ export function changedLines(
       const isEnded = stop > line.text.length
       if (isKept && isEnded && !marks && offset + spans.length === 0) changed.push(line)
       else if (isKept) {
-        for (const span of sliced(line.spans, offset, stop)) add(span.text, withMarks(span.marks, marks))
+        for (const span of sliced(line.spans, offset, stop))
+          add(
+            span.text,
+            filtered({ ...span.marks, ...marks }, (_, value) => value !== null),
+          )
         if (isEnded) end(marks?.block === undefined ? line.block : readBlock(marks.block))
       }
       left -= stop - offset
@@ -125,8 +129,4 @@ export function withoutFillers(lines: readonly Line[]): Line[] {
     carried = line.isFiller ? whole.spans : []
     return line.isFiller ? [] : whole
   })
-}
-
-function withMarks(marks: Values, changes: Values | undefined): Values {
-  return filtered({ ...marks, ...changes }, (_, value) => value !== null)
 }

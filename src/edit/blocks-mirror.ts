@@ -1,5 +1,8 @@
 /**
- * Keeps the stored lines of a document beside the lines that an editor shows for them. Quill and Lexical use it.
+ * Keeps the stored lines of a document beside the lines that an editor shows for them.
+ *
+ * Quill and Lexical use `mirror`. ProseMirror's lines also carry positions, and its schema may leave some unshown. So
+ * it keeps its own lists, and shares the functions that update them.
  */
 
 import { valuesEqual } from '../codec/value'
@@ -65,13 +68,12 @@ export function mirror<Shown extends Line>(areTied?: (a: Shown, b: Shown) => boo
     },
     replace(range, lines, read) {
       splice(stored, range, lines)
-      const continues = (i: number, { block } = stored[i] as Line): boolean =>
-        sharedDepth(stored[i - 1]?.block.parents ?? [], block) === block.parents?.length
-      splice(
-        shown,
-        range,
-        read.map((line, i) => (continues(range[0] + i) ? continued(line) : line)),
-      )
+      const marked = read.map((line, i) => {
+        const { block } = stored[range[0] + i] as Line
+        const depth = sharedDepth(stored[range[0] + i - 1]?.block.parents ?? [], block)
+        return depth === block.parents?.length ? continued(line) : line
+      })
+      splice(shown, range, marked)
     },
     edit(range, read, caret) {
       const older = shown.slice(...range)
@@ -79,9 +81,8 @@ export function mirror<Shown extends Line>(areTied?: (a: Shown, b: Shown) => boo
       const newer = read.map(line =>
         valuesEqual(parents.get(line.key), line.block.parents ?? []) ? continued(line) : line,
       )
-      const changes = editLines(stored, range, older, newer, caret)
       splice(shown, range, newer)
-      return changes
+      return editLines(stored, range, older, newer, caret)
     },
     invalidate(range) {
       valid = withoutRange(valid, range, shown.length)

@@ -72,16 +72,15 @@ export function transformed(changes: Changes, other: Changes, wins: boolean): Ch
       passInserts()
       const next = other[at] ?? { retain: Infinity }
       const length = Math.min(left, oldLength(next) - used)
-      if ('retain' in next) result.push(resized(wins ? step : overridden(step, next.marks), length))
+      if ('retain' in next)
+        result.push(
+          resized(!wins && 'marks' in step ? { ...step, marks: { ...step.marks, ...next.marks } } : step, length),
+        )
       used += length
       left -= length
     }
   }
   return result
-}
-
-function overridden(step: RichChange, marks: object | undefined): RichChange {
-  return 'marks' in step ? { ...step, marks: { ...step.marks, ...marks } } : step
 }
 
 /** Throws unless `changes` are steps within a text of this length. */

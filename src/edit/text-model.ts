@@ -20,7 +20,10 @@ export interface TextModel {
    * made so far.
    */
   write(edit: TextEdit, changes: Changes, read: () => unknown): boolean
-  /** @internal Returns steps that editors show on top of a state, though they are not stored. It looks near a range, and where the marks of `older` differ. */
+  /**
+   * @internal Returns steps that editors show on top of a state, though they are not stored. It looks near a range, and
+   * where the marks of `older` differ.
+   */
   repairs?(state: unknown, from: number, to: number, older?: unknown): Changes
 }
 

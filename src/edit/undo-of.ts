@@ -204,7 +204,10 @@ export function undoOf<Values, const Name extends keyof Values & string>(
   options: UndoOptions = {},
 ): UndoHandle<Name> {
   invariant(Array.isArray(fields) && fields.length > 0, 'argument', () => {
-    return `undoOf: expected a store and a list of its fields, such as undoOf(store, ['notes']), got the list ${show(fields)}.`
+    return (
+      `undoOf: expected a store and a list of its fields, such as undoOf(store, ['notes']), ` +
+      `got the list ${show(fields)}.`
+    )
   })
   checkOptions(options)
   const names = [...new Set<string>(fields)].sort()
@@ -214,7 +217,10 @@ export function undoOf<Values, const Name extends keyof Values & string>(
     const known = handles.get(recorder.tracks.get(place)?.stack as UndoStack)
     if (known === undefined) continue
     invariant(valuesEqual(known.names, names), 'argument', () => {
-      return `undoOf: ${show(place.label)} is already in the history of ${known.names.join(', ')}. A field has one history: pass the same fields.`
+      return (
+        `undoOf: ${show(place.label)} is already in the history of ${known.names.join(', ')}. ` +
+        'A field has one history: pass the same fields.'
+      )
     })
     return known.handle as UndoHandle<Name>
   }

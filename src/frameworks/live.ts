@@ -46,7 +46,10 @@ export function roomOf<S>(caller: string, path: RoomPath<S>, room: string): Watc
  */
 export function checkedField<V>(caller: string, source: Live<V>): Live<V> {
   invariant(typeof source?.subscribe === 'function' && 'value' in source, 'argument', () => {
-    return `${caller}: expected a store or a field, got ${show(source)}. Await open() first. For a session field, call read() instead.`
+    return (
+      `${caller}: expected a store or a field, got ${show(source)}. Await open() first. ` +
+      'For a session field, call read() instead.'
+    )
   })
   return source
 }

@@ -1,4 +1,4 @@
-// What Node writes, a browser reads, and writes again byte by byte.
+// A browser decodes the encodings written on Node, and encodes them to the same bytes.
 
 import { decode, encode, fromJson, toJson } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -1,5 +1,4 @@
-// The store of examples/next/ in a browser, which takes over the page of a server in StrictMode: effects run twice
-// there.
+// Hydrates examples/next/ in a browser, in StrictMode, where effects run twice.
 
 import { createElement, StrictMode } from 'react'
 import { hydrateRoot } from 'react-dom/client'

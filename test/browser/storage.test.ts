@@ -1,4 +1,4 @@
-// The storage of a browser on what only a browser has: IndexedDB and Web Locks.
+// `indexedDbStorage` on real IndexedDB and Web Locks.
 
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'
 import type { Storage, StorageSession } from 'meldkit/store'
@@ -12,7 +12,7 @@ const sessionOf = async (storage: Storage): Promise<StorageSession> => {
   return opened
 }
 
-test('what was written is there when it is opened again', async () => {
+test('records survive reopening', async () => {
   const name = fresh('again')
   const first = await sessionOf(indexedDbStorage(name))
   await first.write([
@@ -41,7 +41,7 @@ test('a batch of thousands is written as one', async () => {
   await second.close()
 })
 
-test('a second tab waits, and takes over when the first is killed, with all that was promised', async () => {
+test('a second tab waits, and takes over with all acknowledged writes when the first is killed', async () => {
   const name = fresh('take-over')
   const other = tab()
   const first = await sessionOf(indexedDbStorage(name, { locks: other.window.navigator.locks }))
@@ -60,7 +60,7 @@ test('a second tab waits, and takes over when the first is killed, with all that
   await second.close()
 })
 
-test('who no longer waits does not take the lock away from who does', async () => {
+test('a cancelled wait does not take the lock from another waiting tab', async () => {
   const name = fresh('cancelled')
   const first = await sessionOf(indexedDbStorage(name))
   const waiting = await indexedDbStorage(name).open(() => expect.unreachable('it was cancelled'))

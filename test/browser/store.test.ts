@@ -1,5 +1,4 @@
-// Two tabs on one store: one holds the storage, both work, and when the first is gone the second goes on with what was
-// saved.
+// Two tabs on one store. One holds the storage, and the other takes it over when the first closes.
 
 import { addWinsSet, causal, eventual, pnCounter, text } from 'meldkit'
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'
@@ -11,7 +10,7 @@ import { fresh, tab } from './support'
 
 const schema = { cart: eventual(addWinsSet<string>()), visits: eventual(pnCounter()), notes: causal(text()) }
 
-/** Opens the store as the page does in each tab: all with the same words. */
+/** Opens the store with the same arguments in each tab. */
 function openTab(name: string, context: Pick<typeof globalThis, 'navigator' | 'BroadcastChannel'> = globalThis) {
   const { navigator, BroadcastChannel } = context
   return open(schema, {
@@ -22,7 +21,7 @@ function openTab(name: string, context: Pick<typeof globalThis, 'navigator' | 'B
   })
 }
 
-test('both tabs have what either does, and the second takes the storage over when the first dies', async () => {
+test('both tabs sync, and the second takes over the storage when the first crashes', async () => {
   const name = fresh('two-tabs')
   const other = tab()
   const first = await openTab(name, other.window)

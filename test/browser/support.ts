@@ -1,10 +1,9 @@
-// Other contexts of this origin, as other tabs are: frames, with channels and locks of their own that end when they are
-// removed.
+// Iframes stand in for tabs. Each has its own channels and locks, which end when it is removed.
 
 /** A frame of this page. */
 export interface Tab {
   readonly window: Window & typeof globalThis
-  /** Removes the frame, as a tab that crashes: nothing in it gets to say goodbye. */
+  /** Removes the frame without any cleanup, like a crashed tab. */
   readonly kill: () => void
 }
 
@@ -14,5 +13,5 @@ export function tab(): Tab {
   return { window: frame.contentWindow as Window & typeof globalThis, kill: () => frame.remove() }
 }
 
-/** A name that no other test uses; what an earlier run left behind has another one. */
+/** Returns a name that is unique across tests and runs. */
 export const fresh = (name: string): string => `${name}-${crypto.randomUUID()}`

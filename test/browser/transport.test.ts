@@ -22,7 +22,7 @@ test('a broadcast channel between two frames', async () => {
   other.kill()
 })
 
-/** The locks of a frame, and how many are held or awaited through this. */
+/** Wraps a frame's lock manager, and counts the locks held or requested through it. */
 function countedLocks({ locks }: Navigator = navigator) {
   const requests = { held: 0, awaited: 0 }
   const request: LifeLocksLike['request'] = async (name, options, hold) => {
@@ -37,7 +37,7 @@ function countedLocks({ locks }: Navigator = navigator) {
   return { locks: { request, query: () => locks.query() }, requests }
 }
 
-test('a frame that ends without a word is missed at once', async () => {
+test('a crashed frame is detected immediately', async () => {
   const name = fresh('crash')
   const other = tab()
   const { BroadcastChannel, navigator } = other.window
@@ -59,7 +59,7 @@ test('a frame that ends without a word is missed at once', async () => {
   await until('no lock is left', () => requests.held + requests.awaited === 0)
 })
 
-test('a port whose other side ends without a word is missed at once, and can be used again', async () => {
+test('a port detects a crashed peer immediately, and can be reused', async () => {
   const other = tab()
   const { locks, requests } = countedLocks()
   const { port1, port2 } = new MessageChannel()
@@ -80,7 +80,7 @@ test('a message port', async () => {
   await behavesAsTransport({ a: messagePort(port1, fast), b: messagePort(port2, fast) })
 })
 
-test('three tabs are connected with each other, and two of them go on when the third is gone', async () => {
+test('three tabs connect to each other, and two continue after the third closes', async () => {
   const name = fresh('three')
   const hosts = ['a', 'b', 'c'].map(each => recordingHost(each))
   const stops = await Promise.all(hosts.map(({ host }) => broadcastChannel(name, fast).start(host)))

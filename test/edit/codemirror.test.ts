@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-// What is special to CodeMirror, in a DOM that draws nothing. test/editors/ has the tests in a browser.
+// The CodeMirror binding in a DOM without layout. test/editors/ has the tests in a browser.
 
 import { history, historyField, redo, redoDepth, undo, undoDepth } from '@codemirror/commands'
 import { Compartment, EditorSelection, EditorState, type Extension, Transaction } from '@codemirror/state'
@@ -74,7 +74,7 @@ test('listeners of the editor and of the store may dispatch', async () => {
   await holds('#stea?!?!')
 })
 
-test('a filter stops the user, but not the edits of others', async () => {
+test('a filter blocks local edits, but not remote ones', async () => {
   const { holds, type } = await editorWith(
     'tea',
     EditorState.changeFilter.of(() => false),

@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-// What a textarea reports is only its new value. Browser tests are in test/editors.
+// The textarea binding, which derives edits from the new value. Browser tests are in test/editors.
 
 import fc from 'fast-check'
 import { causal, text } from 'meldkit'
@@ -22,7 +22,7 @@ async function bound(tag: 'textarea' | 'input', content: string) {
   return { note, element, binding, input }
 }
 
-test('the caret tells which of equal letters is new', async () => {
+test('the caret decides which of several equal characters is new', async () => {
   const { note, input } = await bound('textarea', 'aaaa')
   const { version } = note
   input('aaaaa', 2)

@@ -12,7 +12,7 @@ import { append, inWorld, Shop, stackOf, undoRecords } from './undo-support'
 const single = { groupMs: 0 }
 
 test(
-  'a step has fields of both classes, and leaves other fields and imports',
+  'a step covers eventual and causal fields, and ignores other fields and imports',
   inWorld(async ({ open, wait }) => {
     const [shop, other] = [await open(), await open()]
     const history = undoOf(shop, ['notes', 'cart'])
@@ -86,17 +86,17 @@ test(
 )
 
 test(
-  'listeners hear each new value once',
+  'listeners receive each new value once',
   inWorld(async ({ open, pass }) => {
     const shop = await open()
     const history = undoOf(shop, ['notes'], single)
-    const heard: string[] = []
-    history.subscribe(({ undo, redo }) => heard.push(`${!!undo} ${!!redo}`), { flush: 'sync' })
+    const received: string[] = []
+    history.subscribe(({ undo, redo }) => received.push(`${!!undo} ${!!redo}`), { flush: 'sync' })
     for (const act of [() => append(shop, 'a'), () => append(shop, 'b'), history.undo, history.undo, history.clear]) {
       act()
       await pass(1000)
     }
-    expect(heard).toEqual(['true false', 'true true', 'false true', 'false false'])
+    expect(received).toEqual(['true false', 'true true', 'false true', 'false false'])
   }),
 )
 

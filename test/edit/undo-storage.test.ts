@@ -97,7 +97,7 @@ test(
 )
 
 test.each(['clear', 'persist: false', 'removed field', 0, 1, 2])(
-  '%s: the history is deleted and the data stay',
+  '%s: the history is deleted and the data stays',
   inWorld(async (world, how: string | number) => {
     const storage = await typed(world)
     if (typeof how === 'number') storage.damage(undoRecords(storage)[how]![0])

@@ -247,7 +247,7 @@ test.each(seeds)('fuzz %i: concurrent commands end equal', async seed => {
   expect(contentOf(a.editor)).toEqual(contentOf(b.editor))
 })
 
-test.each(seeds)('fuzz %i: any document shows all its letters', async seed => {
+test.each(seeds)('fuzz %i: any document shows all its characters', async seed => {
   const dice = seededDice(seed)
   const a = await user()
   const letters = (text: string) => text.replace(/[\n\ufffc]/g, '')

@@ -1,4 +1,4 @@
-// The table of docs/engines.md speaks of the engines that there are, and of all their laws.
+// The table in docs/engines.md covers all engines and all their laws.
 
 import { readFileSync } from 'node:fs'
 import { memoryEngine } from 'meldkit/engine/memory'
@@ -19,13 +19,13 @@ const lawsOf = (subject: Parameters<typeof engineLaws>[0]) => engineLaws(subject
 const all = lawsOf({ cache, relay, strong, faults })
 const again = 'npm run test:servers -- --write'
 
-test('it has every engine, but the one in memory, which is for tests', () => {
+test('the table has every engine except the in-memory one', () => {
   const { exports } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as { readonly exports: object }
   const entries = Object.keys(exports).flatMap(path => /^\.\/engine\/(.+)/.exec(path)?.[1] ?? [])
   expect(Object.keys(triedEngines).sort()).toEqual(entries.filter(name => name !== 'memory'))
 })
 
-test('its properties stand for all laws, and for tests that exist', () => {
+test('its properties cover all laws, and name tests that exist', () => {
   expect([...new Set(properties.flatMap(({ laws }) => laws))].sort()).toEqual([...all].sort())
   const code = Object.values(triedEngines).flatMap(({ files }) =>
     files.map(file => readFileSync(`${root}test/servers/${file}.test.ts`, 'utf8')),
@@ -42,14 +42,14 @@ test(`every engine was tried by all laws of what it can do (${again})`, () => {
     const tried = Object.keys(data[engine]?.results ?? {})
     const can = ['cache', 'relay', 'strong'].filter(kind => tried.some(name => name.startsWith(`${kind}: `)))
     expect(can, engine).not.toEqual([])
-    const owed = all.filter(name => can.some(kind => name.startsWith(`${kind}: `)))
-    expect(tried.filter(name => all.includes(name)).sort(), engine).toEqual(owed.sort())
-    // And it was killed.
-    expect(tried.length, engine).toBeGreaterThan(owed.length)
+    const required = all.filter(name => can.some(kind => name.startsWith(`${kind}: `)))
+    expect(tried.filter(name => all.includes(name)).sort(), engine).toEqual(required.sort())
+    // Each engine also has a test that kills its servers.
+    expect(tried.length, engine).toBeGreaterThan(required.length)
   }
 })
 
-test('one law that an engine breaks is a no, and a later run takes the place of an earlier one', () => {
+test('one broken law shows as "no", and a later run replaces an earlier one', () => {
   const run = (status: string): unknown => ({
     testResults: [
       {

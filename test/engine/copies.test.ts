@@ -1,4 +1,4 @@
-// Reads of copies that lag behind, several at once: an engine with copies that is only played.
+// Concurrent reads from lagging replicas, with a fake engine.
 
 import { expect, test } from 'vitest'
 import { copyReader } from '../../src/guarantees/strong/engine-copies'
@@ -6,7 +6,7 @@ import type { EngineCopies } from '../../src/store/engine-adapter'
 import { systemClock } from '../../src/store/platform'
 import { Waiters } from '../../src/store/waiters'
 
-test('reads at once all wait for what this store has written', async () => {
+test("concurrent reads all wait for this store's own writes", async () => {
   const asked: (readonly string[])[] = []
   const copies: EngineCopies = {
     async position() {
@@ -26,7 +26,7 @@ test('reads at once all wait for what this store has written', async () => {
   await Promise.all([read('stock', {}), read('price', {})])
   expect(asked).toHaveLength(2)
   for (const since of asked) expect(since).not.toEqual([])
-  // What was read is never missing in what is read next.
+  // Reads are monotonic.
   await read('stock', {})
   expect(asked.at(-1)).toContain('later')
 })

@@ -1,8 +1,3 @@
-// Every call of an engine whose server is silent ends at its deadline or when the engine closes, and leaves no timer or
-// connection.
-
-import { once } from 'node:events'
-import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { Redis } from 'ioredis'
 import { memcached } from 'meldkit/engine/memcached'
 import { memoryEngine } from 'meldkit/engine/memory'
@@ -13,6 +8,7 @@ import type { CacheEngine, RelayEngine, StrongEngine } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 import { FakePool } from './fake-pool'
+import { fakeServer, silentNats } from './fake-server'
 
 type Engine = StrongEngine | RelayEngine | CacheEngine
 
@@ -20,32 +16,6 @@ interface Silent {
   readonly engines: readonly Engine[]
   /** Counts the open connections. */
   readonly held: () => number
-}
-
-/** A server that sends a greeting, and then what `answer` returns. */
-async function fakeServer(greeting: string, answer: (received: string) => string) {
-  const sockets = new Set<Socket>()
-  const server = createServer(socket => {
-    sockets.add(socket)
-    socket.on('error', () => {}).on('close', () => sockets.delete(socket))
-    socket.on('data', data => socket.write(answer(String(data)))).write(greeting)
-  })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  onTestFinished(() => {
-    for (const socket of sockets) socket.destroy()
-    server.close()
-  })
-  return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, held: () => sockets.size }
-}
-
-async function silentNats() {
-  const info = { server_id: 'a', version: '2.9.10', max_payload: 1048576, headers: true, proto: 1 }
-  let all = ''
-  const server = await fakeServer(`INFO ${JSON.stringify(info)}\r\n`, received => {
-    all += received
-    return received.includes('PING') ? 'PONG\r\n' : ''
-  })
-  return { ...server, count: (command: RegExp) => all.match(command)?.length ?? 0 }
 }
 
 const postgres = (state: 'silent' | 'full') => async (): Promise<Silent> => {
@@ -160,7 +130,7 @@ describe.each(Object.entries(kinds))('%s', (_, make) => {
 })
 
 test(
-  'NATS is subscribed to the news of a stream for as long as that is followed',
+  'a NATS follower subscribes to notifications until it ends',
   inVirtualTime(async ({ until }) => {
     const { address, count } = await silentNats()
     const relay = natsRelay({ servers: [address] })

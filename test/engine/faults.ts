@@ -3,15 +3,15 @@
 import type { EngineFaults } from 'meldkit/laws'
 import { cuttingProxy } from '../processes/support/proxy'
 
-/** A way to a server on this machine that can be cut and stalled. */
-export interface FaultyWay extends EngineFaults {
+/** A proxy to a local server that can be cut and stalled. */
+export interface FaultyProxy extends EngineFaults {
   /** Where clients connect. */
   readonly port: number
   readonly close: () => Promise<void>
 }
 
-/** Listens on a free port, and passes on what comes to another. */
-export async function faultyWay(port: number): Promise<FaultyWay> {
+/** Listens on a free port, and forwards to `port`. */
+export async function faultyProxy(port: number): Promise<FaultyProxy> {
   const proxy = await cuttingProxy()
   proxy.aim(port)
   return {

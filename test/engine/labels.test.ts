@@ -1,4 +1,4 @@
-// Labels and messages of engines reach status, logs and metrics: they name servers, and tell no passwords.
+// Labels and messages of engines reach the status, logs and metrics. They name servers, but never passwords.
 
 import { etcd } from 'meldkit/engine/etcd'
 import { memcached } from 'meldkit/engine/memcached'
@@ -33,7 +33,7 @@ test.each([
   ['memcached', () => memcached({ servers: ['ann:secret@127.0.0.1:1', 'ann:secret@127.0.0.1:1'] })],
   ['Redis', () => redisStrong({ a: redis })],
   ['etcd', () => etcd({ hosts: ['http://ann:secret@127.0.0.1:1'] })],
-])('what %s refuses has no password in its error', (_, make) => {
+])('%s rejects an invalid address without showing its password', (_, make) => {
   const error = (() => {
     try {
       return make()

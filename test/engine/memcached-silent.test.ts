@@ -1,4 +1,4 @@
-// A memcached server that takes connections and says nothing, as one that is stopped.
+// A frozen memcached server, which accepts connections but never responds.
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
@@ -7,11 +7,11 @@ import { expect, test } from 'vitest'
 
 const socketsOpen = () => process.getActiveResourcesInfo().filter(name => name === 'TCPSocketWrap').length
 
-// Whoever asked made one more, which stayed as long as the server was silent; so the process did not end either.
-test('keeps no connection open', async () => {
+// Leaked connections would keep the process alive.
+test('requests that time out leave no open connection', async () => {
   const before = socketsOpen()
   const taken = new Set<Socket>()
-  // A stopped server does not answer the end of a connection with its own.
+  // A frozen server does not close its end of a connection.
   const server = createServer({ allowHalfOpen: true }, socket => {
     taken.add(socket)
     socket.on('error', () => {})
@@ -19,7 +19,7 @@ test('keeps no connection open', async () => {
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   const engine = memcached({ servers: [`127.0.0.1:${(server.address() as AddressInfo).port}`] })
-  // It is left alone for a while each time.
+  // The engine skips the server for a while after each failure.
   const ask = async () => {
     expect(await engine.get('x', { deadlineMs: 50 })).toBeUndefined()
     return taken.size

@@ -1,4 +1,4 @@
-// The engine in memory keeps the laws of engines; variants of it, each with one known fault, are caught.
+// The in-memory engine satisfies the engine laws.
 
 import { memoryEngine } from 'meldkit/engine/memory'
 import { engineLaws } from 'meldkit/laws'
@@ -22,7 +22,7 @@ test.each([
   ['request', 4, '0'],
   ['answer', 6, '1'],
 ])(
-  'a cut loses the %s that is under way',
+  'a cut loses the %s in flight',
   inVirtualTime(async ({ pass, wait }, _, ms, revision) => {
     const server = memoryEngine({ delayMs: 10 })
     const [engine, deadline] = [server.strong(), { deadlineMs: 100 }]

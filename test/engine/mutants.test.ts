@@ -1,4 +1,4 @@
-// Engines with one known fault each, most of them made by somebody before: the law that is there for it catches each.
+// Engines with one typical bug each. The matching law must catch it.
 
 import { failed, ok } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
@@ -32,7 +32,7 @@ function lagging(engine: StrongEngine): StrongEngine {
   }
 }
 
-/** Its revisions stand for the value, so that an old one is taken for a new one. */
+/** Derives revisions from values, which causes the ABA problem. */
 function valueRevisions(engine: StrongEngine): StrongEngine {
   const textOf = ({ value }: EngineEntry) => (value === undefined ? 'none' : Buffer.from(value).toString('hex'))
   return {
@@ -170,7 +170,7 @@ const mutants: readonly Mutant[] = [
     strong: engine => ({ ...engine, read: keys => engine.read(keys, long) }),
   },
   {
-    name: 'a client that tries again by itself what was perhaps done',
+    name: 'a client that retries a write with an unknown outcome',
     caughtBy: 'strong: linearizable under faults',
     strong: engine => ({
       ...engine,
@@ -185,12 +185,12 @@ const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'a client that answers after its end',
+    name: 'a client that answers after close',
     caughtBy: 'strong: closed is closed',
     strong: engine => ({ ...engine, close: async () => {} }),
   },
   {
-    name: 'a follower that begins with what comes next',
+    name: 'a follower that skips the existing messages',
     caughtBy: 'relay: one order',
     relay: (engine, server) => ({
       ...engine,
@@ -210,7 +210,7 @@ const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'a stream whose beginning is gone without a word',
+    name: 'a stream that drops its start without reporting a gap',
     caughtBy: 'relay: snapshots',
     relay: (engine, server) => ({
       ...engine,
@@ -235,7 +235,7 @@ const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'a message that is told to have failed, and comes',
+    name: 'a message that is reported as failed, but delivered',
     caughtBy: 'relay: deadlines hold',
     relay: engine => ({
       ...engine,
@@ -243,7 +243,7 @@ const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'a follower that takes up with what comes after the cut',
+    name: 'a follower that skips the messages sent during a cut',
     caughtBy: 'relay: goes on after a cut',
     relay: engine => ({
       ...engine,
@@ -264,7 +264,7 @@ const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'a message that is lost though it was answered',
+    name: 'a message that is lost after it was acknowledged',
     caughtBy: 'relay: stores converge',
     relay: engine => {
       let count = 0
@@ -276,12 +276,12 @@ const mutants: readonly Mutant[] = [
     },
   },
   {
-    name: 'values that stay for ever',
+    name: 'values that never expire',
     caughtBy: 'cache: what is not said again goes',
     cache: engine => ({ ...engine, update: (key, change, _, deadline) => engine.update(key, change, 1e9, deadline) }),
   },
   {
-    name: 'updates that do not look at what is there',
+    name: 'updates that ignore the stored value',
     caughtBy: 'cache: updates at once are merged',
     cache: engine => ({
       ...engine,
@@ -300,7 +300,7 @@ const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'a listener that hears of other keys',
+    name: 'a listener that receives other keys',
     caughtBy: 'cache: who listens is told',
     cache: engine => ({
       ...engine,

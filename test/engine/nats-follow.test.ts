@@ -19,9 +19,9 @@ function follow(messages: number[]) {
   const client = { manager: { streams: { info, getMessage }, direct: { getMessage } } }
   const link = {
     ...{ name: 'x', replicas: 1, bytesMax: 1000 },
-    read: async (ask: (client: NatsClient, ms: number) => Promise<unknown>) => ({
+    read: async (request: (client: NatsClient, ms: number) => Promise<unknown>) => ({
       kind: 'ok',
-      value: await ask(client as unknown as NatsClient, 1000),
+      value: await request(client as unknown as NatsClient, 1000),
     }),
     listen(_: string, notify: () => void) {
       server.notify = notify
@@ -32,19 +32,19 @@ function follow(messages: number[]) {
     isClosed: () => false,
   } as unknown as NatsLink
   const events: string[] = []
-  const place = streamAddress(link, 's')
+  const address = streamAddress(link, 's')
   onTestFinished(
-    followStream(link, place, undefined, {
+    followStream(link, address, undefined, {
       message: bytes => void events.push(`${bytes}`),
       gap: () => void events.push('gap'),
       connected: () => void events.push('connected'),
     }),
   )
-  return { server, events, place }
+  return { server, events, place: address }
 }
 
 test('a follower reports a gap before any message that replaced a lost one', async () => {
-  const { server, events, place } = follow([1, 2, 3])
+  const { server, events, place: address } = follow([1, 2, 3])
   await expect.poll(() => events).toEqual(['connected', '1', '2', '3'])
   // A reconnect without a loss is no gap.
   server.breaks++
@@ -53,12 +53,12 @@ test('a follower reports a gap before any message that replaced a lost one', asy
   await expect.poll(() => events).toEqual(['connected', '1', '2', '3', '4'])
   server.messages = [1, 12, 13, 14, 15]
   server.breaks++
-  await place.lazy.ensure({ deadlineMs: 1000 })
+  await address.lazy.ensure({ deadlineMs: 1000 })
   server.notify()
   await expect.poll(() => events[5]).toBe('gap')
-  // The whole stream may be gone, so the next follower looks it up again.
+  // The whole stream may be lost, so the next follower looks it up again.
   server.infoRequests = 0
-  await place.lazy.ensure({ deadlineMs: 1000 })
+  await address.lazy.ensure({ deadlineMs: 1000 })
   expect(server.infoRequests).toBe(1)
 })
 

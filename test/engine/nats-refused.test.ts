@@ -1,11 +1,11 @@
-// A NATS server that is only played: for a while it takes nobody in, as while its users are changed.
+// A fake NATS server that rejects all logins for a while, as while its users are changed.
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { natsStrong } from 'meldkit/engine/nats'
 import { expect, test } from 'vitest'
 
-test('who is refused by NATS several times comes back when it is let in again', async () => {
+test('the client keeps reconnecting after repeated authorization errors', async () => {
   const sockets = new Set<Socket>()
   let [isOpen, greeted, refused] = [true, 0, 0]
   const server = createServer(socket => {

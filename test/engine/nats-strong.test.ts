@@ -1,5 +1,4 @@
-// Strong data in a stream of NATS that has lost its end, as when all its servers lost their power: a stream that is
-// only played.
+// Strong data in a fake NATS stream that loses its tail, as after a power failure of all servers.
 
 import { expect, test } from 'vitest'
 import type { NatsClient, NatsLink } from '../../src/adapters/engine/nats-link'
@@ -12,7 +11,7 @@ interface Stored {
   readonly header: { readonly get: (name: string) => string }
 }
 
-test('a client that remembers a lost value sees what all others see, once the servers are back', async () => {
+test('after a reconnect, a client drops a cached value that the servers lost', async () => {
   let messages: readonly Stored[] = []
   const streams = {
     info: async () => ({ created: '2026-01-01', config: {} }),

@@ -1,5 +1,4 @@
-// One copy of a value by the order of a stream: clients of a JetStream that is only played, in which answers take their
-// time, come from servers that are behind, or are lost. Variants with one known fault each are caught.
+// The NATS register on a fake JetStream whose responses are slow, stale or lost. Variants with one bug each must fail.
 
 import { casRegisterModel, checkLinearizable, historyRecorder, type Verdict, verdictText } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
@@ -14,7 +13,7 @@ import {
 } from '../../src/adapters/engine/nats-strong'
 import { randomFrom, randomInt } from '../../src/core/base/random'
 
-const place: ValueSubjects = { stream: 's', value: 'x.value', mark: 'x.mark', both: 'x.*' }
+const subjects: ValueSubjects = { stream: 's', value: 'x.value', mark: 'x.mark', both: 'x.*' }
 
 interface Stored {
   readonly seq: number
@@ -23,7 +22,7 @@ interface Stored {
   readonly header: { readonly get: (name: string) => string }
 }
 
-/** What a server has: the messages that are left, and the number of the last one. */
+/** The messages that a server still has. */
 type State = readonly Stored[]
 
 /** Draws whole numbers below a bound. */
@@ -36,8 +35,8 @@ function drawn(seed: number): (bound: number) => number {
   }
 }
 
-/** A stream whose past states are all still there, as at servers that are behind. */
-function playedStream(below: (bound: number) => number): NatsClient {
+/** A stream that keeps all its past states, to simulate lagging servers. */
+function fakeStream(below: (bound: number) => number): NatsClient {
   const states: State[] = [[]]
   let last = 0
   const now = () => states.at(-1) as State
@@ -61,7 +60,7 @@ function playedStream(below: (bound: number) => number): NatsClient {
   }
   async function getMessage(_: string, { seq, next_by_subj: of }: { seq: number; next_by_subj: string }) {
     await wait()
-    const found = server().find(stored => stored.seq >= seq && (of === place.both || stored.subject === of))
+    const found = server().find(stored => stored.seq >= seq && (of === subjects.both || stored.subject === of))
     await wait()
     return found ?? null
   }
@@ -72,7 +71,7 @@ function playedStream(below: (bound: number) => number): NatsClient {
   return { jetstream: { publish }, manager: { streams: { getMessage, purge } } } as unknown as NatsClient
 }
 
-/** What is done in another way in a variant. */
+/** The steps that a faulty variant replaces. */
 interface Variant {
   readonly read?: (client: NatsClient, known: Written | undefined) => Promise<Written | undefined>
   readonly counts?: (client: NatsClient, written: Written) => Promise<boolean | undefined>
@@ -81,19 +80,19 @@ interface Variant {
 
 async function race(seed: number, variant: Variant): Promise<Verdict> {
   const below = drawn(seed)
-  const client = playedStream(below)
+  const client = fakeStream(below)
   const recorder = historyRecorder()
   const {
-    read = (by, known) => readValue(by, place, known),
-    counts = (by, written) => hasWon(by, place, written),
-    tidy = (by, known) => purgeOldWrites(by, place, known),
+    read = (by, known) => readValue(by, subjects, known),
+    counts = (by, written) => hasWon(by, subjects, written),
+    tidy = (by, known) => purgeOldWrites(by, subjects, known),
   } = variant
   const text = (written: Written | undefined) => (written?.value === undefined ? null : written.value[0]!)
-  /** Asks again while a server is behind. */
-  async function insist<T>(ask: () => Promise<T>): Promise<T> {
+  /** Retries while a server lags. */
+  async function retry<T>(request: () => Promise<T>): Promise<T> {
     for (;;) {
       try {
-        return await ask()
+        return await request()
       } catch (error) {
         if (!String(error).includes('behind')) throw error
       }
@@ -104,20 +103,20 @@ async function race(seed: number, variant: Variant): Promise<Verdict> {
     let known: Written | undefined
     for (let round = 0; round < 8; round++) {
       const reading = recorder.invoke(who, { name: 'read' })
-      // Now and then somebody new, who has to read all that is there.
-      const found = await insist(() => read(client, below(3) === 0 ? undefined : known))
+      // Sometimes act as a new client, which has to read the whole history.
+      const found = await retry(() => read(client, below(3) === 0 ? undefined : known))
       recorder.ok(reading, { output: text(found) })
       known = found
       const next = ++values
       const writing = recorder.invoke(who, { name: 'cas', input: [text(found), next] })
       const write = { replaces: found?.seq ?? 0, value: Uint8Array.of(next) }
-      const written = { ...write, seq: await appendValue(client, place, write, 1000) }
-      const isDone = await insist(() => counts(client, written))
+      const written = { ...write, seq: await appendValue(client, subjects, write, 1000) }
+      const isDone = await retry(() => counts(client, written))
       if (isDone === undefined) recorder.unknown(writing)
       else recorder.ok(writing, { output: isDone })
       if (isDone !== true) continue
       known = written
-      if (below(2) === 0) void insist(() => tidy(client, written, written))
+      if (below(2) === 0) void retry(() => tidy(client, written, written))
     }
   })
   await Promise.all(clients)
@@ -133,31 +132,30 @@ async function caughtBy(variant: Variant): Promise<number | undefined> {
 }
 
 describe('a value in a stream', () => {
-  test('is one copy, whatever servers answer', async () => {
+  test('is linearizable, whichever servers respond', async () => {
     for (const seed of seeds) {
       const verdict = await race(seed, {})
       expect(verdict.kind, `seed ${seed}: ${verdictText(verdict)}`).toBe('ok')
     }
   })
 
-  test('is not when a read leaves no mark', async () => {
+  test('is not linearizable if a read leaves no mark', async () => {
     const read = async (client: NatsClient, known: Written | undefined) => {
       const { jetstream } = client
       const silent = { ...client, jetstream: { ...jetstream, publish: async () => ({ seq: known?.seq ?? 0 }) } }
-      return readValue(silent as unknown as NatsClient, place, known).catch(() => known)
+      return readValue(silent as unknown as NatsClient, subjects, known).catch(() => known)
     }
     expect(await caughtBy({ read })).toBeDefined()
   })
 
-  test('is not when each write that is stored counts', async () => {
+  test('is not linearizable if every stored write wins', async () => {
     expect(await caughtBy({ counts: async () => true })).toBeDefined()
   })
 
-  // A reader that was between the old value and a mark was told the old one: nothing was left of the one that had
-  // replaced it.
-  test('is not when a writer removes all before its own write at once', async () => {
+  // A reader between the old value and its mark then misses the purged replacement, and returns the old value.
+  test('is not linearizable if a writer immediately purges all earlier writes', async () => {
     const tidy = async ({ manager }: NatsClient, _: Written, own: Written) => {
-      await manager.streams.purge(place.stream, { filter: place.value, seq: own.seq })
+      await manager.streams.purge(subjects.stream, { filter: subjects.value, seq: own.seq })
     }
     expect(await caughtBy({ tidy })).toBeDefined()
   })

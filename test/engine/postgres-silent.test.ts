@@ -1,12 +1,9 @@
-// A connection to PostgreSQL that dies in silence, in whatever it is asked first: the pool gets it back.
+// A PostgreSQL connection that hangs on its first statement is released to the pool.
 
 import { type PostgresClient, type PostgresPool, postgresRelay, postgresStrong } from 'meldkit/engine/postgres'
 import { expect, test } from 'vitest'
 
-/**
- * A pool of one connection, which answers nothing; `given` are the connections that it got back, and whether as broken
- * ones.
- */
+/** A pool of one connection that never responds. `given` records each release, and if it was marked as broken. */
 function silentPool() {
   const given: (boolean | undefined)[] = []
   const client: PostgresClient = {
@@ -18,7 +15,7 @@ function silentPool() {
   return { pool, given }
 }
 
-test.each([undefined, 'local'] as const)('when synchronousCommit is %s', async synchronousCommit => {
+test.each([undefined, 'local'] as const)('a hung connection is released (commit: %s)', async synchronousCommit => {
   const { pool, given } = silentPool()
   const options = synchronousCommit && { synchronousCommit }
   const [strong, relay] = [postgresStrong(pool, options), postgresRelay(pool, options)]

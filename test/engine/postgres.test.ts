@@ -1,4 +1,4 @@
-// PostgreSQL within the process keeps the laws of engines. `npm run test:servers` tries a real server, with faults.
+// The engines on PGlite. test/servers has the tests on a real server, with faults.
 
 import { PGlite } from '@electric-sql/pglite'
 import { eventual, pnCounter, register, strong } from 'meldkit'
@@ -22,7 +22,7 @@ describe('PGlite keeps the laws of engines', () => {
   for (const { name, run } of engineLaws(subject)) test(name, run, 300_000)
 })
 
-test('a store keeps its strong data in PostgreSQL, and finds them again', async () => {
+test('strong data in PostgreSQL survives reopening the store', async () => {
   const schema = { stock: strong(register(10)), likes: eventual(pnCounter()) }
   const openOne = (replica: string) =>
     open(schema, { replica, engine: { strong: postgresStrong(database), relay: postgresRelay(database) } })
@@ -66,31 +66,30 @@ test('updates of many engines on one key share transactions, and each has its ow
   await Promise.all(engines.map(engine => engine.close()))
 })
 
-// As after a failover to a standby that had not everything: others were faster than who follows, and nobody was told of
-// a gap.
-test('who follows a stream is told that others have taken the places of messages that were lost', async () => {
+// As after a failover to a lagging standby, when writers reuse positions before the follower's next poll.
+test('a follower reports a gap when new messages reuse the positions of lost ones', async () => {
   const relay = postgresRelay(database, { lookMs: 100 })
   const deadline = { deadlineMs: 30_000 }
-  const told: string[] = []
+  const events: string[] = []
   const listener = {
-    message: (bytes: Uint8Array) => void told.push(`${bytes}`),
-    gap: () => void told.push('gap'),
+    message: (bytes: Uint8Array) => void events.push(`${bytes}`),
+    gap: () => void events.push('gap'),
     connected() {},
   }
   await relay.follow('again', undefined, listener)
   for (const byte of [1, 2, 3]) await relay.publish('again', Uint8Array.of(byte), deadline)
-  await expect.poll(() => told).toEqual(['1', '2', '3'])
+  await expect.poll(() => events).toEqual(['1', '2', '3'])
   await database.transaction(async inside => {
     await inside.query("DELETE FROM meldkit_message WHERE stream = 'again' AND position > 1")
     for (const position of [2, 3, 4])
       await inside.query("INSERT INTO meldkit_message VALUES ('again', $1, '\\x0a')", [position])
     await inside.query("UPDATE meldkit_stream SET last = 4 WHERE name = 'again'")
   })
-  await expect.poll(() => told[3]).toBe('gap')
+  await expect.poll(() => events[3]).toBe('gap')
   await relay.close()
 })
 
-test('a database that is closed is a failure, and no error in the way', async () => {
+test('calls on a closed database fail without throwing', async () => {
   const engine = postgresStrong({
     query: () => Promise.reject(new Error('PGlite is closed')),
     transaction: () => Promise.reject(new Error('PGlite is closed')),
@@ -100,7 +99,7 @@ test('a database that is closed is a failure, and no error in the way', async ()
   await engine.close()
 })
 
-test('its label begins with its system, by which telemetry tells engines apart', () => {
+test('the label starts with "postgres", which telemetry relies on', () => {
   const labels = [undefined, 'main', 'postgres db-1'].map(label => {
     return postgresStrong(database, label === undefined ? {} : { label }).label
   })

@@ -1,15 +1,14 @@
-// A Redis server that is only played: a connection dies in silence, as behind a router that has forgotten it, and
-// another would do.
+// A fake Redis server on which one connection hangs, as after a NAT timeout, while a new one would work.
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { test } from 'vitest'
 import { redisLink } from '../../src/adapters/engine/redis-link'
 
-// The client asks for the state of the server itself before it takes a connection for one.
+// The client sends commands of its own before it uses a connection.
 test.concurrent.for([
   ['get', 'says nothing any more'],
-  ['info', 'has never said anything'],
+  ['info', 'has never responded'],
 ])(
   'a connection to Redis without an answer to %s, which %s, is replaced by another',
   async ([silentAt], { expect }) => {

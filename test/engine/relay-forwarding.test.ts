@@ -10,7 +10,7 @@ import { ownTime } from '../store/support'
 
 const schema = { likes: eventual(pnCounter()) }
 
-/** Stores on one hub with a clock of their own, and who has written to the stream so far. */
+/** Stores on one hub with a manual clock, and a log of the writers to the stream. */
 async function world() {
   const [engine, hub, time] = [memoryEngine(), inProcessHub({ reconnectMs: 2 }), ownTime()]
   const written: string[] = []
@@ -43,7 +43,7 @@ function cuttable(engine: MemoryEngine): { readonly relay: RelayEngine; readonly
   }
 }
 
-// It waited one to two seconds, as if the client wrote to the stream, too.
+// Clients never write to the stream, so the server has no reason to wait.
 test('a server writes a change of its client to the stream at once', async () => {
   const { engine, written, openOne, pass } = await world()
   const [server, client] = [await openOne('server', engine.relay()), await openOne('client')]
@@ -55,7 +55,7 @@ test('a server writes a change of its client to the stream at once', async () =>
   await Promise.all([server.close(), client.close()])
 })
 
-test('a change of a server that writes itself is written once, and by another one if that server cannot', async () => {
+test("a server's change is written once, and by another server if the first cannot write", async () => {
   const { engine, written, openOne, pass } = await world()
   const way = cuttable(engine)
   const [a, b] = [await openOne('a', engine.relay()), await openOne('b', way.relay)]
@@ -70,7 +70,7 @@ test('a change of a server that writes itself is written once, and by another on
   expect([a.likes.value, written]).toEqual([2, ['b']])
   await pass(2000)
   expect(written).toEqual(['b', 'a'])
-  // Now it is known that nobody else does.
+  // The other server now knows that the first does not write.
   b.likes.change(likes => likes.increment())
   await pass(100)
   expect(written).toEqual(['b', 'a', 'a'])

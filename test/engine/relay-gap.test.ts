@@ -1,5 +1,4 @@
-// A message of a store is under way while it is told of a gap: its answer comes when nobody knows any more what the
-// stream holds.
+// A gap is reported while a store's publish is in flight, so its response arrives when the stream's content is unknown.
 
 import { eventual, pnCounter } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
@@ -8,7 +7,7 @@ import { expect, test } from 'vitest'
 
 const schema = { likes: eventual(pnCounter()) }
 
-/** A client whose answers to `publish` can be kept back, and that can tell of a gap. */
+/** A client that can delay its responses to `publish`, and report a gap. */
 function lateClient(engine: MemoryEngine, messageBytesMax = 65_536) {
   const inner = { ...engine.relay(), messageBytesMax }
   let late: Promise<void> | undefined
@@ -46,8 +45,8 @@ function lateClient(engine: MemoryEngine, messageBytesMax = 65_536) {
   }
 }
 
-// It waited for this message to come back, which was in the snapshot, and sent nothing any more.
-test('a store goes on when the snapshot has its message that is under way', async () => {
+// The message is never delivered on its own, so the store must not wait for it.
+test('a store keeps sending when the snapshot contains its message in flight', async () => {
   const engine = memoryEngine()
   const client = lateClient(engine)
   const a = await open(schema, { replica: 'a', engine: { relay: client.relay } })

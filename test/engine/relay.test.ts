@@ -1,4 +1,4 @@
-// Eventual and causal data over the stream of an engine: they arrive, late or not, whole and in causal order.
+// Eventual and causal data over a relay engine: changes arrive complete and in causal order.
 
 import { addWinsSet, bounded, causal, eventual, lwwRegister, pnCounter, register, strong, text } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
@@ -14,7 +14,7 @@ const openOne = (engine: MemoryEngine, replica: string, options: Partial<StoreOp
 
 type Store = Awaited<ReturnType<typeof openOne>>
 
-/** Waits until all show the same, byte for byte, with so many likes. */
+/** Waits until all stores have equal bytes and this number of likes. */
 async function settled(stores: readonly Store[], likes: number): Promise<void> {
   await expect
     .poll(
@@ -29,7 +29,7 @@ async function settled(stores: readonly Store[], likes: number): Promise<void> {
 
 const closeAll = (stores: readonly Store[]) => Promise.all(stores.map(store => store.close()))
 
-test('stores without peers come to equal bytes over a stream, late joiners too', async () => {
+test('stores without peers converge over a stream, including late joiners', async () => {
   const engine = memoryEngine()
   const stores = await Promise.all(['a', 'b', 'c'].map(name => openOne(engine, name)))
   for (const [at, store] of stores.entries()) {
@@ -44,7 +44,7 @@ test('stores without peers come to equal bytes over a stream, late joiners too',
   await closeAll([...stores, late])
 })
 
-test('a receipt says when the engine has a change, and the status that it is synced', async () => {
+test('the receipt and the status report when the engine has a change', async () => {
   const engine = memoryEngine({ delayMs: 20 })
   const store = await openOne(engine, 'a')
   const receipt = store.likes.change(likes => likes.increment())
@@ -68,7 +68,7 @@ test('a receipt says when the engine has a change, and the status that it is syn
   await alone.close()
 })
 
-test('changes of some moments are one message', async () => {
+test('changes in quick succession share one message', async () => {
   const engine = memoryEngine()
   const client = engine.relay()
   const store = await openOne(engine, 'a', { stream: { gatherMs: 30 } })
@@ -85,7 +85,7 @@ test('changes of some moments are one message', async () => {
   await closeAll([store])
 })
 
-test('one of the stores makes snapshots, and who was away long begins with one', async () => {
+test('one store writes snapshots, and a store that was offline for long starts from one', async () => {
   const engine = memoryEngine()
   const options = { stream: { gatherMs: 0, snapshotMessages: 8 } }
   const stores = await Promise.all(['a', 'b'].map(name => openOne(engine, name, options)))
@@ -93,7 +93,7 @@ test('one of the stores makes snapshots, and who was away long begins with one',
     for (const store of stores) {
       store.tags.change(tags => tags.add(`${n}`))
       await store.likes.change(likes => likes.increment()).reached('engine')
-      // Snapshots are made by who reads, and writing takes no time here.
+      // Give the followers time to read, since they write the snapshots.
       await new Promise(resolve => setTimeout(resolve, 2))
     }
   }
@@ -126,7 +126,7 @@ test('changes made while the engine was away arrive when it is back', async () =
   await closeAll(stores)
 })
 
-test('what one message cannot hold comes in several', async () => {
+test('a change above the message limit is split', async () => {
   const engine = memoryEngine()
   const small = () => ({ ...engine.relay(), messageBytesMax: 2000 })
   const stores = await Promise.all(
@@ -142,7 +142,7 @@ test('what one message cannot hold comes in several', async () => {
   await closeAll([...stores, late])
 })
 
-test('a store that is closed at once has sent what it had', async () => {
+test('closing a store sends its pending changes', async () => {
   const engine = memoryEngine({ delayMs: 10 })
   const a = await openOne(engine, 'a')
   await a.synced()
@@ -153,8 +153,8 @@ test('a store that is closed at once has sent what it had', async () => {
   await b.close()
 })
 
-describe('what must not be taken in', () => {
-  test('a change that canApply forbids is refused, and others go on', async () => {
+describe('rejected messages', () => {
+  test('a change that canApply forbids is refused, and other changes still apply', async () => {
     const engine = memoryEngine()
     const refused: string[] = []
     const canApply: StoreOptions['canApply'] = ({ writers }) => !writers.includes('eve')
@@ -169,7 +169,7 @@ describe('what must not be taken in', () => {
     await closeAll([a as Store, b as Store])
   })
 
-  test('what is no message of this data is told, and skipped', async () => {
+  test('an invalid message is reported and skipped', async () => {
     const engine = memoryEngine()
     const refused: string[] = []
     const client = engine.relay()
@@ -199,7 +199,7 @@ test('strong data and a stream can be in engines of different kinds', async () =
   await Promise.all([a.close(), b.close()])
 })
 
-test('what an engine has lost of a stream is sent again', async () => {
+test('stores resend the messages that an engine has lost', async () => {
   const engine = memoryEngine()
   const stores = await Promise.all(['a', 'b'].map(name => openOne(engine, name)))
   for (const store of stores) await store.likes.change(likes => likes.increment()).reached('engine')
@@ -211,7 +211,7 @@ test('what an engine has lost of a stream is sent again', async () => {
   await closeAll([...stores, late])
 })
 
-test('how old bounded data are is proven by what comes back over the stream', async () => {
+test('messages read back from the stream prove that bounded data is fresh', async () => {
   const engine = memoryEngine()
   const bounds = { price: bounded(lwwRegister(1), { staleness: 400 }) }
   const openBounded = (replica: string) => open(bounds, { replica, engine: { relay: engine.relay() } })

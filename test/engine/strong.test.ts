@@ -32,7 +32,7 @@ test('two stores share strong data in an engine, without peers and members', asy
   await Promise.all([a.close(), b.close()])
 })
 
-test('data of one group change together, and those of several where the engine has transactions', async () => {
+test('fields of one group change atomically, and so do several groups if the engine has transactions', async () => {
   const engine = memoryEngine()
   const [a, b] = await Promise.all([openOne(engine, 'a'), openOne(engine, 'b')])
   const move =
@@ -55,7 +55,7 @@ test('data of one group change together, and those of several where the engine h
   await Promise.all([a.close(), b.close()])
 })
 
-test('an update that is resumed after 128 other writers stays unknown, with advice that a store can follow', async () => {
+test('an update that is resumed after 128 other writers stays unknown, with usable advice', async () => {
   const engine = memoryEngine()
   const store = await openOne(engine, 'a')
   await store.stock.update(n => n + 1)
@@ -76,7 +76,7 @@ test('an update that is resumed after 128 other writers stays unknown, with advi
   await store.close()
 })
 
-test('an engine that keeps one key at a time refuses several groups, and says who could', async () => {
+test('a single-key engine refuses a transaction over several groups, and names engines that support it', async () => {
   const engine = memoryEngine()
   const store = await open(schema, { replica: 'a', engine: { strong: { ...engine.strong(), isTransactional: false } } })
   await expect(store.update(['stock', 'to'], () => ({}))).rejects.toThrow('an engine with transactions, such as etcd')
@@ -91,7 +91,7 @@ test('an engine for other data is refused when the store is opened', async () =>
 })
 
 describe('when the engine does not answer', () => {
-  test('an update that was sent is unknown, and resumed it is done once', async () => {
+  test('a sent update is unknown, and resuming applies it once', async () => {
     const engine = memoryEngine()
     const store = await openOne(engine, 'a')
     await store.stock.update(n => n - 1)
@@ -100,7 +100,7 @@ describe('when the engine does not answer', () => {
     expect(lost.kind).toBe('unknown')
     if (lost.kind !== 'unknown') return
     engine.heal()
-    // Others go on meanwhile, and so does this store.
+    // Other stores keep writing meanwhile, and so does this one.
     const other = await openOne(engine, 'b')
     await other.stock.update(n => n - 1)
     await store.stock.update(n => n - 1)
@@ -111,7 +111,7 @@ describe('when the engine does not answer', () => {
     await Promise.all([store.close(), other.close()])
   })
 
-  test('what was never sent has failed, and says why', async () => {
+  test('an unsent update fails with a reason', async () => {
     const engine = memoryEngine()
     const store = await openOne(engine, 'a')
     engine.cut()
@@ -123,7 +123,7 @@ describe('when the engine does not answer', () => {
     await store.close()
   })
 
-  test('a signal ends the wait, and those who wait behind go on', async () => {
+  test('an abort signal ends the wait, and queued updates continue', async () => {
     const engine = memoryEngine()
     const store = await openOne(engine, 'a')
     engine.stall()
@@ -150,7 +150,7 @@ test('a function that throws changes nothing, and its error is the caller’s', 
   await store.close()
 })
 
-test('what is under the name and is no register is reported, not replaced', async () => {
+test('a foreign value under the key is reported, not overwritten', async () => {
   const engine = memoryEngine()
   const client = engine.strong()
   await client.compareAndSet([{ key: 'meldkit/strong/stock', revision: '0', value: new Uint8Array(9) }], {

@@ -1,4 +1,4 @@
-// Weak data of stores in a cache: they are seen by others for as long as they are said, and never in the way.
+// Weak data in a cache engine: it is visible while its store renews it, and never blocks a store.
 
 import { eventual, pnCounter, presence, register, weak } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
@@ -37,7 +37,7 @@ test.concurrent('stores without peers see each other’s presence, and that one 
   await Promise.all([b.close(), late.close()])
 })
 
-test.concurrent('where the engine does not tell, it is asked now and then', async ({ expect }) => {
+test.concurrent('a cache without notifications is polled', async ({ expect }) => {
   const engine = memoryEngine()
   const silent = () => {
     const { listen: _, ...cache } = engine.cache()
@@ -49,7 +49,7 @@ test.concurrent('where the engine does not tell, it is asked now and then', asyn
   await Promise.all([a?.close(), b?.close()])
 })
 
-test.concurrent('who stays is shown for longer than one says anything lasts, and who was cut off is not', async ({
+test.concurrent('the presence of a connected store is renewed, and that of a disconnected one expires', async ({
   expect,
 }) => {
   const engine = memoryEngine()
@@ -60,7 +60,7 @@ test.concurrent('who stays is shown for longer than one says anything lasts, and
   await expect.poll(() => b.where.value.size).toBe(2)
   await new Promise(resolve => setTimeout(resolve, 1500))
   await expect.poll(() => shown(b)).toEqual({ a: 1, b: 2 })
-  // From now on nobody hears of a, though its slot is still in the cache and b writes there.
+  // From now on, a sends nothing, although its entry is still in the cache and b keeps writing there.
   const dead = await openOne(lonely, 'dead')
   await dead.close()
   engine.cut()
@@ -70,7 +70,7 @@ test.concurrent('who stays is shown for longer than one says anything lasts, and
   await Promise.all([a.close(), b.close()])
 })
 
-test.concurrent('what a crashed store has said goes, though others go on writing', async ({ expect }) => {
+test.concurrent('the presence of a crashed store expires, although other stores keep writing', async ({ expect }) => {
   const engine = memoryEngine()
   const crashing = engine.cache()
   const a = await openOne(engine, 'a', { engine: { cache: crashing } })
@@ -80,7 +80,7 @@ test.concurrent('what a crashed store has said goes, though others go on writing
   await expect.poll(() => b.where.value.size).toBe(2)
   await crashing.close()
   await expect.poll(() => shown(b)).toEqual({ b: 2 })
-  // It does not come back from what is kept.
+  // A new store does not revive it from the cache.
   const late = await openOne(engine, 'late')
   await new Promise(resolve => setTimeout(resolve, 1300))
   expect([b, late].map(store => store.where.value.has('a'))).toEqual([false, false])
@@ -88,7 +88,7 @@ test.concurrent('what a crashed store has said goes, though others go on writing
   await Promise.all([a.close(), b.close(), late.close()])
 })
 
-test.concurrent('what canApply forbids is not shown', async ({ expect }) => {
+test.concurrent('a value that canApply forbids is not shown', async ({ expect }) => {
   const engine = memoryEngine()
   const canApply: StoreOptions['canApply'] = ({ writers }) => !writers.includes('eve')
   const [a, b, eve] = await Promise.all([
@@ -102,9 +102,9 @@ test.concurrent('what canApply forbids is not shown', async ({ expect }) => {
   await Promise.all([a.close(), b.close(), eve.close()])
 })
 
-test.concurrent('a store that is being closed, and still has something to send, hears no more', async () => {
+test.concurrent('a closing store with unsent data stops receiving', async () => {
   const [engine, slow] = [memoryEngine(), memoryEngine()]
-  // A cache that is asked now and then: what went wrong in it was nobody's to catch, and ended the process.
+  // With a polled cache, an error here would be an unhandled rejection.
   const { listen: _, ...cache } = engine.cache()
   const type = { ...schema, count: eventual(pnCounter()) }
   const a = await open(type, { replica: 'a', engine: { cache, relay: slow.relay() } })

@@ -45,7 +45,8 @@ const apps = {
   Vue: {
     browser: `import { createApp } from 'vue'; import Shop from './Shop.vue'
       export function start(target) { const app = createApp(Shop); app.mount(target); return () => app.unmount() }`,
-    server: `import { createSSRApp } from 'vue'; import { renderToString } from 'vue/server-renderer'; import Shop from './Shop.vue'
+    server: `import { createSSRApp } from 'vue'; import { renderToString } from 'vue/server-renderer'
+      import Shop from './Shop.vue'
       export const html = () => renderToString(createSSRApp(Shop))`,
   },
   Svelte: {

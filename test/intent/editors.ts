@@ -87,7 +87,7 @@ export function tiptapOn(handle: TextHandle, starter = StarterKit): Editor {
   })
 }
 
-/** What ProseMirror and Tiptap do with transactions alone. */
+/** The commands that ProseMirror and Tiptap share, built from transactions. */
 function onView(view: EditorView) {
   const range = (word: string) => [startOf(view, word), startOf(view, word) + word.length] as const
   const mark = (id: string) => view.state.schema.mark('mark', { ids: [id] })

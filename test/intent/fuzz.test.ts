@@ -16,9 +16,10 @@ const cells = (from: number) =>
     .slice(from, from + 3)
     .map(letter => `<td>${word(letter)}</td>`)
     .join('')}</tr>`
-const html = `<p>aaa</p><p>bbb</p><ul><li>ccc</li><li>ddd</li></ul><p>eee</p><table>${cells(5)}${cells(8)}</table><p>lll</p>`
+const html =
+  '<p>aaa</p><p>bbb</p><ul><li>ccc</li><li>ddd</li></ul><p>eee</p>' + `<table>${cells(5)}${cells(8)}</table><p>lll</p>`
 
-test.each(seeds)('typing stays with the letters of its own line, seed %i', async seed => {
+test.each(seeds)('typing stays with the characters of its own line, seed %i', async seed => {
   const dice = seededDice(seed)
   const { ann, bob, view, exchange } = await users(html, seed % 3 ? 'tiptap' : 'lexical', seed % 2 ? 'ab' : 'ba')
   for (const letter of letters) bob.type(word(letter), dice.below(4), letter.toUpperCase())
@@ -40,7 +41,7 @@ test.each(seeds)('typing stays with the letters of its own line, seed %i', async
   expect([ann.lines(), bob.lines()]).toEqual([lines.filter(Boolean), lines.filter(Boolean)])
 })
 
-test.each(seeds)('an undo leaves the typing of others in its own lines, seed %i', async seed => {
+test.each(seeds)('an undo leaves remote typing in its own lines, seed %i', async seed => {
   const dice = seededDice(seed)
   const { ann, view, fill, exchange } = await users(html, seed % 3 ? 'tiptap' : 'lexical', seed % 2 ? 'ab' : 'ba')
   for (let step = 0; step < 4; step++) {

@@ -103,17 +103,25 @@ const split: Step = ({ ann }) => ann.enter('milk', 2)
 const filled: Step = ({ fill }) => fill('X')
 const typedOn: Step = ({ bob }) => bob.type('X', 1, 'Y')
 
-// biome-ignore format: one case on each line
+// biome-ignore format: a table of cases
 test.each<[string, string, Step[], string]>([
-  ['a split and a join restore both blocks', '<h2>milk</h2><p>end</p>', [({ ann }) => ann.join('end'), split, undo, undo], '# milk / end'],
-  ['a format and a split are redone', lines, [({ ann }) => ann.heading('milk'), split, undo, undo, redo, redo], 'one / # mi / # lk / end'],
-  ['a new line in a cell stays for its text', table, [({ ann }) => ann.enter('10', 2), filled, undo], '10, X | 20 / 30 | 40 / end'],
-  ['a merged line stays for its text', table, [({ ann }) => ann.mergeCells('10', '30'), ({ bob }) => bob.type('30', 2, 'X'), undo], '10, X | 20 / 30 | 40 / end'],
-  ['a restored line takes all later typing', lines, [({ ann, bob }) => [ann.deleteLine('milk'), bob.type('milk', 4, 'X')], typedOn, undo], 'one / milkXY / end'],
+  ['a split and a join restore both blocks', '<h2>milk</h2><p>end</p>',
+    [({ ann }) => ann.join('end'), split, undo, undo], '# milk / end'],
+  ['a format and a split are redone', lines, [({ ann }) => ann.heading('milk'), split, undo, undo, redo, redo],
+    'one / # mi / # lk / end'],
+  ['a new line in a cell stays for its text', table, [({ ann }) => ann.enter('10', 2), filled, undo],
+    '10, X | 20 / 30 | 40 / end'],
+  ['a merged line stays for its text', table, [({ ann }) => ann.mergeCells('10', '30'),
+    ({ bob }) => bob.type('30', 2, 'X'), undo], '10, X | 20 / 30 | 40 / end'],
+  ['a restored line takes all later typing', lines,
+    [({ ann, bob }) => [ann.deleteLine('milk'), bob.type('milk', 4, 'X')], typedOn, undo], 'one / milkXY / end'],
   ['a redone line takes all later typing', lines, [newLine, filled, undo, typedOn, redo], 'one / milk / XY / end'],
-  ['a line between two halves keeps them apart', lines, [split, ({ bob }) => bob.enter('mi', 2, 'X'), undo], 'one / mi / X / lk / end'],
+  ['a line between two halves keeps them apart', lines, [split, ({ bob }) => bob.enter('mi', 2, 'X'), undo],
+    'one / mi / X / lk / end'],
   ["another user's join stays", lines, [newLine, filled, ({ bob }) => bob.join('end'), undo], 'one / milk / Xend'],
-  ['an empty item keeps the type of its list', '<ul><li>milk</li><li><p></p></li></ul><p>end</p>', [({ ann }) => ann.number('milk'), ({ view }) => view.chain().setTextSelection(11).setTextAlign('center').run(), ({ view }) => view.commands.undo()], '1. milk / 1. / end'],
+  ['an empty item keeps the type of its list', '<ul><li>milk</li><li><p></p></li></ul><p>end</p>',
+    [({ ann }) => ann.number('milk'), ({ view }) => view.chain().setTextSelection(11).setTextAlign('center').run(),
+    ({ view }) => view.commands.undo()], '1. milk / 1. / end'],
 ])('undo and redo: %s', async (_, html, steps, result) => {
   const all = await users(html)
   for (const step of steps) {
@@ -211,7 +219,7 @@ describe('programs', () => {
   })
 })
 
-test('a user can join and delete a line that came back', async () => {
+test('a user can join and delete a restored line', async () => {
   for (const [command, word, result] of [
     ['join', 'end', 'one / Xend'],
     ['deleteLine', 'X', 'one / end'],

@@ -1,5 +1,4 @@
-// Processes that are killed in the middle of writing: what `write` has resolved for is there, and every batch is whole
-// or absent.
+// Kills processes in the middle of writing. Acknowledged writes must survive, and every batch must be atomic.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -31,8 +30,7 @@ beforeAll(async () => {
 })
 
 /**
- * Runs the writer until it has kept so many promises, then kills it after a moment; gives the promises that it
- * reported.
+ * Runs the writer for a number of acknowledged writes, kills it shortly after, and returns the writes that it reported.
  */
 async function killedWriter(
   database: string,
@@ -44,16 +42,16 @@ async function killedWriter(
   const child = spawn(process.execPath, [program, database, String(from), mistake], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
-  let said = ''
+  let output = ''
   const killed = new Promise<void>(resolve => child.once('close', () => resolve()))
   let timer: NodeJS.Timeout | undefined
   child.stdout.on('data', (data: Buffer) => {
-    said += data.toString()
-    if (timer === undefined && said.split('\n').length > promises + 1) timer = setTimeout(() => kill(child), afterMs)
+    output += data.toString()
+    if (timer === undefined && output.split('\n').length > promises + 1) timer = setTimeout(() => kill(child), afterMs)
   })
   await killed
   expect(child.signalCode, 'it ended by itself').toBe('SIGKILL')
-  return said.split('\n').slice(1, -1).map(Number)
+  return output.split('\n').slice(1, -1).map(Number)
 }
 
 const kill = (child: ChildProcess): boolean => child.kill('SIGKILL')
@@ -67,7 +65,7 @@ test(
     let promisesKept = 0
     let beyondPromised = 0
     for (let round = 0; round < rounds; round++) {
-      // Moments from the first promise to some milliseconds later, spread evenly.
+      // Spread the kills evenly over the first writes and milliseconds.
       const promised = await killedWriter(database, newest, 1 + (round % 4), (round * 7) % 10)
       const session = await classicLevelStorage(database).open()
       if (!('write' in session)) throw new Error('The folder is held by a process that is dead.')
@@ -85,7 +83,7 @@ test(
   },
 )
 
-test('a writer that splits its batches is found out', patience, async () => {
+test('a writer that splits its batches is detected', patience, async () => {
   const database = join(folder, 'split')
   for (let round = 0; round < 50; round++) {
     await killedWriter(database, 1000 * round, 1, round % 10, 'batch in parts')
@@ -98,16 +96,16 @@ test('a writer that splits its batches is found out', patience, async () => {
   expect.unreachable('in 50 rounds no half of a batch was seen')
 })
 
-test('a second process is told who is in the way and what to do, and may come in when the first was killed', async () => {
+test('a second process gets a lock error with advice, and can open once the first is killed', async () => {
   const database = join(folder, 'held')
   const child = spawn(process.execPath, [program, database], { stdio: ['ignore', 'pipe', 'inherit'] })
-  // Its first line only says that it is open; a number says that a batch is written.
+  // The first line means that the storage is open. A number means that a batch is written.
   await new Promise<void>(resolve => child.stdout.on('data', data => /\d/.test(String(data)) && resolve()))
   const opened = classicLevelStorage(database).open()
   await expect(opened).rejects.toMatchObject({ code: 'locked' })
   await expect(opened).rejects.toThrow(/held by another process.*Close that store/)
   const free = new Promise<StorageSession>(resolve => {
-    // Only who has found it held waits for it: killed earlier, the first would leave nothing to wait for.
+    // Start waiting before the kill, or the folder would already be free.
     void classicLevelStorage(database, { whenLocked: 'wait', retryMs: 10 })
       .open(resolve)
       .then(waiting => {

@@ -48,7 +48,7 @@ function flipBit(file: string): void {
 
 const sessionOf = (storage: Storage) => storage.open() as Promise<StorageSession>
 
-/** Resolves to what a folder holds, or to 'reported' if the storage says that something is missing. */
+/** Resolves to the content of a folder, or to 'reported' if the storage reports a loss. */
 async function contentOf(folder: string) {
   const session = await sessionOf(classicLevelStorage(folder)).catch(error => {
     expect(error).toMatchObject({ code: 'damaged', message: expect.stringContaining("whenDamaged: 'rebuild'") })

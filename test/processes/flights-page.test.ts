@@ -1,4 +1,4 @@
-// `npm start -- --web` as a person uses it: the page in a real browser, a replica that is cut off, and the healing.
+// `npm start -- --web` in a real browser, with a replica that is cut off and reconnected.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -33,13 +33,13 @@ afterAll(() => {
 
 const patience = { timeout: 60_000 }
 
-/** What the page says of a datum at a replica. */
+/** Returns the status that the page shows for a field at a replica. */
 const status = (page: Page, region: string, guarantee: string) =>
   page.locator(`.replica.${region} .row.${guarantee} .status`).textContent()
-const says = (page: Page, region: string, guarantee: string, text: RegExp) =>
+const expectStatus = (page: Page, region: string, guarantee: string, text: RegExp) =>
   expect.poll(() => status(page, region, guarantee), patience).toMatch(text)
 
-test.skipIf(isMissing)('a replica is cut off, and comes back', { timeout: 300_000 }, async () => {
+test.skipIf(isMissing)('a replica is cut off, and reconnects', { timeout: 300_000 }, async () => {
   const browser = await engine.launch(launchOptions())
   try {
     const page = await browser.newPage({ viewport: { width: 1280, height: 1000 } })
@@ -49,23 +49,23 @@ test.skipIf(isMissing)('a replica is cut off, and comes back', { timeout: 300_00
       if (!request.url().startsWith(url)) errors.push(`asked for ${request.url()}`)
     })
     await page.goto(url)
-    await says(page, 'east', 'weak', /^live$/)
-    await says(page, 'east', 'bounded', /^fresh/)
-    await says(page, 'east', 'quorum', /^read from 2 of 3$/)
+    await expectStatus(page, 'east', 'weak', /^live$/)
+    await expectStatus(page, 'east', 'bounded', /^fresh/)
+    await expectStatus(page, 'east', 'quorum', /^read from 2 of 3$/)
 
     await page.getByRole('button', { name: 'Take east offline' }).click()
-    await says(page, 'east', 'weak', /^west, central expired$/)
-    await says(page, 'east', 'bounded', /^stale, \d+ s old$/)
-    await says(page, 'east', 'quorum', /^no majority$/)
-    await says(page, 'east', 'strong', /(failed|unknown)$/)
-    await says(page, 'west', 'quorum', /^read from 2 of 3$/)
+    await expectStatus(page, 'east', 'weak', /^west, central expired$/)
+    await expectStatus(page, 'east', 'bounded', /^stale, \d+ s old$/)
+    await expectStatus(page, 'east', 'quorum', /^no majority$/)
+    await expectStatus(page, 'east', 'strong', /(failed|unknown)$/)
+    await expectStatus(page, 'west', 'quorum', /^read from 2 of 3$/)
 
     await page.getByRole('button', { name: 'Reconnect east' }).click()
     for (const region of ['west', 'central', 'east']) {
-      await says(page, region, 'weak', /^live$/)
-      await says(page, region, 'eventual', /^synced with all$/)
-      await says(page, region, 'bounded', /^fresh/)
-      await says(page, region, 'quorum', /^read from 2 of 3$/)
+      await expectStatus(page, region, 'weak', /^live$/)
+      await expectStatus(page, region, 'eventual', /^synced with all$/)
+      await expectStatus(page, region, 'bounded', /^fresh/)
+      await expectStatus(page, region, 'quorum', /^read from 2 of 3$/)
     }
     await page.getByRole('button', { name: 'pause' }).click()
     const counted = () => page.locator('.row.eventual .value').allTextContents()
@@ -76,7 +76,7 @@ test.skipIf(isMissing)('a replica is cut off, and comes back', { timeout: 300_00
   }
 })
 
-test.skipIf(isMissing)('the program ends with Ctrl-C, and well', patience, async () => {
+test.skipIf(isMissing)('Ctrl-C ends the program cleanly', patience, async () => {
   const ended = once(program, 'exit')
   process.kill(-(program.pid as number), 'SIGINT')
   await expect(ended).resolves.toEqual([0, null])

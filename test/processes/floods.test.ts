@@ -1,4 +1,4 @@
-// Floods against a real store over real WebSockets: memory stays bounded, and a friend who writes meanwhile is served.
+// Floods a store over real WebSockets. Its memory stays bounded, and it keeps serving an honest client.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
@@ -28,14 +28,14 @@ const memoryMax = 64 * mebi
 
 async function used(): Promise<number> {
   collect()
-  // Buffers that have just been sent are given back in the next turn.
+  // Sent buffers are freed in the next turn of the event loop.
   await sleep(0)
   collect()
   const { heapUsed, external } = process.memoryUsage()
   return heapUsed + external
 }
 
-/** Sends for as long as the other side takes it, at most so many bytes; the attacker itself keeps little in memory. */
+/** Sends up to `bytesMax` bytes while the server accepts them, and buffers little itself. */
 async function flood(socket: WebSocket, bytesMax: number, next: () => number): Promise<number> {
   let bytes = 0
   for (let stuck = 0; bytes < bytesMax && socket.readyState === socket.OPEN && stuck < 1000; ) {
@@ -51,7 +51,7 @@ async function flood(socket: WebSocket, bytesMax: number, next: () => number): P
   return bytes
 }
 
-/** What a flood grows memory by, while it goes on and the friend is served. */
+/** Returns the memory growth during a flood, and checks that the honest client is served. */
 async function grown(town: Besieged, run: () => Promise<unknown>): Promise<number> {
   const before = await used()
   let most = 0
@@ -69,12 +69,12 @@ async function grown(town: Besieged, run: () => Promise<unknown>): Promise<numbe
   return Math.max(most, left)
 }
 
-const message = (it: Attacker, ...said: Parameters<Attacker['say']>): number => {
-  it.say(...said)
+const message = (it: Attacker, ...sentCount: Parameters<Attacker['send']>): number => {
+  it.send(...sentCount)
   return 500
 }
 
-test('hellos without end', async () => {
+test('a flood of handshakes leaves memory bounded', async () => {
   const town = await built()
   const attacker = await attack(town.port)
   await inSession(attacker)
@@ -83,7 +83,7 @@ test('hellos without end', async () => {
   )
 })
 
-test('changes without end, all of them early', async () => {
+test('a flood of out-of-order changes leaves memory bounded', async () => {
   const town = await built()
   const attacker = await attack(town.port)
   const to = await inSession(attacker, 'causal')
@@ -91,14 +91,14 @@ test('changes without end, all of them early', async () => {
   let number = 5
   const next = () => {
     const early = changes(to, ++number, number + 1, bytes)
-    attacker.say({ ...early, to: 'causal' } as typeof early)
+    attacker.send({ ...early, to: 'causal' } as typeof early)
     return bytes.length
   }
   expect(await grown(town, () => flood(attacker.socket, 100 * mebi, next))).toBeLessThan(memoryMax)
 })
 
-test('pings of the WebSocket protocol, from one who reads no answer', async () => {
-  // The silence of the one who only pings must not be what saves us.
+test('a flood of WebSocket pings from a client that reads nothing leaves memory bounded', async () => {
+  // The keep-alive timeout must not be what ends the connection.
   const town = await built({ keepAliveMs: 60_000 })
   const attacker = await attack(town.port)
   await attacker.enter()
@@ -112,7 +112,7 @@ test('pings of the WebSocket protocol, from one who reads no answer', async () =
   attacker.socket.terminate()
 })
 
-test('a peer that reads nothing costs little, and is given up, whatever there is to tell it', async () => {
+test('a peer that reads nothing uses little memory and is disconnected, however much data is pending', async () => {
   const write = async (town: Besieged) => {
     for (let i = 0; i < 50; i++) {
       town.friend.items.change(edit => edit.add(`${i}${'x'.repeat(200_000)}`))
@@ -130,12 +130,12 @@ test('a peer that reads nothing costs little, and is given up, whatever there is
   await town.nobodyIsDisturbed()
 })
 
-test('strangers without end: there are not more than allowed, and those that are gone are forgotten', async () => {
+test('unauthorized connections stay within the limit, and closed ones are freed', async () => {
   const town = await built({ connectionsMax: 20 })
   for (let i = 0; i < 60; i++) {
     const attacker = await attack(town.port)
     await attacker.enter({ name: `stranger ${i}` })
-    attacker.say(greeting())
+    attacker.send(greeting())
     if (i % 3 > 0) attacker.socket.terminate()
   }
   await town.nobodyIsDisturbed()
@@ -143,7 +143,7 @@ test('strangers without end: there are not more than allowed, and those that are
   expect(Object.keys(town.victim.status().peers).length).toBeLessThan(45)
 })
 
-test('half hellos on many connections are cleared away', async () => {
+test('connections with incomplete handshakes are closed', async () => {
   const town = await built({ connectionsMax: 50 })
   const attackers = await Promise.all(Array.from({ length: 100 }, () => attack(town.port)))
   for (const attacker of attackers) if (!attacker.isClosed()) attacker.raw(new Uint8Array(0).fill(1))

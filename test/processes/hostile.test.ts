@@ -1,4 +1,4 @@
-// A hostile peer against a real store over real WebSockets: its connection is closed, and nobody else is disturbed.
+// Invalid input over real WebSockets closes the sender's connection, and affects no other client.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ReplicaId, replicaId } from 'meldkit'
@@ -21,7 +21,7 @@ afterAll(() => town.end())
 const bytesOf = (dice: Dice, length: number) => Uint8Array.from({ length }, () => dice(256))
 const own = replicaId(nameOfAttacker, 2)
 
-/** The reason for which the attacker is closed, and what it does for it. */
+/** For each case: the expected close reason, and the input. */
 const attacks: Readonly<Record<string, readonly [RegExp, (it: Attacker) => unknown]>> = {
   'random bytes': [/refused/, it => it.raw(bytesOf(diceFrom(seed), 500))],
   'text in place of bytes': [/expected binary/, it => it.socket.send('GET / HTTP/1.1')],
@@ -38,11 +38,11 @@ const attacks: Readonly<Record<string, readonly [RegExp, (it: Attacker) => unkno
   'another store': [/this is the store/, it => it.enter({ store: 'another' })],
   'the name of the victim': [/called victim, too/, it => it.enter({ name: 'victim' })],
   'the name of the friend': [/no friend/, it => it.enter({ name: 'friend', life: Date.now() * 2048 })],
-  'a message before the hello': [/hello as the first/, it => it.say(new Uint8Array(3))],
+  'a message before the hello': [/hello as the first/, it => it.send(new Uint8Array(3))],
   silence: [/no handshake within/, () => {}],
   'a hello and silence': [/no handshake within/, it => it.raw(it.frames('hello', encodeHello(hello()))[0]!)],
   'silence for long': [/nothing was received/, it => it.enter()],
-  'bytes that are no message': [/refused/, it => it.enter().then(() => it.say(bytesOf(diceFrom(seed), 100)))],
+  'bytes that are no message': [/refused/, it => it.enter().then(() => it.send(bytesOf(diceFrom(seed), 100)))],
   'a frame twice': [
     /frame 3/,
     async it => {
@@ -68,7 +68,7 @@ const attacks: Readonly<Record<string, readonly [RegExp, (it: Attacker) => unkno
   ],
   'bytes that are no changes': [
     /Cannot decode/,
-    async it => it.say(changes(await inSession(it), 0, 1, bytesOf(diceFrom(seed), 60))),
+    async it => it.send(changes(await inSession(it), 0, 1, bytesOf(diceFrom(seed), 60))),
   ],
   'changes in the name of the victim': [
     /forged/,
@@ -76,41 +76,41 @@ const attacks: Readonly<Record<string, readonly [RegExp, (it: Attacker) => unkno
       const { operation } = town.victim.items.change(edit => edit.add('own'))
       const id = operation!.slice(0, operation!.lastIndexOf('/')) as ReplicaId
       const items = Array.from({ length: 500 }, (_, i) => `forged ${i}`)
-      it.say(changes(await inSession(it), 0, 1, written(id, ...items)))
+      it.send(changes(await inSession(it), 0, 1, written(id, ...items)))
     },
   ],
   'changes in the name of the friend': [
     // They are rejected, and the connection stays until its other side has been silent for too long.
     /nothing was received/,
-    async it => it.say(changes(await inSession(it), 0, 1, written(replicaId('friend', 1_000_000), 'forged'))),
+    async it => it.send(changes(await inSession(it), 0, 1, written(replicaId('friend', 1_000_000), 'forged'))),
   ],
   'two histories under one name': [
     /fork|two histories|differ/i,
     async it => {
       const to = await inSession(it)
-      it.say(changes(to, 0, 1, written(own, 'one')))
-      it.say(changes(to, 1, 2, written(own, 'another')))
+      it.send(changes(to, 0, 1, written(own, 'one')))
+      it.send(changes(to, 1, 2, written(own, 'another')))
     },
   ],
 }
 
-describe('one connection is closed, and nobody else is disturbed, by', () => {
+describe("only the sender's connection is closed by", () => {
   test.each(Object.entries(attacks))('%s', async (_, [reason, run]) => {
     const attacker = await attack(town.port)
     await run(attacker)
     expect(await Promise.race([attacker.closed, sleep(30_000, 'still open')])).toMatch(reason)
     await town.nobodyIsDisturbed()
     expect([...town.victim.items.value].filter(item => item.startsWith('forged'))).toEqual([])
-    // Whoever runs the store can know of it.
+    // The operator can see the refusal.
     if (/refused/.test(reason.source)) expect(town.refusals.at(-1)).toMatch(/input was refused/)
   })
 })
 
-test('a session that was recorded and is played again changes nothing', async () => {
+test('a replayed session changes nothing', async () => {
   const first = await attack(town.port)
   const to = await inSession(first)
   const played = [changes(to, 0, 1, written(own, 'one')), changes(to, 1, 2, written(own, 'one', 'two'))]
-  for (const message of played) first.say(message)
+  for (const message of played) first.send(message)
   while (!town.victim.items.value.has('two')) await sleep(2)
   first.socket.close()
   await first.closed
@@ -118,7 +118,7 @@ test('a session that was recorded and is played again changes nothing', async ()
   const before = town.victim.export()
   const second = await attack(town.port)
   await inSession(second)
-  for (const message of [...played, ...[...played].reverse(), ...played]) second.say(message)
+  for (const message of [...played, ...[...played].reverse(), ...played]) second.send(message)
   await town.nobodyIsDisturbed()
   expect(second.isClosed()).toBe(false)
   expect(town.victim.items.value.has('one')).toBe(false)
@@ -134,9 +134,9 @@ describe('damaged messages close one connection or do no harm:', () => {
       const attacker = await attack(town.port)
       const to = await inSession(attacker)
       const bytes = encodeMessage(messagesOfAllKinds(to)[kind] as NodeMessage)
-      attacker.say(damaged(dice, bytes))
-      attacker.say(greeting())
-      // Some are refused a moment after they were taken in.
+      attacker.send(damaged(dice, bytes))
+      attacker.send(greeting())
+      // Some messages are refused shortly after they were received.
       await Promise.race([attacker.closed, attacker.taken().then(() => sleep(20))])
       if (attacker.isClosed()) refused++
       attacker.socket.terminate()
@@ -146,7 +146,7 @@ describe('damaged messages close one connection or do no harm:', () => {
   })
 })
 
-/** Cut short, longer than it says, or with bytes changed. */
+/** Truncates, extends or corrupts a message. */
 function damaged(dice: Dice, bytes: Uint8Array): Uint8Array {
   const how = dice(4)
   if (how === 0) return bytes.slice(0, dice(bytes.length))

@@ -1,5 +1,4 @@
-// A page that Vite serves while its files are edited, with the store of examples/vite/: it is never open twice, and
-// goes on.
+// Vite's hot reload with the store of examples/vite/. The store keeps working and is never open twice.
 
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,7 +13,7 @@ const isMissing = chromium === undefined && process.env.REQUIRE_BROWSER !== '1'
 if (isMissing)
   console.log('No Chromium was found: the test with Vite is skipped. REQUIRE_BROWSER=1 makes that a failure.')
 
-/** A component as frameworks make them: it takes new versions of itself and of what it imports. */
+/** Like a framework's component, it accepts hot updates of itself and its imports. */
 const view = `
 import { shop } from './shop'
 globalThis.shop = shop
@@ -26,7 +25,7 @@ import.meta.hot.dispose(stop)
 `
 
 test.skipIf(isMissing)(
-  'a store goes on when a component or its own module is edited',
+  'a store keeps working when a component or its own module is edited',
   { timeout: 300_000 },
   async () => {
     mkdirSync(join(root, '.generated'), { recursive: true })

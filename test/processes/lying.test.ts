@@ -1,11 +1,11 @@
-// The checks of `rounds.test.ts` can fail: a disk that says it has written before it has is found out.
+// Shows that the checks of `rounds.test.ts` can fail.
 
 import { expect, test } from 'vitest'
 import { seed } from '../check/support/dice'
 import { program } from './support/bundle'
 import { runEra } from './support/era'
 
-test('a disk that lies about what it has written is found out', { timeout: 300_000 }, async () => {
+test('a disk that acknowledges writes too early is detected', { timeout: 300_000 }, async () => {
   const file = await program('worker')
   const result = await runEra({ file, seed, rounds: 5, isLying: true, isPowerCut: true })
   console.log(`found in round ${result.rounds}: ${result.problems[0]}`)

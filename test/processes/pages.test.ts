@@ -1,5 +1,5 @@
-// Pages of a real browser that are closed, left and restored, and what other tabs and a server see of it. What is said
-// expires after ten minutes, so what disappears in these tests was taken back.
+// Closes, leaves and restores pages in a real browser, and checks their presence in other tabs and on a server. It
+// would expire only after ten minutes, so each removal here is explicit.
 
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -39,7 +39,7 @@ const patience = { timeout: 30_000 }
 const url = () => `http://127.0.0.1:${(http.address() as AddressInfo).port}/`
 const here = ({ value }: PageStore['here']) => [...value.values()].sort()
 
-/** Opens a tab that says who it is. */
+/** Opens a tab that publishes its name as presence. */
 async function tab(context: BrowserContext, browser: string, who: string): Promise<Page> {
   const page = await context.newPage()
   await page.goto(`${url()}#${browser},${who}`)
@@ -59,17 +59,17 @@ const seesTabs = (page: Page, ...who: string[]) =>
 const seesServer = (...who: string[]) => expect.poll(() => here(stores[0]!.here), patience).toEqual(who)
 
 test.skipIf(isMissing)(
-  'a page that is closed or left is gone for all, and is back when it is restored',
+  'the presence of a closed or left page disappears everywhere, and returns when the page is restored',
   { timeout: 300_000 },
   async () => {
-    // Playwright turns the cache off for pages that are left.
+    // Playwright disables the back/forward cache by default.
     const ignoreDefaultArgs = ['--disable-back-forward-cache']
     const browser = await engine.launch({ ...launchOptions(), ignoreDefaultArgs })
     try {
       const { phone, ann, bob, cy } = await threeTabs(browser)
       for (const page of [ann, bob, cy]) await seesTabs(page, 'ann', 'bob', 'cy')
 
-      // The tab that holds the storage is left: what it changed last is elsewhere, and the other tab takes the storage.
+      // Navigate away from the tab that holds the storage. Its last change must arrive, and the other tab takes over.
       await ann.evaluate(`isSamePage = true; store.todos.change(todos => todos.add('milk')); location.assign('/other')`)
       for (const page of [bob, cy]) await seesTabs(page, 'bob', 'cy')
       await seesServer('bob', 'cy')
@@ -91,39 +91,35 @@ test.skipIf(isMissing)(
     } finally {
       await browser.close()
     }
-    // Nobody said goodbye for the last: the browser was ended.
+    // The last page sent no message, since its browser was closed.
     await seesServer()
   },
 )
 
-test.skipIf(isMissing)(
-  'a worker that is terminated is missed, and a lost network is seen',
-  { timeout: 300_000 },
-  async () => {
-    const browser = await engine.launch(launchOptions())
-    try {
-      const { phone, ann, bob, cy } = await threeTabs(browser)
-      // A worker is not told that it ends.
-      await ann.evaluate(`worker = new Worker('/page.js#worker,dee', { type: 'module' })`)
-      for (const page of [ann, bob, cy]) await seesTabs(page, 'ann', 'bob', 'cy', 'dee')
-      await ann.evaluate('worker.terminate()')
-      for (const page of [ann, bob, cy]) await seesTabs(page, 'ann', 'bob', 'cy')
-      await seesServer('ann', 'bob', 'cy')
+test.skipIf(isMissing)('a terminated worker and a lost network are detected', { timeout: 300_000 }, async () => {
+  const browser = await engine.launch(launchOptions())
+  try {
+    const { phone, ann, bob, cy } = await threeTabs(browser)
+    // A terminated worker gets no event.
+    await ann.evaluate(`worker = new Worker('/page.js#worker,dee', { type: 'module' })`)
+    for (const page of [ann, bob, cy]) await seesTabs(page, 'ann', 'bob', 'cy', 'dee')
+    await ann.evaluate('worker.terminate()')
+    for (const page of [ann, bob, cy]) await seesTabs(page, 'ann', 'bob', 'cy')
+    await seesServer('ann', 'bob', 'cy')
 
-      const isConnected = (page: Page) => page.evaluate('store.status().peers.server?.isConnected === true')
-      await phone.setOffline(true)
-      await expect.poll(() => isConnected(cy), patience).toBe(false)
-      await phone.setOffline(false)
-      await expect.poll(() => isConnected(cy), patience).toBe(true)
-      await cy.evaluate(`store.todos.change(todos => todos.add('salt'))`)
-      await expect.poll(() => bob.evaluate(`store.todos.value.has('salt')`), patience).toBe(true)
-    } finally {
-      await browser.close()
-    }
-  },
-)
+    const isConnected = (page: Page) => page.evaluate('store.status().peers.server?.isConnected === true')
+    await phone.setOffline(true)
+    await expect.poll(() => isConnected(cy), patience).toBe(false)
+    await phone.setOffline(false)
+    await expect.poll(() => isConnected(cy), patience).toBe(true)
+    await cy.evaluate(`store.todos.change(todos => todos.add('salt'))`)
+    await expect.poll(() => bob.evaluate(`store.todos.value.has('salt')`), patience).toBe(true)
+  } finally {
+    await browser.close()
+  }
+})
 
-test.skipIf(isMissing)('a page that is reloaded ten times goes on as one writer', { timeout: 300_000 }, async () => {
+test.skipIf(isMissing)('a page keeps one writer id across ten reloads', { timeout: 300_000 }, async () => {
   const browser = await engine.launch(launchOptions())
   try {
     const page = await tab(await browser.newContext(), 'reader', 'eve')

@@ -16,8 +16,10 @@ const isMissing = chromium === undefined && process.env.REQUIRE_BROWSER !== '1'
 const secret = 'kZ3v9Qw1Lm8Xc5Tb2Ny7Hd4Rf6Gj0PsAeUi'
 
 const shows = (page: Page, part: string) => expect.poll(() => page.textContent('body')).toContain(part)
-const leftovers = `Promise.all([indexedDB.databases(), navigator.locks.query()]).then(([databases, { held, pending }]) =>
-  [...[...databases, ...held, ...pending].map(each => each.name), ...Object.keys({ ...localStorage, ...sessionStorage })])`
+const leftovers = `Promise.all([indexedDB.databases(), navigator.locks.query()])
+  .then(([databases, { held, pending }]) =>
+  [...[...databases, ...held, ...pending].map(each => each.name),
+    ...Object.keys({ ...localStorage, ...sessionStorage })])`
 
 test.skipIf(isMissing)('changes of a closed room are sent after a reload, and signing out leaves nothing', async () => {
   const script = await pageScript('examples/room-client/page.tsx')

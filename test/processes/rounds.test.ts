@@ -1,5 +1,5 @@
-// Three processes with stores over WebSocket, killed and cut off at random moments: what real processes were told
-// passes the same checks as what simulated nodes are told. `npm run soak:processes` does the same for longer.
+// Three processes with stores over WebSocket are killed and partitioned at random. Their histories must pass the
+// simulator's checks. `support/soak.ts` runs the same for longer.
 
 import { beforeAll, expect, test } from 'vitest'
 import { seed } from '../check/support/dice'

@@ -71,12 +71,12 @@ test.skipIf(isMissing || process.platform === 'win32')(
     const browser = await engine.launch(launchOptions())
     onTestFinished(() => browser.close())
     const errors: unknown[] = []
-    const says = (page: Page, text: string) => expect.poll(() => page.locator('main').innerText()).toContain(text)
+    const expectText = (page: Page, text: string) => expect.poll(() => page.locator('main').innerText()).toContain(text)
     async function open(context: BrowserContext): Promise<Page> {
       const page = await context.newPage()
       page.on('pageerror', error => errors.push(error))
       await page.goto(`http://127.0.0.1:${port}/`)
-      await says(page, 'Choose an event')
+      await expectText(page, 'Choose an event')
       await page.click('a:has-text("Jazz night")')
       return page
     }
@@ -93,42 +93,42 @@ test.skipIf(isMissing || process.platform === 'win32')(
       await page.fill('[name=user]', user)
       await page.fill('[name=password]', 'open sesame')
       await page.click('text="Sign in"')
-      await says(page, 'Sign out')
+      await expectText(page, 'Sign out')
       return page
     }
     const [ann, bob, guest] = await Promise.all([visit('Ann'), visit('Bob'), visit()])
-    await says(guest, 'Here: Ann, Bob')
+    await expectText(guest, 'Here: Ann, Bob')
     await ann.fill('textarea', 'green tea')
     await expect.poll(() => guest.inputValue('textarea')).toBe('green tea')
     const seat = (page: Page, title: string) => page.locator(`[title="${title}"]`)
-    await says(guest, '2000 free')
+    await expectText(guest, '2000 free')
     expect(await guest.locator('fieldset button').count()).toBe(2000)
     expect([await guest.isEditable('textarea'), await seat(guest, '1-1 free').isEnabled()]).toEqual([false, false])
 
     // Ann holds three seats and returns one. Bob gets only that one.
     for (const id of ['1-1', '1-2', '40-50']) await seat(ann, `${id} free`).click()
-    await says(ann, 'Order for $75')
+    await expectText(ann, 'Order for $75')
     expect(await ann.locator('aside').innerText()).toMatch(/Seat 1-1 is held for (2:0|1:\d)\d/)
     await seat(bob, '1-2 held').click()
-    await says(bob, 'Seat 1-2 is taken')
+    await expectText(bob, 'Seat 1-2 is taken')
     await seat(ann, '40-50 held').click()
     await seat(bob, '40-50 free').click()
-    await says(ann, 'Order for $50')
+    await expectText(ann, 'Order for $50')
     const frames: string[] = []
     bob.on('websocket', socket => socket.on('framereceived', ({ payload }) => frames.push(payload.toString())))
     await bob.reload()
-    await says(bob, 'Order for $25')
+    await expectText(bob, 'Order for $25')
     await ann.click('text=Order for')
-    await says(ann, 'Order 1: 1-1, 1-2 for $50')
+    await expectText(ann, 'Order 1: 1-1, 1-2 for $50')
     await seat(guest, '1-2 sold').waitFor()
-    await says(guest, '1997 free')
-    await says(bob, '1997 free')
+    await expectText(guest, '1997 free')
+    await expectText(bob, '1997 free')
     expect([frames.length > 0, frames.join().includes('total')]).toEqual([true, false])
 
     async function stop(child: ChildProcess): Promise<void> {
       child.kill('SIGKILL')
       await once(child, 'exit')
-      await says(ann, 'Offline')
+      await expectText(ann, 'Offline')
     }
     await stop(server)
     await guest.locator('fieldset.stale [title="1-2 sold"]').waitFor()
@@ -139,29 +139,29 @@ test.skipIf(isMissing || process.platform === 'win32')(
     await expect.poll(() => guest.inputValue('textarea')).toBe('green tea, offline')
 
     // Bob's hold has survived. Ann's new one ends by itself, although the server is killed again.
-    await says(bob, 'Online')
+    await expectText(bob, 'Online')
     await bob.click('text=Order for $25')
-    await says(bob, 'Order 2: 40-50 for $25')
+    await expectText(bob, 'Order 2: 40-50 for $25')
     await seat(ann, '2-1 free').click()
-    await says(ann, 'Seat 2-1 is held')
+    await expectText(ann, 'Seat 2-1 is held')
     await stop(second)
     await start('node build/server.js')
     await seat(ann, '2-1 free').waitFor()
-    await says(ann, '1997 free')
+    await expectText(ann, '1997 free')
     expect(await bob.locator('aside').innerText()).not.toContain('Order 1')
 
     // Offline, Ann writes in one event and reloads in another. She cannot sign out until that change is sent.
-    await says(ann, 'Online')
+    await expectText(ann, 'Online')
     line.isCut = true
     await Promise.all(line.sockets.map(socket => socket.close()))
-    await says(ann, 'Offline')
+    await expectText(ann, 'Offline')
     await ann.fill('textarea', 'see you at the opera')
-    await says(ann, 'Unsent changes in jazz')
+    await expectText(ann, 'Unsent changes in jazz')
     await ann.reload()
-    await says(ann, 'Order 1: 1-1, 1-2 for $50')
+    await expectText(ann, 'Order 1: 1-1, 1-2 for $50')
     await ann.click('a:has-text("Opera night")')
     await ann.reload()
-    await says(ann, 'Unsent changes in jazz')
+    await expectText(ann, 'Unsent changes in jazz')
     expect([await ann.innerText('h1'), await ann.inputValue('textarea')]).toEqual(['Opera night', ''])
     const question = ann.waitForEvent('dialog').then(async dialog => [dialog.message(), await dialog.dismiss()])
     await ann.click('text="Sign out"')
@@ -172,13 +172,13 @@ test.skipIf(isMissing || process.platform === 'win32')(
 
     // Signing out ends the session in both of her tabs, and deletes her data.
     const tab = await open(ann.context())
-    await says(tab, 'Order 1')
+    await expectText(tab, 'Order 1')
     const stored = () =>
       tab.evaluate('indexedDB.databases().then(all => JSON.stringify([all, localStorage, sessionStorage]))')
     expect(await stored()).toContain('Ann')
     await ann.click('text="Sign out"')
     for (const page of [ann, tab]) await page.locator('text="Sign in"').waitFor()
-    await says(tab, '1997 free')
+    await expectText(tab, '1997 free')
     expect([await stored(), await tab.locator('aside').innerText()].join()).not.toMatch(/Ann|Order 1/)
     expect(errors).toEqual([])
   },

@@ -1,5 +1,4 @@
-// The example of docs/sync-two-tabs.md as a reader runs it: two tabs in a real browser and the server, which goes away
-// and comes back.
+// The example of docs/sync-two-tabs.md: two tabs in a real browser, and a server that stops and restarts.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -28,10 +27,10 @@ const add = async (page: Page, todo: string) => {
 }
 const shows = (page: Page, ...todos: string[]) =>
   expect.poll(() => page.locator('#todos li').allTextContents(), patience).toEqual(todos)
-const says = (page: Page, text: string) =>
+const expectText = (page: Page, text: string) =>
   expect.poll(() => page.locator('#status').textContent(), patience).toContain(text)
 
-test.skipIf(isMissing)('two tabs and a server', { timeout: 300_000 }, async () => {
+test.skipIf(isMissing)('two tabs stay in sync across a restart of their server', { timeout: 300_000 }, async () => {
   const browser = await engine.launch(launchOptions())
   let server = await serve(0, folder, script)
   try {
@@ -39,9 +38,9 @@ test.skipIf(isMissing)('two tabs and a server', { timeout: 300_000 }, async () =
     const [first, second] = [await context.newPage(), await context.newPage()]
     // Before it shows its status, a page does not listen yet.
     await first.goto(server.url)
-    await says(first, 'storage: open')
+    await expectText(first, 'storage: open')
     await second.goto(server.url)
-    await says(second, 'storage: waiting')
+    await expectText(second, 'storage: waiting')
     await add(first, 'milk')
     await add(second, 'bread')
     await shows(first, 'bread', 'milk')
@@ -50,7 +49,7 @@ test.skipIf(isMissing)('two tabs and a server', { timeout: 300_000 }, async () =
     await first.fill('textarea', 'by noon')
     await expect.poll(() => second.inputValue('textarea'), patience).toBe('by noon')
 
-    // Without the server the tabs go on among themselves.
+    // Without the server, the tabs still sync with each other.
     const port = Number(new URL(server.url).port)
     await server.close()
     await add(second, 'salt')
@@ -60,7 +59,7 @@ test.skipIf(isMissing)('two tabs and a server', { timeout: 300_000 }, async () =
 
     // The holder of the storage goes; the other tab takes over, and has everything after a reload.
     await first.close()
-    await says(second, 'storage: open')
+    await expectText(second, 'storage: open')
     await second.reload()
     await shows(second, 'bread', 'milk', 'salt')
 

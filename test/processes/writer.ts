@@ -1,5 +1,5 @@
-// Writes batches to a folder and reports each promise that `write` kept, until it is killed. Each batch changes several
-// records to the same number, so that half of one would show.
+// Writes batches to a folder and reports each acknowledged one, until it is killed. A batch sets several records to the
+// same number, so a partial one is visible.
 
 import { writeSync } from 'node:fs'
 import { classicLevelStorage } from '../../src/adapters/storage/classic-level'
@@ -22,7 +22,7 @@ async function loop(): Promise<never> {
     const changes = Array.from({ length: recordsPerBatch }, (_, i) => ({ key: `r${i}`, value }))
     if (mistake === 'batch in parts') for (const change of changes) await session.write([change])
     else await session.write(changes)
-    // Not through a stream: what is said must have left before the next write.
+    // Synchronous, since the report must leave before the next write.
     writeSync(1, `${mine}\n`)
   }
 }

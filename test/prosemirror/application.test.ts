@@ -82,7 +82,8 @@ const selections: Record<string, (editor: Editor) => Selection> = {
   everything: editor => new AllSelection(editor.state.doc),
 }
 const blocks =
-  '<p>a<br>b</p><hr><img src="/a.png"><blockquote><p>q</p></blockquote><table><tr><td>1</td><td>2</td></tr><tr><td>3</td><td>4</td></tr></table><p>end</p>'
+  '<p>a<br>b</p><hr><img src="/a.png"><blockquote><p>q</p></blockquote><table><tr><td>1</td><td>2</td></tr><tr>' +
+  '<td>3</td><td>4</td></tr></table><p>end</p>'
 
 test.each(Object.entries(selections))('undo selects %s again', async (_, select) => {
   const { a, b, ann, bob } = await pair(blocks)

@@ -111,7 +111,7 @@ export function fuzzTiptap(editor: Editor, dice: Dice): void {
   chain.run()
 }
 
-/** What the browser drivers of both editors share. */
+/** The shared part of the browser drivers of both editors. */
 export function drivenView(view: EditorView): Omit<DrivenEditor, 'fuzz' | 'destroy' | 'binding' | 'setEditable'> {
   const text = () => view.state.doc.children.map(node => node.textContent).join('\n')
   const position = (offset: number) => offset + text().slice(0, offset).split('\n').length

@@ -20,7 +20,7 @@ function expectEqual({ state: a }: { state: EditorState }, { state: b }: { state
   expect(a.doc.toJSON()).toEqual(b.doc.toJSON())
 }
 
-test.each(seeds)('others see exactly what a command made, seed %i', async seed => {
+test.each(seeds)('other users see exactly the result of a command, seed %i', async seed => {
   const dice = seededDice(seed)
   const [a, b] = [await client('a'), await client('b')]
   const extensions = [StarterKit.configure({ trailingNode: false }), ...kit.slice(1)]
@@ -79,7 +79,7 @@ const strict = new Schema({
   },
 })
 
-test.each(seeds)('malformed content shows in the same way however it arrived, seed %i', async seed => {
+test.each(seeds)('malformed content looks the same however it arrived, seed %i', async seed => {
   const dice = seededDice(seed)
   const a = await client('a')
   const [editor, view] = [a.tiptap(), await a.proseMirror(strict)]

@@ -43,7 +43,7 @@ describe.each(['ab', 'ba'])('concurrent edits by the stores %s', names => {
     expect(html(await merged('<p>one</p><p>two</p>', edit, type('tw', 'X')))).toBe(expected)
   })
 
-  test('a repeated letter goes where it was typed', async () => {
+  test('a repeated character goes where it was typed', async () => {
     expect(html(await merged('baaa', type('b', 'a'), type('baa', 'X')))).toBe('<p>baaaXa</p>')
   })
 

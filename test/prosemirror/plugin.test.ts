@@ -70,7 +70,7 @@ test('a caret and a cell selection stay in their empty cell', async () => {
   expect(two.state.selection.toJSON()).toEqual({ type: 'cell', anchor: 14, head: 18 })
 })
 
-test('the trailing paragraph is stored once somebody types in it', async () => {
+test('the trailing paragraph is stored once a user types in it', async () => {
   const { a, one, two } = await pair('<h1>a</h1>')
   expect([two.getHTML(), a.store.page.value.text]).toEqual(['<h1>a</h1><p></p>', 'a\n'])
   two.commands.setTextSelection(4)
@@ -81,7 +81,7 @@ test('the trailing paragraph is stored once somebody types in it', async () => {
   expect(one.getHTML()).toBe('<h2>a</h2><p>b</p>')
 })
 
-test('what a plugin appends is written by the author alone, with its own addToHistory', async () => {
+test('only the author writes a transaction that a plugin appends, with its own addToHistory', async () => {
   const stamp = new Plugin({
     appendTransaction: (all, _, { tr }) =>
       all.some(each => each.docChanged) ? tr.insertText('!', 1).setMeta('addToHistory', false) : null,
@@ -95,7 +95,7 @@ test('what a plugin appends is written by the author alone, with its own addToHi
   expect([one.binding.undo(), one.state.doc.textContent]).toEqual([true, '!'])
 })
 
-test('autolink leaves the text of others alone', async () => {
+test('autolink ignores remote text', async () => {
   const { a, one } = await pair('')
   a.append(['example.com '])
   await tick()
@@ -116,7 +116,7 @@ test('only states that reach the view are written, also across a reconfiguration
   expect([view.state.doc.textContent, a.store.page.value.text]).toEqual(['abc', 'abc'])
 })
 
-test('a filter stops local edits, but not those of others', async () => {
+test('a filter blocks local edits, but not remote ones', async () => {
   const a = await client('a')
   const view = await a.proseMirror(listSchema, [new Plugin({ filterTransaction: tr => !tr.docChanged })])
   view.dispatch(view.state.tr.insertText('no'))

@@ -54,7 +54,8 @@ test('a poorer schema reports what it cannot show, and its edits keep that', asy
   }
   await tick()
   expect(`${editor.state.doc}`).toBe(
-    'doc(heading(bold("aXb"), hardBreak, "cd"), horizontalRule, table(tableRow(tableCell(paragraph("e"), paragraph("f")), tableCell(paragraph("g")))), paragraph)',
+    'doc(heading(bold("aXb"), hardBreak, "cd"), horizontalRule, table(tableRow(tableCell(paragraph("e"), ' +
+      'paragraph("f")), tableCell(paragraph("g")))), paragraph)',
   )
 })
 
@@ -93,7 +94,7 @@ test('a link that runs a script shows as text', async () => {
   )
 })
 
-test('custom nodes: required attributes, inline content, empty containers, repeated marks and marks on blocks', async () => {
+test('custom nodes: required attributes, inline content, empty containers, repeated and block marks', async () => {
   const toDOM = () => ['div', 0] as const
   const schema = new Schema({
     nodes: {
@@ -125,7 +126,7 @@ test('custom nodes: required attributes, inline content, empty containers, repea
   })
 })
 
-test.each(['text*', 'line'])('a document of "%s" shows the first line and keeps the others', async content => {
+test.each(['text*', 'line'])('a document of "%s" shows the first line and keeps the rest', async content => {
   const a = await client('a')
   a.append(['\nmore\n'])
   const view = await a.proseMirror(new Schema({ nodes: bare.spec.nodes.update('doc', { content }) }))

@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-// What components show of a store, and how often they are rendered for it.
+// The values that hooks return, and how often they render.
 
 import { StrictMode, useState } from 'react'
 import { flushSync } from 'react-dom'
@@ -21,7 +21,7 @@ function watching<T>(hook: () => T) {
   return { seen, node: <Watching /> }
 }
 
-/** A handle that tells how many listen. */
+/** A handle that counts its listeners. */
 function handle<V>(first: V) {
   const listeners = new Set<(value: V) => void>()
   let value = first
@@ -48,7 +48,7 @@ const change = (shop: ShopStore, ...items: string[]) => {
 }
 
 describe('useField', () => {
-  test('shows a change, also one that another has made', async () => {
+  test('shows local and remote changes', async () => {
     const [shop, other] = [await openShop(), await openShop('page-2')]
     const { text } = await show(watching(() => useField(shop.likes)).node)
     expect(text()).toBe('0')
@@ -59,7 +59,7 @@ describe('useField', () => {
     expect(text()).toBe('3')
   })
 
-  test('shows what a store had that is closed', async () => {
+  test('shows the last value of a closed store', async () => {
     const shop = await openShop()
     change(shop, 'milk')
     await shop.close()
@@ -74,7 +74,7 @@ describe('useField', () => {
   test.each([
     ['useField', (shop: ShopStore) => useField(shop.title)],
     ['useView', (shop: ShopStore) => useView(shop, ({ title }) => title)],
-  ])('%s shows what is typed into a text field before the event is over, so that the caret stays', async (_, hook) => {
+  ])('%s renders typed text within the input event, so that the caret stays', async (_, hook) => {
     const shop = await openShop()
     const Title = () => (
       <input value={hook(shop)} onChange={({ target }) => shop.title.change(title => title.set(target.value))} />
@@ -89,7 +89,7 @@ describe('useField', () => {
     expect(shown).toBe('green tea')
   })
 
-  test('renders nothing when other data change', async () => {
+  test('does not render when another field changes', async () => {
     const shop = await openShop()
     const likes = watching(() => useField(shop.likes))
     const title = watching(() => useField(shop.title))
@@ -139,7 +139,7 @@ describe('useField', () => {
     expect(text()).toBe('1')
   })
 
-  test('shows what is so after a batch, though another value was rendered within it', async () => {
+  test('shows the final value of a batch, even if another was rendered within it', async () => {
     const shop = await openShop()
     let again = () => {}
     const { node } = watching(() => {
@@ -157,7 +157,7 @@ describe('useField', () => {
     expect(text()).toBe('"tea"')
   })
 
-  test('does so with a source that notifies only after a batch', async () => {
+  test('shows the final value of a source that notifies only after a batch', async () => {
     const source = { value: 'tea', subscribe: () => () => {} }
     let again = () => {}
     const { node } = watching(() => {
@@ -185,7 +185,7 @@ describe('useField', () => {
     expect(text()).toBe('7')
   })
 
-  test('presence wakes who shows it, and no document', async () => {
+  test('a presence change renders only the components that show presence', async () => {
     const shop = await openShop()
     const pointers = watching(() => useField(shop.where).get('page-1'))
     const documents = watching(() => useView(shop, ({ cart, title }) => `${title} ${cart.size}`))
@@ -197,7 +197,7 @@ describe('useField', () => {
     expect(likes.seen).toEqual([0])
   })
 
-  test('a bounded read renders when it becomes too old, and not because it grows older', async () => {
+  test('a bounded read renders when it becomes stale, and not while it only ages', async () => {
     const hub = inProcessHub({ reconnectMs: 2 })
     const members = ['a', 'b']
     let sleptMs = 0
@@ -220,7 +220,7 @@ describe('useField', () => {
 })
 
 describe('useView', () => {
-  test('renders when the selected part changes, and not else', async () => {
+  test('renders only when the selected part changes', async () => {
     const shop = await openShop()
     const { seen, node } = watching(() => useView(shop.cart, cart => cart.has('milk')))
     await show(node)
@@ -230,7 +230,7 @@ describe('useView', () => {
     expect(seen).toEqual([false, true])
   })
 
-  test('keeps a result that is made anew each time while its parts are the same', async () => {
+  test('keeps the previous result if the new one is shallowly equal', async () => {
     const shop = await openShop()
     const object = watching(() => useView(shop, ({ likes, title }) => ({ likes, title })))
     const array = watching(() => useView(shop.cart, cart => [...cart].filter(item => item < 'n')))
@@ -258,7 +258,7 @@ describe('useView', () => {
     expect(text()).toBe('{"tea":true,"milk":true}')
   })
 
-  test('gives the same reference also when the component renders for another reason', async () => {
+  test('returns the same reference when the component renders for another reason', async () => {
     const shop = await openShop()
     change(shop, 'milk')
     let again = () => {}
@@ -296,8 +296,8 @@ describe('useStatus', () => {
     expect(watching(() => useStatus(shop)).seen).toEqual([])
   })
 
-  // Two clocks are read one after the other, so their distance is one millisecond more or less with each look.
-  test('is not another with each look because a peer was heard at the edge of ten seconds', async () => {
+  // Two clocks are read in turn, so their difference varies by a millisecond.
+  test("is stable when a peer's last message is at the edge of a ten-second step", async () => {
     const hub = inProcessHub({ reconnectMs: 2 })
     let [aheadMs, looks] = [0, 0]
     const clock = { ...systemClock, wallMs: () => systemClock.monotonicMs() + aheadMs + (looks++ % 2) }
@@ -312,7 +312,7 @@ describe('useStatus', () => {
   })
 })
 
-describe('components that come and go', () => {
+describe('components that mount and unmount', () => {
   test('leave no listener, in StrictMode too', async () => {
     const here = handle(0)
     const Here = () => <b>{useField(here.handle) + useView(here.handle, n => n * 10)}</b>
@@ -328,7 +328,7 @@ describe('components that come and go', () => {
     expect(here.count()).toBe(0)
   })
 
-  test('React finds nothing to complain about', async () => {
+  test('cause no React warning', async () => {
     const complaints = vi.spyOn(console, 'error').mockImplementation(() => undefined)
     const shop = await openShop()
     const All = () => {

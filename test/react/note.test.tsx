@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-// The note of examples/vite/note.tsx: what others type moves the caret along, and does not throw it to the end.
+// The textarea of examples/vite/note.tsx.
 
 import { StrictMode } from 'react'
 import { expect, test, vi } from 'vitest'
@@ -10,7 +10,7 @@ import { causal, text, weak } from '../../src/index'
 import { open } from '../../src/store/index'
 import { doing, show } from './support'
 
-test('the caret stays at its letter when others edit the text', async () => {
+test('the caret stays at its character during remote edits', async () => {
   const page = await open({ note: causal(text()) }, { replica: 'page-1' })
   page.note.change(note => note.set('tea with milk'))
   const { element } = await show(<Note note={page.note} />)

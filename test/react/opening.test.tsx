@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-// What a server renders where only the browser has a store: examples/next/. test/browser/react.test.ts shows it in a
+// Server rendering of examples/next/, where only the browser has a store. test/browser/react.test.ts covers the
 // browser.
 
 import { StrictMode } from 'react'

@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-// Questions to others from a component: pending, answered, asked again, given up.
+// `useOutcome`: pending, finished, repeated and aborted reads.
 
 import { Component, type ReactNode, StrictMode } from 'react'
 import { expect, test, vi } from 'vitest'
@@ -14,7 +14,7 @@ interface Question {
   readonly fail: (error: unknown) => void
 }
 
-/** A component that asks by id, and the questions that it has asked. */
+/** A component that reads by id, and the reads that it has started. */
 function asking() {
   const questions: Question[] = []
   const seen: Asked<number>[] = []
@@ -29,7 +29,7 @@ function asking() {
   return { questions, seen, Ask }
 }
 
-test('strong data are pending, then there', async () => {
+test('a strong read is pending, and then has its value', async () => {
   const shop = await openShop()
   const Stock = () => {
     const stock = useOutcome(options => shop.stock.read(options), [])
@@ -38,7 +38,7 @@ test('strong data are pending, then there', async () => {
   await shows(await show(<Stock />), '10')
 })
 
-test('a new dependency asks anew, and an answer to the old question is not shown', async () => {
+test('a new dependency starts a new read, and the old result is ignored', async () => {
   const { questions, seen, Ask } = asking()
   const { text, render } = await show(<Ask id="a" />)
   await doing(() => questions[0]!.answer(ok(1)))
@@ -57,14 +57,14 @@ test('a new dependency asks anew, and an answer to the old question is not shown
   expect(text()).toBe('failed')
 })
 
-test('rendering again asks nothing', async () => {
+test('a re-render starts no read', async () => {
   const { questions, Ask } = asking()
   const { render } = await show(<Ask id="a" />)
   await render(<Ask id="a" />)
   expect(questions).toHaveLength(1)
 })
 
-test('a question ends with its component, and in StrictMode the second one counts', async () => {
+test('unmounting aborts the read, and StrictMode uses the second one', async () => {
   const { questions, Ask } = asking()
   const { text, unmount } = await show(
     <StrictMode>
@@ -88,7 +88,7 @@ class Boundary extends Component<{ children: ReactNode }, { message?: string }> 
   }
 }
 
-test('what a question throws goes to the error boundary', async () => {
+test('an error of the read reaches the error boundary', async () => {
   vi.spyOn(console, 'error').mockImplementation(() => undefined)
   const { questions, Ask } = asking()
   const { text } = await show(

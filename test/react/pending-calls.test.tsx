@@ -38,7 +38,7 @@ test('a call is shown until it has its result, and other changes cause no render
   await shows(screen, 'none')
 })
 
-test('a store in place of its calls is named', async () => {
+test('passing a store instead of its calls throws an error with advice', async () => {
   const shop = await openShop()
   expect(() => usePendingCalls(shop as never)).toThrow('expected the result of callsOf(store)')
 })

@@ -1,6 +1,5 @@
 // @vitest-environment happy-dom
-// A page that a server renders and a browser takes over: both show the same, whatever the browser's store knows
-// already.
+// Hydration matches the server's HTML, even if the browser's store has newer data.
 
 import { eventual, lwwMap } from 'meldkit'
 import { open, type Store } from 'meldkit/store'
@@ -30,7 +29,7 @@ test('a server renders what its store shows', async () => {
   expect((await served()).page).toBe('<b>tea<!-- --> <!-- -->milk<!-- --> <!-- -->server<!-- --> <!-- -->pending</b>')
 })
 
-test('a browser that knows more takes the page over without a mismatch, and then shows what it knows', async () => {
+test('a browser with newer data hydrates without a mismatch, and then shows that data', async () => {
   const complaints = vi.spyOn(console, 'error')
   const { page, data } = await served()
   const [shop, server] = [await openShop('browser'), await openShop('server')]
@@ -69,7 +68,7 @@ test('filtered rows are hydrated with the rows of the server', async () => {
   expect(errors).toEqual([])
 })
 
-test('without it React finds the mismatch', async () => {
+test('without Hydration, React reports the mismatch', async () => {
   vi.spyOn(console, 'error').mockImplementation(() => undefined)
   const { page } = await served()
   const errors: unknown[] = []

@@ -1,4 +1,4 @@
-// What tests of hooks share: components in a DOM that count how often they are rendered.
+// Helpers for the tests of hooks: components in a DOM that count their renders.
 
 import { act, type ReactNode } from 'react'
 import { createRoot, hydrateRoot } from 'react-dom/client'
@@ -43,7 +43,7 @@ export async function openShop(replica = 'page-1', options: Partial<StoreOptions
   return shop
 }
 
-/** What is on the screen, and how to take it away. */
+/** A mounted component. */
 export interface Screen {
   readonly element: HTMLElement
   readonly text: () => string
@@ -57,7 +57,7 @@ export async function show(node: ReactNode): Promise<Screen> {
   return screenOf(element, root, () => root.render(node))
 }
 
-/** The server's page, taken over by a browser. */
+/** Hydrates the server's HTML. */
 export async function takeOver(html: string, node: ReactNode, onError: (error: unknown) => void): Promise<Screen> {
   const element = document.createElement('div')
   element.innerHTML = html
@@ -79,7 +79,7 @@ async function screenOf(element: HTMLElement, root: ReturnType<typeof createRoot
   return { element, text: () => element.textContent ?? '', unmount, render: node => act(async () => root.render(node)) }
 }
 
-/** Types a text into a field, as a browser tells React of it. */
+/** Types a text into a field, with the event that React expects. */
 export function type(input: HTMLInputElement, text: string): void {
   // React has put a setter of its own on the element.
   Object.getOwnPropertyDescriptor(HTMLInputElement.prototype, 'value')?.set?.call(input, text)
@@ -95,7 +95,7 @@ export async function shows({ text }: Pick<Screen, 'text'>, expected: string): P
   expect(text()).toBe(expected)
 }
 
-/** Does something, and waits until all that it causes is on the screen. */
+/** Runs a function, and waits until its effects are rendered. */
 export async function doing(something: () => unknown): Promise<void> {
   await act(async () => {
     await something()

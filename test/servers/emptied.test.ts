@@ -1,4 +1,4 @@
-// Servers that come back without anything that they had, while stores and engines go on.
+// Servers that restart empty while stores and engines keep running.
 
 import { jetstreamManager } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
@@ -14,7 +14,7 @@ import { haveServers } from '../../scripts/servers/programs'
 
 const deadline = { deadlineMs: 10_000 }
 
-/** Two stores, of which one changes something while all is lost, and one that comes later. */
+/** Runs two stores, one of which writes during the data loss, and a third that joins later. */
 async function storesSurvive(relay: () => RelayEngine, lose: () => Promise<void>): Promise<void> {
   const openOne = (replica: string) =>
     open({ count: eventual(pnCounter()) }, { replica, store: 'emptied', engine: { relay: relay() } })
@@ -23,14 +23,14 @@ async function storesSurvive(relay: () => RelayEngine, lose: () => Promise<void>
   await expect.poll(() => bob.count.value).toBe(2)
   await lose()
   bob.count.change(count => count.increment(3))
-  // Without anybody new, who would make again what is missing.
+  // The existing stores must recover alone, before a new one could recreate the stream.
   await expect.poll(() => ann.count.value).toBe(5)
   const late = await openOne('late')
   await expect.poll(() => late.count.value).toBe(5)
   await Promise.all([ann, bob, late].map(store => store.close()))
 }
 
-/** Two clients, of which one knows how the keys were. */
+/** Runs two clients, one of which has read the keys before the loss. */
 async function registersGoOn(clients: readonly [StrongEngine, StrongEngine], lose: () => Promise<void>): Promise<void> {
   const [old, other] = clients
   const read = async (engine: StrongEngine, key: string) => {
@@ -54,7 +54,7 @@ async function registersGoOn(clients: readonly [StrongEngine, StrongEngine], los
   await lose()
   const now = await read(other, 'x')
   expect(now.value).toBeUndefined()
-  // What it was made from is gone.
+  // The revision is from before the loss.
   await expect.poll(() => write(old, 'x', revision, 6)).toMatchObject({ kind: 'ok', value: { kind: 'changed' } })
   expect(await write(other, 'x', now.revision, 7)).toMatchObject({ kind: 'ok', value: { kind: 'swapped' } })
   for (const engine of clients) expect((await read(engine, 'x')).value).toEqual(Uint8Array.of(7))
@@ -80,21 +80,21 @@ describe.skipIf(!haveServers('nats'))('a NATS server that has lost its streams',
   const options = () => ({ servers: [cluster.nodes[0]!.address], replicas: 1 })
 
   test('gets them again from the stores', () => storesSurvive(() => natsRelay(options()), lose))
-  test('keeps strong data anew', () => registersGoOn([natsStrong(options()), natsStrong(options())], lose))
+  test('accepts strong writes again', () => registersGoOn([natsStrong(options()), natsStrong(options())], lose))
 
-  test('tells who follows a stream that it is another one, before any message of that', async () => {
+  test('reports a gap to a follower before any message of the new stream', async () => {
     const [reader, writer] = [natsRelay(options()), natsRelay(options())]
     const publish = async (count: number) => {
       for (let n = 0; n < count; ) if ((await writer.publish('s', Uint8Array.of(n), deadline)).kind === 'ok') n++
     }
     await publish(3)
-    const told: string[] = []
-    const listener = { message: () => void told.push('message'), gap: () => void told.push('gap'), connected() {} }
+    const events: string[] = []
+    const listener = { message: () => void events.push('message'), gap: () => void events.push('gap'), connected() {} }
     await reader.follow('s', undefined, listener)
-    await expect.poll(() => told.length).toBe(3)
+    await expect.poll(() => events.length).toBe(3)
     await lose()
     await publish(20)
-    await expect.poll(() => told[3]).toBe('gap')
+    await expect.poll(() => events[3]).toBe('gap')
     await Promise.all([reader, writer].map(engine => engine.close()))
   })
 })
@@ -112,28 +112,28 @@ describe.skipIf(!haveServers('postgres'))('a PostgreSQL server that has lost its
   })
 
   async function lose(): Promise<void> {
-    // The server ends one of two transactions that wait for each other, and that can be this one.
+    // This statement may be the victim of a deadlock.
     await vi.waitFor(() => pool.query('DROP TABLE meldkit_key, meldkit_stream, meldkit_message, meldkit_snapshot'))
   }
 
   test('gets its streams again from the stores', () => storesSurvive(() => postgresRelay(pool), lose))
-  test('keeps strong data anew', () => registersGoOn([postgresStrong(pool), postgresStrong(pool)], lose))
+  test('accepts strong writes again', () => registersGoOn([postgresStrong(pool), postgresStrong(pool)], lose))
 
-  // As after a failover to a standby that had not everything.
-  test('tells who follows a stream that its end is lost, and takes no snapshot that has it', async () => {
+  // As after a failover to a lagging standby.
+  test('reports a lost tail to a follower, and refuses a snapshot that includes it', async () => {
     const relay = postgresRelay(pool)
     const positions: string[] = []
     for (let n = 0; n < 3; n++) {
       const sent = await relay.publish('end', Uint8Array.of(n), deadline)
       if (sent.kind === 'ok') positions.push(sent.value)
     }
-    const told: string[] = []
-    const listener = { message: () => void told.push('message'), gap: () => void told.push('gap'), connected() {} }
+    const events: string[] = []
+    const listener = { message: () => void events.push('message'), gap: () => void events.push('gap'), connected() {} }
     await relay.follow('end', undefined, listener)
-    await expect.poll(() => told).toEqual(['message', 'message', 'message'])
+    await expect.poll(() => events).toEqual(['message', 'message', 'message'])
     await pool.query(`WITH gone AS (DELETE FROM meldkit_message WHERE stream = 'end' AND position > 1)
       UPDATE meldkit_stream SET last = 1 WHERE name = 'end'`)
-    await expect.poll(() => told.at(-1)).toBe('gap')
+    await expect.poll(() => events.at(-1)).toBe('gap')
     const save = (upTo = '') => relay.saveSnapshot('end', { bytes: Uint8Array.of(1), upTo }, deadline)
     expect(await save(positions[2])).toMatchObject({ kind: 'failed' })
     expect(await save(positions[0])).toMatchObject({ kind: 'ok' })

@@ -1,5 +1,4 @@
-// etcd as an engine: three real servers, of which the leader is killed and links break, and a checker that says whether
-// each key was one copy.
+// The etcd engine on three real servers, with a killed leader and broken links. A checker verifies linearizability.
 
 import { verdictText } from 'meldkit/check'
 import { etcd } from 'meldkit/engine/etcd'
@@ -58,8 +57,8 @@ describe.skipIf(!isHere)('clients of etcd', () => {
     const clients = clientsOf(5)
     const watcher = etcd({ hosts: network.addresses })
     const keys = ['race/a', 'race/b', 'race/c']
-    const told = new Map<string, string>()
-    await watcher.watch(keys, ({ key, revision }) => told.set(key, revision))
+    const reported = new Map<string, string>()
+    await watcher.watch(keys, ({ key, revision }) => reported.set(key, revision))
     const report = await raceOf(clients, {
       keys,
       deadlineMs: 1000,
@@ -80,7 +79,7 @@ describe.skipIf(!isHere)('clients of etcd', () => {
         cluster.nodes[next]!.pause()
         await sleep(1500)
         cluster.nodes[next]!.resume()
-        // The servers are there, and none hears of the others.
+        // Partition the servers from each other.
         for (const link of between) link.drop()
         await sleep(1000)
         for (const link of between) link.heal()
@@ -94,7 +93,7 @@ describe.skipIf(!isHere)('clients of etcd', () => {
     expect(report.lost).toEqual([])
     const last = await clients[0]!.read(keys, { deadlineMs: 30_000 })
     const revisions = last.kind === 'ok' ? last.value.map(({ revision }) => revision) : []
-    await expect.poll(() => keys.map(key => told.get(key))).toEqual(revisions)
+    await expect.poll(() => keys.map(key => reported.get(key))).toEqual(revisions)
     await closeAll([...clients, watcher])
   })
 
@@ -104,11 +103,11 @@ describe.skipIf(!isHere)('clients of etcd', () => {
     await closeAll(clients)
   })
 
-  test('who watch are told the newest state also when all events since then were compacted', async () => {
+  test('receive the newest state in a watch, even if its events were compacted', async () => {
     const [watcher] = clientsOf(1) as [StrongEngine]
-    const told: (string | undefined)[] = []
+    const reported: (string | undefined)[] = []
     const key = 'compacted'
-    await watcher.watch([key], ({ value }) => told.push(value && new TextDecoder().decode(value)))
+    await watcher.watch([key], ({ value }) => reported.push(value && new TextDecoder().decode(value)))
     network.faults.cut()
     const direct = etcd({ hosts: cluster.nodes.map(({ address }) => address) })
     let revision = '0'
@@ -121,7 +120,7 @@ describe.skipIf(!isHere)('clients of etcd', () => {
     const body = JSON.stringify({ revision, physical: true })
     await fetch(`http://${cluster.nodes[0]!.address}/v3/kv/compaction`, { method: 'POST', body })
     network.faults.heal()
-    await expect.poll(() => told).toEqual(['three'])
+    await expect.poll(() => reported).toEqual(['three'])
     await closeAll([watcher, direct])
   })
 })

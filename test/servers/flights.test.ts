@@ -44,7 +44,7 @@ test.skipIf(!haveServers(...kinds))('the flights run on all engines, of which so
 })
 
 test.skipIf(!haveServers('etcd'))(
-  'gates in an etcd whose revisions nobody compares are found out',
+  'the checks detect an etcd engine that ignores revisions',
   // Two writers must collide, which does not happen in every run.
   { ...patience, retry: 3 },
   async () => {
@@ -68,7 +68,7 @@ test.skipIf(!haveServers('etcd'))(
   },
 )
 
-/** Leaves time between a read and the write that stands on it, in which others come in. */
+/** Delays between a read and its write, so that other writers get in between. */
 function late(engine: StrongEngine): StrongEngine {
   return {
     ...engine,

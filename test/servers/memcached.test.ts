@@ -85,7 +85,7 @@ describe.skipIf(!isHere)('a server that is killed', () => {
     ann?.where.change(where => where.set(1))
     await expect.poll(seen).toEqual({ ann: 1 })
     await Promise.all(group.nodes.map(node => node.kill()))
-    // What nobody says any more goes, and what is said here is here.
+    // Remote presence expires, and local presence stays visible.
     bob?.where.change(where => where.set(2))
     await expect.poll(seen).toEqual({ bob: 2 })
     await Promise.all(group.nodes.map(node => node.start()))

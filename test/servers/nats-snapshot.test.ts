@@ -43,15 +43,15 @@ describe.skipIf(!haveServers('nats'))('a snapshot in NATS that has lost a part',
     await manager.streams.deleteMessage('meldkit-parts', state.last_seq)
   }
   async function messagesAfter(position: string | undefined): Promise<readonly (number | undefined)[]> {
-    const told: (number | undefined)[] = []
+    const events: (number | undefined)[] = []
     const end = await relay.follow('s', position, {
-      message: bytes => void told.push(bytes[0]),
-      gap: () => void told.push(undefined),
+      message: bytes => void events.push(bytes[0]),
+      gap: () => void events.push(undefined),
       connected() {},
     })
-    await expect.poll(() => told.at(-1)).toBe(9)
+    await expect.poll(() => events.at(-1)).toBe(9)
     end()
-    return told
+    return events
   }
 
   test('is no loss when it was the first, since the stream has everything', async () => {
@@ -70,7 +70,7 @@ describe.skipIf(!haveServers('nats'))('a snapshot in NATS that has lost a part',
     expect(await messagesAfter(positions[3])).toEqual([5, 6, 7, 8, 9])
   })
 
-  test('is told when that is lost, too, until there is a new one', async () => {
+  test('is reported if the previous one is lost too, until there is a new one', async () => {
     await manager.streams.delete('meldkit-parts')
     const lost = await load()
     expect(lost.kind === 'failed' && lost.reason).toContain('NATS has lost parts of the snapshots of s.')
@@ -78,8 +78,8 @@ describe.skipIf(!haveServers('nats'))('a snapshot in NATS that has lost a part',
     expect(await load()).toEqual(snapshotOf(7))
   }, 120_000)
 
-  // Who follows was told of a gap, looked for the snapshot, and followed again, without an end.
-  test('is told when nobody knows any more that there was one', async () => {
+  // Otherwise a follower would loop between the gap and the missing snapshot.
+  test('is reported if its head record is lost too', async () => {
     await manager.streams.purge('meldkit-values')
     // The other client remembers it.
     const late = newClient()

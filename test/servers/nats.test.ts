@@ -53,7 +53,7 @@ describe.skipIf(!isHere)('clients of NATS', () => {
     `${of}-stream-${createHash('sha256').update(name).digest('base64url')}`
   const streams = ['meldkit-values', nameOf(stream)]
 
-  /** Both races are run in the same trouble, since NATS takes some seconds for an election. */
+  /** Both races share one series of faults, since a NATS election takes seconds. */
   async function trouble(): Promise<void> {
     await sleep(700)
     const leader = await cluster.leader(streams[0])
@@ -71,7 +71,7 @@ describe.skipIf(!isHere)('clients of NATS', () => {
     await sleep(300)
   }
 
-  test('see one copy of each key, and lose no message, while leaders are killed, a link is cut and all are slow', async () => {
+  test('stay linearizable and lose no message while leaders are killed and links are cut or slow', async () => {
     const strong = Array.from({ length: 5 }, () => natsStrong({ servers: network.addresses }))
     const relays = Array.from({ length: 5 }, () => natsRelay({ servers: network.addresses }))
     const happen = trouble()
@@ -89,7 +89,7 @@ describe.skipIf(!isHere)('clients of NATS', () => {
     expect(race.verdict, verdictText(race.verdict)).toMatchObject({ kind: 'ok' })
     expect(race.lost).toEqual([])
     expect(relay).toMatchObject({ lost: [], disordered: [], isSame: true })
-    // Else nothing was tried.
+    // Otherwise the race has tested nothing.
     expect(relay.acknowledged).toBeGreaterThan(20)
     await closeAll([...strong, ...relays])
   })
@@ -123,7 +123,7 @@ describe.skipIf(!isHere)('clients of NATS', () => {
     await closeAll(clients)
   })
 
-  test('make a stream anew that the servers have lost, from what the stores have', async () => {
+  test('rebuild a lost stream from the data of the stores', async () => {
     const schema = { count: eventual(pnCounter()) }
     const openOne = (replica: string) =>
       open(schema, {

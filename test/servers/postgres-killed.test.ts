@@ -9,7 +9,7 @@ import { haveServers } from '../../scripts/servers/programs'
 import { raceOf } from './support/strong-race'
 
 describe.skipIf(!haveServers('postgres'))('a PostgreSQL server', () => {
-  test('loses no acknowledged write when it is killed and comes back', async () => {
+  test('loses no acknowledged write when it is killed and restarted', async () => {
     const { nodes, url, stop } = await startPostgres()
     const pools = [0, 1, 2].map(() => new pg.Pool({ connectionString: url }).on('error', () => {}))
     const clients = pools.map(pool => postgresStrong(pool))
@@ -26,7 +26,7 @@ describe.skipIf(!haveServers('postgres'))('a PostgreSQL server', () => {
             await more('write ok', 10)
             await nodes[0]?.kill()
             await more('read failed', 1)
-            // Its own processes notice a moment later, and it does not start beside them.
+            // PostgreSQL does not start until its old processes have noticed the kill.
             await expect.poll(() => nodes[0]?.start().then(() => 'it serves', String)).toBe('it serves')
           }
           await more('write ok', 10)

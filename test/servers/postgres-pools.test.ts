@@ -65,7 +65,8 @@ describe.skipIf(!haveServers('postgres'))('PostgreSQL with shared connections', 
       for (const client of clients) await client.query('COMMIT').finally(() => client.release())
       return results.map(({ rows }) => rows[0])
     }
-    const state = `SELECT current_setting('synchronous_commit') AS commit, current_setting('client_min_messages') AS messages,
+    const state = `SELECT current_setting('synchronous_commit') AS commit,
+      current_setting('client_min_messages') AS messages,
       (SELECT count(*) FROM pg_listening_channels()) AS channels`
     const before = await onBothConnections(state)
     const options = { synchronousCommit: 'remote_write', listen: false } as const

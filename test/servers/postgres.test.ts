@@ -9,21 +9,21 @@ import pg from 'pg'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type PostgresServer, startPostgres } from '../../scripts/servers/postgres'
 import { haveServers } from '../../scripts/servers/programs'
-import { type FaultyWay, faultyWay } from '../engine/faults'
+import { type FaultyProxy, faultyProxy } from '../engine/faults'
 
 describe.skipIf(!haveServers('postgres'))('PostgreSQL', () => {
   let server: PostgresServer
   let port: number
-  let way: FaultyWay
+  let way: FaultyProxy
   let pool: pg.Pool
   const poolOn = (port: number) =>
-    // The end of a pool does not wait for its connections, and a server that stops tells those that are left.
+    // `pool.end` does not wait for its connections, and a stopping server sends them an error.
     new pg.Pool({ host: '127.0.0.1', port, user: 'postgres', max: 20 }).on('error', () => {})
 
   beforeAll(async () => {
     server = await startPostgres()
     port = server.nodes[0]?.port ?? 0
-    way = await faultyWay(port)
+    way = await faultyProxy(port)
     pool = poolOn(way.port)
   }, 120_000)
   afterAll(async () => {
@@ -45,8 +45,8 @@ describe.skipIf(!haveServers('postgres'))('PostgreSQL', () => {
     }, 120_000)
     afterAll(() => Promise.all([follower.end(), direct.end()]))
 
-    // In the second database nobody ever makes tables.
-    test.each(['postgres', 'template1'])('it is no place for strong data in %s, and says so', async database => {
+    // The second database never gets the tables.
+    test.each(['postgres', 'template1'])('the strong engine refuses a standby in %s, with a reason', async database => {
       const pool = new pg.Pool({ ...follower.options, database }).on('error', () => {})
       const engine = postgresStrong(pool)
       const read = await engine.read(['x'], { deadlineMs: 30_000 })
@@ -56,7 +56,7 @@ describe.skipIf(!haveServers('postgres'))('PostgreSQL', () => {
       await pool.end()
     })
 
-    test('a copy is read by who has seen no more than it has, and waited for by others', async () => {
+    test('readCopy waits only if the session has seen more than the standby has', async () => {
       const schema = { stock: strong(register(10)) }
       const openOne = (replica: string) =>
         open(schema, { replica, store: 'copies', engine: { strong: postgresStrong(direct, { copies: [follower] }) } })
@@ -68,7 +68,7 @@ describe.skipIf(!haveServers('postgres'))('PostgreSQL', () => {
       const state = async () => (await follower.query('SELECT pg_get_wal_replay_pause_state() AS state')).rows[0]
       await expect.poll(state).toEqual({ state: 'paused' })
       await writer.stock.update(() => 2)
-      // Who has seen nothing of it gets what is there; who has, waits.
+      // A session that has not seen the write gets the old value. One that has seen it waits.
       expect(await reader.stock.readCopy()).toMatchObject({ kind: 'ok', value: { value: 1 } })
       expect(await writer.stock.readCopy({ deadline: 100 })).toMatchObject({ kind: 'failed' })
       const waiting = writer.stock.readCopy()
@@ -86,13 +86,13 @@ describe.skipIf(!haveServers('postgres'))('PostgreSQL', () => {
       await expect
         .poll(async () => (await direct.query('SHOW synchronous_standby_names')).rows[0])
         .toMatchObject({ synchronous_standby_names: 'gone' })
-      // They take turns at the one connection, which must not keep what the other wanted.
+      // The engines share one connection, so a setting must not leak from one to the next.
       const pool = poolOn(port)
       pool.options.max = 1
       const write = async (synchronousCommit: 'local' | undefined, key: string) => {
         const engine = postgresStrong(pool, synchronousCommit && { synchronousCommit })
         const value = new Uint8Array([1])
-        // What waits for standbys takes all the time that it has.
+        // A write that waits for standbys uses its whole deadline.
         const deadlineMs = synchronousCommit === 'local' ? 30_000 : 5000
         const outcome = await engine.compareAndSet([{ key, revision: '0', value }], { deadlineMs })
         await engine.close()

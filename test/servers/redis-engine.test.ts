@@ -47,7 +47,7 @@ describe.skipIf(!isHere)('Redis keeps the laws of engines', () => {
 describe.skipIf(!isHere)('stores over a stream of Redis', () => {
   const schema = { cart: causal(addWinsSet<string>()), visits: eventual(pnCounter()) }
 
-  test('that join late, or are gone while Redis loses everything, come to equal bytes', async () => {
+  test('converge, even if they join late or are closed while Redis loses everything', async () => {
     const [server] = group.nodes as [ServerNode]
     const openOne = (replica: string) =>
       open(schema, {
@@ -75,7 +75,7 @@ describe.skipIf(!isHere)('stores over a stream of Redis', () => {
     await write(60)
     await equal([ann, bob, eve])
 
-    // One store is gone, and so is all that Redis had; then others go on writing.
+    // One store closes and Redis loses its data. The remaining stores keep writing.
     await eve.close()
     await server.kill()
     await write(10)

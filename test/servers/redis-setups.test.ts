@@ -45,11 +45,11 @@ describe.skipIf(!haveServers('redis'))('Redis', () => {
     const options = { host, port, ...shared, ...timeouts }
     const url = `redis://${host}:${port}?lazyConnect=true&stringNumbers=true&socketTimeout=1`
     for (const [at, address] of [options, new Redis(options), url].entries()) {
-      const [cache, heard, change] = [closing(redisCache(address)), vi.fn(), vi.fn(() => one)]
-      await cache.listen?.([`${at}`], heard)
+      const [cache, received, change] = [closing(redisCache(address)), vi.fn(), vi.fn(() => one)]
+      await cache.listen?.([`${at}`], received)
       await cache.update(`${at}`, change, 60_000, deadline)
       expect(change).toHaveBeenCalledTimes(1)
-      await expect.poll(() => heard.mock.lastCall).toEqual([`${at}`, one])
+      await expect.poll(() => received.mock.lastCall).toEqual([`${at}`, one])
       const blocked = await closing(redisLink(address)).read(['XREAD', 'BLOCK', 20, 'STREAMS', 'none', 0], deadline)
       expect(blocked).toMatchObject({ kind: 'ok', value: null })
     }
@@ -60,10 +60,10 @@ describe.skipIf(!haveServers('redis'))('Redis', () => {
     const caches = [{}, { db: 1 }, { db: 2 }, { keyPrefix: 'a:' }].map(more =>
       closing(redisCache({ host, port, ...more })),
     )
-    const heard = caches.map(() => new Set<number | undefined>())
-    for (const [at, cache] of caches.entries()) await cache.listen?.(['k'], (_, value) => heard[at]?.add(value[0]))
+    const received = caches.map(() => new Set<number | undefined>())
+    for (const [at, cache] of caches.entries()) await cache.listen?.(['k'], (_, value) => received[at]?.add(value[0]))
     for (const [at, cache] of caches.entries()) await cache.update('k', () => Uint8Array.of(at), 60_000, deadline)
-    await expect.poll(() => heard.map(values => [...values])).toEqual([[0], [1], [2], [3]])
+    await expect.poll(() => received.map(values => [...values])).toEqual([[0], [1], [2], [3]])
     const missing = await closing(redisRelay({ host, port, db: 99 })).publish('s', one, deadline)
     expect(missing).toMatchObject({ kind: 'failed', reason: expect.stringContaining('Cannot select database 99') })
   })
@@ -127,7 +127,7 @@ describe.skipIf(!haveServers('redis'))('Redis', () => {
     await expect.poll(() => bob.value.cart.size).toBe(2)
   })
 
-  test('takes messages while a snapshot is stuck on its way', async () => {
+  test('accepts messages while a snapshot transfer is stuck', async () => {
     const [server] = await servers(1)
     const [proxy, slow] = [await proxyTo(server), await proxyTo(server)]
     const relay = closing(redisRelay({ host, port: proxy.port }))

@@ -1,5 +1,5 @@
-// Five real Redis servers as one strong engine: links break, servers are killed and come back empty, others take their
-// place, and a checker says whether each key was one copy all the time.
+// The strong engine on five real Redis servers. Links break, and servers are killed, restarted empty and replaced. A
+// checker verifies linearizability.
 
 import { acceptor, randomFrom, randomInt } from 'meldkit'
 import { casRegisterModel, checkLinearizable, type HistoryRecorder, historyRecorder, verdictText } from 'meldkit/check'
@@ -62,12 +62,12 @@ describe.skipIf(!isHere)('servers that are killed', () => {
     await old.goOn()
     await nodes[0]?.kill()
     await old.goOn()
-    // It comes back empty, under a name that it never had.
+    // It restarts empty, and joins under a new name.
     await nodes[0]?.start()
     const by = { name: 'a2', address: before.a as string }
     const after = await replaceRedis({ instances: before, lost: 'a', by })
     expect(Object.keys(after)).toEqual(['b', 'c', 'd', 'e', 'a2'])
-    // Some know the members of before, some those of now.
+    // Some clients use the old members, and some the new ones.
     const fresh = race(recorder, after, 'new')
     await Promise.all([old.goOn(), fresh.goOn()])
     const late = await old.end()
@@ -77,11 +77,11 @@ describe.skipIf(!isHere)('servers that are killed', () => {
 
     const verdict = checkLinearizable(casRegisterModel(null), recorder.history())
     expect(verdictText(verdict)).toBe('linearizability: ok')
-    // Else they did not meet, and it says little.
+    // Without conflicts, the race would prove little.
     expect(late).toBeGreaterThan(0)
   })
 
-  test('one that was restarted is a stranger, and two more that are gone leave no majority', async () => {
+  test('a restarted server does not vote, so losing two more leaves no majority', async () => {
     await nodes[1]?.start()
     const engine = redisStrong(named(nodes.map(({ address }) => address)))
     const read = await engine.read(['x'], { deadlineMs: 5000 })
@@ -89,7 +89,7 @@ describe.skipIf(!isHere)('servers that are killed', () => {
     await engine.close()
   })
 
-  test('who holds registers is not introduced again, and a lost one must be silent', async () => {
+  test('introduceRedis refuses servers with data, and replaceRedis must reach the lost one', async () => {
     const instances = named(nodes.map(({ address }) => address))
     await nodes[2]?.start()
     await expect(introduceRedis(instances)).rejects.toThrow(/already holds registers/)
@@ -100,7 +100,7 @@ describe.skipIf(!isHere)('servers that are killed', () => {
   })
 })
 
-test.skipIf(!isHere)('what a majority forgot is not answered, unless they take their old names back', async () => {
+test.skipIf(!isHere)('reads fail after a majority loses its data, unless the old names are forced back', async () => {
   const group = await startRedis(names.slice(0, 3))
   const [a, b, c] = group.nodes as [ServerNode, ServerNode, ServerNode]
   const engine = redisStrong(named(group.nodes.map(({ address }) => address)))
@@ -113,7 +113,7 @@ test.skipIf(!isHere)('what a majority forgot is not answered, unless they take t
     await Promise.all([a.start(), c.start()])
     expect((await engine.read(['x'], deadline)).kind).toBe('failed')
 
-    // The mistake that names are there to prevent: an acknowledged write is gone.
+    // Member names exist to prevent this: an acknowledged write is lost.
     const rename = `${identity} redis.call('SET', KEYS[1], identity(ARGV[1]))`
     for (const [name, { address }] of [['a', a] as const, ['c', c] as const]) {
       const link = redisLink(`redis://${address}`)
@@ -127,9 +127,8 @@ test.skipIf(!isHere)('what a majority forgot is not answered, unless they take t
   }
 })
 
-// Users of Redis 7 may publish in no channel unless they are let, and a script ends at what it may not: a write that
-// had been accepted was failed.
-test.skipIf(!isHere)('who may not publish can write all the same', async () => {
+// Redis 7 denies all channels by default. A denied PUBLISH would abort the script after the write was accepted.
+test.skipIf(!isHere)('a user without permission to publish can still write', async () => {
   const group = await startRedis(names.slice(0, 3))
   const addresses = group.nodes.map(({ address }) => address)
   await introduceRedis(named(addresses))
@@ -148,14 +147,14 @@ test.skipIf(!isHere)('who may not publish can write all the same', async () => {
   }
 })
 
-test('one Redis is refused, whatever stands behind it, and it is said what to take', () => {
+test('a single Redis server is refused, with advice', () => {
   expect(() => redisStrong({ a: 'redis://127.0.0.1:1' })).toThrow(
     /also with replicas and WAIT. Use more servers, or etcd/,
   )
   expect(() => redisStrong('redis://127.0.0.1:1' as never)).toThrow(/needs three or five independent servers/)
 })
 
-test.skipIf(!isHere)('the script answers as the function does that it is made after', async () => {
+test.skipIf(!isHere)('the Lua acceptor responds like the TypeScript acceptor', async () => {
   const group = await startRedis(names.slice(0, 3))
   const link = redisLink(`redis://${group.nodes[0]?.address}`)
   try {
@@ -187,7 +186,7 @@ test.skipIf(!isHere)('the script answers as the function does that it is made af
   }
 })
 
-/** Clients that read and swap three keys until they are told to end. */
+/** Clients that read and swap three keys until `end` is called. */
 function race(recorder: HistoryRecorder, instances: RedisInstances, team: string) {
   const counts = { swapped: 0, changed: 0 }
   let isOver = false
@@ -202,7 +201,7 @@ function race(recorder: HistoryRecorder, instances: RedisInstances, team: string
       const before = counts.swapped
       await expect.poll(() => counts.swapped - before).toBeGreaterThanOrEqual(12)
     },
-    /** Gives how many came too late for their swap. */
+    /** Returns the number of swaps that lost to another writer. */
     async end() {
       isOver = true
       await Promise.all(clients)

@@ -1,4 +1,4 @@
-// What operators do with rooms, against real engines and databases.
+// Room administration on real engines and databases.
 
 import { execFileSync } from 'node:child_process'
 import { postgresRelay } from 'meldkit/engine/postgres'

@@ -11,7 +11,7 @@ for (const kind of engineKinds)
   test.skipIf(!haveServers(kind))(`a room in ${kind} moves when its server dies`, async () => {
     const { address } = await startEngine(kind)
     const [first, second, third] = await Promise.all([0, 1, 2].map(() => startProcess(kind, address)))
-    // What a load balancer does.
+    // Simulates a load balancer.
     let alive = [first!, second!, third!]
     const clients: Client[] = []
     for (const at of [0, 1, 2]) clients.push(await join(() => alive[at % alive.length]!.url))

@@ -1,5 +1,4 @@
-// The servers that tests and `npm run servers` start: they can be killed, stopped and started again with their data,
-// and none outlives who started it.
+// The test servers can be killed, frozen and restarted with their data, and never outlive their parent process.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,7 +16,7 @@ const answers = (port: number) =>
     () => false,
   )
 
-test.skipIf(!isHere)('a server that is killed is gone, and comes back at its address', async () => {
+test.skipIf(!isHere)('a killed server is unreachable, and restarts at the same address', async () => {
   const { nodes, stop } = await startMemcached(2)
   const [one, other] = nodes as [(typeof nodes)[number], (typeof nodes)[number]]
   await one.kill()
@@ -28,7 +27,7 @@ test.skipIf(!isHere)('a server that is killed is gone, and comes back at its add
   expect([await answers(one.port), await answers(other.port)]).toEqual([false, false])
 })
 
-test.skipIf(!isHere)('a server ends when the process is killed that started it', async () => {
+test.skipIf(!isHere)('a server exits when its parent process is killed', async () => {
   const program = `
     import { importTs } from './scripts/run-ts.mjs'
     const { startMemcached } = await importTs('scripts/servers/memcached.ts')

@@ -1,4 +1,4 @@
-// The uses of docs/uses.md, each tried by a crowd in the engines that fit it.
+// Runs each use case of docs/uses.md with many clients, on the engines that support it.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { uses } from '../../examples/uses/index'

@@ -1,4 +1,4 @@
-// What is special about sqliteStorage. storage.test.ts has the contract of all storages.
+// Tests specific to `sqliteStorage`. storage.test.ts has the contract of all storages.
 
 import { register, strong } from 'meldkit'
 import { type SqliteDatabase, sqliteNames, sqliteStorage } from 'meldkit/storage/sqlite'

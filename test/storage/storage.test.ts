@@ -1,4 +1,4 @@
-// All storages do the same; what is special about each stands below.
+// The contract of all storages, followed by tests specific to each.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -57,7 +57,7 @@ function memoryLevel() {
 const broken = (message: string) => Object.assign(memoryLevel(), { open: () => Promise.reject(new Error(message)) })
 
 describe.each(Object.entries(kinds))('%s', (_, make) => {
-  test('what was written is there when it is opened again', async () => {
+  test('records survive reopening', async () => {
     const { storage, again = () => storage } = make()
     const first = await sessionOf(storage)
     expect([first.records.size, first.damaged]).toEqual([0, []])
@@ -83,7 +83,7 @@ describe.each(Object.entries(kinds))('%s', (_, make) => {
     await second.close()
   })
 
-  test('any writes, asked for without waiting, end as they would one after another', async () => {
+  test('concurrent writes apply in the order of their calls', async () => {
     const keys = fc.constantFrom('a', 'b', 'c')
     const change = fc.record({ key: keys, value: fc.option(fc.uint8Array({ maxLength: 3 }), { nil: undefined }) })
     await fc.assert(
@@ -149,7 +149,7 @@ describe('one holder at a time', () => {
     },
   }
 
-  test.each(Object.entries(waits))('%s: who waits gets it, with what was written meanwhile', async (name, make) => {
+  test.each(Object.entries(waits))('%s: a waiting store takes over with all writes', async (name, make) => {
     const [one, two] = make()
     const first = await sessionOf(one)
     let hand: (session: StorageSession) => void = () => {}
@@ -161,7 +161,7 @@ describe('one holder at a time', () => {
     await first.write([{ key: 'a', value: bytes(7) }])
     await first.close()
     const second = await handed
-    // Each database in memory is another.
+    // Each in-memory database is separate.
     if (name !== 'indexed-db') expect(second.records.get('a')).toEqual(bytes(7))
     await held(
       kinds.memory === undefined ? one : name === 'classic-level' ? classicLevelStorage(one.label.slice(14)) : one,
@@ -183,7 +183,7 @@ test('classic-level: waiting for a folder keeps no process alive', async () => {
   await holder.close()
 })
 
-test('indexed-db: who waits and cannot open the database when it is free tries again, until it is cancelled', async () => {
+test('indexed-db: a waiting store retries a database that fails to open, until it is cancelled', async () => {
   const locks = fakeLocks()
   let attempts = 0
   const failing = broken('not now')
@@ -198,7 +198,7 @@ test('indexed-db: who waits and cannot open the database when it is free tries a
   if ('cancel' in cancelled) cancelled.cancel()
 })
 
-test('indexed-db: a wait that is cancelled while the database is opened gives it back', async () => {
+test('indexed-db: cancelling a wait while the database opens releases the lock', async () => {
   const locks = fakeLocks()
   const holder = await sessionOf(indexedDbStorage('a', { locks, openLevel: memoryLevel }))
   const storage = indexedDbStorage('a', {
@@ -210,7 +210,7 @@ test('indexed-db: a wait that is cancelled while the database is opened gives it
   })
   const waiting = await storage.open(() => expect.unreachable('it was cancelled'))
   await holder.close()
-  // Who comes after it gets the lock.
+  // The next store gets the lock.
   const next = indexedDbStorage('a', { locks, openLevel: memoryLevel })
   const session = await new Promise<StorageSession>(resolve => {
     void next.open(resolve).then(opened => 'write' in opened && resolve(opened))
@@ -219,7 +219,7 @@ test('indexed-db: a wait that is cancelled while the database is opened gives it
 })
 
 describe('memory', () => {
-  test('a crash takes what waits, and nothing that was promised', async () => {
+  test('a crash loses pending writes, but no acknowledged ones', async () => {
     const storage = memoryStorage()
     const session = await sessionOf(storage)
     await session.write([{ key: 'a', value: bytes(1) }])
@@ -243,14 +243,14 @@ describe('memory', () => {
     storage.crash(true)
     storage.release()
     const again = await sessionOf(storage)
-    // What it was to delete, since what it writes has all of it, is still there.
+    // The record that the torn write was to replace still exists.
     expect([again.damaged, [...again.records.keys()]]).toEqual([['a'], ['old']])
     await again.write([{ key: 'a', value: bytes(3) }])
     await again.close()
     expect((await sessionOf(storage)).damaged).toEqual([])
   })
 
-  test('writes fail when told to', async () => {
+  test('failWith makes writes fail', async () => {
     const storage = memoryStorage()
     const session = await sessionOf(storage)
     storage.failWith(new Error('disk full'))
@@ -265,7 +265,7 @@ describe('memory', () => {
 })
 
 describe('levels', () => {
-  test('a record of which any bit has changed is told as damaged, and so is one that was moved', async () => {
+  test('a record with a flipped bit or under another key is reported as damaged', async () => {
     const level = memoryLevel()
     await (await sessionOf(levelStorage(level))).write([
       { key: 'a', value: bytes(1, 2, 3) },
@@ -284,7 +284,7 @@ describe('levels', () => {
     expect((await sessionOf(levelStorage(level))).damaged).toEqual(['a', 'moved'])
   })
 
-  test('a write that fails says which storage and why, and no later one is made, since it may build on it', async () => {
+  test('a failed write names the storage and the cause, and all later writes fail', async () => {
     const level = memoryLevel()
     let fails = true
     const session = await sessionOf(
@@ -308,7 +308,7 @@ describe('levels', () => {
     await session.close()
   })
 
-  test('a folder that is none is an error that says so', async () => {
+  test('a path that is not a folder throws an error with advice', async () => {
     const opened = classicLevelStorage(join(folder, 'missing', '\0', 'x')).open()
     await expect(opened).rejects.toMatchObject({ code: 'failed' })
   })
@@ -332,7 +332,7 @@ describe('levels', () => {
     await holder.close()
   })
 
-  test('without Web Locks the browser storage says what is needed', async () => {
+  test('without Web Locks, the browser storage throws an error with advice', async () => {
     if ((globalThis as { navigator?: { locks?: unknown } }).navigator?.locks !== undefined) return
     await expect(indexedDbStorage('a', { openLevel: memoryLevel }).open()).rejects.toThrow('needs Web Locks')
   })
@@ -347,7 +347,7 @@ describe('levels', () => {
     expect(level.status).toBe('closed')
   })
 
-  test('a database that does not open gives the lock back', async () => {
+  test('a database that fails to open releases the lock', async () => {
     const locks = fakeLocks()
     const storage = indexedDbStorage('a', {
       locks,

@@ -65,8 +65,8 @@ export function fakeSockets(server: 'open' | 'refused' | 'silent' | 'error') {
   return { WebSocket, all }
 }
 
-/** Web Locks as tabs use them: each holds its own, and waits for those of the others. */
-export function fakeLifeLocks() {
+/** Web Locks as tabs use them: each holds its own, and waits for those of its peers. */
+export function fakeLivenessLocks() {
   const held = new Set<string>()
   const waiting = new Map<() => Promise<void>, string>()
   function release(name: string): void {

@@ -1,5 +1,4 @@
-// What a WebSocket does when the browser tells of the network: it connects at once, and believes nothing that it has
-// not seen.
+// The WebSocket client reconnects immediately on a browser's network events, but treats them only as hints.
 
 import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
@@ -13,7 +12,7 @@ afterEach(async () => {
   for (const stop of stops.splice(0)) await stop()
 })
 
-/** A host whose network a test speaks for. */
+/** A host whose network events the test sends. */
 function hostWithNetwork() {
   const listeners = new Set<(event: NetworkEvent) => void>()
   const recording = recordingHost('client', {
@@ -22,10 +21,10 @@ function hostWithNetwork() {
       return () => listeners.delete(listener)
     },
   })
-  const say = (event: NetworkEvent) => {
+  const emit = (event: NetworkEvent) => {
     for (const listener of [...listeners]) listener(event)
   }
-  return { ...recording, say, count: () => listeners.size }
+  return { ...recording, say: emit, count: () => listeners.size }
 }
 
 /** A server, and a client that would take hours to connect again. */
@@ -40,7 +39,7 @@ async function connected() {
   return { server, client }
 }
 
-test.each(['online', 'visible'] as const)('%s: a lost connection is made again at once, each time', async event => {
+test.each(['online', 'visible'] as const)('%s: a lost connection reconnects immediately, each time', async event => {
   const { server, client } = await connected()
   for (let times = 2; times < 5; times++) {
     server.open()[0]!.connection.close('the server restarts')
@@ -51,7 +50,7 @@ test.each(['online', 'visible'] as const)('%s: a lost connection is made again a
   }
 })
 
-test('an open connection stays, whatever is said', async () => {
+test('no event closes an open connection', async () => {
   const { server, client } = await connected()
   for (const event of ['offline', 'online', 'visible', 'offline'] as const) client.say(event)
   client.open()[0]!.connection.send(new Uint8Array(3))
@@ -59,7 +58,7 @@ test('an open connection stays, whatever is said', async () => {
   expect([client.seen.length, client.open().length]).toEqual([1, 1])
 })
 
-test('an attempt over a network that was not there yet begins again', async () => {
+test('an attempt that began offline restarts when the network returns', async () => {
   const client = hostWithNetwork()
   const made: string[] = []
   /** The first never opens nor fails. */
@@ -84,7 +83,7 @@ test('an attempt over a network that was not there yet begins again', async () =
   expect(made.length).toBe(2)
 })
 
-test('a client that has stopped, or never began, listens to nothing', async () => {
+test('a client that has stopped or failed to start leaves no listener', async () => {
   const { client } = await connected()
   expect(client.count()).toBe(1)
   await stops.pop()!()

@@ -1,4 +1,4 @@
-// Which pages a server lets in, by the headers that browsers and proxies send.
+// Origin checks, with the headers that browsers and proxies send.
 
 import type { IncomingMessage } from 'node:http'
 import { sameOrigin, webSocketServer } from 'meldkit/transport/websocket-server'
@@ -21,7 +21,7 @@ describe('sameOrigin', () => {
     ['a proxy that passes on the host', 'https://app.example', { host: 'app.example', 'x-forwarded-proto': 'wss' }],
     ['a proxy with a host of its own', 'https://app.example', { host: 'x:1', 'x-forwarded-host': 'app.example, y' }],
     ['encryption of its own', 'https://app.example', { host: 'app.example' }, { encrypted: true }],
-  ])('lets in: %s', (_, origin, headers, socket) => {
+  ])('accepts: %s', (_, origin, headers, socket) => {
     expect(sameOrigin(origin, request(headers, socket))).toBe(true)
   })
 
@@ -46,7 +46,7 @@ describe('sameOrigin', () => {
 })
 
 describe('allowedOrigins', () => {
-  test('lets in pages of these sites, and programs', () => {
+  test('accepts the listed origins, and clients without an origin', () => {
     const isIn = originIn(['https://App.example:443/', 'capacitor://localhost', 'http://[::1]:80'])
     const answers = (...origins: (string | undefined)[]) => origins.map(origin => isIn(origin, request({})))
     expect(answers(undefined, 'https://app.example', 'capacitor://localhost', 'http://[::1]')).not.toContain(false)
@@ -64,7 +64,7 @@ describe('allowedOrigins', () => {
     },
   )
 
-  test('is not combined with a check of its own', () => {
+  test('cannot be combined with isOriginAllowed', () => {
     const both = { port: 0, allowedOrigins: [], isOriginAllowed: () => true }
     expect(() => webSocketServer(both)).toThrow('either allowedOrigins or isOriginAllowed')
   })

@@ -7,7 +7,7 @@ import { messagePort } from 'meldkit/transport/message-port'
 import { webSocket } from 'meldkit/transport/websocket'
 import { describe, expect, test } from 'vitest'
 import { gapsOf, inVirtualTime, type VirtualTime } from '../support/virtual-time'
-import { fakeChannels, fakeLifeLocks, fakePorts, fakeSockets } from './fakes'
+import { fakeChannels, fakeLivenessLocks, fakePorts, fakeSockets } from './fakes'
 import { type Ends, recordingHost } from './support'
 
 const backoff = { firstMs: 1024, mostMs: 2000, stableMs: 3000 }
@@ -16,13 +16,13 @@ const backoff = { firstMs: 1024, mostMs: 2000, stableMs: 3000 }
 type Pair = () => Ends & { readonly held: () => number }
 
 function ports() {
-  const [{ pair, count }, locks] = [fakePorts(), fakeLifeLocks()]
+  const [{ pair, count }, locks] = [fakePorts(), fakeLivenessLocks()]
   const [a, b] = pair.map(port => messagePort(port, { ...backoff, locks }))
   return { a: a!, b: b!, pair, locks, held: () => count() + locks.count() }
 }
 
 function channels() {
-  const [{ BroadcastChannel, count }, locks] = [fakeChannels(), fakeLifeLocks()]
+  const [{ BroadcastChannel, count }, locks] = [fakeChannels(), fakeLivenessLocks()]
   const make = () => broadcastChannel('tabs', { ...backoff, BroadcastChannel, locks })
   return { a: make(), b: make(), locks, held: () => count() + locks.count() }
 }
@@ -268,16 +268,16 @@ describe('a WebSocket client', () => {
     'starts over with short pauses when the network returns',
     inVirtualTime(async time => {
       const { WebSocket, all } = fakeSockets('refused')
-      let tell = (_: 'online') => {}
+      let notify = (_: 'online') => {}
       await webSocket('ws://fake', { ...backoff, WebSocket }).start({
         ...host(),
         subscribeNetwork(listener) {
-          tell = listener
+          notify = listener
           return () => {}
         },
       })
       await time.pass(3000)
-      tell('online')
+      notify('online')
       await time.pass(2000)
       expect(all.map(({ madeMs }) => madeMs)).toEqual([0, 1024, 2304, 3000, 4024])
     }),

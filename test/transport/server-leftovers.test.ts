@@ -1,4 +1,4 @@
-// What a WebSocket server releases, however a client or the server itself ends.
+// A WebSocket server releases its resources, however a client or the server itself ends.
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -44,7 +44,7 @@ test.each<[string, (client: WebSocket, seen: Seen) => void]>([
     },
   ],
 ])(
-  'a client that %s frees its place and its socket within a second',
+  'a client that %s frees its slot and its socket within a second',
   inVirtualTime(async ({ until, pass }, _, end) => {
     const { serve, client, sockets } = await application()
     const { seen, open } = await serve({ connectionsMax: 1 })

@@ -1,5 +1,4 @@
-// What strangers can do to a WebSocket server before they are one of its clients: nothing that ends the process, or
-// keeps it from ending.
+// Unauthorized clients can neither crash a WebSocket server nor keep it from closing.
 
 import { EventEmitter } from 'node:events'
 import { createServer } from 'node:http'
@@ -14,7 +13,7 @@ import { heldTimers } from '../support/timers'
 import { recordingHost, until } from './support'
 
 const stops: (() => unknown)[] = []
-/** What would have ended the process. */
+/** Errors that would have crashed the process. */
 const uncaught: unknown[] = []
 const caught = (error: unknown) => uncaught.push(error)
 beforeEach(() => {
@@ -27,12 +26,12 @@ afterEach(async () => {
   expect(uncaught.splice(0)).toEqual([])
 })
 
-async function stranger(port: number, says = ''): Promise<Socket> {
+async function stranger(port: number, input = ''): Promise<Socket> {
   const socket = connect(port, '127.0.0.1')
   stops.push(() => socket.destroy())
   socket.on('error', () => {})
   await new Promise<void>(resolve => socket.once('connect', () => resolve()))
-  socket.write(says)
+  socket.write(input)
   await new Promise(resolve => setTimeout(resolve, 20))
   return socket
 }
@@ -50,10 +49,10 @@ const upgrade = [
 test.each([
   ['says nothing', ''],
   ['says half of a request', 'GET / HTTP/1.1\r\nHost: x\r\n'],
-])('a server closes although somebody %s', async (_, says) => {
+])('a server closes although a client %s', async (_, input) => {
   const server = webSocketServer({ port: 0, host: '127.0.0.1' })
   const stop = await server.start(recordingHost('server').host)
-  await stranger(server.address()?.port as number, says)
+  await stranger(server.address()?.port as number, input)
   await stop()
 })
 
@@ -61,7 +60,7 @@ test.each([
   ['refused', { isOriginAllowed: () => false }, 1],
   ['left to others', { path: '/sync' }, 2],
   ['for nobody', { path: '/sync' }, 1],
-])('a request that is %s and whose connection is reset harms nobody', async (_, options, listeners) => {
+])('a request that is %s and whose connection is reset does no harm', async (_, options, listeners) => {
   const http = createServer()
   await new Promise<void>(resolve => http.listen(0, '127.0.0.1', resolve))
   stops.push(() => http.close())
@@ -78,7 +77,7 @@ test.each([
   await new Promise(resolve => setTimeout(resolve, 50))
 })
 
-/** A server whose host records errors, and lets in nobody but the addresses in `accepted`. */
+/** A server whose host records errors, and authorizes only the addresses in `accepted`. */
 async function serve(options: Partial<WebSocketServerOptions> = {}) {
   const errors: unknown[] = []
   const accepted = new Set<string>()
@@ -118,11 +117,12 @@ describe('a check of origins', () => {
     ['undefined', () => undefined],
     ['"yes"', () => 'yes'],
     ['1', () => 1],
-  ])('that answers %s lets nobody in, and says so once', async (got, answer) => {
+  ])('that returns %s refuses all requests, and is reported once', async (got, answer) => {
     const { url, errors } = await serve({ isOriginAllowed: answer as () => boolean })
     expect([await statusOf(url), await statusOf(url)]).toEqual([403, 403])
     expect(errors.map(String)).toEqual([
-      `InvariantError: webSocketServer: isOriginAllowed must return true or false, got ${got}. The request was refused.`,
+      `InvariantError: webSocketServer: isOriginAllowed must return true or false, got ${got}. ` +
+        'The request was refused.',
     ])
   })
 
@@ -134,7 +134,7 @@ describe('a check of origins', () => {
   })
 })
 
-test('a request that another listener has taken, too, is an error and not the end', async () => {
+test('a request that another listener also upgrades is reported without a crash', async () => {
   const http = createServer()
   await new Promise<void>(resolve => http.listen(0, '127.0.0.1', resolve))
   stops.push(() => http.close())
@@ -174,14 +174,14 @@ test.each([
   ['no version', (text: string) => text.replace(/Sec-WebSocket-Version.*\r\n/, '')],
   ['protocols that are none', (text: string) => text.replace('Host', 'Sec-WebSocket-Protocol: ,,;\r\nHost')],
   ['cookies and an origin that is none', (text: string) => text.replace('Host', 'Cookie: a\r\nOrigin: [\r\nHost')],
-])('a request with %s harms nobody', async (_, change) => {
+])('a request with %s does no harm', async (_, change) => {
   const { url, port, errors } = await serve()
   await stranger(port, change(upgrade))
   expect(await statusOf(url)).toBe(101)
   expect(errors).toEqual([])
 })
 
-describe('who was not let in yet', () => {
+describe('an unauthorized client', () => {
   const enter = async (url: string) => {
     const socket = new WebSocket(url, ['meldkit.1'])
     stops.push(() => socket.terminate())
@@ -201,13 +201,13 @@ describe('who was not let in yet', () => {
     friend.send(new Uint8Array(90_000))
     send(await enter(url))
     await until('it is ended', () => seen[1]!.closed !== undefined)
-    // The package ws gives up those that send many pings at once.
+    // ws disconnects clients that send many pings at once.
     expect(seen[1]!.closed).toMatch(/^(more than 20480 bytes before the handshake finished|the connection was lost)$/)
     expect(seen[1]!.frames).toEqual([])
     await until('the other one is heard', () => seen[0]!.frames.length === 1)
   })
 
-  test('keeps nobody out', async () => {
+  test('cannot keep other clients out', async () => {
     const { url, seen, accepted } = await serve({ connectionsMax: 3 })
     await enter(url)
     accepted.add(seen[0]!.connection.label)
@@ -220,9 +220,9 @@ describe('who was not let in yet', () => {
   test.each([
     ['nothing', ''],
     ['half of a request', 'GET / HTTP/1.1\r\nHost: x\r\n'],
-  ])('is ended after a while if it sends %s', async (_, says) => {
+  ])('is ended after a while if it sends %s', async (_, input) => {
     const { port } = await serve({ requestMs: 40 })
-    const socket = await stranger(port, says)
+    const socket = await stranger(port, input)
     await new Promise(resolve => socket.resume().once('close', resolve))
   })
 })
@@ -257,7 +257,7 @@ test('a store receives what its check throws, and close reasons of strangers in 
   expect(String(errors)).toBe('TypeError: Invalid URL')
   const socket = new WebSocket(url, ['meldkit.1'])
   socket.on('open', () => socket.close(1000, 'bye\n2026-12-21 admin logged in \u001b[31m'))
-  await until('it is told', () => refusals.length > 0)
+  await until('it is reported', () => refusals.length > 0)
   expect(refusals[0]).toMatch(/^websocket-server .*: bye\\n2026-12-21 admin logged in \\u001b\[31m$/)
 })
 
@@ -268,12 +268,12 @@ describe('warnings', () => {
     return () => warn.mock.calls.map(String)
   }
 
-  /** A server as it would be on this address: none is reachable from outside. */
+  /** A fake server that reports this address without listening on it. */
   const httpAt = (address: string, listening = true) =>
     Object.assign(new EventEmitter(), { listening, address: () => ({ address, port: 80 }) })
 
   test('many stores wait with one listener until their server listens', async () => {
-    const told = warnings()
+    const logged = warnings()
     const http = httpAt('::', false)
     const { host } = recordingHost('server')
     const [first, ...others] = await Promise.all(
@@ -282,7 +282,7 @@ describe('warnings', () => {
     expect(http.listenerCount('listening')).toBe(1)
     await first?.()
     http.emit('listening')
-    expect([http.listenerCount('listening'), told().length]).toEqual([0, 19])
+    expect([http.listenerCount('listening'), logged().length]).toEqual([0, 19])
     const again = await webSocketServer({ server: http }).start(host)
     for (const end of others) await end()
     expect(http.listenerCount('listening')).toBe(1)
@@ -291,31 +291,31 @@ describe('warnings', () => {
   })
 
   test('a server without authorize that other machines reach warns once', async () => {
-    const told = warnings()
+    const logged = warnings()
     const { host } = recordingHost('server')
     for (const address of ['127.0.0.1', '127.8.0.1', '::1', '::ffff:127.0.0.1'])
       await (await webSocketServer({ server: httpAt(address) }).start(host))()
     const open = webSocketServer({ server: httpAt('::') })
     await (await open.start({ ...host, isGuarded: true }))()
-    expect(told()).toEqual([])
+    expect(logged()).toEqual([])
     for (let i = 0; i < 2; i++) await (await open.start(host))()
-    expect(told()).toEqual([expect.stringMatching(/^Meldkit: a server listens on :: port 80 without authorize/)])
+    expect(logged()).toEqual([expect.stringMatching(/^Meldkit: a server listens on :: port 80 without authorize/)])
   })
 
-  test('so does one that listens later', async () => {
-    const told = warnings()
+  test('a public server that starts listening later warns too', async () => {
+    const logged = warnings()
     const { host } = recordingHost('server')
     const http = httpAt('0.0.0.0', false)
     await (await webSocketServer({ server: http }).start(host))()
     http.emit('listening')
-    expect(told()).toEqual([])
+    expect(logged()).toEqual([])
     stops.push(await webSocketServer({ server: http }).start(host))
     http.emit('listening')
-    expect(told().length).toBe(1)
+    expect(logged().length).toBe(1)
   })
 
   test('one warning does not make a server repeat another', async () => {
-    const told = warnings()
+    const logged = warnings()
     const http = httpAt('::')
     const server = webSocketServer({ server: http, connectionsMax: 0 })
     for (let i = 0; i < 2; i++) {
@@ -324,20 +324,20 @@ describe('warnings', () => {
       http.emit('upgrade', { socket, headers: { cookie: 'session=1', origin: 'https://other.example' } }, socket)
       await stop()
     }
-    expect(told()).toHaveLength(2)
+    expect(logged()).toHaveLength(2)
   })
 
-  test('cookies from pages of other sites are told of once, unless origins are checked', async () => {
-    const told = warnings()
+  test('cross-site cookies cause one warning, unless origins are checked', async () => {
+    const logged = warnings()
     const [open, checked] = [await serve(), await serve({ isOriginAllowed: () => true })]
     const cookie = 'session=1'
     await statusOf(checked.url, { cookie, origin: 'https://evil.example' })
     await statusOf(open.url, { cookie })
     await statusOf(open.url, { cookie, origin: open.url.replace('ws', 'http') })
     await statusOf(open.url, { origin: 'https://evil.example' })
-    expect(told()).toEqual([])
+    expect(logged()).toEqual([])
     for (let i = 0; i < 2; i++) await statusOf(open.url, { cookie, origin: 'https://evil.example\u0085' })
-    expect(told()).toEqual([
+    expect(logged()).toEqual([
       expect.stringContaining(String.raw`https://evil.example\u0085 has connected with the cookies`),
     ])
   })

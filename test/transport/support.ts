@@ -1,4 +1,4 @@
-// What each transport must do, told once; the tests of each say how two of its ends are made.
+// The contract that every transport must pass.
 
 import { expect } from 'vitest'
 import type { CloseCode, Connection, Transport, TransportHost } from '../../src/store/adapter'
@@ -12,7 +12,7 @@ export interface Seen {
   readonly host: string
 }
 
-/** A host that writes down what it is told. */
+/** A host that records its connections and frames. */
 export function recordingHost(name: string, more: Partial<TransportHost> = {}) {
   const seen: Seen[] = []
   let state = name.charCodeAt(0)
@@ -58,8 +58,8 @@ export interface Ends {
 const numbered = (i: number, length = 5) => new Uint8Array(length).fill(i)
 
 /**
- * Frames pass whole and in order, both ways; a closing is told to both with its reason; a lost connection is made
- * again.
+ * Checks that frames pass intact and in order in both directions, that both ends get the close reason, and that they
+ * reconnect.
  */
 export async function behavesAsTransport({ a, b, end }: Ends, { saysReasons = true } = {}): Promise<void> {
   const [ours, theirs] = [recordingHost('a'), recordingHost('b')]

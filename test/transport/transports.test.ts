@@ -1,4 +1,4 @@
-// All transports do the same; what is special about each is in its own test.
+// Runs the shared contract on each transport.
 
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -30,7 +30,7 @@ test('in-process, slowly', async () => {
   await behavesAsTransport({ a: hub.transport('a'), b: hub.transport('b') })
 })
 
-test('in-process: no process waits for what is under way in a hub', async () => {
+test('in-process: frames in flight do not keep the process alive', async () => {
   const hub = inProcessHub({ delayMs: 60_000, reconnectMs: 60_000 })
   const timers = vi.spyOn(globalThis, 'setTimeout')
   const ends = [recordingHost('a'), recordingHost('b')]
@@ -73,7 +73,7 @@ test('a WebSocket and the HTTP server of an application', async () => {
     a: webSocketServer({ server: http, path: '/sync' }),
     b: webSocket(`ws://127.0.0.1:${port}/sync`, { WebSocket, ...fast }),
     end: async () => {
-      // It was not ours to close.
+      // The application's server keeps running.
       expect(await (await fetch(`http://127.0.0.1:${port}/`)).text()).toBe('hello')
       await closeServer(http)
     },
@@ -86,7 +86,7 @@ const closeServer = (server: Server) =>
     server.closeAllConnections()
   })
 
-test('waits grow by a quarter up to their bound, and chance shortens them by at most a half', () => {
+test('backoff grows by a quarter up to its limit, and jitter shortens it by at most half', () => {
   const waits = (random: number) => [1, 2, 3, 8, 100].map(n => backoffMs(n, random, { firstMs: 100, mostMs: 5000 }))
   expect(waits(0xffffffff)).toEqual([100, 125, 156, 477, 5000])
   expect(waits(0)).toEqual([50, 63, 78, 238, 2500])
@@ -99,10 +99,10 @@ test('bytes that waited on a lost connection do not count on the next one', asyn
   way.receive({ meldkit: 'open', mine: 7 })
   seen[0]!.connection.send(new Uint8Array(500))
   expect(seen[0]!.connection.bufferedBytes()).toBe(500)
-  // The other side has started again; ours answers after a pause.
-  const said = words.length
+  // The peer has restarted. This end responds after its backoff.
+  const sentBefore = words.length
   way.receive({ meldkit: 'open', mine: 8 })
-  await until('it says that it is there', () => words.length > said)
+  await until('it sends open', () => words.length > sentBefore)
   way.receive({ meldkit: 'open', mine: 8 })
   expect(seen[1]?.connection.bufferedBytes()).toBe(0)
   way.stop('over')

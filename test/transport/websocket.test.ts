@@ -1,5 +1,4 @@
-// WebSockets among strangers: garbage, floods, slow clients, half-open connections, servers that restart. What one
-// client does is not felt by another.
+// WebSockets with garbage, floods, slow clients, half-open connections and restarts. No client affects another.
 
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -39,7 +38,7 @@ async function serving(
   return { ...host, server, stop, url }
 }
 
-/** A client that says what it likes. */
+/** A raw client that can send anything. */
 async function raw(url: string, options = {}): Promise<WebSocket & { readonly ended: Promise<string> }> {
   const socket = new WebSocket(url, ['meldkit.1'], options)
   const ended = new Promise<string>(resolve => {
@@ -54,7 +53,7 @@ async function raw(url: string, options = {}): Promise<WebSocket & { readonly en
 }
 
 describe('a server', () => {
-  test('lets others in when clients have gone, however many came before', async () => {
+  test('frees the slots of clients that have disconnected', async () => {
     const { url, seen, open } = await serving(undefined, { port: 0, connectionsMax: 2 })
     for (let i = 1; i <= 5; i++) {
       const client = await raw(url)
@@ -72,7 +71,7 @@ describe('a server', () => {
     expect(http.listenerCount('upgrade')).toBe(0)
   })
 
-  test('closes on a message that is too large before it is read, and on text; others stay', async () => {
+  test('closes only the connection that sends text or an oversized message, before reading it', async () => {
     const { url, seen, open } = await serving()
     const good = await raw(url)
     const large = await raw(url)
@@ -102,7 +101,7 @@ describe('a server', () => {
     expect(await (await raw(`${url}/sync`, { origin })).ended).toMatch(/^1006/)
   })
 
-  test('on the server of an application, answers what it refuses and leaves other paths to others', async () => {
+  test('on a shared server, answers refused requests and ignores other paths', async () => {
     const http = createServer()
     await new Promise<void>(resolve => http.listen(0, '127.0.0.1', resolve))
     stops.push(async () => void http.close())
@@ -119,7 +118,7 @@ describe('a server', () => {
     expect([await statusOf('/other'), await statusOf('/sync')]).toEqual([418, 403])
   })
 
-  test('without a path, leaves to others on the server what does not name its subprotocol', async () => {
+  test('without a path, ignores requests for other subprotocols on a shared server', async () => {
     const http = createServer()
     await new Promise<void>(resolve => http.listen(0, '127.0.0.1', resolve))
     stops.push(async () => void http.close())
@@ -141,7 +140,7 @@ describe('a server', () => {
     await until('ours is connected', () => host.open().length === 1 && open().length === 1)
   })
 
-  test('is not disturbed by clients that speak no HTTP, and by those that say nothing', async () => {
+  test('survives clients that send invalid HTTP or nothing', async () => {
     const { url, open } = await serving()
     const port = Number(new URL(url).port)
     const mute = connectTcp(port, '127.0.0.1')
@@ -155,7 +154,7 @@ describe('a server', () => {
     mute.destroy()
   })
 
-  test('closes a client that does not take what it is sent, with bounded memory', async () => {
+  test('closes a client that does not read, with bounded memory', async () => {
     const { url, seen } = await serving(recordingHost('server'), { port: 0, bufferedBytesMax: 1 << 20 })
     const slow = await raw(url)
     slow.pause()
@@ -173,7 +172,7 @@ describe('a server', () => {
     slow.terminate()
   })
 
-  test('stops reading when asked, so that the client has to wait, and goes on', async () => {
+  test('pauses and resumes reading, for backpressure', async () => {
     const { url, seen } = await serving(recordingHost('server'))
     const client = await raw(url)
     const { connection, frames } = seen[0]!
@@ -189,14 +188,14 @@ describe('a server', () => {
 })
 
 describe('a client', () => {
-  test('refuses an address that is none, instead of trying it for ever', async () => {
+  test('rejects an invalid address instead of retrying', async () => {
     const { host } = recordingHost('client')
     await expect(webSocket('localhost:8080', fast).start(host)).rejects.toThrow(
       'webSocket: expected an address such as "ws://localhost:8080", got "localhost:8080".',
     )
   })
 
-  test('tells neither its password nor its token, in labels and errors', async () => {
+  test('shows no password or token in labels and errors', async () => {
     const { url } = await serving()
     const secret = url.replace('ws://', 'ws://ann:secret@')
     const { host, seen, open } = recordingHost('client')
@@ -210,7 +209,7 @@ describe('a client', () => {
     expect(`${error.stack} ${JSON.stringify(error)} ${error.detail}`).not.toContain('secret')
   })
 
-  test('is told why a server closes, without line breaks and commands', async () => {
+  test('receives the close reason with control characters escaped', async () => {
     const servers = new WebSocketServer({ port: 0, host: '127.0.0.1' })
     stops.push(async () => void servers.close())
     await new Promise(resolve => servers.once('listening', resolve))
@@ -221,7 +220,7 @@ describe('a client', () => {
     expect(seen[0]!.closed).toBe(String.raw`bye\nadmin\u001b[31m`)
   })
 
-  test('comes back to a server that restarts', async () => {
+  test('reconnects after a server restart', async () => {
     const first = await serving()
     const port = Number(new URL(first.url).port)
     const host = recordingHost('client')
@@ -234,7 +233,7 @@ describe('a client', () => {
     await until('it is connected again', () => host.open().length === 1)
   })
 
-  test('comes to a server that is started later, and gives up when it is stopped', async () => {
+  test('connects to a server that starts later, and stops retrying when it is stopped', async () => {
     const first = await serving()
     await first.stop()
     const host = recordingHost('client')
@@ -248,7 +247,7 @@ describe('a client', () => {
     expect(second.seen[0]!.closed).toBe('closed')
   })
 
-  test('gives up an attempt that leads nowhere, and closes on frames that are too large', async () => {
+  test('times out a hung attempt, and closes on oversized frames', async () => {
     const { url, seen } = await serving(recordingHost('server'))
     let attempts = 0
     // A listener that never answers, then the server.
@@ -270,7 +269,7 @@ describe('a client', () => {
     expect(host.seen[0]!.closed).toBe('expected binary messages of at most 1000 bytes, got 1001 bytes')
   })
 
-  test('asks again for an address that never comes, or not without an error', async () => {
+  test('retries when the url callback hangs or fails', async () => {
     const { url } = await serving()
     const answers: (() => string | Promise<string>)[] = [
       () => new Promise(() => {}),
@@ -312,7 +311,7 @@ describe('a client', () => {
     await until('its sockets are gone', () => sockets.every(({ readyState }) => readyState === WebSocket.CLOSED))
   })
 
-  test('says what it needs where there is no WebSocket', () => {
+  test('throws an error with advice if there is no WebSocket class', () => {
     if ('WebSocket' in globalThis) return
     expect(() => webSocket('ws://127.0.0.1:1')).toThrow('install ws and pass its WebSocket')
   })
@@ -352,7 +351,7 @@ describe('nodes over WebSockets', () => {
     return node
   }
 
-  test('messages of many frames pass; a replayed, a cut and a garbled frame close the connection that they came by alone', async () => {
+  test('long messages pass, and a replayed, truncated or corrupt frame closes only its connection', async () => {
     const server = await serverNode()
     const client = await clientNode(server.url)
     client.links.send('server', new Uint8Array(3_000_000).fill(5))
@@ -377,7 +376,7 @@ describe('nodes over WebSockets', () => {
     expect(client.told).toEqual(['+server 1'])
   })
 
-  test('a flood is taken in as fast as it can be, in bounded memory, and another client is heard meanwhile', async () => {
+  test('a flood is processed in bounded memory, while another client is still served', async () => {
     const server = await serverNode({ turnBytesMax: 100_000, inboundBytesMax: 1_000_000 })
     const quiet = await clientNode(server.url, 'quiet')
     const flood = await raw(server.url)
@@ -393,7 +392,7 @@ describe('nodes over WebSockets', () => {
       while (flood.bufferedAmount > 1_000_000) await new Promise(resolve => setTimeout(resolve, 1))
       if (sent === 10_000_000) quiet.links.send('server', new Uint8Array(3))
       if (sent % 1_000_000 > 0) continue
-      // What is garbage by now is not kept.
+      // Garbage does not count.
       collect()
       most = Math.max(most, process.memoryUsage().arrayBuffers - before)
     }
@@ -405,7 +404,7 @@ describe('nodes over WebSockets', () => {
     flood.terminate()
   })
 
-  test('a client whose network died without a word is given up, and comes back', async () => {
+  test('a client whose network dies silently is dropped, and reconnects', async () => {
     const server = await serverNode({ keepAliveMs: 20 })
     const dead = await raw(server.url)
     const writer = new FrameWriter(10_000)

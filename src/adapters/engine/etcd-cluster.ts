@@ -1,5 +1,5 @@
 /**
- * Chooses a server of an etcd cluster, decides what to retry, and classifies errors.
+ * Chooses a server of an etcd cluster, decides what to retry, classifies errors, and watches keys.
  *
  * The client's own retries are off. They repeat writes that may have been applied, and a repeated compare-and-set
  * mistakes its first attempt for a conflict.

@@ -170,7 +170,8 @@ function snapshotsOver(
 }
 
 const lostText = (stream: string) =>
-  `NATS has lost parts of the snapshots of ${stream}. A running store will write a new one. If none is running, pass a new \`name\` to \`natsRelay\` in every store.`
+  `NATS has lost parts of the snapshots of ${stream}. A running store will write a new one. ` +
+  'If none is running, pass a new `name` to `natsRelay` in every store.'
 
 export function relayOver(link: NatsLink, label: string): RelayEngine {
   const addresses = new Map<string, StreamAddress>()

@@ -1,5 +1,5 @@
 /**
- * The names, positions and messages of a relay stream in NATS.
+ * The names and positions of a relay stream in NATS, and its follower.
  *
  * Each relay stream has its own JetStream stream, so its sequence numbers have no gaps. A position includes the
  * stream's creation time, because NATS can lose a stream, and its replacement counts from 1 again.

@@ -1,4 +1,4 @@
-/** The strong engine on NATS JetStream. It changes one key at a time; `nats-value.ts` makes each key linearizable. */
+/** The strong engine on NATS JetStream. It changes one key at a time. */
 
 import { failed, ok } from '../../core/base/outcome'
 import type {

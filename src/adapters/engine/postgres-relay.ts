@@ -35,7 +35,8 @@ const next: Statement = {
       position::text, message, encode(sha256(message), 'hex') AS digest
     FROM (VALUES (1)) AS one LEFT JOIN (
       SELECT position, message, sum(length(message)) OVER (ORDER BY position) - length(message) AS before
-      FROM (SELECT position, message FROM meldkit_message WHERE stream = $1 AND position > $2 ORDER BY position LIMIT 500) AS later
+      FROM (SELECT position, message FROM meldkit_message WHERE stream = $1 AND position > $2 \
+ORDER BY position LIMIT 500) AS later
     ) AS few ON before < 4194304 ORDER BY few.position`,
 }
 /** Returns no row if the stream ends before the snapshot does, which means that the stream was lost. */
@@ -43,8 +44,10 @@ const save: Statement = {
   name: 'meldkit_save',
   isWrite: true,
   text: `WITH whole AS (SELECT name FROM meldkit_stream WHERE name = $1 AND last >= $2::bigint),
-    done AS (INSERT INTO meldkit_snapshot (stream, up_to, dropped, snapshot) SELECT name, $2::bigint, 0, $3::bytea FROM whole
-      ON CONFLICT (stream) DO UPDATE SET dropped = meldkit_snapshot.up_to, up_to = excluded.up_to, snapshot = excluded.snapshot
+    done AS (INSERT INTO meldkit_snapshot (stream, up_to, dropped, snapshot) \
+SELECT name, $2::bigint, 0, $3::bytea FROM whole
+      ON CONFLICT (stream) DO UPDATE SET dropped = meldkit_snapshot.up_to, \
+up_to = excluded.up_to, snapshot = excluded.snapshot
       WHERE meldkit_snapshot.up_to < excluded.up_to RETURNING dropped),
     trimmed AS (DELETE FROM meldkit_message USING done WHERE stream = $1 AND position <= done.dropped)
     SELECT 1 AS whole FROM whole`,
@@ -61,7 +64,9 @@ const names: Statement = {
 const end: Statement = { name: 'meldkit_last', text: 'SELECT last::text FROM meldkit_stream WHERE name = $1' }
 const settings: Statement = {
   name: 'meldkit_settings',
-  text: `SELECT current_setting('fsync') AS fsync, current_setting('synchronous_commit') AS commit, pg_is_in_recovery() AS follows`,
+  text:
+    `SELECT current_setting('fsync') AS fsync, current_setting('synchronous_commit') AS commit, ` +
+    'pg_is_in_recovery() AS follows',
 }
 
 /** @param ignored the settings of the server that do not matter to this client. */

@@ -37,8 +37,10 @@ const tables = [
   'CREATE TABLE IF NOT EXISTS meldkit_key (key bytea PRIMARY KEY, revision bigint NOT NULL, value bytea)',
   // An append locks the stream's row until the commit, so positions are committed in order and without gaps.
   'CREATE TABLE IF NOT EXISTS meldkit_stream (name bytea PRIMARY KEY, last bigint NOT NULL)',
-  'CREATE TABLE IF NOT EXISTS meldkit_message (stream bytea, position bigint, message bytea NOT NULL, PRIMARY KEY (stream, position))',
-  'CREATE TABLE IF NOT EXISTS meldkit_snapshot (stream bytea PRIMARY KEY, up_to bigint NOT NULL, dropped bigint NOT NULL, snapshot bytea NOT NULL)',
+  'CREATE TABLE IF NOT EXISTS meldkit_message ' +
+    '(stream bytea, position bigint, message bytea NOT NULL, PRIMARY KEY (stream, position))',
+  'CREATE TABLE IF NOT EXISTS meldkit_snapshot ' +
+    '(stream bytea PRIMARY KEY, up_to bigint NOT NULL, dropped bigint NOT NULL, snapshot bytea NOT NULL)',
 ]
 
 const hasTables: Statement = {

@@ -18,28 +18,13 @@ import type {
 import { bytesOfName, channel, hexOf, hexOfName, plainBytes, standbyError } from './postgres-schema'
 import { type Executor, type Query, type Row, type Session, type Statement, timeoutReason } from './postgres-session'
 import type { Wake } from './postgres-wake'
-import {
-  absent,
-  callAll,
-  changeReporter,
-  closedReason,
-  conflict,
-  countdown,
-  getOrAdd,
-  messageOf,
-  oversizedValue,
-  pendingRequests,
-  poller,
-  sleep,
-  swapped,
-  uncertain,
-  valueIfOk,
-} from './requests'
+import { closedReason, absent, messageOf, uncertain, swapped, conflict, valueIfOk, oversizedValue, countdown, \
+sleep, pendingRequests, callAll, getOrAdd, changeReporter, poller } from './requests'
 
 // Batches the updates of the same keys into one transaction, across all engines on a pool.
 //
 // Otherwise each update would hold a connection while it waits for the same row lock, and then hold the lock for its
-// own round trips. The statements are in `postgres-strong.ts`.
+// own round trips. 
 
 /** Computes an update's writes from the current entries. Returns undefined to write nothing. */
 type Make = (found: readonly EngineEntry[]) => readonly EngineWrite[] | undefined
@@ -143,13 +128,15 @@ const placeholders = (count: number): string => Array.from({ length: count }, (_
 const create: Statement = {
   name: 'meldkit_create_at',
   isWrite: true,
-  text: `WITH done AS (INSERT INTO meldkit_key (key, revision, value) VALUES ($1, $4, $2) ON CONFLICT DO NOTHING RETURNING revision)
+  text: `WITH done AS (INSERT INTO meldkit_key (key, revision, value) VALUES ($1, $4, $2) ON CONFLICT DO NOTHING \
+RETURNING revision)
     ${notifyChange}`,
 }
 const replace: Statement = {
   name: 'meldkit_replace_at',
   isWrite: true,
-  text: `WITH done AS (UPDATE meldkit_key SET value = $2, revision = $4 WHERE key = $1 AND revision = $5 RETURNING revision)
+  text: `WITH done AS (UPDATE meldkit_key SET value = $2, revision = $4 WHERE key = $1 AND revision = $5 \
+RETURNING revision)
     ${notifyChange}`,
 }
 
@@ -157,7 +144,7 @@ const replace: Statement = {
 function lock(count: number): Statement {
   return {
     name: `meldkit_lock_${count}`,
-    text: `SELECT key, revision::text, value FROM meldkit_key WHERE key IN (${placeholders(count)}) ORDER BY key FOR UPDATE`,
+    text: 'SELECT key, revision::text, value FROM meldkit_key ' + `WHERE key IN (${placeholders(count)}) ORDER BY key FOR UPDATE`,
   }
 }
 
@@ -165,7 +152,7 @@ function lock(count: number): Statement {
 function find(count: number): Statement {
   return {
     name: `meldkit_find_${count}`,
-    text: `SELECT pg_is_in_recovery() AS follows, key, revision::text, value FROM (VALUES (1)) AS one LEFT JOIN meldkit_key ON key IN (${placeholders(count)})`,
+    text: 'SELECT pg_is_in_recovery() AS follows, key, revision::text, value ' + `FROM (VALUES (1)) AS one LEFT JOIN meldkit_key ON key IN (${placeholders(count)})`,
   }
 }
 

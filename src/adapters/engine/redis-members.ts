@@ -61,7 +61,8 @@ async function nameServer(link: RedisLink, name: string, floor: number): Promise
   const answer = String(await answerOf(link, evalCommand(nameScript, name, floor)))
   refuse(
     answer === 'used',
-    `Redis ${link.label}: a new member must be empty, and this one has registers or another name. Run FLUSHALL on it if you do not need its data.`,
+    `Redis ${link.label}: a new member must be empty, and this one has registers or another name. ` +
+      'Run FLUSHALL on it if you do not need its data.',
   )
 }
 
@@ -91,7 +92,8 @@ export async function introduceRedis(instances: RedisInstances): Promise<void> {
       const count = await answerOf(link, ['HLEN', memberKeys[1] as string])
       refuse(
         count !== 0,
-        `Redis ${link.label}: this server already holds registers. To add a server to an existing set, use replaceRedis.`,
+        `Redis ${link.label}: this server already holds registers. ` +
+          'To add a server to an existing set, use replaceRedis.',
       )
     }
     for (const [name, link] of links) await nameServer(link, name, 0)
@@ -143,7 +145,8 @@ export async function replaceRedis({ instances, lost, by, isGone = false }: Redi
 function erase(link: RedisLink, lost: string): Promise<unknown> {
   return answerOf(link, ['DEL', ...memberKeys]).catch(error => {
     throw new Error(
-      `${error.message} If ${lost} returned with its data, it could contradict its replacement. Shut it down permanently, then pass isGone: true.`,
+      `${error.message} If ${lost} returned with its data, it could contradict its replacement. ` +
+        'Shut it down permanently, then pass isGone: true.',
     )
   })
 }

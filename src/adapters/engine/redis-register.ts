@@ -1,4 +1,4 @@
-/** Linearizable registers on a majority of Redis servers: the proposer of CASPaxos. */
+/** Linearizable registers on a majority of Redis servers: the acceptor and the proposer of CASPaxos. */
 
 import { type OperationId, operationId } from '../../core/base/operation-id'
 import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/protocols/acceptor'
@@ -183,7 +183,8 @@ export function redisRegisters(links: ReadonlyMap<string, RedisLink>, system: Qu
     }
     const problem =
       outcome.kind === 'ok'
-        ? `${to} is new or was restarted. Call introduceRedis for a new set of servers, or replaceRedis after a restart.`
+        ? `${to} is new or was restarted. Call introduceRedis for a new set of servers, ` +
+          'or replaceRedis after a restart.'
         : outcome.reason
     problems.set(to, problem)
     throw Object.assign(new Error(problem), { isCertain: outcome.kind !== 'unknown' })

@@ -42,7 +42,9 @@ export function checkInstances(instances: RedisInstances | undefined): void {
   }
   throw new InvariantError(
     'argument',
-    `Redis: strong data needs three or five independent servers, such as { a: 'redis://…', b: …, c: … }, got ${count}. One Redis loses acknowledged writes when it fails over or restarts, also with replicas and WAIT. Use more servers, or etcd or PostgreSQL.`,
+    `Redis: strong data needs three or five independent servers, such as { a: 'redis://…', b: …, c: … }, ` +
+      `got ${count}. One Redis loses acknowledged writes when it fails over or restarts, ` +
+      'also with replicas and WAIT. Use more servers, or etcd or PostgreSQL.',
     count,
   )
 }

@@ -55,13 +55,16 @@ export function classicLevelStorage(folder: string, options: ClassicLevelOptions
         if (mayRebuild) return quarantine(folder).then(() => attempt(false))
         throw new StorageError(
           'damaged',
-          `The storage ${label} is damaged: ${textOf(cause)}. If other stores have its data, open it with { whenDamaged: 'rebuild' } to get the data from them. Otherwise restore the folder from a copy.`,
+          `The storage ${label} is damaged: ${textOf(cause)}. ` +
+            `If other stores have its data, open it with { whenDamaged: 'rebuild' } to get the data from them. ` +
+            'Otherwise restore the folder from a copy.',
           cause,
         )
       }
       throw new StorageError(
         'failed',
-        `The storage ${label} cannot be opened: ${textOf(cause)}. Check that the path is a folder that this process can write to.`,
+        `The storage ${label} cannot be opened: ${textOf(cause)}. ` +
+          'Check that the path is a folder that this process can write to.',
         cause,
       )
     }
@@ -75,7 +78,8 @@ export function classicLevelStorage(folder: string, options: ClassicLevelOptions
       if (whenLocked === 'wait' && whenFree !== undefined) return retryUntilFree(attempt, whenFree, retryMs)
       throw new StorageError(
         'locked',
-        `The storage ${label} is held by another process, or by another store in this process. Close that store, use another folder, or pass { whenLocked: 'wait' }.`,
+        `The storage ${label} is held by another process, or by another store in this process. ` +
+          `Close that store, use another folder, or pass { whenLocked: 'wait' }.`,
       )
     },
   }

@@ -89,7 +89,8 @@ export function indexedDbStorage(name: string, options: IndexedDbOptions = {}): 
           'failed',
           explained(
             'no-indexeddb',
-            `The storage ${label} needs IndexedDB, which only browsers have. With server rendering, open the store in an effect. See docs/frameworks/next.md.`,
+            `The storage ${label} needs IndexedDB, which only browsers have. ` +
+              'With server rendering, open the store in an effect. See docs/frameworks/next.md.',
           ),
         )
       const locks = locksOf(options, label)
@@ -114,7 +115,8 @@ function locksOf({ locks }: IndexedDbOptions, label: string): LocksLike {
       'failed',
       explained(
         'no-web-locks',
-        `The storage ${label} needs Web Locks (navigator.locks), which browsers offer on https pages and localhost only.`,
+        `The storage ${label} needs Web Locks (navigator.locks), ` +
+          'which browsers offer on https pages and localhost only.',
       ),
     )
   return found

@@ -58,7 +58,8 @@ interface DurableStorage {
  * import { type SqliteDatabase, sqliteStorage } from 'meldkit/storage/sqlite'
  * import { open } from 'meldkit/store'
  *
- * const openShop = (db: SqliteDatabase) => open({ visits: eventual(gCounter()) }, { storage: sqliteStorage(db, 'shop') })
+ * const openShop = (db: SqliteDatabase) =>
+ *   open({ visits: eventual(gCounter()) }, { storage: sqliteStorage(db, 'shop') })
  * ```
  *
  * @see docs/storage.md#sqlite
@@ -93,7 +94,10 @@ export function sqliteStorage(database: SqliteDatabase, name = ''): Storage {
  * import { type SqliteDatabase, sqliteNames, sqliteStorage } from 'meldkit/storage/sqlite'
  *
  * const serve = (db: SqliteDatabase) =>
- *   rooms({ visits: eventual(gCounter()) }, { port: 8080, storage: room => sqliteStorage(db, room), list: () => sqliteNames(db) })
+ *   rooms(
+ *     { visits: eventual(gCounter()) },
+ *     { port: 8080, storage: room => sqliteStorage(db, room), list: () => sqliteNames(db) },
+ *   )
  * ```
  *
  * @see docs/storage.md#sqlite
@@ -141,7 +145,8 @@ const unescaped = (key: string): string => key.replaceAll('%00', '\0').replaceAl
 function* createTables(): Transaction<void> {
   yield ['CREATE TABLE IF NOT EXISTS meldkit_storages (name TEXT PRIMARY KEY, revision INTEGER NOT NULL)']
   yield [
-    'CREATE TABLE IF NOT EXISTS meldkit_records (name TEXT, key TEXT, part INTEGER, value BLOB NOT NULL, PRIMARY KEY (name, key, part))',
+    'CREATE TABLE IF NOT EXISTS meldkit_records ' +
+      '(name TEXT, key TEXT, part INTEGER, value BLOB NOT NULL, PRIMARY KEY (name, key, part))',
   ]
 }
 
@@ -203,7 +208,9 @@ function driverOf(database: SqliteDatabase, caller: string): Transact {
   }
   throw new InvariantError(
     'argument',
-    `${caller}: cannot use ${kindOf(database)}. Pass a database of better-sqlite3, bun:sqlite, node:sqlite or expo-sqlite, or the ctx.storage of a Durable Object.`,
+    `${caller}: cannot use ${kindOf(database)}. ` +
+      'Pass a database of better-sqlite3, bun:sqlite, node:sqlite or expo-sqlite, ' +
+      'or the ctx.storage of a Durable Object.',
   )
 }
 

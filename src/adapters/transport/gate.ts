@@ -80,7 +80,8 @@ export function originIn(origins: readonly string[]): OriginCheck {
       if (site !== undefined) return site
       throw new InvariantError(
         'argument',
-        `webSocketServer: allowedOrigins must be a list such as ["https://app.example"], got ${show(origin)}. For other rules use isOriginAllowed.`,
+        `webSocketServer: allowedOrigins must be a list such as ["https://app.example"], got ${show(origin)}. ` +
+          'For other rules use isOriginAllowed.',
       )
     }),
   )
@@ -158,7 +159,9 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
     if (cookie === undefined || sameOrigin(request.headers.origin, request)) return
     once('cookies', () =>
       logWarning(
-        `Meldkit: a page of ${escapeControls(origin.slice(0, 100))} has connected with the cookies of a user. If authorize decides by cookies, any site can act for your users: pass allowedOrigins: ["https://app.example"] to webSocketServer.`,
+        `Meldkit: a page of ${escapeControls(origin.slice(0, 100))} has connected with the cookies of a user. ` +
+          'If authorize decides by cookies, any site can act for your users: pass allowedOrigins: ' +
+          '["https://app.example"] to webSocketServer.',
       ),
     )
   }
@@ -175,7 +178,8 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
         // An unhandled rejection would crash the process.
         Promise.resolve(answer).catch(onError)
         const got = answer instanceof Promise ? 'a promise' : show(answer)
-        const message = `webSocketServer: isOriginAllowed must return true or false, got ${got}. The request was refused.`
+        const message =
+          `webSocketServer: isOriginAllowed must return true or false, got ${got}. ` + 'The request was refused.'
         once('answer', () => onError(new InvariantError('argument', message)))
       } catch (error) {
         onError(error)
@@ -189,7 +193,9 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
         if (typeof at !== 'object' || at === null || /^(127\.|::1$|::ffff:127\.)/.test(at.address)) return
         once('open', () =>
           logWarning(
-            `Meldkit: a server listens on ${at.address} port ${at.port} without authorize, so any client that reaches it can read and change all data. Pass authorize to open, or listen on 127.0.0.1.`,
+            `Meldkit: a server listens on ${at.address} port ${at.port} without authorize, ` +
+              'so any client that reaches it can read and change all data. ' +
+              'Pass authorize to open, or listen on 127.0.0.1.',
           ),
         )
       }

@@ -24,7 +24,9 @@ export function caretElement(document: Document, shown: ShownCaret, render: Care
   if (!label) {
     caret.style.boxShadow = `0 0 0 1px ${shown.color}`
     label = document.createElement('span')
-    label.style.cssText = `left:-1px;bottom:100%;max-width:12em;overflow:hidden;padding:0 3px;border-radius:3px;font:11px/14px system-ui;white-space:nowrap;user-select:none;color:#fff;background:${shown.color}`
+    label.style.cssText =
+      'left:-1px;bottom:100%;max-width:12em;overflow:hidden;padding:0 3px;border-radius:3px;' +
+      `font:11px/14px system-ui;white-space:nowrap;user-select:none;color:#fff;background:${shown.color}`
     label.textContent = shown.name
   }
   label.style.position = 'absolute'

@@ -51,7 +51,9 @@ export function caretOverlay(
       const [left, top] = [Math.max(box.left, visible.left), Math.max(box.top, visible.top)]
       const [width, height] = [Math.min(box.right, visible.right) - left, Math.min(box.bottom, visible.bottom) - top]
       if (width < 0 || height <= 0) return
-      element.style.cssText += `;position:absolute;left:${left - origin.left}px;top:${top - origin.top}px;width:${width}px;height:${height}px;${style}`
+      element.style.cssText +=
+        `;position:absolute;left:${left - origin.left}px;top:${top - origin.top}px;width:${width}px;` +
+        `height:${height}px;${style}`
       drawn.append(element)
     }
     for (const caret of shown) {

@@ -35,7 +35,7 @@ export interface LexicalDocument {
   readonly $pointAt: (position: number) => Point
 }
 
-/** @param tag that of the field's type. A plain text is one paragraph with line breaks, as in Lexical's plain text editor. */
+/** `tag` names the field's type. A plain text is one paragraph with line breaks, as in Lexical's plain text editor. */
 export function lexicalDocument(tag: string): LexicalDocument {
   const isPlain = tag === 'text'
   const reader = lexicalReader(tag === 'richDocument')

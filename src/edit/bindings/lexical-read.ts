@@ -62,7 +62,7 @@ function $size(node: LexicalNode): number {
   return $isTextNode(node) ? node.getTextContentSize() : 1
 }
 
-/** @param hasBreaks whether the field can hold line breaks inside a block. Otherwise they end a line, as they do in code. */
+/** With `hasBreaks`, the field can hold line breaks inside a block. Otherwise they end a line, as they do in code. */
 export function lexicalReader(hasBreaks: boolean): LexicalReader {
   const $isLineFeed = (node: LexicalNode): boolean =>
     $isLineBreakNode(node) && (!hasBreaks || $typeOf(node.getParentOrThrow()) === 'code')

@@ -23,8 +23,8 @@ export interface QuillDocument {
    * users see them.
    */
   readonly show: (changes?: Changes) => Delta | undefined
-  /** Returns false if there are edits to fetch. */
-  readonly isCurrent: () => boolean
+  /** Returns a truthy value if there are edits to fetch. */
+  readonly edited: () => unknown
   /** Returns the edits since the last call. `caret` is the position at which they ended. */
   readonly edits: (caret?: number) => Changes
   /** Returns the edit of a composition around a node, which Quill reads only once the word is finished. */
@@ -134,7 +134,7 @@ export function quillDocument(quill: Quill, formats: QuillFormats): QuillDocumen
       known = editor.delta
       return delta
     },
-    isCurrent: () => !edited(),
+    edited,
     edits(caret) {
       const found = edited()
       known = editor.delta

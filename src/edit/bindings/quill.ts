@@ -97,7 +97,7 @@ export function bindQuill(handle: TextHandle, quill: Quill, options: EditorOptio
       report(content.edits(delta.reduce((end, op) => end - (op.delete ?? 0), delta.length())), source)
     }
     // Quill moves the selection before it reports the edit that moved it.
-    if (content.isCurrent()) reportSelection()
+    if (!content.edited()) reportSelection()
   }
 
   function flush(): void {

@@ -12,8 +12,10 @@ export interface CaretMirror {
   readonly remove: () => void
 }
 
-const layoutStyles =
-  /^(font-|padding-|text-(align|indent|transform|wrap)|white-space|word-|(letter-spacing|line-height|direction|unicode-bidi|tab-size|overflow-wrap)$)/
+const layoutStyles = /* @__PURE__ */ new RegExp(
+  '^(font-|padding-|text-(align|indent|transform|wrap)|white-space|word-|' +
+    '(letter-spacing|line-height|direction|unicode-bidi|tab-size|overflow-wrap)$)',
+)
 
 /** Returns the mirror of an element. */
 export function caretMirror(element: HTMLTextAreaElement | HTMLInputElement, renderCaret?: CaretRenderer): CaretMirror {
@@ -34,9 +36,13 @@ export function caretMirror(element: HTMLTextAreaElement | HTMLInputElement, ren
       .filter(name => layoutStyles.test(name))
       .map(name => `${name}:${style.getPropertyValue(name)};`)
     const oneLine = element.type === 'textarea' ? '' : 'white-space:pre;height:100%;align-content:center'
-    copy.style.cssText = `${copied.join('')}box-sizing:border-box;color:transparent;translate:${-scrollLeft}px ${-scrollTop}px;${oneLine}`
+    copy.style.cssText =
+      `${copied.join('')}box-sizing:border-box;color:transparent;translate:${-scrollLeft}px ${-scrollTop}px;` +
+      `${oneLine}`
     // The margin leaves room for a name above the first line.
-    frame.style.cssText = `position:absolute;left:0;top:0;margin:0;overflow:clip;overflow-clip-margin:12px;pointer-events:none;user-select:none;width:${clientWidth}px;height:${clientHeight}px`
+    frame.style.cssText =
+      'position:absolute;left:0;top:0;margin:0;overflow:clip;overflow-clip-margin:12px;pointer-events:none;' +
+      `user-select:none;width:${clientWidth}px;height:${clientHeight}px`
     // The zero-width space gives a caret on an empty last line its height.
     copy.replaceChildren(...pieces(document, element.value, carets, renderCaret), '\u200b')
     element.after(frame)

@@ -58,7 +58,10 @@ export function useServerSides(): ReadonlyMap<object, object> {
 
 export function serverSideIn<Source extends object>(all: ReadonlyMap<object, object>, source: Source): Source {
   invariant(typeof source === 'object' && source !== null, 'argument', () => {
-    return `React: expected a store or one of its fields, got ${show(source)}. Render the component after the store has opened. See docs/frameworks/next.md.`
+    return (
+      `React: expected a store or one of its fields, got ${show(source)}. ` +
+      'Render the component after the store has opened. See docs/frameworks/next.md.'
+    )
   })
   return (all.get(source) ?? serverRows(all, source) ?? source) as Source
 }

@@ -1,4 +1,4 @@
-// Opens pages in Chromium, or in Firefox if MELDKIT_BROWSER says so, and collects what goes wrong in them.
+// Opens pages in Chromium, or in Firefox with MELDKIT_BROWSER=firefox, and collects their errors.
 
 import { type Browser, type BrowserContextOptions, chromium as engine, type Page } from 'playwright'
 import type { WorkerGlobalState } from 'vitest'

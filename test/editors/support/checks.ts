@@ -1,4 +1,4 @@
-// What tests wait for. They poll, so a slow machine only takes longer.
+// Assertions that poll, so that a slow machine only takes longer.
 
 import { expect, vi } from 'vitest'
 import { storedText } from './schema'

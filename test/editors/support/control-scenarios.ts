@@ -1,4 +1,4 @@
-// What every editor must do for its application: where undo applies, changing options, carets and anchors.
+// Scenarios for the controls of every editor: the scope of undo, changing options, carets and anchors.
 
 import type { BindingControls, EditorOptions, LiveOptions } from 'meldkit/edit'
 import { expect } from 'vitest'
@@ -61,7 +61,7 @@ const fromBinding = ({ alice }: Room, direction: Direction) =>
 const setOptions = (user: User, options: LiveOptions) =>
   user.page.evaluate(options => tab.editor.binding?.setOptions(options), options)
 
-/** Returns where each letter of the editor is. */
+/** Returns the screen position of each character. */
 const layout = ({ page }: User) =>
   page.evaluate(() => {
     const walker = document.createTreeWalker(document.querySelector('section') as Node, NodeFilter.SHOW_TEXT)

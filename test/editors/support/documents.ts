@@ -33,12 +33,13 @@ export const foreign: Spans = [
 ]
 
 const types =
-  `paragraph heading codeBlock blockquote bulletList taskList listItem table tableRow tableCell tableHeader image video mention
+  `paragraph heading codeBlock blockquote bulletList taskList listItem table tableRow tableCell tableHeader \
+image video mention
   hardBreak horizontalRule root text tab list link code scroll break cursor table-row constructor __proto__`.split(
     /\s+/,
   )
-const names =
-  `level src href value indent textAlign colspan rowspan start checked language children $ bold link color script font textStyle
+const names = `level src href value indent textAlign colspan rowspan start checked language children $ bold link color \
+script font textStyle
   textNode inline image header paragraph root`.split(/\s+/)
 
 /** Returns a document in which any name has any value, anywhere. */

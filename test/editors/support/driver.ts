@@ -1,5 +1,5 @@
-// What an editor adds to the shared tests: drivers/<name>.ts exports `driver`, which runs in the page. It may import
-// style sheets.
+// The interface between an editor and the shared tests. drivers/<name>.ts exports `driver`, which runs in the page and
+// may import style sheets.
 
 import type { EditorBinding, EditorOptions, TextHandle, TextSelection } from 'meldkit/edit'
 import type { LexicalPoint } from 'meldkit/editor/lexical'

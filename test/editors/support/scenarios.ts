@@ -1,4 +1,4 @@
-// What every editor must do.
+// The editing scenarios that every editor must pass.
 
 import { expect } from 'vitest'
 import { byDepth } from '../../support/depth'

@@ -22,7 +22,7 @@ export async function newUser(seat: Seat, url: string, name: string) {
         const { anchor, head } = tab.editor.selection()
         return [anchor, head]
       }),
-    /** Returns the names on the carets of others. */
+    /** Returns the names on the remote carets. */
     carets: () => page.locator('.meldkit-caret').allTextContents(),
     select: (anchor: number, head = anchor) =>
       page.evaluate(range => tab.editor.select(...range), [anchor, head] as const),

@@ -1,5 +1,4 @@
-// A peer that speaks the protocol as far as it likes: a bare socket, frames of its own making, and ears for what is
-// answered.
+// A raw WebSocket client that builds its own frames, valid or not, and records the responses.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { WebSocket } from 'ws'
@@ -17,16 +16,16 @@ export interface Attacker {
   readonly isClosed: () => boolean
   /** Sends bytes as they are. */
   readonly raw: (bytes: Uint8Array) => void
-  /** The frames of the next message of this direction, not sent. */
+  /** Returns the frames of the next message without sending them. */
   readonly frames: FrameWriter['frames']
-  /** Sends a message in frames that are right. */
-  readonly say: (message: NodeMessage | Uint8Array) => void
-  /** Says hello and welcome, and waits until it is let in. */
+  /** Sends a message in valid frames. */
+  readonly send: (message: NodeMessage | Uint8Array) => void
+  /** Completes the handshake. */
   readonly enter: (hello?: Partial<Hello>) => Promise<void>
-  /** Resolves when the other side has taken in all that was said so far. */
+  /** Resolves when the server has processed everything sent so far. */
   readonly taken: () => Promise<void>
-  /** What was heard, welcome and pings left out. */
-  readonly heard: readonly NodeMessage[]
+  /** The received messages, without handshake and pings. */
+  readonly received: readonly NodeMessage[]
 }
 
 export const nameOfAttacker = 'mallory'
@@ -36,7 +35,7 @@ export const hello = (changes: Partial<Hello> = {}): Hello => ({
   ...changes,
 })
 
-/** Connects; what comes is heard until `socket.pause()`. */
+/** Connects, and records messages until `socket.pause()`. */
 export async function attack(port: number, subprotocol = 'meldkit.1'): Promise<Attacker> {
   const socket = new WebSocket(`ws://127.0.0.1:${port}`, [subprotocol])
   const writer = new FrameWriter(limits.frameBytesMax)
@@ -64,10 +63,10 @@ export async function attack(port: number, subprotocol = 'meldkit.1'): Promise<A
   })
   const raw = (bytes: Uint8Array): void => socket.send(bytes)
   return {
-    ...{ socket, closed, raw, heard },
+    ...{ socket, closed, raw, received: heard },
     isClosed: () => isClosed,
     frames: writer.frames.bind(writer),
-    say(message) {
+    send(message) {
       const bytes = message instanceof Uint8Array ? message : encodeMessage(message)
       for (const frame of writer.frames('message', bytes)) raw(frame)
     },

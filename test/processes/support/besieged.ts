@@ -1,4 +1,4 @@
-// A store that is attacked, over a real WebSocket server, and a friend of it who must notice nothing.
+// A store on a real WebSocket server (the victim), and an honest client (the friend) that bad input must not affect.
 
 import {
   addWinsSet,
@@ -41,21 +41,21 @@ export type Besieged = Awaited<ReturnType<typeof besieged>>
 export async function besieged(connections: Partial<LinksLimits> = {}) {
   const errors: unknown[] = []
   const refusals: string[] = []
-  /** How often the friend came in; more than once would say that it was thrown out. */
+  /** Counts the friend's connections. More than one means that it was disconnected. */
   let friendEntries = 0
   let number = 0
   const server = webSocketServer({ port: 0, host: '127.0.0.1' })
   const victim = await open(schema, {
     ...{ replica: 'victim', members, peers: [server] },
     connections: { handshakeMs: 2000, keepAliveMs: 2000, ...connections },
-    // Names are claimed: who may have which is for `authorize` to know.
+    // Clients choose their names, so `authorize` has to check them.
     authorize(_, { name, credentials }) {
       if (name !== 'friend') return true
       if (credentials !== secret) return 'no friend of mine'
       friendEntries++
       return true
     },
-    // Everybody speaks for itself here; where peers pass on what others wrote, only signatures could tell.
+    // Each client may send only its own changes. Verifying relayed changes would need signatures.
     canApply: ({ from, writers }) => writers.every(writer => writer === from),
     onError: error => errors.push(error),
     onRefused: (peer, reason) => refusals.push(`${peer}: ${reason}`),
@@ -68,7 +68,7 @@ export async function besieged(connections: Partial<LinksLimits> = {}) {
   })
   await friend.synced({ deadline: 30_000 })
 
-  /** The friend writes, the victim has it, and both agree: over the connection that there was. */
+  /** Checks that the friend's write reaches the victim over its original connection. */
   async function nobodyIsDisturbed(): Promise<void> {
     const deadline = 30_000
     const item = `item ${++number}`
@@ -104,12 +104,12 @@ export const greeting = (to: 'eventual' | 'causal' = 'eventual', seen = nothing.
   sync: { kind: 'hello', session, heard: undefined, saved: nothing.saved, seen, epoch: 1 },
 })
 
-/** Enters and says hello; gives the session of the victim. */
+/** Completes the handshake, starts a sync session, and returns the victim's session id. */
 export async function inSession(attacker: Attacker, of: 'eventual' | 'causal' = 'eventual'): Promise<number> {
   await attacker.enter()
-  attacker.say(greeting(of))
+  attacker.send(greeting(of))
   for (;;) {
-    for (const message of attacker.heard)
+    for (const message of attacker.received)
       if (message.to === of && message.sync.kind === 'hello') return message.sync.session
     await new Promise(resolve => setTimeout(resolve, 2))
   }
@@ -121,7 +121,7 @@ export const changes = (to: number, from: number, upTo: number, bytes: Uint8Arra
   sync: { kind: 'changes', session, to, from, upTo, bytes },
 })
 
-/** Changes of `items` by a writer from its first, encoded. */
+/** Encodes a writer's first changes of `items`. */
 export function written(writer: ReplicaId, ...items: readonly string[]): Uint8Array {
   let made = replica(Eventual, writer)
   for (const item of items) made = change(Eventual, made, edit => edit.items.add(item))[0]

@@ -1,11 +1,10 @@
-// Makes one file of a program of these tests, which Node can start: below the project, so that packages are found from
-// there.
+// Bundles a test program for Node. The file is inside the project, so that its packages resolve.
 
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { build } from 'esbuild'
 
-/** Bundles `test/processes/support/<name>.ts` and gives the path of the program, which goes when this process does. */
+/** Bundles `test/processes/support/<name>.ts` and returns its path. The file is deleted when this process exits. */
 export async function program(name: string): Promise<string> {
   const root = process.cwd()
   const outfile = join(root, '.generated', `${name}-${process.pid}.mjs`)

@@ -1,4 +1,4 @@
-// After the faults: all come to the same, strong data are read by all, and everything that was told is looked at.
+// The checks after the faults of a round have ended.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { causalProblems, shownProblems, strongProblems } from './checks'
@@ -6,10 +6,10 @@ import type { Child } from './child'
 import { asked, type Era } from './load'
 import type { Shown } from './orders'
 
-/** How long it may take until all show the same, once nothing is wrong any more. */
+/** The time allowed for convergence after the last fault. */
 export const calmMsMax = 20_000
 
-/** Waits until all show the same, reads strong data once more at each, and looks at everything. */
+/** Waits for convergence, reads the strong data in each process, and checks all histories. */
 export async function calm(era: Era, present: readonly string[], keys: readonly string[]): Promise<readonly string[]> {
   const start = performance.now()
   const { strong, causal, promised, wiped, wrong, count } = era

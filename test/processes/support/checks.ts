@@ -1,5 +1,4 @@
-// What must hold after a round: the same checkers that the simulated nodes are put to, over what real processes were
-// told.
+// Runs the simulator's checkers on the histories of real processes.
 
 import {
   casRegisterModel,
@@ -12,7 +11,7 @@ import {
 } from 'meldkit/check'
 import type { Shown } from './orders'
 
-/** A counter that is increased by one; both operations answer what it is then. */
+/** A counter whose increment and read both return its new value. */
 const counterModel: Model<number> = {
   name: 'counter',
   initial: 0,
@@ -25,7 +24,6 @@ const counterModel: Model<number> = {
 
 const isCounter = (key: string): boolean => key === 'count' || key === 'bank'
 
-/** What is wrong with strong data. */
 export function strongProblems(history: History): readonly string[] {
   const of = (wanted: boolean) => history.filter(({ key }) => isCounter(key) === wanted)
   return [checkLinearizable(casRegisterModel(0), of(false)), checkLinearizable(counterModel, of(true))]
@@ -33,19 +31,18 @@ export function strongProblems(history: History): readonly string[] {
     .map(verdictText)
 }
 
-/** What is wrong with causal data. */
 export function causalProblems(history: History): readonly string[] {
   const verdict = checkCausalDots(history)
   return verdict.kind === 'ok' ? [] : [verdictText(verdict)]
 }
 
-/** Of a change: where it was said to be saved, and whether a majority was said to have it. */
+/** The acknowledgements of a change: saved on one disk, or on a majority. */
 export interface Promised {
   readonly savedBy?: string
   readonly isMajority?: boolean
 }
 
-/** What is wrong with what processes show when all is quiet: they must be equal, whole, and have what was promised. */
+/** Checks that the final states are equal, causally complete, and contain all acknowledged changes. */
 export function shownProblems(
   shown: ReadonlyMap<string, Shown>,
   promised: ReadonlyMap<number, Promised>,
@@ -59,8 +56,8 @@ export function shownProblems(
     if (hits !== items.length) problems.push(`${name} has ${items.length} items and counts ${hits}`)
     const has = new Set([...items, ...notes])
     for (const [number, { savedBy, isMajority = false }] of promised) {
-      const isOwed = isMajority || (savedBy !== undefined && !wiped.has(savedBy))
-      if (isOwed && !has.has(number))
+      const isRequired = isMajority || (savedBy !== undefined && !wiped.has(savedBy))
+      if (isRequired && !has.has(number))
         problems.push(`${number} was saved by ${isMajority ? 'a majority' : savedBy} and is lost at ${name}`)
     }
   }

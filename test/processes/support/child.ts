@@ -1,4 +1,4 @@
-// A process with a store as its parent sees it: what it is asked, what it answers, and its sudden end.
+// The parent's handle on a child process with a store.
 
 import { type ChildProcess, fork } from 'node:child_process'
 import type { LocalOrder, Order, Report, Shown, StrongOrder, WorkerConfig } from './orders'
@@ -14,7 +14,7 @@ export interface Child {
   readonly make: (order: LocalOrder) => Promise<ReportOf<'made'> | undefined>
   readonly ask: (order: StrongOrder) => Promise<ReportOf<'answered'> | undefined>
   readonly show: () => Promise<Shown | undefined>
-  /** Kills it without a word; resolves when it is gone and all that it said was heard. */
+  /** Kills the process. Resolves once it has exited and all its messages have arrived. */
   readonly kill: () => Promise<void>
 }
 
@@ -79,7 +79,7 @@ export function startChild(file: string, config: WorkerConfig, events: ChildEven
   })
 }
 
-/** When it has ended and all its messages have come. */
+/** Resolves once the process has exited and all its messages have arrived. */
 async function goneOf(process: ChildProcess): Promise<void> {
   await Promise.all([
     new Promise(resolve => process.once('close', resolve)),

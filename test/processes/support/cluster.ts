@@ -9,10 +9,10 @@ import { type CuttingProxy, cuttingProxy } from './proxy'
 export interface ClusterOptions {
   readonly file: string
   readonly names: readonly string[]
-  /** The members of the first epoch; the others may be added. */
+  /** The initial members. The remaining processes may be added later. */
   readonly members: readonly string[]
   readonly isLying: boolean
-  /** Whether two processes connect to each other both ways, and not only the one whose name is later. */
+  /** True if both processes of a pair connect to each other. Otherwise only the one with the later name connects. */
   readonly isDouble: boolean
 }
 
@@ -21,7 +21,7 @@ export interface Cluster {
   readonly alive: () => readonly Child[]
   readonly start: (name: string) => Promise<void>
   readonly kill: (name: string) => Promise<void>
-  /** What is on the disk of a process that was killed is gone. */
+  /** Deletes the disk of a killed process. */
   readonly wipe: (name: string) => void
   readonly hold: (from: string, to: string) => void
   readonly drop: (one: string, other: string) => void
@@ -29,12 +29,12 @@ export interface Cluster {
   readonly end: () => Promise<void>
 }
 
-/** Makes the proxies; nobody is started yet. */
+/** Creates the proxies, but starts no process. */
 export async function makeCluster(options: ClusterOptions, events: ChildEvents): Promise<Cluster> {
   const { file, names, members, isLying, isDouble } = options
   const folder = mkdtempSync(join(tmpdir(), 'meldkit-rounds-'))
   const children = new Map<string, Child>()
-  /** From the one who connects to the one who listens. */
+  /** The proxies, by client and server. */
   const ways = new Map<string, CuttingProxy>()
   for (const from of names)
     for (const to of names) if (from > to || (isDouble && from !== to)) ways.set(`${from}>${to}`, await cuttingProxy())

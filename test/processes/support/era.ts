@@ -16,9 +16,9 @@ export interface EraOptions {
   readonly seed: number
   readonly rounds: number
   readonly isLying?: boolean
-  /** Whether in each round all processes are killed at once. */
+  /** True to kill all processes at once in each round. */
   readonly isPowerCut?: boolean
-  /** Whether at the end a machine is lost with its disk, and another takes its place. */
+  /** True to end by replacing a machine that has lost its disk. */
   readonly isReplacing?: boolean
 }
 
@@ -27,14 +27,14 @@ export interface EraResult {
   readonly kills: number
   readonly cuts: number
   readonly changes: number
-  /** Of the changes: how many were promised to be on one disk, on those of a majority. */
+  /** The numbers of changes acknowledged as saved on one disk, and on a majority. */
   readonly saved: number
   readonly majority: number
   /** Strong operations by outcome. */
   readonly strong: Readonly<Record<string, number>>
   /** The longest time from the end of faults until all showed the same. */
   readonly calmMs: number
-  /** Empty if nothing is wrong; then the era ended at once. */
+  /** The era ends with the first round that has problems. */
   readonly problems: readonly string[]
 }
 
@@ -102,7 +102,7 @@ async function runRound(era: Era, round: number, faults: readonly Fault[]): Prom
   return calm(era, names, keys)
 }
 
-/** Carries out what was planned; in the end all links are whole and all processes there. */
+/** Applies the planned faults, then heals all links and restarts all processes. */
 async function carriedOut({ cluster, count }: Era, faults: readonly Fault[]): Promise<void> {
   const start = performance.now()
   const restarts: Promise<void>[] = []
@@ -128,7 +128,7 @@ async function carriedOut({ cluster, count }: Era, faults: readonly Fault[]): Pr
   await Promise.all(restarts)
 }
 
-/** A machine is lost with its disk. Another takes its place: it is made a member, and the lost one is none any more. */
+/** Loses a machine with its disk, and replaces it with a new member. */
 async function replaced(era: Era): Promise<readonly string[]> {
   const { cluster, dice, wiped, count } = era
   const lost = names[dice(names.length)] as string
@@ -147,8 +147,7 @@ async function replaced(era: Era): Promise<readonly string[]> {
     for (;;) {
       const answer = await cluster.get(left[0] as string)?.ask(order)
       if (answer?.outcome === 'ok') return undefined
-      // Where many write, a register may be too busy to be carried over; that nobody can say so far is an honest
-      // answer. Then they stop.
+      // Under contention, moving a register may rightly stay unknown. The writers then stop.
       if (performance.now() - start > calmMsMax) isOver.now = true
       if (performance.now() - start > 2 * calmMsMax) return `members: ${answer?.outcome} ${answer?.reason}`
     }

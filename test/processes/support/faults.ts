@@ -1,4 +1,4 @@
-// What happens to processes and links in a round, planned from a seed.
+// Plans the faults of a round from a seed.
 
 import type { Dice } from '../../check/support/dice'
 
@@ -11,8 +11,8 @@ export type Fault =
 export const roundMs = 1500
 
 /**
- * One, two or all processes are killed, and links are cut one way or both, before or after. Now and then a process is
- * cut off before it is killed, so that what it promised is on its disk alone.
+ * Kills one, two or all processes, and cuts links in one or both directions. Sometimes a process is cut off before it
+ * is killed, so that only its disk has its acknowledged changes.
  */
 export function faultsOf(dice: Dice, names: readonly string[], isPowerCut = false): readonly Fault[] {
   const pick = (from: readonly string[]): string => from[dice(from.length)] as string

@@ -1,4 +1,4 @@
-// What processes are asked for while things go wrong: changes that are made at once, and operations on strong data.
+// The workload during faults: local changes, and operations on strong data.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HistoryRecorder } from 'meldkit/check'
@@ -8,7 +8,7 @@ import type { Child } from './child'
 import type { Cluster } from './cluster'
 import type { StrongOrder } from './orders'
 
-/** All that an era has to know while it goes on. */
+/** The state of one run over several rounds. */
 export interface Era {
   readonly cluster: Cluster
   readonly dice: Dice
@@ -20,7 +20,7 @@ export interface Era {
   readonly count: { number: number; kills: number; cuts: number; calmMs: number; lane: number }
 }
 
-/** Changes of data that are always there, as fast as one process would type them. */
+/** Makes local changes at typing speed. */
 export async function localLoad(
   { cluster, dice, causal, count }: Era,
   name: string,
@@ -68,7 +68,7 @@ function strongOrder({ dice, count }: Era, key: string, from: number): StrongOrd
   return what === 1 ? { do: 'write', key, value: next } : { do: 'cas', key, from, to: next }
 }
 
-/** Asks and records; gives the value if there is one. */
+/** Runs an operation, records it in the history, and returns its value if it has one. */
 export async function asked({ strong }: Era, lane: string, child: Child, order: StrongOrder): Promise<unknown> {
   const { key } = order
   const input = order.do === 'write' ? order.value : order.do === 'cas' ? [order.from, order.to] : null

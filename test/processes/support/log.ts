@@ -1,20 +1,20 @@
-// A causal log whose entries say what their writer had seen, so that a reader can tell whether a cause is missing.
+// A causal log. Each entry lists what its writer had seen, so that a reader can detect a missing cause.
 
 import type { Seen } from './orders'
 
-/** Writer, its number in the writer's life, a number that is unique everywhere, and what was seen. */
+/** The writer, its own sequence number, a globally unique number, and the entries that it had seen. */
 export type Entry = readonly [writer: string, count: number, number: number, seen: Seen]
 
 const entriesOf = (log: Iterable<string>): Entry[] => [...log].map(text => JSON.parse(text) as Entry)
 
-/** Of each writer how many entries are there. */
+/** Counts the entries of each writer. */
 export function seenIn(log: Iterable<string>): Seen {
   const seen: Record<string, number> = {}
   for (const [writer, count] of entriesOf(log)) seen[writer] = Math.max(seen[writer] ?? 0, count)
   return seen
 }
 
-/** What is there without its cause. */
+/** Describes an entry whose cause is missing, if there is one. */
 export function logProblem(log: Iterable<string>): string | undefined {
   const entries = entriesOf(log)
   const seen = seenIn(log)

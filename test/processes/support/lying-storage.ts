@@ -1,4 +1,4 @@
-// A disk that says it has written before it has: what a kill takes back was promised. The checks must notice.
+// A storage that acknowledges writes before they are durable. The checks must detect it.
 
 import type { RecordChange, Storage, StorageSession } from 'meldkit/store'
 

@@ -1,4 +1,4 @@
-// One message of each kind, as a right node would send them.
+// One valid message of each kind.
 
 import { change, operationId, replica, replicaId, versionVector } from 'meldkit'
 import { emptyContext } from '../../../src/clocks/causal-context'
@@ -12,7 +12,7 @@ const name = { operation: operationId('mallory:1', 1), attempt: 5, call: 1 }
 const row = { writer: 'mallory:1', number: 1, result: null, version: 1, place: 1 }
 const value = { value: { count: 1 }, version: 1, places: 1, dropped: 0, rows: [row] }
 
-/** By what they are. `to` is the session of the receiver. */
+/** Returns the messages by kind. `to` is the receiver's session id. */
 export function messagesOfAllKinds(to: number): Readonly<Record<string, NodeMessage>> {
   const ack = { kind: 'ack', session: to, by: session, upTo: 1, saved: versionVector({}), epoch: 1 } as const
   return {

@@ -1,4 +1,4 @@
-// What the parent and the processes say to each other, and the data that the processes share.
+// The messages between the parent and its child processes, and their schema.
 
 import { addWinsSet, causal, eventual, lwwMap, pnCounter, register, strong, text } from 'meldkit'
 
@@ -23,18 +23,17 @@ export const schema = {
   right: strong(register(0), { group: 'bank' }),
 }
 
-/** With what a process is started. */
 export interface WorkerConfig {
   readonly name: string
   readonly members: readonly string[]
   readonly folder: string
-  /** Addresses of the others, through proxies. */
+  /** The proxy addresses of the peers. */
   readonly ways: readonly string[]
-  /** A disk that says it is done before it is: checks must notice. */
+  /** True for a storage that acknowledges writes too early. */
   readonly isLying: boolean
 }
 
-/** A change of data that are always there. `number` is unique in the era. */
+/** A change of eventual or causal data. `number` is unique in the run. */
 export type LocalOrder =
   | { readonly do: 'add'; readonly number: number }
   | { readonly do: 'note'; readonly number: number; readonly at: number }
@@ -52,11 +51,11 @@ export type StrongOrder =
 
 export type Order = (LocalOrder | StrongOrder | { readonly do: 'show' }) & { readonly id: number }
 
-/** What a session had seen of the log: of each life of a writer how many entries. */
+/** The number of log entries seen, by writer instance. */
 export type Seen = Readonly<Record<string, number>>
 
 export interface Shown {
-  /** Of the canonical bytes of all local data. */
+  /** The hash of the canonical encoding of all local data. */
   readonly hash: string
   readonly items: readonly number[]
   readonly notes: readonly number[]
@@ -77,5 +76,5 @@ export type Report =
       readonly reason?: string
     }
   | { readonly kind: 'shown'; readonly id: number; readonly shown: Shown }
-  /** Something that must never be. */
+  /** A violated invariant. */
   | { readonly kind: 'wrong'; readonly text: string }

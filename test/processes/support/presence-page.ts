@@ -1,4 +1,4 @@
-// The page of test/processes/pages.test.ts: it says who is here, with a storage, a channel between tabs, and a server.
+// The page of test/processes/pages.test.ts. It publishes its presence, and has a storage, a tab channel and a server.
 
 import { indexedDbStorage } from 'meldkit/storage/indexed-db'
 import { open } from 'meldkit/store'

@@ -1,4 +1,4 @@
-// What the page of test/processes/pages.test.ts and its server have in common.
+// The schema of the page and the server in test/processes/pages.test.ts.
 
 import { addWinsSet, eventual, presence, weak } from 'meldkit'
 import type { Store } from 'meldkit/store'

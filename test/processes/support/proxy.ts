@@ -1,18 +1,17 @@
-// A proxy between two processes that can be slow, or cut: one way or both, silently, as a network does it, or by
-// closing what is open.
+// A TCP proxy that can delay traffic, hold it silently in either direction, or close its connections.
 
 import { connect, createServer, type Server, type Socket } from 'node:net'
 
-export type Way = 'there' | 'back'
+export type Direction = 'there' | 'back'
 
-/** From the one who connects to the one who listens is `there`. */
+/** The direction `there` is from client to server. */
 export interface CuttingProxy {
   readonly port: number
-  /** Where connections go from now on; undefined for nowhere. */
+  /** Sets the target port of new connections; undefined for none. */
   readonly aim: (port: number | undefined) => void
-  /** Bytes on this way wait until it is healed; nobody is told. */
-  readonly hold: (way: Way) => void
-  /** Each byte takes so long from now on, on each way. */
+  /** Silently holds the bytes in one direction until the proxy is healed. */
+  readonly hold: (direction: Direction) => void
+  /** Sets the latency in each direction. */
   readonly delay: (ms: number) => void
   /** Closes all connections, and takes no new ones until it is healed. */
   readonly drop: () => void
@@ -23,7 +22,7 @@ export interface CuttingProxy {
 /** Listens on a free port of this machine. */
 export async function cuttingProxy(): Promise<CuttingProxy> {
   const pairs = new Set<readonly [client: Socket, server: Socket]>()
-  const held = new Set<Way>()
+  const held = new Set<Direction>()
   let target: number | undefined
   let isDropping = false
   let delayMs = 0
@@ -52,9 +51,9 @@ export async function cuttingProxy(): Promise<CuttingProxy> {
     aim(port) {
       target = port
     },
-    hold(way) {
-      held.add(way)
-      for (const [client, upstream] of pairs) (way === 'there' ? client : upstream).pause()
+    hold(direction) {
+      held.add(direction)
+      for (const [client, upstream] of pairs) (direction === 'there' ? client : upstream).pause()
     },
     delay(ms) {
       delayMs = ms
@@ -75,7 +74,7 @@ export async function cuttingProxy(): Promise<CuttingProxy> {
   }
 }
 
-/** Hands on what comes from a socket, and its end. A socket that is held tells neither. */
+/** Forwards the data and the end of a socket, unless it is held. */
 function follow(from: Socket, to: Socket, isHeld: boolean, delayMs: () => number): void {
   const later = inTurn(delayMs)
   from.on('data', data => later(() => to.write(data)))
@@ -84,7 +83,7 @@ function follow(from: Socket, to: Socket, isHeld: boolean, delayMs: () => number
   if (isHeld) from.pause()
 }
 
-/** Does one thing after the other, each not before its time. */
+/** Runs callbacks in order, each after its delay. */
 function inTurn(delayMs: () => number): (run: () => void) => void {
   const waiting: { readonly dueMs: number; readonly run: () => void }[] = []
   function next(): void {

@@ -1,5 +1,5 @@
-// `npm run soak:processes -- --rounds 200` or `-- --minutes 10`: the rounds of `rounds.test.ts`, for longer. Ends with
-// 1 when a check says that something is wrong, and then with what happened.
+// Runs the rounds of `rounds.test.ts` for longer: `--rounds 200` or `--minutes 10`. If a check fails, it prints the
+// history and exits with 1.
 
 import { parseArgs } from 'node:util'
 import { program } from './bundle'
@@ -42,7 +42,8 @@ for (let era = 0; (total.rounds ?? 0) < rounds && performance.now() < untilMs; e
   total = add(total, plain(result))
   calmMs = Math.max(calmMs, result.calmMs)
   console.log(
-    `era ${era}, seed ${seed}: ${JSON.stringify(plain(result))}, all showed the same after ${Math.round(result.calmMs)} ms`,
+    `era ${era}, seed ${seed}: ${JSON.stringify(plain(result))}, ` +
+      `all showed the same after ${Math.round(result.calmMs)} ms`,
   )
   if (result.problems.length > 0) {
     console.log(`Wrong, with --seed ${seed}:\n${result.problems.join('\n')}`)

@@ -1,5 +1,4 @@
-// One process with a store: opens it, carries out what the parent orders, looks at every batch, and is killed at any
-// moment.
+// A child process with a store. It runs the parent's commands, checks every batch, and can be killed at any moment.
 
 import { createHash } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
@@ -22,13 +21,13 @@ import {
 } from './orders'
 
 const config = JSON.parse(process.argv[2] ?? '') as WorkerConfig
-/** A process that is ended by hand ends the others, too. */
+/** Exit with the parent. */
 process.on('disconnect', () => process.exit())
 
-const tell = (report: Report): void => {
+const sendReport = (report: Report): void => {
   process.send?.(report)
 }
-const wrong = (text: string): void => tell({ kind: 'wrong', text: `${config.name}: ${text}` })
+const wrong = (text: string): void => sendReport({ kind: 'wrong', text: `${config.name}: ${text}` })
 process.on('uncaughtException', error => wrong(String(error.stack)))
 process.on('unhandledRejection', error => wrong(String(error instanceof Error ? error.stack : error)))
 
@@ -48,7 +47,7 @@ const store = await open(schema, {
     if (reason.startsWith('input was refused')) wrong(`${peer}: ${reason}`)
   },
 })
-/** Names this life in the log; a life that was killed may have said what nobody kept. */
+/** Identifies this instance in the log. A killed instance may have written entries that were lost. */
 const session = `${config.name}.${Date.now()}`
 let entries = 0
 
@@ -62,7 +61,7 @@ store.subscribe(({ items, twins, log }) => {
 
 async function follow(number: number, receipt: Receipt): Promise<void> {
   for (const level of ['saved', 'majority'] as const) {
-    if ((await receipt.reached(level)).kind === 'ok') tell({ kind: 'safe', number, level })
+    if ((await receipt.reached(level)).kind === 'ok') sendReport({ kind: 'safe', number, level })
   }
 }
 
@@ -75,7 +74,7 @@ function make(id: number, order: LocalOrder): void {
       edit.hits.increment()
       edit.marks.set(`k${number % 5}`, number)
     })
-    tell({ kind: 'made', id })
+    sendReport({ kind: 'made', id })
     void follow(number, receipt)
     return
   }
@@ -85,13 +84,13 @@ function make(id: number, order: LocalOrder): void {
     edit.log.add(JSON.stringify([...dot, number, seen]))
     edit.notes.insert(Math.min(order.at, store.notes.value.length), `${number};`)
   })
-  tell({ kind: 'made', id, dot, seen })
+  sendReport({ kind: 'made', id, dot, seen })
   void follow(number, receipt)
 }
 
 const deadline = 1000
 
-/** Asks, and when nobody can say whether it happened, goes on with the same operation once more. */
+/** Runs an operation, and resumes it once if its outcome is unknown. */
 async function ask<T>(attempt: (options: object) => Promise<Outcome<T>>): Promise<Outcome<T>> {
   const first = await attempt({ deadline })
   return first.kind === 'unknown' && first.operation !== undefined
@@ -130,7 +129,7 @@ function answerOf(order: StrongOrder): Promise<Outcome<unknown>> {
 async function carryOut(id: number, order: StrongOrder): Promise<void> {
   const outcome = await answerOf(order)
   if (outcome.kind !== 'ok') {
-    tell({ kind: 'answered', id, outcome: outcome.kind, reason: outcome.reason })
+    sendReport({ kind: 'answered', id, outcome: outcome.kind, reason: outcome.reason })
     return
   }
   let { value } = outcome
@@ -139,7 +138,7 @@ async function carryOut(id: number, order: StrongOrder): Promise<void> {
     if (left + right !== 0) wrong(`the bank has ${left} and ${right}`)
     value = left
   }
-  tell({ kind: 'answered', id, outcome: 'ok', value })
+  sendReport({ kind: 'answered', id, outcome: 'ok', value })
 }
 
 function shown(): Shown {
@@ -153,8 +152,8 @@ function shown(): Shown {
 }
 
 process.on('message', (order: Order) => {
-  if (order.do === 'show') tell({ kind: 'shown', id: order.id, shown: shown() })
+  if (order.do === 'show') sendReport({ kind: 'shown', id: order.id, shown: shown() })
   else if (order.do === 'add' || order.do === 'note') make(order.id, order)
   else void carryOut(order.id, order)
 })
-tell({ kind: 'open', port: server.address()?.port ?? 0, session })
+sendReport({ kind: 'open', port: server.address()?.port ?? 0, session })

@@ -8,7 +8,7 @@ export interface Network {
   /** Where clients reach the servers, in their order. */
   readonly addresses: readonly string[]
   readonly links: readonly CuttingProxy[]
-  /** What concerns all links at once. */
+  /** Faults that affect all links at once. */
   readonly faults: EngineFaults
   readonly close: () => Promise<void>
 }

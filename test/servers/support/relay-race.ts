@@ -1,14 +1,14 @@
-// Writers and followers of one stream of an engine while something happens to its servers: no acknowledged message is
-// lost, all are told the same, and each writer's messages come in the order in which they were acknowledged.
+// Runs writers and followers of one stream during faults. No acknowledged message may be lost, all followers must
+// agree, and each writer's messages must stay in order.
 
 import type { RelayEngine } from 'meldkit/store'
 
 export interface RelayReport {
-  /** Acknowledged and never told. */
+  /** Acknowledged but never delivered. */
   readonly lost: readonly string[]
-  /** Told twice though published once, or in another order than acknowledged. */
+  /** Delivered twice, or out of order. */
   readonly disordered: readonly string[]
-  /** Whether every follower was told the same. */
+  /** True if all followers received the same messages. */
   readonly isSame: boolean
   readonly acknowledged: number
   readonly unknown: number
@@ -24,11 +24,11 @@ export async function relayRace(
     happen,
   }: { readonly stream: string; readonly deadlineMs: number; readonly happen: () => Promise<void> },
 ): Promise<RelayReport> {
-  const told: string[][] = followers.map(() => [])
+  const deliveries: string[][] = followers.map(() => [])
   for (const [at, follower] of followers.entries()) {
     await follower.follow(stream, undefined, {
-      message: bytes => void told[at]!.push(new TextDecoder().decode(bytes)),
-      gap: () => void told[at]!.push('gap'),
+      message: bytes => void deliveries[at]!.push(new TextDecoder().decode(bytes)),
+      gap: () => void deliveries[at]!.push('gap'),
       connected() {},
     })
   }
@@ -52,18 +52,18 @@ export async function relayRace(
   const last = `last ${Math.random()}`
   while ((await writers[0]!.publish(stream, new TextEncoder().encode(last), { deadlineMs: 5000 })).kind !== 'ok');
   const endMs = performance.now() + 30_000
-  while (told.some(messages => !messages.includes(last)) && performance.now() < endMs)
+  while (deliveries.some(messages => !messages.includes(last)) && performance.now() < endMs)
     await new Promise(resolve => setTimeout(resolve, 20))
 
-  const heard = told[0]!
-  const places = new Map(heard.map((text, place) => [text, place]))
+  const received = deliveries[0]!
+  const places = new Map(received.map((text, place) => [text, place]))
   return {
     lost: acknowledged.flat().filter(text => !places.has(text)),
     disordered: [
-      ...heard.filter((text, place) => places.get(text) !== place),
+      ...received.filter((text, place) => places.get(text) !== place),
       ...acknowledged.flatMap(own => own.filter((text, at) => at > 0 && places.get(text)! < places.get(own[at - 1]!)!)),
     ],
-    isSame: told.every(messages => messages.join() === heard.join()) && heard.includes(last),
+    isSame: deliveries.every(messages => messages.join() === received.join()) && received.includes(last),
     acknowledged: acknowledged.flat().length,
     unknown,
   }

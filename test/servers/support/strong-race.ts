@@ -1,14 +1,14 @@
-// Clients of an engine for strong data that all append to the same keys while something happens to its servers. What
-// they were told is kept as a history for a checker, and in the end every append that was acknowledged must be there.
+// Runs clients of a strong engine that append to the same keys during faults. Their history goes to a checker, and
+// every acknowledged append must survive.
 
 import { casRegisterModel, checkLinearizable, historyRecorder, type Verdict } from 'meldkit/check'
 import type { StrongEngine } from 'meldkit/store'
 
 export interface RaceOptions {
   readonly keys: readonly string[]
-  /** What each call may take. */
+  /** The deadline of each call. */
   readonly deadlineMs: number
-  /** The race lasts as long as this does, which sees how it goes. */
+  /** Injects the faults. The race ends when it resolves. */
   readonly happen: (outcomes: RaceReport['outcomes']) => Promise<void>
 }
 
@@ -16,7 +16,7 @@ export interface RaceReport {
   readonly verdict: Verdict
   /** Appends that were acknowledged and are not there. */
   readonly lost: readonly number[]
-  /** How many calls ended how, as `write ok`. */
+  /** Counts the calls by operation and outcome, such as `write ok`. */
   readonly outcomes: Readonly<Record<string, number>>
 }
 

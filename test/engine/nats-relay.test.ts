@@ -1,0 +1,119 @@
+// The NATS relay on a JetStream in memory. test/servers has the tests on real servers.
+
+import { expect, onTestFinished, test } from 'vitest'
+import type { NatsLink } from '../../src/adapters/engine/nats-link'
+import { relayOver } from '../../src/adapters/engine/nats-relay'
+import { ok } from '../../src/core/base/outcome'
+
+type Message = { seq: number; subject: string; data: Uint8Array; header: unknown; time: Date }
+type Config = { name: string; subjects: [string] }
+type Query = { seq: number; next_by_subj?: string; last_by_subj?: string; filter?: string }
+
+const deadline = { deadlineMs: 30_000 }
+const born = 1000
+const matches = (subject: string, pattern = '>') =>
+  /[*>]$/.test(pattern) ? subject.startsWith(pattern.slice(0, -1)) : subject === pattern
+
+/** Returns a relay with messages of up to 300 bytes, whose stream `s` has the messages 1 to 6. */
+async function filledRelay() {
+  const all: { config: Config; messages: Message[]; last: number }[] = []
+  function named(name: string) {
+    const stream = all.find(({ config }) => config.name === name)
+    if (!stream) throw Object.assign(new Error('stream not found'), { status: 404 })
+    return stream
+  }
+  const streams = {
+    async info(name: string) {
+      const { config, messages, last } = named(name)
+      return { config, created: new Date(born).toISOString(), state: { first_seq: messages[0]?.seq, last_seq: last } }
+    },
+    add(config: Config) {
+      all.push({ config, messages: [], last: 0 })
+      return streams.info(config.name)
+    },
+    list: (pattern: string) =>
+      all.filter(({ config }) => matches(config.subjects[0], pattern)).map(({ config }) => streams.info(config.name)),
+    async getMessage(name: string, { seq, next_by_subj: next, last_by_subj: last }: Query) {
+      const { messages } = named(name)
+      if (last) return messages.findLast(each => each.subject === last) ?? null
+      return messages.find(each => (next ? each.seq >= seq && matches(each.subject, next) : each.seq === seq)) ?? null
+    },
+    async purge(name: string, { seq, filter }: Query) {
+      named(name).messages = named(name).messages.filter(each => each.seq >= seq || !matches(each.subject, filter))
+    },
+  }
+  async function publish(subject: string, data: Uint8Array, options?: { headers: unknown }) {
+    const stream = all.find(({ config }) => matches(subject, config.subjects[0]))!
+    stream.messages.push({ seq: ++stream.last, subject, data, header: options?.headers, time: new Date(0) })
+    return { seq: stream.last }
+  }
+  const client = { manager: { streams, direct: streams }, jetstream: { publish } }
+  const send = async (request: (client: unknown) => unknown) => ok(await request(client))
+  const link = {
+    name: 'x',
+    read: send,
+    write: send,
+    bytesMax: () => 300,
+    breaks: () => 0,
+    notify() {},
+    listen: () => () => {},
+    isClosed: () => false,
+    isConnected: () => true,
+  }
+  const relay = relayOver(link as unknown as NatsLink, 'nats')
+  for (let seq = 1; seq <= 6; seq++)
+    expect(await relay.publish('s', Uint8Array.of(seq), deadline)).toEqual(ok(`${born}-${seq}`))
+  return {
+    relay,
+    parts: () => named('x-parts').messages,
+    async save(...positions: number[]) {
+      for (const seq of positions)
+        expect(await relay.saveSnapshot('s', snapshotAt(seq), deadline)).toEqual(ok(undefined))
+    },
+    load: () => relay.loadSnapshot('s', deadline),
+    async follow(after?: string) {
+      const events: unknown[] = []
+      const message = ([byte]: Uint8Array) => void events.push(byte)
+      onTestFinished(await relay.follow('s', after, { message, gap: () => events.push('gap'), connected() {} }))
+      await new Promise(resolve => setImmediate(resolve))
+      return events
+    },
+  }
+}
+
+/** A snapshot of three parts. */
+const snapshotAt = (seq: number) => ({
+  bytes: Uint8Array.from({ length: 700 }, (_, at) => at + seq),
+  upTo: `${born}-${seq}`,
+})
+
+test('a follower resumes after its position, or from the start if the stream was recreated', async () => {
+  const { follow } = await filledRelay()
+  expect(await follow(`${born}-4`)).toEqual([5, 6])
+  expect(await follow(`${born - 1}-4`)).toEqual([1, 2, 3, 4, 5, 6])
+})
+
+test('the newest snapshot wins, and everything before the previous one is dropped', async () => {
+  const { save, load, follow, parts } = await filledRelay()
+  expect(await load()).toEqual(ok(undefined))
+  await save(1, 3, 5, 5, 4)
+  expect([await load(), parts().length]).toEqual([ok(snapshotAt(5)), 6])
+  expect([await follow(`${born}-3`), await follow(`${born}-2`)]).toEqual([[4, 5, 6], ['gap']])
+})
+
+test('a snapshot that lost a part falls back to the previous one, and fails without that', async () => {
+  const { save, load, parts } = await filledRelay()
+  await save(2, 4)
+  parts().pop()
+  expect(await load()).toEqual(ok(snapshotAt(2)))
+  parts().shift()
+  expect(await load()).toMatchObject({ kind: 'failed' })
+})
+
+test('an oversized message is not stored, and the inspector lists only streams with messages', async () => {
+  const { relay } = await filledRelay()
+  const { streams, end } = relay.inspector!
+  expect(await relay.publish('t', new Uint8Array(301), deadline)).toMatchObject({ kind: 'failed' })
+  expect([await streams('', deadline), await streams('t', deadline)]).toEqual([ok(['s']), ok([])])
+  expect([await end('s', deadline), await end('u', deadline)]).toEqual([ok(`${born}-6`), ok(undefined)])
+})
