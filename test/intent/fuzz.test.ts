@@ -16,8 +16,8 @@ const cells = (from: number) =>
     .slice(from, from + 3)
     .map(letter => `<td>${word(letter)}</td>`)
     .join('')}</tr>`
-const html =
-  '<p>aaa</p><p>bbb</p><ul><li>ccc</li><li>ddd</li></ul><p>eee</p>' + `<table>${cells(5)}${cells(8)}</table><p>lll</p>`
+const table = `<table>${cells(5)}${cells(8)}</table>`
+const html = `<p>aaa</p><p>bbb</p><ul><li>ccc</li><li>ddd</li></ul><p>eee</p>${table}<p>lll</p>`
 
 test.each(seeds)('typing stays with the characters of its own line, seed %i', async seed => {
   const dice = seededDice(seed)

@@ -69,8 +69,8 @@ async function grown(town: Besieged, run: () => Promise<unknown>): Promise<numbe
   return Math.max(most, left)
 }
 
-const message = (it: Attacker, ...sentCount: Parameters<Attacker['send']>): number => {
-  it.send(...sentCount)
+const message = (it: Attacker, ...args: Parameters<Attacker['send']>): number => {
+  it.send(...args)
   return 500
 }
 

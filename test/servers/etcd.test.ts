@@ -53,7 +53,7 @@ describe.skipIf(!isHere)('clients of etcd', () => {
   const clientsOf = (count: number) => Array.from({ length: count }, () => etcd({ hosts: network.addresses }))
   const closeAll = (clients: readonly StrongEngine[]) => Promise.all(clients.map(client => client.close()))
 
-  test('see one copy of each key while the leader is killed, links are cut and slow, and a server hangs', async () => {
+  test('stay linearizable while the leader is killed, links are cut and slow, and a server hangs', async () => {
     const clients = clientsOf(5)
     const watcher = etcd({ hosts: network.addresses })
     const keys = ['race/a', 'race/b', 'race/c']

@@ -35,7 +35,7 @@ describe.skipIf(!isHere)('memcached keeps the laws of engines', () => {
 })
 
 describe.skipIf(!isHere)('a server that is killed', () => {
-  test('is only misses, for its keys alone, and takes part again when it is back', async () => {
+  test('causes misses only for its own keys, and is used again after a restart', async () => {
     const engine = memcached({ servers: group.nodes.map(({ address }) => address) })
     const deadline = { deadlineMs: 5000 }
     const keys = Array.from({ length: 40 }, (_, at) => `key ${at}`)

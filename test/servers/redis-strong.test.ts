@@ -55,7 +55,7 @@ describe.skipIf(!isHere)('servers that are killed', () => {
   })
   afterAll(() => group?.stop())
 
-  test('the register stays one copy while they are, and while one is replaced', async () => {
+  test('the register stays linearizable while servers are killed and one is replaced', async () => {
     const before = named(nodes.map(({ address }) => address))
     const recorder = historyRecorder()
     const old = race(recorder, before, 'old')

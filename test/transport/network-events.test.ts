@@ -24,7 +24,7 @@ function hostWithNetwork() {
   const emit = (event: NetworkEvent) => {
     for (const listener of [...listeners]) listener(event)
   }
-  return { ...recording, say: emit, count: () => listeners.size }
+  return { ...recording, emit, count: () => listeners.size }
 }
 
 /** A server, and a client that would take hours to connect again. */
@@ -44,15 +44,15 @@ test.each(['online', 'visible'] as const)('%s: a lost connection reconnects imme
   for (let times = 2; times < 5; times++) {
     server.open()[0]!.connection.close('the server restarts')
     await until('it is lost', () => client.open().length === 0)
-    client.say('offline')
-    client.say(event)
+    client.emit('offline')
+    client.emit(event)
     await until('it is there again', () => client.open().length === 1 && client.seen.length === times)
   }
 })
 
 test('no event closes an open connection', async () => {
   const { server, client } = await connected()
-  for (const event of ['offline', 'online', 'visible', 'offline'] as const) client.say(event)
+  for (const event of ['offline', 'online', 'visible', 'offline'] as const) client.emit(event)
   client.open()[0]!.connection.send(new Uint8Array(3))
   await until('the frame is there', () => server.seen[0]!.frames.length === 1)
   expect([client.seen.length, client.open().length]).toEqual([1, 1])
@@ -76,10 +76,10 @@ test('an attempt that began offline restarts when the network returns', async ()
     close() {}
   }
   stops.push(await webSocket('ws://127.0.0.1:1', { WebSocket: Silent }).start(client.host))
-  client.say('visible')
-  client.say('offline')
+  client.emit('visible')
+  client.emit('offline')
   expect(made.length).toBe(1)
-  client.say('online')
+  client.emit('online')
   expect(made.length).toBe(2)
 })
 

@@ -18,13 +18,28 @@ import type {
 import { bytesOfName, channel, hexOf, hexOfName, plainBytes, standbyError } from './postgres-schema'
 import { type Executor, type Query, type Row, type Session, type Statement, timeoutReason } from './postgres-session'
 import type { Wake } from './postgres-wake'
-import { closedReason, absent, messageOf, uncertain, swapped, conflict, valueIfOk, oversizedValue, countdown, \
-sleep, pendingRequests, callAll, getOrAdd, changeReporter, poller } from './requests'
+import {
+  absent,
+  callAll,
+  changeReporter,
+  closedReason,
+  conflict,
+  countdown,
+  getOrAdd,
+  messageOf,
+  oversizedValue,
+  pendingRequests,
+  poller,
+  sleep,
+  swapped,
+  uncertain,
+  valueIfOk,
+} from './requests'
 
 // Batches the updates of the same keys into one transaction, across all engines on a pool.
 //
 // Otherwise each update would hold a connection while it waits for the same row lock, and then hold the lock for its
-// own round trips. 
+// own round trips.
 
 /** Computes an update's writes from the current entries. Returns undefined to write nothing. */
 type Make = (found: readonly EngineEntry[]) => readonly EngineWrite[] | undefined
@@ -144,7 +159,9 @@ RETURNING revision)
 function lock(count: number): Statement {
   return {
     name: `meldkit_lock_${count}`,
-    text: 'SELECT key, revision::text, value FROM meldkit_key ' + `WHERE key IN (${placeholders(count)}) ORDER BY key FOR UPDATE`,
+    text:
+      'SELECT key, revision::text, value FROM meldkit_key ' +
+      `WHERE key IN (${placeholders(count)}) ORDER BY key FOR UPDATE`,
   }
 }
 
@@ -152,7 +169,9 @@ function lock(count: number): Statement {
 function find(count: number): Statement {
   return {
     name: `meldkit_find_${count}`,
-    text: 'SELECT pg_is_in_recovery() AS follows, key, revision::text, value ' + `FROM (VALUES (1)) AS one LEFT JOIN meldkit_key ON key IN (${placeholders(count)})`,
+    text:
+      'SELECT pg_is_in_recovery() AS follows, key, revision::text, value ' +
+      `FROM (VALUES (1)) AS one LEFT JOIN meldkit_key ON key IN (${placeholders(count)})`,
   }
 }
 

@@ -26,25 +26,8 @@ const nameOf = (key: string): string => `meldkit:cache:${key}`
 const channelOf = ({ prefix, db }: RedisLink, key: string): string =>
   `${prefix}meldkit:cache${db === 0 ? '' : `@${db}`}:${key}`
 
-// Opens one connection, and a second one for the first listener.
-// An update is a compare-and-set. Listeners are notified by Redis, and read again after a lost connection. Cost: a get
-// is one round trip, an update two, plus two for each conflict. Listening needs its own connection.
-/**
- * Creates an engine that shares `weak` data through Redis. An unreachable server causes cache misses, never errors.
- *
- * @example
- * ```ts
- * import { presence, weak } from 'meldkit'
- * import { redisCache } from 'meldkit/engine/redis'
- * import { open } from 'meldkit/store'
- *
- * const schema = { position: weak(presence<{ x: number; y: number }>(), { expire: '10s' }) }
- * const openGame = () => open(schema, { engine: { cache: redisCache('redis://127.0.0.1:6379') } })
- * ```
- *
- * @see docs/engines/redis.md
- */
-export function redisCache(address: RedisAddress): CacheEngine {
+/** Opens one connection, and a second one for the first listener. */
+export function cacheOver(address: RedisAddress): CacheEngine {
   const connect = () => redisLink(address, { acceptsReplica: true })
   const link = connect()
   const listeners = new Map<string, Set<(key: string, value: Uint8Array) => void>>()

@@ -70,21 +70,8 @@ function refuse(isWrong: boolean, message: string): void {
   if (isWrong) throw new InvariantError('argument', message)
 }
 
-/**
- * Assigns member names to new, empty servers for `redisStrong`. It is safe to repeat until a store has used them.
- *
- * @throws InvariantError `argument` if there are fewer than three servers, or one holds registers, has another name, or
- * evicts keys.
- * @throws Error if a server does not answer.
- *
- * @example
- * ```ts
- * import { introduceRedis } from 'meldkit/engine/redis'
- *
- * const install = () => introduceRedis({ a: 'redis://redis-a', b: 'redis://redis-b', c: 'redis://redis-c' })
- * ```
- */
-export async function introduceRedis(instances: RedisInstances): Promise<void> {
+/** See `introduceRedis`. */
+export async function introduce(instances: RedisInstances): Promise<void> {
   checkInstances(instances)
   await linked(instances, async links => {
     // Check all servers before naming any. If one holds registers, an empty one must have lost its data.
@@ -112,25 +99,13 @@ export interface RedisReplacement {
   readonly isGone?: boolean
 }
 
-/**
- * Replaces a lost or restarted member of `redisStrong` with an empty server, and resolves to the new members.
- *
- * Stores can keep running. Restart them all with the new members before you replace another one. It reads and writes
- * every key once.
- *
- * @throws InvariantError `argument` if `lost` is not a member, the new name is in use, or the new server is not empty.
- * @throws Error if the lost server does not answer and `isGone` is not set, or if the remaining servers are not a
- * majority.
- *
- * @example
- * ```ts
- * import { replaceRedis } from 'meldkit/engine/redis'
- *
- * const instances = { a: 'redis://redis-a', b: 'redis://redis-b', c: 'redis://redis-c' }
- * const readmit = () => replaceRedis({ instances, lost: 'c', by: { name: 'c2', address: instances.c } })
- * ```
- */
-export async function replaceRedis({ instances, lost, by, isGone = false }: RedisReplacement): Promise<RedisInstances> {
+/** See `replaceRedis`. */
+export async function replaceMember({
+  instances,
+  lost,
+  by,
+  isGone = false,
+}: RedisReplacement): Promise<RedisInstances> {
   checkInstances(instances)
   const { [lost]: address, ...others } = instances
   refuse(address === undefined, `Redis: "lost" must be the name of a member, got ${lost}.`)

@@ -105,28 +105,11 @@ const saveScript = `${order}
 const streamPrefix = 'meldkit:stream:'
 const keysOf = (stream: string) => [streamPrefix + stream, `meldkit:snapshot:${stream}`] as const
 
-// Opens at most four connections, however many streams are followed: one for messages, one for snapshots, one on which
-// the first stream waits, and one that all other followers poll over. Cost: a publish is one round trip. Following
-// needs another connection, and two round trips for up to 16 messages. The stream holds the messages since the second
-// newest snapshot.
 /**
- * Creates an engine that syncs `eventual` and `causal` data through a Redis stream. It needs Redis 6.2 or newer.
- *
- * If Redis loses messages in a crash, the stores send again what they still have.
- *
- * @example
- * ```ts
- * import { addWinsSet, eventual } from 'meldkit'
- * import { redisRelay } from 'meldkit/engine/redis'
- * import { open } from 'meldkit/store'
- *
- * const schema = { cart: eventual(addWinsSet<string>()) }
- * const openShop = () => open(schema, { engine: { relay: redisRelay('redis://127.0.0.1:6379') } })
- * ```
- *
- * @see docs/engines/redis.md
+ * Opens at most four connections, however many streams are followed: one for messages, one for snapshots, one on which
+ * the first stream waits, and one that all other followers poll over.
  */
-export function redisRelay(address: RedisAddress): RelayEngine {
+export function relayOver(address: RedisAddress): RelayEngine {
   const link = redisLink(address)
   const [snapshots, waiting, polling] = [0, 1, 2].map(() => sharedLink(address)) as [Shared, Shared, Shared]
   const followers = new Map<string, Set<Poller>>()

@@ -49,31 +49,7 @@ export function checkInstances(instances: RedisInstances | undefined): void {
   )
 }
 
-// A majority agrees on each change by CASPaxos, in scripts: Rystsov, "CASPaxos: Replicated State Machines without Logs"
-// (2018). Cost: a read is one round trip to all servers. A change is two, or one if the same client changed the key
-// last. Watching needs another connection to each server.
-/**
- * Creates an engine that keeps `strong` data on three or five independent Redis servers.
- *
- * Call `introduceRedis` once before the first use, and `replaceRedis` after a server restarts. Fields that
- * change together must be in one `group`.
- *
- * @throws InvariantError `argument` if there are fewer than three servers.
- *
- * @example
- * ```ts
- * import { register, strong } from 'meldkit'
- * import { redisStrong } from 'meldkit/engine/redis'
- * import { open } from 'meldkit/store'
- *
- * const instances = { a: 'redis://redis-a', b: 'redis://redis-b', c: 'redis://redis-c' }
- * const schema = { stock: strong(register(10)) }
- * const openShop = () => open(schema, { engine: { strong: redisStrong(instances) } })
- * ```
- *
- * @see docs/engines/redis.md#strong-data-on-several-servers
- */
-export function redisStrong(instances: RedisInstances): StrongEngine {
+export function strongOver(instances: RedisInstances): StrongEngine {
   checkInstances(instances)
   const links = linksTo(instances)
   const registers = redisRegisters(links, majorities([...links.keys()]))

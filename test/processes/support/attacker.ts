@@ -40,7 +40,7 @@ export async function attack(port: number, subprotocol = 'meldkit.1'): Promise<A
   const socket = new WebSocket(`ws://127.0.0.1:${port}`, [subprotocol])
   const writer = new FrameWriter(limits.frameBytesMax)
   const reader = new FrameReader(limits)
-  const heard: NodeMessage[] = []
+  const inbox: NodeMessage[] = []
   let isClosed = false
   let isWelcome = false
   const pongs: (() => void)[] = []
@@ -55,7 +55,7 @@ export async function attack(port: number, subprotocol = 'meldkit.1'): Promise<A
     const received = reader.take(new Uint8Array(data as Buffer))
     if (received?.kind === 'welcome') isWelcome = true
     if (received?.kind === 'pong') pongs.shift()?.()
-    if (received?.kind === 'message') heard.push(decodeMessage(received.body.slice()))
+    if (received?.kind === 'message') inbox.push(decodeMessage(received.body.slice()))
   })
   await new Promise(resolve => {
     socket.once('open', resolve)
@@ -63,7 +63,7 @@ export async function attack(port: number, subprotocol = 'meldkit.1'): Promise<A
   })
   const raw = (bytes: Uint8Array): void => socket.send(bytes)
   return {
-    ...{ socket, closed, raw, received: heard },
+    ...{ socket, closed, raw, received: inbox },
     isClosed: () => isClosed,
     frames: writer.frames.bind(writer),
     send(message) {
