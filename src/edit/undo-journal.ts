@@ -39,7 +39,7 @@ export interface Journal {
   readonly steps: Map<number, FieldStep>
   restored: RestoredDots
   /** The last snapshot, as a version of that struct. */
-  tip: Snapshot | undefined
+  tip?: Snapshot
   /** The number of records. */
   length: number
   /** True for a partially loaded map. Its snapshots have only the rows of their edit. */
@@ -54,8 +54,8 @@ export interface Update {
   readonly restored: RestoredDots
 }
 
-export function emptyJournal({ type, at }: Pick<Journal, 'type' | 'at'>, isOfRows = false): Journal {
-  return { type, at, steps: new Map(), restored: noneRestored(), tip: undefined, length: 0, isOfRows }
+export function emptyJournal(type: AnyCrdt, at: number, isOfRows: boolean): Journal {
+  return { type, at, steps: new Map(), restored: noneRestored(), length: 0, isOfRows }
 }
 
 /** Returns the keys that an edit of a map has changed. */
@@ -176,17 +176,16 @@ function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): vo
   const version = { ...snapshot, state: state === type.bottom[at] ? type.bottom : type.bottom.with(at, state) }
   // After a rejected change or a compaction, the snapshot does not extend the previous one.
   const follows =
-    tip !== undefined &&
+    !!tip &&
     (tip.ledger ?? emptyLedger) === (snapshot.ledger ?? emptyLedger) &&
     contextLeq(tip.seen, seen) &&
     editionOf(tip.seen) === editionOf(seen)
-  const delta = follows ? diff(type, version, tip) : undefined
+  const delta = follows ? diff(type, version, tip) : version
   // A row enters or leaves without new dots, which a difference cannot express.
   const isExact =
-    follows &&
-    (!journal.isOfRows || hashOf(type, merge(type, tip, delta as Snapshot).state) === hashOf(type, version.state))
+    follows && (!journal.isOfRows || hashOf(type, merge(type, tip, delta).state) === hashOf(type, version.state))
   to.head.uint(Number(isExact))
-  to.blob(encodeQuickly(type, isExact ? (delta as Snapshot) : version))
+  to.blob(encodeQuickly(type, isExact ? delta : version))
   journal.tip = version
 }
 

@@ -32,7 +32,7 @@ interface Saving {
   readonly recorder: Recorder
   readonly stored: Map<Track, Stored>
   /** The storage in use; undefined while there is none. */
-  records: UndoRecords | undefined
+  records?: UndoRecords | undefined
   /** Keys that the next write deletes. */
   readonly garbage: string[][]
 }
@@ -47,7 +47,7 @@ export function saveUndo(recorder: Recorder): void {
 
 function startSaving(recorder: Recorder): () => void {
   const { context, tracks } = recorder
-  const saving: Saving = { recorder, stored: new Map(), records: undefined, garbage: [] }
+  const saving: Saving = { recorder, stored: new Map(), garbage: [] }
   let hasStorage = false
   let found: ReturnType<typeof keysIn> = []
   const keysOf = (isWanted: (field: string) => boolean): string[] =>
@@ -133,8 +133,7 @@ function keysIn(records: UndoRecords | undefined): { key: string; number: number
 /** Puts the steps that were made before the storage was read after all stored ones. */
 function numberAfter(recorder: Recorder, highest: number): void {
   recorder.count += highest
-  for (const stack of new Set(Array.from(recorder.tracks.values(), ({ stack }) => stack)))
-    for (const step of allSteps(stack)) step.id += highest
+  for (const step of new Set([...recorder.tracks.values()].flatMap(track => allSteps(track.stack)))) step.id += highest
 }
 
 /** Starts an empty journal for a field, and deletes its previous one with the next write. */
@@ -142,7 +141,7 @@ function restart({ recorder, stored, garbage }: Saving, track: Track, keys: stri
   const { context } = recorder
   const { of, at } = track.place
   // Records that were found may have been written while the store had the whole map.
-  const journal = emptyJournal({ type: context.plan[of], at }, keys.length === 0 && hasSomeRows(context, track))
+  const journal = emptyJournal(context.plan[of], at, keys.length === 0 && hasSomeRows(context, track))
   const fresh: Stored = { journal, keys, room: slackBytes }
   garbage.push(stored.get(track)?.keys ?? [])
   stored.set(track, fresh)

@@ -178,8 +178,8 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
         // An unhandled rejection would crash the process.
         Promise.resolve(answer).catch(onError)
         const got = answer instanceof Promise ? 'a promise' : show(answer)
-        const message =
-          `webSocketServer: isOriginAllowed must return true or false, got ${got}. ` + 'The request was refused.'
+        const problem = `webSocketServer: isOriginAllowed must return true or false, got ${got}.`
+        const message = `${problem} The request was refused.`
         once('answer', () => onError(new InvariantError('argument', message)))
       } catch (error) {
         onError(error)

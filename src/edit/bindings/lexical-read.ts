@@ -181,11 +181,7 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
       return linesOf(trees).map(([line, block]) => ({ ...lineOf(line.spans, block), ...line }))
     },
     $again: (first, count) =>
-      $contents(first, $nodesOf(first, count)).map(line => ({
-        ...line,
-        ...lineOf(line.spans, first.block),
-        key: line.key,
-      })),
+      $contents(first, $nodesOf(first, count)).map(line => ({ ...line, ...lineOf(line.spans, first.block) }) as Shown),
     $pointAt(line, offset) {
       const node = $getNodeByKey(line.after || line.parent) as ElementNode
       return (

@@ -193,8 +193,12 @@ export function bindLexical(
   function domRange(): StaticRangeInit | undefined {
     const selection = hasFocus() ? editor.getRootElement()?.ownerDocument.getSelection() : undefined
     if (!selection?.anchorNode || !selection.focusNode) return undefined
-    const { anchorNode, anchorOffset, focusNode, focusOffset } = selection
-    return { startContainer: anchorNode, startOffset: anchorOffset, endContainer: focusNode, endOffset: focusOffset }
+    return {
+      startContainer: selection.anchorNode,
+      startOffset: selection.anchorOffset,
+      endContainer: selection.focusNode,
+      endOffset: selection.focusOffset,
+    }
   }
 
   /** The browser reports a moved caret late. A remote change before that would move it back. */
