@@ -6,19 +6,15 @@
  */
 
 import { show } from '../../core/base/error'
-import type { OperationId } from '../../core/base/operation-id'
-import { operationId } from '../../core/base/operation-id'
-import type { Outcome } from '../../core/base/outcome'
-import { failed, unknown } from '../../core/base/outcome'
+import { type OperationId, operationId } from '../../core/base/operation-id'
+import { failed, type Outcome, unknown } from '../../core/base/outcome'
 import { cancelTimer, note, persist, reply, send, setTimer, votingWith } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { RequestEvent } from '../../node/node-event'
 import type { AskName, DeniedMessage, NodeMessage } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
-import type { Groups } from '../../node/replicated/partial-state'
-import { fieldsIn, hiddenFor, hidesAll } from '../../node/replicated/partial-state'
+import { fieldsIn, type Groups, hiddenFor, hidesAll } from '../../node/replicated/partial-state'
 import type { OperationEffect, OperationEvent } from '../../quorum/protocols/operation'
-import { runEffects } from '../../quorum/protocols/operation'
 
 /** A running operation. */
 export interface Run {
@@ -63,13 +59,17 @@ export function carryOutRun<Ask, Value>(
   effects: readonly OperationEffect<Ask, Value>[],
   { part, timerMs, ask, done }: RunHost<Ask, Value>,
 ): void {
-  runEffects(effects, {
-    ask: (to, call, what) => ask(to, { operation, attempt, call }, what),
-    setTimer: (name, afterMs) => setTimer(context, [part, 'run', attempt, name], timerMs?.(afterMs) ?? afterMs),
-    cancelTimer: name => cancelTimer(context, [part, 'run', attempt, name]),
-    note: text => note(context, text),
-    done,
-  })
+  for (const effect of effects) {
+    const { kind } = effect
+    if (kind === 'ask') ask(effect.to, { operation, attempt, call: effect.call }, effect.ask)
+    else if (kind === 'note') note(context, effect.note)
+    else if (kind === 'done') done(effect.outcome)
+    else {
+      const timer: RunTimer = [part, 'run', attempt, effect.timer]
+      if (kind === 'cancel') cancelTimer(context, timer)
+      else setTimer(context, timer, timerMs?.(effect.afterMs) ?? effect.afterMs)
+    }
+  }
 }
 
 /** The runs with one of them replaced by its next version. */

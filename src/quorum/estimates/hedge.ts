@@ -7,6 +7,7 @@
  *
  * Source: Dean, Barroso, "The Tail at Scale" (CACM 2013), "hedged requests". We add the budget and the pause.
  */
+
 import { checkNumber, checkWhole } from '../systems/checks'
 import { emptyWindow, hasRisen, type LatencyWindow, noteLatency, usualQuantile } from './latency-window'
 
@@ -159,16 +160,12 @@ export function hedge(policy: HedgePolicy, hedging: Hedging, read: WaitingRead):
   const wanted = Math.min(open.length - young.length, short - young.length, room)
   const isHeld = wanted > 0 && hasRisen(hedging.latencies, policy.riseFactor)
   const extras = wanted <= 0 || isHeld ? 0 : Math.min(wanted, Math.floor(hedging.budget / 1000))
+  // An extra request can become late too, if there is room for another.
+  if (extras > 0 && extras < room) young.push(read.now)
   return {
     hedging: extras === 0 ? hedging : { ...hedging, budget: hedging.budget - extras * 1000 },
     targets: spares.slice(0, extras),
-    wakeAt: wakeAt(young, extras > 0 && extras < room ? read.now : undefined, delay),
+    wakeAt: young.length === 0 ? undefined : Math.min(...young) + delay,
     note: wanted <= 0 ? undefined : isHeld ? 'hedge held by slow day' : extras > 0 ? 'hedged' : 'hedge out of budget',
   }
-}
-
-/** Returns the time at which the next outstanding answer becomes late. */
-function wakeAt(young: readonly number[], extra: number | undefined, delay: number): number | undefined {
-  const sent = extra === undefined ? young : [...young, extra]
-  return sent.length === 0 ? undefined : sent.reduce((a, b) => Math.min(a, b)) + delay
 }

@@ -4,8 +4,9 @@
  * There is no normal distribution. Latencies have a minimum and a long tail, so a mixture or measured samples fit
  * better.
  */
+
 import { exp, ln } from '../../core/base/math'
-import { type Draw, type Random, randomFraction, randomInt } from '../../core/base/random'
+import { type Draw, type Random, randomFraction, randomFrom, randomInt } from '../../core/base/random'
 import { checkNumber, checkThat } from '../systems/checks'
 
 /** A distribution of latencies in milliseconds. */
@@ -83,24 +84,26 @@ export function checkLatency(latency: Latency): Latency {
       checkNumber('Latency: a shape', latency.shape, 0.01, 1000)
       break
     case 'samples':
-      checkThat(latency.samplesMs.length > 0, 'Latency: expected at least one sample', latency.samplesMs)
-      for (const sample of latency.samplesMs) ms(sample)
+      for (const sample of nonEmpty('sample', latency.samplesMs)) ms(sample)
       break
     case 'mixture':
-      checkThat(latency.parts.length > 0, 'Latency: expected at least one part', latency.parts)
-      for (const part of latency.parts) {
+      for (const part of nonEmpty('part', latency.parts)) {
         checkNumber('Latency: a weight', part.weight, 1e-9, 1e9)
         checkLatency(part.latency)
       }
       break
     case 'sum':
-      checkThat(latency.parts.length > 0, 'Latency: expected at least one part', latency.parts)
-      for (const part of latency.parts) checkLatency(part)
+      for (const part of nonEmpty('part', latency.parts)) checkLatency(part)
       break
     default:
       checkThat(false, 'Latency: expected an exponential, uniform, pareto, samples, mixture or sum', latency)
   }
   return latency
+}
+
+function nonEmpty<Item>(what: string, items: readonly Item[]): readonly Item[] {
+  checkThat(items.length > 0, `Latency: expected at least one ${what}`, items)
+  return items
 }
 
 function drawSum(parts: readonly Latency[], random: Random): Draw<number> {
@@ -125,4 +128,14 @@ function partAt(parts: readonly Part[], fraction: number): Latency {
     if (left < 0) break
   }
   return last.latency
+}
+
+/** Returns a function that draws latencies from one seeded sequence. */
+export function latencySampler(seed: number): (latency: Latency) => number {
+  let random = randomFrom(seed)
+  return latency => {
+    const [ms, next] = drawLatency(latency, random)
+    random = next
+    return ms
+  }
 }

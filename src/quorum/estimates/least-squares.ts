@@ -32,6 +32,6 @@ export function leastSquares(columns: readonly (readonly number[])[], target: re
   return factors
 }
 
-function dot(a: readonly number[], b: readonly number[]): number {
+export function dot(a: readonly number[], b: readonly number[]): number {
   return a.reduce((sum, value, i) => sum + value * (b[i] as number), 0)
 }

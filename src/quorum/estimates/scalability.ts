@@ -5,7 +5,7 @@
  * peak. The model has no superlinear scaling, which a fit reports in `clamped`.
  */
 import { checkNumber, checkThat, checkWhole } from '../systems/checks'
-import { leastSquares } from './least-squares'
+import { dot, leastSquares } from './least-squares'
 
 /** The universal scalability law: X(N) = gamma N / (1 + alpha (N - 1) + beta N (N - 1)). */
 export interface ScalabilityModel {
@@ -87,7 +87,10 @@ export function fitScalability(points: readonly ScalabilityPoint[]): Scalability
   const measuredMax = points.reduce((max, { n }) => Math.max(max, n), 1)
   const peak = peakOf(model)
   return {
-    ...{ model, peak, measuredMax, isPeakKnown: peak <= 2 * measuredMax },
+    model,
+    peak,
+    measuredMax,
+    isPeakKnown: peak <= 2 * measuredMax,
     clamped: both.filter(name => model[name] === 0 && matters(free, name, measuredMax)),
     error: errorOf(points, model),
   }
@@ -153,9 +156,6 @@ function fitted(points: readonly ScalabilityPoint[], free: readonly Bend[]): Sca
 
 /** Returns the root mean square of the relative errors in N / X(N). */
 function errorOf(points: readonly ScalabilityPoint[], model: ScalabilityModel): number {
-  const squares = points.map(({ n, throughput }) => {
-    const off = throughput / throughputOf(model, n) - 1
-    return off * off
-  })
-  return Math.sqrt(squares.reduce((sum, square) => sum + square, 0) / points.length)
+  const errors = points.map(({ n, throughput }) => throughput / throughputOf(model, n) - 1)
+  return Math.sqrt(dot(errors, errors) / points.length)
 }

@@ -4,6 +4,7 @@
  * The closed form covers the worst case, a read of R random replicas while the write is on exactly W. It ignores read
  * repair and anti-entropy, which reduce staleness, and correlated or permanently slow replicas, which increase it.
  */
+
 import { exp, ln } from '../../core/base/math'
 import { checkNumber, checkWhole } from '../systems/checks'
 
@@ -37,12 +38,17 @@ export interface ReplicaCounts {
  * ```
  */
 export function staleReadProbability(counts: ReplicaCounts & { readonly versions?: number }): number {
-  const { versions = 1 } = counts
-  checkWhole('Staleness: versions', versions, 1, 1_000_000)
-  const missed = missProbability(counts)
-  let all = 1
-  for (let i = 0; i < versions && all > 0; i++) all *= missed
-  return all
+  const versions = checkVersions(counts.versions)
+  return power(missProbability(counts), versions)
+}
+
+export const checkVersions = (versions = 1): number => checkWhole('Staleness: versions', versions, 1, 1_000_000)
+
+/** Multiplies repeatedly, because the built-in power may round differently on each engine. */
+export function power(base: number, exponent: number): number {
+  let product = 1
+  for (let i = 0; i < exponent && product > 0; i++) product *= base
+  return product
 }
 
 // Source: Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums" (VLDB 2012), section 3.3.

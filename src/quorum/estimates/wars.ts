@@ -4,10 +4,10 @@
  * WARS names the four messages: write, acknowledgement, read request and response. The model ignores failures, read
  * repair, anti-entropy and concurrent writes.
  */
-import { type Random, randomFrom } from '../../core/base/random'
+
 import { checkNumber, checkThat, checkWhole } from '../systems/checks'
-import { checkLatency, drawLatency, type Latency } from './latency'
-import { checkCounts, type ReplicaCounts } from './staleness'
+import { checkLatency, type Latency, latencySampler } from './latency'
+import { checkCounts, checkVersions, power, type ReplicaCounts } from './staleness'
 
 /** The latency of each message between a coordinator and a replica. */
 export interface WarsLatencies {
@@ -67,19 +67,17 @@ export function staleness(
   const freshAfterMs = new Float64Array(trials)
   const readMs = new Float64Array(trials)
   const writeMs = new Float64Array(trials)
-  let random = randomFrom(options.seed)
+  const draw = latencySampler(options.seed)
   for (let i = 0; i < trials; i++) {
-    const [ways, next] = drawWays(latencies, random)
-    random = next
-    const committed = nth(
-      ways.map(way => way.write + way.ack),
-      options.w,
-    )
-    const answers = ways.toSorted((a, b) => a.request + a.response - (b.request + b.response)).slice(0, options.r)
-    const last = answers[options.r - 1] as Way
+    const replicas = latencies.map(of => {
+      const [write, ack, request] = [draw(of.write), draw(of.ack), draw(of.request)]
+      return { write, request, acked: write + ack, read: request + draw(of.response) }
+    })
+    const committed = replicas.map(each => each.acked).sort((a, b) => a - b)[options.w - 1] as number
+    const answers = replicas.sort((a, b) => a.read - b.read).slice(0, options.r)
     writeMs[i] = committed
-    readMs[i] = last.request + last.response
-    freshAfterMs[i] = Math.min(...answers.map(way => way.write - (committed + way.request)))
+    readMs[i] = answers.at(-1)?.read as number
+    freshAfterMs[i] = Math.min(...answers.map(each => each.write - (committed + each.request)))
   }
   return { freshAfterMs: ascending(freshAfterMs), readMs: ascending(readMs), writeMs: ascending(writeMs) }
 }
@@ -105,15 +103,13 @@ export function freshProbability(
   estimate: StalenessEstimate,
   at: { readonly afterMs: number; readonly versions?: number },
 ): number {
-  const { afterMs, versions = 1 } = at
+  const { afterMs } = at
   checkNumber('Staleness: milliseconds after the commit', afterMs, 0, 1e15)
-  checkWhole('Staleness: versions', versions, 1, 1_000_000)
+  const versions = checkVersions(at.versions)
   const { length } = estimate.freshAfterMs
   checkThat(length > 0, 'Staleness: expected at least one trial', length)
   const missed = (length - countUpTo(estimate.freshAfterMs, afterMs)) / length
-  let all = 1
-  for (let i = 0; i < versions && all > 0; i++) all *= missed
-  return 1 - all
+  return 1 - power(missed, versions)
 }
 
 /**
@@ -136,27 +132,6 @@ export function quantileOf(ascending: readonly number[], fraction: number): numb
   return ascending[Math.max(0, Math.ceil(fraction * ascending.length) - 1)] as number
 }
 
-/** The latencies of one replica's four messages in one trial. */
-interface Way {
-  readonly write: number
-  readonly ack: number
-  readonly request: number
-  readonly response: number
-}
-
-function drawWays(latencies: readonly WarsLatencies[], random: Random): readonly [readonly Way[], Random] {
-  let rest = random
-  const draw = (latency: Latency): number => {
-    const [ms, next] = drawLatency(latency, rest)
-    rest = next
-    return ms
-  }
-  const ways = latencies.map(of => {
-    return { write: draw(of.write), ack: draw(of.ack), request: draw(of.request), response: draw(of.response) }
-  })
-  return [ways, rest]
-}
-
 function latenciesOf(n: number, given: WarsLatencies | readonly WarsLatencies[]): readonly WarsLatencies[] {
   const isEach = (latencies: typeof given): latencies is readonly WarsLatencies[] => Array.isArray(latencies)
   const each = isEach(given) ? given : Array.from({ length: n }, () => given)
@@ -165,11 +140,7 @@ function latenciesOf(n: number, given: WarsLatencies | readonly WarsLatencies[])
   return each
 }
 
-function nth(values: readonly number[], count: number): number {
-  return values.toSorted((a, b) => a - b)[count - 1] as number
-}
-
-function ascending(values: Float64Array): readonly number[] {
+export function ascending(values: Float64Array): readonly number[] {
   return Array.from(values.sort())
 }
 

@@ -7,13 +7,13 @@ import { invariant, show } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
 import { type OperationId, operationId } from '../../core/base/operation-id'
 import { failed, ok, unknown } from '../../core/base/outcome'
-import type { AbortSignalLike, RunOutcome } from '../protocols/run-operation'
+import { type AbortSignalLike, type RunOutcome, withErrors } from '../protocols/run-operation'
 import { checkThat, checkWhole } from '../systems/checks'
 import { majorityOf } from '../systems/counts'
 import { quorumMembersMax } from '../systems/quorums'
 import { guardedBackend, type KvBackend } from './backend'
 import { type BatchCall, type Verdict, writersMax } from './batch'
-import { type Cluster, deferred, pause } from './cluster'
+import { type Cluster, deferred, pause, timeoutError } from './cluster'
 import { type KeyQueue, keyQueue, type QueuedCall } from './key-queue'
 import { markersOf } from './markers'
 import { decodeValue, encodeValue } from './record'
@@ -97,6 +97,7 @@ interface Call extends QueuedCall {
 
 /** The number of `unknown` calls that a client can resume. */
 const resumableMax = 10_000
+const abortedReason = 'The call was aborted.'
 
 export function kvClient<Value>(
   backends: Readonly<Record<string, KvBackend>>,
@@ -125,7 +126,7 @@ export function kvClient<Value>(
       misses: 0,
       errors: new Map(),
       settle(verdict, by) {
-        call.final = withErrors(call, outcomeOf(call, verdict, by))
+        call.final = withErrors(outcomeOf(call, verdict, by), call.errors)
         queues.get(key)?.remove(call)
         call.running?.end(call.final)
       },
@@ -133,7 +134,7 @@ export function kvClient<Value>(
         const errors = [...call.errors].map(([server, error]) => ` ${server}: ${messageOf(error)}`)
         const reason = escapeControls(cause + errors.join(';'))
         const isInDoubt = queues.get(key)?.remove(call) === true
-        call.running?.end(withErrors(call, isInDoubt ? unknown(call.id, reason) : failed(reason)))
+        call.running?.end(withErrors(isInDoubt ? unknown(call.id, reason) : failed(reason), call.errors))
       },
     }
     return call
@@ -165,7 +166,7 @@ export function kvClient<Value>(
     const { key } = call
     const [outcome, resolve] = deferred<RunOutcome<unknown>>()
     const [over, onOver] = deferred()
-    const abort = (): void => call.giveUp('The call was aborted.')
+    const abort = (): void => call.giveUp(abortedReason)
     const running = {
       outcome,
       end(as: RunOutcome<unknown>): void {
@@ -214,7 +215,7 @@ export function kvClient<Value>(
     signal: AbortSignalLike | undefined,
   ): Promise<RunOutcome<Result>> {
     const [aborted, abort] = deferred()
-    let error: unknown = new Error('The backend did not answer in time.')
+    let error: unknown = timeoutError()
     let outcome: RunOutcome<Result> | undefined
     if (!signal?.aborted) {
       signal?.addEventListener('abort', abort)
@@ -225,7 +226,7 @@ export function kvClient<Value>(
       await pause(cluster, deadlineMs, answered, aborted)
       signal?.removeEventListener('abort', abort)
     }
-    if (signal?.aborted) return failed('The call was aborted.')
+    if (signal?.aborted) return failed(abortedReason)
     const reason = escapeControls(`A repair needs all backends. ${server}: ${messageOf(error)}`)
     return outcome ?? { ...failed(reason), errors: { [server]: error } }
   }
@@ -263,7 +264,7 @@ export function kvClient<Value>(
         typeof keys === 'object' && (Symbol.iterator in Object(keys) || Symbol.asyncIterator in Object(keys))
       checkThat(isList, 'quorumKv: repair needs an array or iterator of all keys', keys)
       const deadlineMs = deadlineOf(deadline)
-      return repair([...cluster.backends.keys()], markers, keys, {
+      return repair(cluster.backends.keys(), markers, keys, {
         heal: (key, server) => heal(key, server, deadlineMs, signal),
         ask: (server, request) => askOne(server, request, deadlineMs, signal),
       })
@@ -321,10 +322,6 @@ function outcomeOf(call: Call, verdict: Verdict, by: readonly string[]): RunOutc
   if (verdict.kind === 'threw') return failed(escapeControls(`The update failed: ${messageOf(verdict.error)}`))
   const reason = `${writersMax} other clients have written the key since this call may have. Read the key to find out.`
   return unknown(call.id, reason)
-}
-
-function withErrors({ errors }: Call, outcome: RunOutcome<unknown>): RunOutcome<unknown> {
-  return errors.size === 0 ? outcome : { ...outcome, errors: Object.fromEntries(errors) }
 }
 
 /** Node reports a refused connection to several addresses with a code and an empty message. */

@@ -24,3 +24,5 @@ export async function pause({ sleep }: Cluster, ms: number, ...until: readonly P
   const [over, end] = deferred()
   await Promise.race([sleep(ms, over), ...until]).finally(end)
 }
+
+export const timeoutError = (): Error => new Error('The backend did not answer in time.')

@@ -1,9 +1,10 @@
 /** Runs one client's calls on one key: attempts, backoff and taking turns, until no call is waiting. */
+
 import { isBelow, isSameBallot, noBallot } from '../protocols/ballot'
 import { type Attempt, type AttemptListener, type Setback, startAttempt } from './attempt'
 import type { KvBackend } from './backend'
 import { agree, type Batch, type BatchCall, propose, type Verdict } from './batch'
-import { type Cluster, deferred } from './cluster'
+import { type Cluster, deferred, timeoutError } from './cluster'
 import type { Markers } from './markers'
 import { type Register, turnKey } from './record'
 import type { Seen } from './server'
@@ -41,6 +42,7 @@ const missesMax = 6
 /** A client asks for a turn after losing this many attempts in a row. */
 const lossesMax = 2
 
+const noSetbacks = (): Record<Setback, number> => ({ conflict: 0, unreachable: 0, timeout: 0 })
 const isGet = (call: QueuedCall): boolean => call.isRead && call.heals === undefined
 
 export interface QueueListener {
@@ -64,7 +66,7 @@ export function keyQueue(
   let newest = noBallot
   let roundTripMs = 1
   /** The setbacks of each kind since the last success. */
-  let setbacks: Record<Setback, number> = { conflict: 0, unreachable: 0, timeout: 0 }
+  let setbacks = noSetbacks()
   /** The latest attempt to write this client's ticket, by server. */
   const claims = new Map<string, Promise<boolean>>()
   /** True if this client has asked for a turn, and has seen no earlier ticket. It then retries without backoff. */
@@ -75,7 +77,7 @@ export function keyQueue(
   }
 
   function blameSilent(current: Attempt, calls: Iterable<QueuedCall>): void {
-    const error = new Error('The backend did not answer in time.')
+    const error = timeoutError()
     for (const call of calls) {
       for (const server of current.silent()) if (!call.errors.has(server)) call.errors.set(server, error)
     }
@@ -157,10 +159,11 @@ export function keyQueue(
       nowMs,
     )
     const [oldest] = waiting
-    if (setbacks.conflict < lossesMax || oldest === undefined) return first === undefined || first.writer === writer
+    const isUncontested = first === undefined || first.writer === writer
+    if (setbacks.conflict < lossesMax || oldest === undefined) return isUncontested
     const untilMs = nowMs + Math.min(100 + 16 * roundTripMs, holdMsMax / 2)
     const ticket = { writer, sinceMs: Math.floor(oldest.sinceMs), untilMs }
-    isNext = first === undefined || first.writer === writer || !isEarlier(first, ticket)
+    isNext = isUncontested || !isEarlier(first, ticket)
     if (!isNext) return false
 
     const [decided, decide] = deferred()
@@ -180,7 +183,7 @@ export function keyQueue(
   }
 
   function startAfresh(): void {
-    setbacks = { conflict: 0, unreachable: 0, timeout: 0 }
+    setbacks = noSetbacks()
     for (const [server, backend] of backends) {
       void claims.get(server)?.then(() => releaseTurn(backend, turnKey(key), writer))
     }

@@ -4,10 +4,11 @@
  * Every marker lists the servers that have joined. A server joins before its first vote, so one that is listed but has
  * no marker of its own was emptied.
  */
+
 import { show } from '../../core/base/error'
 import type { KvBackend } from './backend'
 import { type Cluster, deferred, pause } from './cluster'
-import { markerKey } from './record'
+import { foreignDataError, markerKey } from './record'
 
 /** A marker starts as `undecided`, and becomes `original` or `emptied`. `repair` turns `emptied` into `restored`. */
 const states = ['undecided', 'original', 'emptied', 'restored'] as const
@@ -57,7 +58,7 @@ export function decodeMarker(text: string): Marker {
   } catch {
     // Reported below.
   }
-  throw new Error(`The key ${show(markerKey)} holds data that quorumKv did not write. Use another prefix or table.`)
+  throw foreignDataError(markerKey, 'Use another prefix or table.')
 }
 
 export function markersOf(cluster: Cluster): Markers {

@@ -1,9 +1,9 @@
 /** Chooses the number of servers and the quorum sizes of a `quorumKv`, by simulating its requests. */
+
 import { type Duration, duration } from '../../core/base/duration'
-import { randomFrom } from '../../core/base/random'
 import { availability, failuresTolerated } from '../estimates/availability'
-import { checkLatency, drawLatency, type Latency } from '../estimates/latency'
-import { quantileOf, type WarsLatencies } from '../estimates/wars'
+import { checkLatency, type Latency, latencySampler } from '../estimates/latency'
+import { ascending, quantileOf, type WarsLatencies } from '../estimates/wars'
 import { checkNumber, checkThat, checkWhole } from '../systems/checks'
 import { counts } from '../systems/counts'
 
@@ -122,14 +122,10 @@ function isServerLatency(value: unknown): value is ServerLatency {
 }
 
 function simulate(named: readonly (readonly [string, unknown])[], trials: number, seed: number): readonly Server[] {
-  let random = randomFrom(seed)
+  const draw = latencySampler(seed)
   const draws = (latency: Latency): Float64Array => {
     checkLatency(latency)
-    return new Float64Array(trials).map(() => {
-      const [ms, next] = drawLatency(latency, random)
-      random = next
-      return ms
-    })
+    return new Float64Array(trials).map(() => draw(latency))
   }
   return named.map(([name, of]) => {
     const expected = `planQuorum: expected a latency such as { kind: 'samples', samplesMs: [2, 3] } for each server`
@@ -182,8 +178,8 @@ function planOf(
     servers: names,
     survives: failuresTolerated(reads),
     availability: availability(reads, up),
-    readP99Ms: quantileOf(Array.from(readMs.sort()), 0.99),
-    writeP99Ms: quantileOf(Array.from(writeMs.sort()), 0.99),
+    readP99Ms: quantileOf(ascending(readMs), 0.99),
+    writeP99Ms: quantileOf(ascending(writeMs), 0.99),
   }
 }
 

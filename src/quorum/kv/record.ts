@@ -54,11 +54,12 @@ export function decodeRecord(key: string, text: string | undefined): KvRecord {
   try {
     return parseRecord(text)
   } catch {
-    throw new Error(
-      `The key ${show(key)} holds data that quorumKv did not write. Use another key, prefix or table, or remove it.`,
-    )
+    throw foreignDataError(key, 'Use another key, prefix or table, or remove it.')
   }
 }
+
+export const foreignDataError = (key: string, remedy: string): Error =>
+  new Error(`The key ${show(key)} holds data that quorumKv did not write. ${remedy}`)
 
 function parseRecord(text: string): KvRecord {
   const [first = '', value, ...rest] = text.split('\n', 3)

@@ -1,4 +1,5 @@
 /** `repair` of `quorumKv`: heals every key on the emptied servers, and then lets them vote on new keys again. */
+
 import { failed, ok } from '../../core/base/outcome'
 import type { RunOutcome } from '../protocols/run-operation'
 import type { Markers } from './markers'
@@ -17,7 +18,7 @@ const keysMax = 32
 const triesMax = 10
 
 export async function repair(
-  servers: readonly string[],
+  servers: Iterable<string>,
   markers: Markers,
   keys: Iterable<string> | AsyncIterable<string>,
   { heal, ask }: RepairSteps,

@@ -9,7 +9,7 @@ import type { Configuration } from '../systems/configuration'
 import type { AbdAnswer, AbdAsk } from './abd-replica'
 import { failureOf, type Operation } from './operation'
 import { type Round, roundOf, setOf } from './round'
-import { type RoundRun, type Rounds, roundStep, type Turn } from './rounds'
+import { broadcast, giveUp, type RoundRun, type Rounds, roundStep, succeed, type Turn } from './rounds'
 import { isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
 
 /** Options of `abdRead` and `abdWrite`. */
@@ -36,11 +36,11 @@ export interface AbdState<Value> {
   readonly isTraced: boolean
 }
 
-/** The options that distinguish a read, a write and a resumed write. */
-export interface AbdPlan<Value> extends AbdOptions {
-  /** The value and tag that are stored from the start, without a query. */
-  readonly known?: Versioned<Tag, Value>
-  /** Creates the tagged value from the largest tag found. Absent in a read and in a resumed write. */
+/** Distinguishes a read, which has none of these, from a write and a resumed write. */
+export interface AbdPlan<Value> {
+  /** The tagged value to store without a query. */
+  readonly known?: Versioned<Tag, Value> | undefined
+  /** Creates the tagged value of a new write from the largest tag found. */
   readonly write?: (largest: Tag) => Versioned<Tag, Value>
   /** Present in a resumed write, which continues once it finds its first attempt, and returns this value. */
   readonly resumed?: { readonly value: Value }
@@ -56,10 +56,9 @@ interface Run<Value> extends RoundRun {
 type State<Value> = AbdState<Value>
 
 export function abdOperation<Value>(
-  plan: AbdPlan<Value>,
+  { id, configuration: { epoch, system }, deadlineMs = 2000, againMs = 100 }: AbdOptions,
+  { known, write, resumed }: AbdPlan<Value>,
 ): Operation<State<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value> {
-  const { id, configuration, deadlineMs = 2000, againMs = 100, known, write, resumed } = plan
-  const { epoch, system } = configuration
   const run: Run<Value> = { id, epoch, system, deadlineMs, attemptMs: againMs, known, write, resumed }
   const rounds: Rounds<Run<Value>, State<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value> = {
     ask,
@@ -72,7 +71,7 @@ export function abdOperation<Value>(
   }
   return {
     id,
-    initial: { phase: 'new', round: roundOf(0), best: undefined, holders: [], isTraced: false },
+    initial: emptyState('new', 0),
     step(state, event) {
       if (event.kind !== 'answer' || event.answer.kind !== 'epoch') return roundStep(rounds, run, state, event)
       const { state: next, effects } = roundStep(rounds, run, state, failureOf(event))
@@ -90,13 +89,16 @@ function quorums<Value>({ system }: Run<Value>, { phase }: State<Value>) {
   return phase === 'query' ? system.reads : system.writes
 }
 
-function begin<Value>(run: Run<Value>, { best, holders, isTraced }: State<Value>): Turn<State<Value>, Value> {
-  if (run.known !== undefined) return storing(run, run.known, [])
-  return { state: { phase: 'query', round: roundOf(1), best, holders, isTraced }, isAsking: true }
+function emptyState<Value>(phase: 'new' | 'query', call: number): State<Value> {
+  return { phase, round: roundOf(call), best: undefined, holders: [], isTraced: false }
+}
+
+function begin<Value>(run: Run<Value>): Turn<State<Value>, Value> {
+  return run.known === undefined ? broadcast(emptyState<Value>('query', 1)) : storing(run, run.known, [])
 }
 
 function again<Value>(_: unknown, state: State<Value>): Turn<State<Value>, Value> {
-  return { state, isAsking: true }
+  return broadcast(state)
 }
 
 function hear<Value>(
@@ -106,24 +108,22 @@ function hear<Value>(
   answer: AbdAnswer<Value>,
   from: string,
 ): State<Value> {
-  if (answer.kind !== 'found') return { phase, round, best, holders, isTraced }
-  const { held } = answer
-  const isLarger = best === undefined || isLargerTag(held.version, best.version)
-  const isHolder = isLarger || isSameTag(held.version, best.version)
-  return {
-    phase,
-    round,
-    best: isLarger ? held : best,
-    holders: isLarger ? [from] : isHolder ? [...holders, from] : holders,
-    isTraced: isTraced || answer.isTraced,
+  if (answer.kind === 'found') {
+    const { held } = answer
+    if (best === undefined || isLargerTag(held.version, best.version)) {
+      best = held
+      holders = [from]
+    } else if (isSameTag(held.version, best.version)) holders = [...holders, from]
+    isTraced ||= answer.isTraced
   }
+  return { phase, round, best, holders, isTraced }
 }
 
 function enough<Value>(run: Run<Value>, state: State<Value>): Turn<State<Value>, Value> {
   const { phase, round, holders } = state
   const best = state.best as Versioned<Tag, Value>
   const { id, write, resumed, system } = run
-  if (phase === 'store') return { state, end: { value: (resumed ?? best).value } }
+  if (phase === 'store') return succeed(state, (resumed ?? best).value)
   if (write !== undefined) return storing(run, write(best.version), [])
   if (resumed === undefined) {
     return storing(run, best, holders, system.writes.suffices(setOf(holders)) ? 'fast path taken' : 'written back')
@@ -133,7 +133,7 @@ function enough<Value>(run: Run<Value>, state: State<Value>): Turn<State<Value>,
     return storing(run, best, holders, `resume found its ${best.version.writer === id ? 'own tag' : 'tag overwritten'}`)
   }
   const isLast = round.yes.length + round.no.length === system.members.length
-  return isLast ? { state, end: { reason: noTrace } } : { state }
+  return isLast ? giveUp(state, noTrace) : { state }
 }
 
 const noTrace = 'No replica that answered has this write. It may still take effect.'
@@ -146,9 +146,7 @@ function storing<Value>(
   note?: string,
 ): Turn<State<Value>, Value> {
   const state: State<Value> = { phase: 'store', round: roundOf(2, holders), best, holders, isTraced: true }
-  return system.writes.suffices(setOf(holders))
-    ? { state, end: { value: (resumed ?? best).value }, note }
-    : { state, isAsking: true, note }
+  return system.writes.suffices(setOf(holders)) ? succeed(state, (resumed ?? best).value, note) : broadcast(state, note)
 }
 
 /** A read has no effect, and a write has none before it stores. A resumed write may have had one in an earlier run. */

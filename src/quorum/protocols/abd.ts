@@ -48,7 +48,7 @@ export type AbdOperation<Value> = Operation<AbdState<Value>, AbdAsk<Value>, AbdA
  * @see docs/quorums.md#a-register
  */
 export function abdRead<Value>(options: AbdOptions): AbdOperation<Value> {
-  return abdOperation<Value>(options)
+  return abdOperation<Value>(options, {})
 }
 
 // Source: Lynch & Shvartsman, "Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts" (FTCS
@@ -74,10 +74,10 @@ export function abdRead<Value>(options: AbdOptions): AbdOperation<Value> {
  * @see docs/quorums.md#a-register
  */
 export function abdWrite<Value>({ value, resume, ...options }: AbdWriteOptions<Value>): AbdOperation<Value> {
-  if (resume === 'find') return abdOperation<Value>({ ...options, resumed: { value } })
-  if (resume !== undefined) {
-    return abdOperation<Value>({ ...options, resumed: { value }, known: { version: resume, value } })
-  }
-  const write = ({ seq }: Tag) => ({ version: { seq: seq + 1, writer: options.id }, value })
-  return abdOperation<Value>({ ...options, write })
+  if (resume === undefined)
+    return abdOperation(options, { write: ({ seq }) => ({ version: { seq: seq + 1, writer: options.id }, value }) })
+  return abdOperation(options, {
+    resumed: { value },
+    known: resume === 'find' ? undefined : { version: resume, value },
+  })
 }

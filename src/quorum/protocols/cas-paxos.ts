@@ -6,12 +6,14 @@
  * left to the caller.
  */
 import type { OperationId } from '../../core/base/operation-id'
+import type { AcceptorAnswer } from './acceptor'
 import { noBallot } from './ballot'
 import type { CasHint, CasOperation, CasOperationState, CasOptions, CasRun } from './cas-operation'
 import { proposer } from './cas-proposal'
 import type { CasChange, CasState } from './cas-state'
+import type { Operation } from './operation'
 import { roundOf } from './round'
-import { roundStep } from './rounds'
+import { type Rounds, roundStep } from './rounds'
 
 // Two round trips, or one with a hint, plus two per conflict. An operation costs O(rows) besides the function. It is
 // `failed` until an accept was sent, and `unknown` afterwards, since another operation may complete it. Source:
@@ -51,7 +53,7 @@ export function casChange<Value, Result>(
   change: CasChange<Value, Result>,
   options: CasOptions<Value>,
 ): CasOperation<Value, Result> {
-  return operationOf(id, change, options)
+  return casOperation(proposer<Value, Result>(), id, change, options)
 }
 
 // It runs the same rounds as a change, because a value that only a minority holds must be agreed on before it is
@@ -68,7 +70,7 @@ export function casChange<Value, Result>(
  * ```
  */
 export function casRead<Value>(id: OperationId, options: CasOptions<Value>): CasOperation<Value, Value | undefined> {
-  return operationOf(id, undefined, options)
+  return casOperation(proposer<Value, Value | undefined>(), id, undefined, options)
 }
 
 /**
@@ -80,27 +82,17 @@ export function casPrepared<Value>(
   prepared: (found: CasState<Value>) => CasState<Value>,
   options: CasOptions<Value>,
 ): CasOperation<Value, Value | undefined> {
-  const all: CasOptions<Value> & Pick<CasRun<Value, never>, 'prepared'> = { ...options, prepared }
-  return operationOf(id, undefined, all)
+  return casOperation(proposer<Value, Value | undefined>(), id, undefined, { ...options, prepared })
 }
 
-function operationOf<Value, Result>(
+/** Creates an operation from a proposer's rounds, and fills in the default options. */
+export function casOperation<Value, Result, Ask, Answer>(
+  rounds: Rounds<CasRun<Value, Result>, CasOperationState<Value>, Ask, AcceptorAnswer<CasState<Value>>, Answer>,
   id: OperationId,
   change: CasChange<Value, Result> | undefined,
-  options: CasOptions<Value>,
-): CasOperation<Value, Result> {
-  const run = casRunOf(id, change, options)
-  const rounds = proposer<Value, Result>()
-  return { id, initial: initialOf(options.hint), step: (state, event) => roundStep(rounds, run, state, event) }
-}
-
-/** Fills in the defaults. */
-export function casRunOf<Value, Result>(
-  id: OperationId,
-  change: CasChange<Value, Result> | undefined,
-  options: CasOptions<Value>,
-): CasRun<Value, Result> {
-  return {
+  options: CasOptions<Value> & Pick<CasRun<Value, Result>, 'prepared'>,
+): Operation<CasOperationState<Value>, Ask, AcceptorAnswer<CasState<Value>>, Answer> {
+  const run = {
     id,
     change,
     since: 0,
@@ -112,9 +104,10 @@ export function casRunOf<Value, Result>(
     backOffMs: 10,
     ...options,
   }
+  return { id, initial: initialOf(options.hint), step: (state, event) => roundStep(rounds, run, state, event) }
 }
 
-export function initialOf<Value>(hint: CasHint<Value> | undefined): CasOperationState<Value> {
+function initialOf<Value>(hint: CasHint<Value> | undefined): CasOperationState<Value> {
   return {
     phase: 'new',
     round: roundOf(0),

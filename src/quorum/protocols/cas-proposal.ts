@@ -1,10 +1,11 @@
 /** The steps of a CASPaxos proposer: prepare, accept, and retries after refusals and timeouts. */
+
 import type { AcceptorAnswer, AcceptorAsk } from './acceptor'
 import { type Ballot, ballotOf, isBelow, isSameBallot, noBallot } from './ballot'
 import { type CasAnswer, type CasOperationState, type CasRun, casStateWith } from './cas-operation'
 import { applyOnce, type CasState, emptyCasState } from './cas-state'
 import { backOffMs, counted, type Round, roundOf, setOf } from './round'
-import type { Rounds, Turn } from './rounds'
+import { broadcast, giveUp, type Rounds, succeed, type Turn } from './rounds'
 
 type State<Value> = CasOperationState<Value>
 type Next<Value, Result> = Turn<State<Value>, CasAnswer<Value, Result>>
@@ -45,24 +46,21 @@ function begin<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
 /** Begins an attempt with a ballot above all ballots seen. */
 function prepare<V, R>(run: CasRun<V, R>, state: State<V>, note?: string): Next<V, R> {
   const attempts = state.attempts + 1
-  if (attempts > run.attemptsMax) return end(state, `No agreement in ${run.attemptsMax} attempts.`)
+  if (attempts > run.attemptsMax) return giveUp(state, `No agreement in ${run.attemptsMax} attempts.`)
   const counter = state.counter + 1
   const ballot = ballotOf(counter, run.proposer)
   const round = roundOf(state.round.call + 1)
-  return {
-    state: casStateWith(state, {
-      accepted: noBallot,
-      value: undefined,
-      isHinted: false,
-      phase: 'prepare',
-      round,
-      ballot,
-      counter,
-      attempts,
-    }),
-    isAsking: true,
-    note,
-  }
+  const next = casStateWith(state, {
+    accepted: noBallot,
+    value: undefined,
+    isHinted: false,
+    phase: 'prepare',
+    round,
+    ballot,
+    counter,
+    attempts,
+  })
+  return broadcast(next, note)
 }
 
 function hear<V>(_: unknown, state: State<V>, round: Round, answer: AcceptorAnswer<CasState<V>>): State<V> {
@@ -101,9 +99,9 @@ function accept<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
       )
     }
     // This run or an earlier one may have applied the operation, so the outcome must be `unknown`.
-    return end(casStateWith(state, { isSent: true }), applied.reason, 'operation forgotten')
+    return giveUp(casStateWith(state, { isSent: true }), applied.reason, 'operation forgotten')
   } catch (error) {
-    return end(state, `The change threw: ${String(error)}`)
+    return giveUp(state, `The change threw: ${String(error)}`)
   }
 }
 
@@ -118,7 +116,7 @@ function proposing<V, R>(
   // Accepting may also promise the next ballot, which then cannot be prepared.
   const counter = Math.max(state.counter, state.ballot.counter + 1)
   const next: State<V> = casStateWith(state, { phase: 'accept', round, counter, value, result, version, isSent: true })
-  return { state: next, isAsking: true, note }
+  return broadcast(next, note)
 }
 
 function agreed<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
@@ -128,7 +126,7 @@ function agreed<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
   const promised = { ballot: nextOf(ballot), state: value }
   const hint = run.isPromising ? { counter, promised } : { counter }
   const answer = { result: result as R, version, place: value.places, hint }
-  return { state, end: { value: answer }, note: isHinted ? 'one round trip' : undefined }
+  return succeed(state, answer, isHinted ? 'one round trip' : undefined)
 }
 
 /**
@@ -162,14 +160,10 @@ function again<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
   // Accepting is idempotent, so a ballot that no acceptor has refused can be resent.
   const isKept = phase === 'accept' && round.no.length === 0 && attempts < run.attemptsMax
   if (!isKept) return prepare(run, state, round.no.length > 0 ? undefined : 'no answer')
-  return { state: casStateWith(state, { attempts: attempts + 1 }), isAsking: true, note: 'no answer' }
+  return broadcast(casStateWith(state, { attempts: attempts + 1 }), 'no answer')
 }
 
 /** A read has no effect, and a change has none until an `accept` is sent. */
 function isCertain<V, R>({ change, isResumed }: CasRun<V, R>, { isSent }: State<V>): boolean {
   return change === undefined || !(isSent || isResumed)
-}
-
-function end<V, R>(state: State<V>, reason: string, note?: string): Next<V, R> {
-  return { state, end: { reason }, note }
 }

@@ -4,15 +4,16 @@
  * First every member accepts a read, so that no lagging member can restore an older value. Then each member erases the
  * register, unless it has accepted something since. The floor in `acceptors.ts` makes the second step invisible.
  */
+
 import type { OperationId } from '../../core/base/operation-id'
 import { pairOf, quorumsOf } from '../systems/quorums'
 import type { RegisterAnswer, RegisterAsk } from './acceptors'
 import type { CasOperationState, CasOptions, CasRun } from './cas-operation'
-import { casRunOf, initialOf } from './cas-paxos'
+import { casOperation } from './cas-paxos'
 import { proposer } from './cas-proposal'
 import type { Operation } from './operation'
 import { roundOf } from './round'
-import { type Rounds, roundStep, type Turn } from './rounds'
+import { broadcast, giveUp, type Rounds, succeed } from './rounds'
 
 type State<Value> = CasOperationState<Value>
 
@@ -46,41 +47,32 @@ export function casRemove<Value>(id: OperationId, options: CasOptions<Value>): C
   const { members, reads } = options.system
   const system = pairOf(reads, quorumsOf({ needed: members.length, of: members }))
   // Promising an unused next ballot keeps a late duplicate of the `accept` from restoring the tombstone.
-  const run = casRunOf<Value, never>(id, undefined, { ...options, system, isPromising: true })
-  const rounds = remover<Value>()
-  return { id, initial: initialOf(options.hint), step: (state, event) => roundStep(rounds, run, state, event) }
+  return casOperation(remover<Value>(), id, undefined, { ...options, system, isPromising: true })
 }
 
 /** The rounds of a read, followed by a round that erases. */
 function remover<V>(): Rounds<CasRun<V, never>, State<V>, RegisterAsk<V>, RegisterAnswer<V>, boolean> {
   // The cast is safe, because the step that returns the read's value is never called.
   const reader = proposer<V, never>() as unknown as ReturnType<typeof remover<V>>
-  const { ask, quorums, begin, hear, refused, enough, again } = reader
+  const { ask, refused, enough, again } = reader
   return {
-    quorums,
-    begin,
-    hear,
+    ...reader,
     ask: (run, state) => (state.phase === 'erase' ? { kind: 'erase', ballot: state.ballot } : ask(run, state)),
     refused(run, state, answer, from, random) {
       if (state.phase !== 'erase') return refused?.(run, state, answer, from, random)
-      return answer.kind === 'refused' ? met(state, 'a newer value') : undefined
+      return answer.kind === 'refused' ? succeed(state, false, 'removal met a newer value') : undefined
     },
     enough(run, state) {
       if (state.phase === 'prepare') return enough(run, state)
-      if (state.phase === 'erase') return { state, end: { value: true }, note: 'tombstone erased' }
-      if (state.value?.value !== undefined) return met(state, 'a value')
-      return { state: { ...state, phase: 'erase', attempts: 1, round: roundOf(state.round.call + 1) }, isAsking: true }
+      if (state.phase === 'erase') return succeed(state, true, 'tombstone erased')
+      if (state.value?.value !== undefined) return succeed(state, false, 'removal met a value')
+      return broadcast({ ...state, phase: 'erase', attempts: 1, round: roundOf(state.round.call + 1) })
     },
     again(run, state) {
       if (state.phase !== 'erase') return again(run, state)
-      if (state.attempts >= run.attemptsMax)
-        return { state, end: { reason: 'Not every member has erased it. Try again.' } }
-      return { state: { ...state, attempts: state.attempts + 1 }, isAsking: true, note: 'erase again' }
+      if (state.attempts >= run.attemptsMax) return giveUp(state, 'Not every member has erased it. Try again.')
+      return broadcast({ ...state, attempts: state.attempts + 1 }, 'erase again')
     },
     isCertain: (_, { phase }) => phase !== 'erase',
   }
-}
-
-function met<V>(state: State<V>, what: string): Turn<State<V>, boolean> {
-  return { state, end: { value: false }, note: `removal met ${what}` }
 }

@@ -46,8 +46,11 @@ export function noHints<V>(): Hints<V> {
  * ```
  */
 export function hintOf<V>(hints: Hints<V>, target: string, key: string): Hint<V> | undefined {
-  const ofTarget = champGet(hints, target)
-  return ofTarget === undefined ? undefined : champGet(ofTarget, key)
+  return champGet(hintsOfTarget(hints, target), key)
+}
+
+function hintsOfTarget<V>(hints: Hints<V>, target: string): Champ<string, Hint<V>> {
+  return champGet(hints, target) ?? emptyChamp()
 }
 
 // Source: DeCandia et al., "Dynamo: Amazon's Highly Available Key-value Store" (SOSP 2007), section 4.6. We differ:
@@ -68,12 +71,11 @@ export function hintOf<V>(hints: Hints<V>, target: string, key: string): Hint<V>
 export function keepHint<V>(hints: Hints<V>, hint: Hint<V>, join: Versioning<V>): Hints<V> {
   const { target, key, versioned, expiresMs } = hint
   const kept = hintOf(hints, target, key)
-  const ofTarget = champGet(hints, target) ?? emptyChamp<string, Hint<V>>()
-  if (kept === undefined) return champSet(hints, target, champSet(ofTarget, key, hint))
+  const withHint = (next: Hint<V>) => champSet(hints, target, champSet(hintsOfTarget(hints, target), key, next))
+  if (kept === undefined) return withHint(hint)
   const joined = join(kept.versioned, versioned)
   if (joined === kept.versioned && expiresMs <= kept.expiresMs) return hints
-  const next: Hint<V> = { target, key, versioned: joined, expiresMs: Math.max(expiresMs, kept.expiresMs) }
-  return champSet(hints, target, champSet(ofTarget, key, next))
+  return withHint({ target, key, versioned: joined, expiresMs: Math.max(expiresMs, kept.expiresMs) })
 }
 
 /**
@@ -149,9 +151,7 @@ export function forgetTarget<V>(hints: Hints<V>, target: string): Hints<V> {
  */
 export function hintsFor<V>(hints: Hints<V>, target: string, wallMs: number, max: number): readonly Hint<V>[] {
   const due: Hint<V>[] = []
-  const ofTarget = champGet(hints, target)
-  if (ofTarget === undefined) return due
-  for (const [, hint] of champEntries(ofTarget)) {
+  for (const [, hint] of champEntries(hintsOfTarget(hints, target))) {
     if (due.length >= max) break
     if (hint.expiresMs > wallMs) due.push(hint)
   }
@@ -174,5 +174,5 @@ export function replayOf<V>({ target, key, versioned }: Hint<V>, epoch: number):
 
 function without<V>(hints: Hints<V>, target: string, key: string): Hints<V> {
   const left = champDelete(champGet(hints, target)!, key)
-  return champEntries(left).next().done === true ? champDelete(hints, target) : champSet(hints, target, left)
+  return left.size === 0 ? champDelete(hints, target) : champSet(hints, target, left)
 }

@@ -28,7 +28,7 @@ export function latticeUpdate<Value>(
   value: Value,
   options: LatticeOptions<Value>,
 ): LatticeOperation<Value, null> {
-  return operationOf(id, value, options)
+  return latticeOperation(id, value, options)
 }
 
 // Source: Skrzypczak, Schintke and Schuett (PODC 2019), queries. We differ: quorums need not be majorities, so those
@@ -49,13 +49,5 @@ export function latticeUpdate<Value>(
  * ```
  */
 export function latticeRead<Value>(id: OperationId, options: LatticeOptions<Value>): LatticeOperation<Value, Value> {
-  return operationOf(id, undefined, options)
-}
-
-function operationOf<Value, Answer>(
-  id: OperationId,
-  update: Value | undefined,
-  options: LatticeOptions<Value>,
-): LatticeOperation<Value, Answer> {
-  return latticeOperation({ id, update, attemptMs: 200, attemptsMax: 12, roundsMax: 12, ...options })
+  return latticeOperation(id, undefined, options)
 }

@@ -1,10 +1,11 @@
 /** The steps of lattice updates and reads: query all replicas, and check that enough hold the same state. */
+
 import type { OperationId } from '../../core/base/operation-id'
 import type { QuorumSystem, Quorums } from '../systems/quorums'
 import type { JoinOf, LatticeAnswer, LatticeAsk } from './lattice-replica'
 import type { Operation } from './operation'
 import { type Round, roundOf, setOf } from './round'
-import { type Rounds, roundStep, type Turn } from './rounds'
+import { broadcast, giveUp, type Rounds, roundStep, succeed, type Turn } from './rounds'
 
 /** Options of `latticeRead` and `latticeUpdate`. */
 export interface LatticeOptions<Value> {
@@ -37,7 +38,7 @@ export interface LatticeOperation<Value, Answer>
   extends Operation<LatticeOperationState<Value>, LatticeAsk<Value>, LatticeAnswer<Value>, Answer> {}
 
 /** The id, update and options of an operation, with defaults filled in. */
-export interface LatticeRun<Value> extends Required<LatticeOptions<Value>> {
+interface LatticeRun<Value> extends Required<LatticeOptions<Value>> {
   readonly id: OperationId
   /** Undefined for a read. */
   readonly update: Value | undefined
@@ -45,14 +46,24 @@ export interface LatticeRun<Value> extends Required<LatticeOptions<Value>> {
 
 type State<Value> = LatticeOperationState<Value>
 
-export function latticeOperation<Value, Answer>(run: LatticeRun<Value>): LatticeOperation<Value, Answer> {
+export function latticeOperation<Value, Answer>(
+  id: OperationId,
+  update: Value | undefined,
+  options: LatticeOptions<Value>,
+): LatticeOperation<Value, Answer> {
+  const run = { id, update, attemptMs: 200, attemptsMax: 12, roundsMax: 12, ...options }
   const rounds: Rounds<LatticeRun<Value>, State<Value>, LatticeAsk<Value>, LatticeAnswer<Value>, Answer> = {
-    ...{ ask, quorums, begin, hear, enough, again, isCertain },
+    ask,
+    quorums,
+    begin,
+    hear,
+    enough,
+    again,
+    isCertain,
   }
-  const { id, lattice } = run
   return {
     id,
-    initial: { phase: 'new', round: roundOf(0), asked: undefined, found: lattice.bottom, same: [], attempts: 0 },
+    initial: { phase: 'new', round: roundOf(0), asked: undefined, found: run.lattice.bottom, same: [], attempts: 0 },
     step: (state, event) => roundStep(rounds, run, state, event),
   }
 }
@@ -73,7 +84,7 @@ function quorums<V>({ update, system: { reads, writes } }: LatticeRun<V>): Pick<
 /** Starts a round that stores `asked` on all replicas, or queries them if it is undefined. */
 function asking<V, A>(state: State<V>, asked: V | undefined, attempts: number, note?: string): Turn<State<V>, A> {
   const round = roundOf(state.round.call + 1)
-  return { state: { ...state, phase: 'open', round, asked, same: [], attempts }, isAsking: true, note }
+  return broadcast({ ...state, phase: 'open', round, asked, same: [], attempts }, note)
 }
 
 function begin<V, A>({ update }: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
@@ -82,8 +93,8 @@ function begin<V, A>({ update }: LatticeRun<V>, state: State<V>): Turn<State<V>,
 
 function again<V, A>({ attemptsMax }: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
   const { attempts } = state
-  if (attempts >= attemptsMax) return { state, end: { reason: `Too few answers in ${attempts} attempts.` } }
-  return { state: { ...state, attempts: attempts + 1 }, isAsking: true }
+  if (attempts >= attemptsMax) return giveUp(state, `Too few answers in ${attempts} attempts.`)
+  return broadcast({ ...state, attempts: attempts + 1 })
 }
 
 function hear<V>(
@@ -103,17 +114,13 @@ function hear<V>(
 }
 
 function enough<V, A>(run: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
-  if (run.update !== undefined) return { state, end: { value: null as A } }
+  if (run.update !== undefined) return succeed(state, null as A)
   const { asked, found, round, same } = state
   if (quorums(run).suffices(setOf(same))) {
-    return { state, end: { value: found as unknown as A }, note: asked === undefined ? 'read at once' : undefined }
+    return succeed(state, found as unknown as A, asked === undefined ? 'read at once' : undefined)
   }
   if (round.call < run.roundsMax) return asking(state, found, 1, asked === undefined ? undefined : 'read looks again')
-  return {
-    state,
-    end: { reason: `Concurrent writes interrupted all ${round.call} rounds. Try again.` },
-    note: 'read contended',
-  }
+  return giveUp(state, `Concurrent writes interrupted all ${round.call} rounds. Try again.`, 'read contended')
 }
 
 /** A read has no effect, because it stores only values that were already written. */

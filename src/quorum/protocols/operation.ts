@@ -4,6 +4,7 @@
  * An operation receives answers and timers, sends requests, and ends with an outcome. It shares no state, so any number
  * can run concurrently, on a node or in a browser. Transport and storage are left to the caller.
  */
+
 import type { Machine } from '../../core/base/machine'
 import type { OperationId } from '../../core/base/operation-id'
 import type { Outcome } from '../../core/base/outcome'
@@ -62,25 +63,6 @@ export interface ReplicaFunction<State, Ask, Answer> {
   readonly answer: (state: State, ask: Ask) => Replied<State, Answer>
 }
 
-/** Carries out the effects of one operation: over promises, in `serve`, or in the node of a store. */
-export interface OperationHost<Ask, Value> {
-  ask(to: string, call: number, ask: Ask): void
-  setTimer(timer: string, afterMs: number): void
-  cancelTimer(timer: string): void
-  note(note: string): void
-  done(outcome: Outcome<Value>): void
-}
-
-/** Passes the effects of a step to a host, in order. */
-export function runEffects<Ask, Value>(
-  effects: readonly OperationEffect<Ask, Value>[],
-  host: OperationHost<Ask, Value>,
-): void {
-  for (const effect of effects) {
-    if (effect.kind === 'ask') host.ask(effect.to, effect.call, effect.ask)
-    else if (effect.kind === 'timer') host.setTimer(effect.timer, effect.afterMs)
-    else if (effect.kind === 'cancel') host.cancelTimer(effect.timer)
-    else if (effect.kind === 'note') host.note(effect.note)
-    else host.done(effect.outcome)
-  }
-}
+/** An event without its time and random number, which the host adds. */
+export type BareEvent<Answer> = WithoutMoment<OperationEvent<Answer>>
+type WithoutMoment<Event> = Event extends unknown ? Omit<Event, keyof Moment> : never

@@ -5,139 +5,124 @@
  * There is no consensus. Concurrent operations may miss each other, and versions decide which value remains.
  */
 import type { OperationId } from '../../core/base/operation-id'
-import { type Answers, failed, unknown } from '../../core/base/outcome'
-import type { Moment } from '../../core/base/protocol'
-import { type Asking, askAgain, openEnough, quorumsOfPhase, standIn } from './asking'
-import { countAnswer, countFailure } from './counting'
-import {
-  enter,
-  newQuorumState,
-  note,
-  type QuorumEffect,
-  type QuorumEvent,
-  type QuorumOperation,
-  stateOfWork,
-  type Work,
-  workOf,
-} from './quorum-state'
+import { type Answers, failed, type Outcome, unknown } from '../../core/base/outcome'
+import { askAgain, openEnough, quorumsOfPhase, setRetryTimer, standIn } from './asking'
+import { countResponse } from './counting'
+import type { QuorumPlan } from './quorum-plan'
+import { enter, note, type QuorumEvent, type QuorumOperation, type QuorumState, type Work } from './quorum-state'
 import { membersFrom, type Slot } from './slots'
 import type { Versioning } from './versioning'
 
-/** The parts in which reads and writes differ. */
-interface QuorumParts<V, Value> extends Asking {
+/** The options of an operation, and the parts in which reads and writes differ. */
+interface QuorumParts<V> {
   readonly id: OperationId
+  readonly key: string
+  readonly plan: QuorumPlan
   readonly join: Versioning<V>
   /** A value to store without a query phase. */
   readonly given: V | undefined
-  /**
-   * Called with the query's result in `work.versioned`. Returns `store` if it has started a store phase to wait for.
-   */
-  readonly found: (work: Work<V, Value>, moment: Moment) => 'done' | 'store'
-  /** The value of the outcome. */
-  readonly value: (versioned: V | undefined) => Value
+  /** Called with the query's result in `work.versioned`. Returns `store` if the operation must await a store phase. */
+  readonly found: (work: Work<V>) => 'done' | 'store'
   /** A read stores only values that were already written, so it is never `unknown`. */
   readonly isRead: boolean
 }
 
-export function quorumOperation<V, Value>(parts: QuorumParts<V, Value>): QuorumOperation<V, Value> {
+export function quorumOperation<V>(parts: QuorumParts<V>): QuorumOperation<V, V | undefined> {
+  const { id, key, plan } = parts
   return {
-    id: parts.id,
-    initial: newQuorumState<V>(),
+    id,
+    initial: { phase: 'new', slots: [], calls: 0, spare: [], mayHold: false, versioned: undefined },
     step(state, event) {
-      if (state.phase === 'done') return { state, effects: nothing }
-      const work = workOf<V, Value>(state)
-      if (!hear(work, parts, event)) return { state, effects: work.effects }
-      if (isOpen(work)) settle(work, parts, event)
-      return { state: stateOfWork(work), effects: work.effects }
+      const effects: Work<V>['effects'] = []
+      if (!isOpen(state)) return { state, effects }
+      const { phase, slots, calls, spare, mayHold, versioned } = state
+      const { wallMs } = event
+      const work = { phase, slots: slots.slice(), calls, spare, mayHold, versioned, key, plan, wallMs, effects }
+      if (!receive(work, parts, event)) return { state, effects }
+      if (isOpen(work)) settle(work, parts)
+      return { state: stateOf(work), effects }
     },
   }
 }
 
-const nothing: readonly QuorumEffect<never, never>[] = []
+function stateOf<V>({ phase, slots, calls, spare, mayHold, versioned }: Work<V>): QuorumState<V> {
+  return { phase, slots, calls, spare, mayHold, versioned }
+}
 
 /** Begins the store phase. Sends the value to every member, or to a stand-in if the member is down. */
-export function storeEverywhere<V>(work: Work<V, unknown>, asking: Asking, moment: Moment): void {
-  enter(work, 'store', asking.plan)
-  replaceDown(work, asking, moment)
-  openEnough(work, asking, moment, work.slots.length)
+export function storeEverywhere<V>(work: Work<V>): void {
+  enter(work, 'store')
+  replaceDown(work)
+  openEnough(work, work.slots.length)
 }
 
 /** Returns true if the event changed the state. */
-function hear<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, event: QuorumEvent<V>): boolean {
-  const isNew = work.phase === 'new'
-  if (isNew && event.kind !== 'begin' && event.kind !== 'abort') return false
-  switch (event.kind) {
-    case 'begin':
-      if (isNew) begin(work, parts, event)
-      return isNew
-    case 'answer':
-      return countAnswer(work, parts, event)
-    case 'failure':
-      return countFailure(work, parts, event)
-    case 'timer':
-      if (event.timer === 'again') askAgain(work, parts, event)
-      else if (event.timer === 'deadline') end(work, parts, `No quorum answered within ${parts.plan.deadlineMs} ms.`)
-      return true
-    case 'abort':
-      end(work, parts, 'The operation was aborted.')
-      return true
-  }
+function receive<V>(work: Work<V>, parts: QuorumParts<V>, event: QuorumEvent<V>): boolean {
+  const { kind } = event
+  if (kind === 'abort') fail(work, parts, 'The operation was aborted.')
+  // An operation begins once, and ignores answers and timers until then.
+  else if ((kind === 'begin') !== (work.phase === 'new')) return false
+  else if (kind === 'begin') begin(work, parts)
+  else if (kind !== 'timer') return countResponse(work, event)
+  else if (event.timer === 'again') askAgain(work)
+  else if (event.timer === 'deadline') fail(work, parts, `No quorum answered within ${work.plan.deadlineMs} ms.`)
+  return true
 }
 
-function begin<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, moment: Moment): void {
+function begin<V>(work: Work<V>, parts: QuorumParts<V>): void {
   const { plan, given } = parts
   const { reads, writes } = plan.configuration.system
-  enter(work, 'query', plan)
+  enter(work, 'query')
   // With sloppy counting, each stand-in can replace one member that is down.
   let spare = plan.counting === 'sloppy' ? plan.standIns.length : 0
   const up = new Set(plan.order.filter(member => !plan.down.includes(member) || spare-- > 0))
   if ((given === undefined && !reads.suffices(up)) || (!parts.isRead && !writes.suffices(up))) {
     note(work, 'quorum refused')
-    end(work, parts, 'Too few replicas are up; nothing was sent. Retry when more are up.')
+    fail(work, parts, 'Too few replicas are up; nothing was sent. Retry when more are up.')
     return
   }
   work.effects.push({ kind: 'timer', timer: 'deadline', afterMs: plan.deadlineMs })
-  if (plan.againMs !== undefined) work.effects.push({ kind: 'timer', timer: 'again', afterMs: plan.againMs })
+  setRetryTimer(work)
   if (given === undefined) {
-    replaceDown(work, parts, moment)
-    openEnough(work, parts, moment, plan.atOnce)
+    replaceDown(work)
+    openEnough(work, plan.atOnce)
   } else {
     work.versioned = given
-    storeEverywhere(work, parts, moment)
+    storeEverywhere(work)
   }
 }
 
-function replaceDown<V>(work: Work<V, unknown>, asking: Asking, moment: Moment): void {
-  for (let i = 0; i < work.slots.length; i++) if (work.slots[i]!.state === 'no') standIn(work, asking, moment, i)
+function replaceDown<V>(work: Work<V>): void {
+  for (let i = 0; i < work.slots.length; i++) if (work.slots[i]!.state === 'no') standIn(work, i)
 }
 
 /** Ends the phase if a quorum has agreed, and the operation if a quorum is impossible. */
-function settle<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, moment: Moment): void {
-  const { suffices } = quorumsOfPhase(work, parts)
-  if (suffices(membersFrom(heardIn(work, parts), 'yes'))) {
-    if (work.phase === 'query') foundQuorum(work, parts, moment)
-    else finish(work, parts, answersOf(work, parts))
+function settle<V>(work: Work<V>, parts: QuorumParts<V>): void {
+  const { suffices } = quorumsOfPhase(work)
+  if (suffices(membersFrom(countedSlots(work), 'yes'))) {
+    const { needed, got, by, refused } = answersOf(work)
+    if (work.phase === 'query' && finishQuery(work, parts) === 'store') settle(work, parts)
+    // A spread here would take longer than the rest of the step.
+    else finish(work, { kind: 'ok', value: work.versioned, needed, got, by, refused })
   } else if (!suffices(membersFrom(work.slots, 'idle'))) {
     note(work, 'impossible early')
-    end(work, parts, 'Too many replicas refused or failed.')
+    fail(work, parts, 'Too many replicas refused or failed.')
   }
 }
 
 /** Returns the slots that count. With `notFound: 'waits'`, empty answers count only once no more can arrive. */
-function heardIn<V>({ phase, slots }: Work<V, unknown>, { plan }: Asking): readonly Slot<V>[] {
+function countedSlots<V>({ phase, slots, plan }: Work<V>): readonly Slot<V>[] {
   const isWaiting =
     phase === 'query' && plan.notFound === 'waits' && slots.some(({ state }) => state === 'open' || state === 'idle')
   return isWaiting ? slots.filter(({ found }) => found !== undefined) : slots
 }
 
-function foundQuorum<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, moment: Moment): void {
+function finishQuery<V>(work: Work<V>, parts: QuorumParts<V>): 'done' | 'store' {
   for (const { state, found } of work.slots) {
     if (state !== 'yes' || found === undefined) continue
     work.versioned = work.versioned === undefined ? found : parts.join(work.versioned, found)
   }
-  const answers = answersOf(work, parts)
-  if (parts.found(work, moment) === 'done') finish(work, parts, answers)
-  else if (isOpen(work)) settle(work, parts, moment)
+  return parts.found(work)
 }
 
 /** A function, because TypeScript would keep `phase` narrowed across calls that change it. */
@@ -145,26 +130,20 @@ function isOpen({ phase }: { readonly phase: string }): boolean {
   return phase !== 'done'
 }
 
-function finish<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, answers: Required<Answers>): void {
-  const { needed, got, by, refused } = answers
+function finish<V>(work: Work<V>, outcome: Outcome<V | undefined>): void {
   work.phase = 'done'
-  // A spread here would take longer than the rest of the step.
-  work.effects.push({
-    kind: 'done',
-    outcome: { kind: 'ok', value: parts.value(work.versioned), needed, got, by, refused },
-  })
+  work.effects.push({ kind: 'done', outcome })
 }
 
 /** Ends without a quorum. The outcome is `unknown` if any replica may hold the write. */
-function end<V, Value>(work: Work<V, Value>, parts: QuorumParts<V, Value>, reason: string): void {
-  const answers = answersOf(work, parts)
+function fail<V>(work: Work<V>, parts: QuorumParts<V>, reason: string): void {
+  const answers = answersOf(work)
   const isAnywhere = work.mayHold || work.slots.some(({ state }) => state !== 'no' && state !== 'idle')
   const isUnknown = !parts.isRead && work.phase === 'store' && isAnywhere
-  work.phase = 'done'
-  work.effects.push({ kind: 'done', outcome: isUnknown ? unknown(parts.id, reason, answers) : failed(reason, answers) })
+  finish(work, isUnknown ? unknown(parts.id, reason, answers) : failed(reason, answers))
 }
 
-function answersOf<V>({ phase, slots }: Work<V, unknown>, { plan }: Asking): Required<Answers> {
+function answersOf<V>({ phase, slots, plan }: Work<V>): Required<Answers> {
   const by: string[] = []
   const refused: string[] = []
   for (const { state, at, call } of slots) {

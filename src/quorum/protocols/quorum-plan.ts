@@ -1,6 +1,7 @@
 /**
  * The validated policy of plain quorum operations: which replicas to query, in which order, and which answers count.
  */
+
 import { show } from '../../core/base/error'
 import { checkThat, checkWhole } from '../systems/checks'
 import type { Configuration } from '../systems/configuration'
@@ -124,6 +125,4 @@ function neededOf({ suffices }: Quorums, order: readonly string[]): number {
   return needed
 }
 
-function isDistinct(names: readonly string[]): boolean {
-  return names.every((name, i) => names.indexOf(name) === i)
-}
+const isDistinct = (names: readonly string[]): boolean => new Set(names).size === names.length

@@ -42,14 +42,13 @@ export interface QuorumReadOptions<V> {
  */
 export function quorumRead<V>(options: QuorumReadOptions<V>): QuorumOperation<V, V | undefined> {
   const { id, key, plan, join } = options
-  return quorumOperation<V, V | undefined>({
+  return quorumOperation<V>({
     id,
     key,
     plan,
     join,
     given: undefined,
     isRead: true,
-    value: versioned => versioned,
-    found: (work, moment) => repairStale(work, options, join, moment),
+    found: work => repairStale(work, join),
   })
 }

@@ -1,4 +1,5 @@
 /** The state of a plain quorum operation, and the mutable draft that one step works on. */
+
 import type { Operation, OperationEffect, OperationEvent } from './operation'
 import type { QuorumAnswer, QuorumAsk } from './quorum-ask'
 import type { QuorumPlan } from './quorum-plan'
@@ -27,54 +28,29 @@ export type QuorumEvent<V> = OperationEvent<QuorumAnswer<V>>
 export type QuorumEffect<V, Value> = OperationEffect<QuorumAsk<V>, Value>
 
 /** A mutable copy of the state, which exists only during one step. */
-export interface Work<V, Value> {
+export interface Work<V> {
   phase: QuorumState<V>['phase']
   slots: Slot<V>[]
   calls: number
   spare: readonly string[]
   mayHold: boolean
   versioned: V | undefined
-  readonly effects: QuorumEffect<V, Value>[]
-}
-
-export function newQuorumState<V>(): QuorumState<V> {
-  return quorumState<V>('new', [], 0, [], false, undefined)
-}
-
-export function workOf<V, Value>({ phase, slots, calls, spare, mayHold, versioned }: QuorumState<V>): Work<V, Value> {
-  return { phase, slots: slots.slice(), calls, spare, mayHold, versioned, effects: [] }
-}
-
-export function stateOfWork<V>(work: Work<V, unknown>): QuorumState<V> {
-  return quorumState(work.phase, work.slots, work.calls, work.spare, work.mayHold, work.versioned)
+  readonly key: string
+  readonly plan: QuorumPlan
+  /** The wall-clock time of the step's event. */
+  readonly wallMs: number
+  readonly effects: QuorumEffect<V, V | undefined>[]
 }
 
 /** Begins a phase with one slot per member. Members that are down start as `no`. */
-export function enter<V>(
-  work: Work<V, unknown>,
-  phase: 'query' | 'store',
-  { order, down, standIns }: QuorumPlan,
-): void {
+export function enter<V>(work: Work<V>, phase: 'query' | 'store'): void {
+  const { order, down, standIns } = work.plan
   work.phase = phase
   work.spare = standIns
-  work.slots = []
-  for (const member of order) {
-    work.slots.push(slotOf<V>(member, member, 0, down.includes(member) ? 'no' : 'idle', undefined))
-  }
+  work.slots = order.map(member => slotOf<V>(member, member, 0, down.includes(member) ? 'no' : 'idle'))
 }
 
 /** Reports a rare state, which simulations count. */
-export function note(work: Work<unknown, unknown>, text: string): void {
+export function note(work: Work<unknown>, text: string): void {
   work.effects.push({ kind: 'note', note: text })
-}
-
-function quorumState<V>(
-  phase: QuorumState<V>['phase'],
-  slots: readonly Slot<V>[],
-  calls: number,
-  spare: readonly string[],
-  mayHold: boolean,
-  versioned: V | undefined,
-): QuorumState<V> {
-  return { phase, slots, calls, spare, mayHold, versioned }
 }

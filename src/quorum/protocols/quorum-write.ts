@@ -2,7 +2,7 @@
 import type { OperationId } from '../../core/base/operation-id'
 import { quorumOperation, storeEverywhere } from './quorum-operation'
 import type { QuorumPlan } from './quorum-plan'
-import type { QuorumOperation } from './quorum-state'
+import type { QuorumOperation, Work } from './quorum-state'
 import type { Versioning } from './versioning'
 
 /** Options of `quorumWrite`. */
@@ -47,20 +47,12 @@ export interface QuorumWriteOptions<V> {
  */
 export function quorumWrite<V>(options: QuorumWriteOptions<V>): QuorumOperation<V, V> {
   const { id, key, plan, join, write } = options
-  const isMade = typeof write === 'function'
-  return quorumOperation<V, V>({
-    id,
-    key,
-    plan,
-    join,
-    given: isMade ? undefined : write,
-    isRead: false,
-    // A successful write has stored a value.
-    value: versioned => versioned as V,
-    found: (work, moment) => {
-      work.versioned = isMade ? (write as (found: V | undefined) => V)(work.versioned) : write
-      storeEverywhere(work, options, moment)
-      return 'store'
-    },
-  })
+  const given = typeof write === 'function' ? undefined : write
+  function found(work: Work<V>): 'store' {
+    work.versioned = typeof write === 'function' ? (write as (found: V | undefined) => V)(work.versioned) : write
+    storeEverywhere(work)
+    return 'store'
+  }
+  // A successful write has stored a value.
+  return quorumOperation<V>({ id, key, plan, join, given, isRead: false, found }) as QuorumOperation<V, V>
 }

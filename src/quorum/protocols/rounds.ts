@@ -6,9 +6,10 @@
  * and outcomes. Plain quorums query a subset and use stand-ins, so they have their own machine in
  * `quorum-operation.ts`.
  */
+
 import type { Step } from '../../core/base/machine'
 import type { OperationId } from '../../core/base/operation-id'
-import { failed, unknown } from '../../core/base/outcome'
+import { failed, type Outcome, unknown } from '../../core/base/outcome'
 import type { QuorumSystem, Quorums } from '../systems/quorums'
 import type { OperationEffect, OperationEvent } from './operation'
 import { counted, type Round, setOf } from './round'
@@ -68,15 +69,6 @@ export interface Rounds<Run, State, Ask, Answer, Value> {
   readonly isCertain: (run: Run, state: State) => boolean
 }
 
-export function roundStep<Run extends RoundRun, State extends RoundState, Ask, Answer, Value>(
-  rounds: Rounds<Run, State, Ask, Answer, Value>,
-  run: Run,
-  state: State,
-  event: OperationEvent<Answer>,
-): Step<State, OperationEffect<Ask, Value>> {
-  return turned(rounds, run, state, turnOf(rounds, run, state, event))
-}
-
 function turnOf<Run extends RoundRun, State extends RoundState, Ask, Answer, Value>(
   rounds: Rounds<Run, State, Ask, Answer, Value>,
   run: Run,
@@ -85,55 +77,53 @@ function turnOf<Run extends RoundRun, State extends RoundState, Ask, Answer, Val
 ): Turn<State, Value> {
   const { phase, round } = state
   if (phase === 'done') return { state }
-  if (event.kind === 'abort') return { state, end: { reason: 'The operation was aborted or timed out.' } }
+  if (event.kind === 'abort') return giveUp(state, 'The operation was aborted or timed out.')
   if (event.kind === 'begin') return phase === 'new' ? rounds.begin(run, state) : { state }
   if (phase === 'new') return { state }
   if (event.kind === 'timer') {
-    if (event.timer === deadlineTimer) return { state, end: { reason: 'Too few replicas answered in time.' } }
+    if (event.timer === deadlineTimer) return giveUp(state, 'Too few replicas answered in time.')
     return event.timer === attemptTimer ? rounds.again(run, state) : { state }
   }
   if (event.call !== round.call) return { state, note: 'answer of the other phase dropped' }
   const { from } = event
-  const isCounted = round.yes.includes(from) || (event.kind === 'failure' && round.no.includes(from))
+  const isAnswer = event.kind === 'answer'
+  const isCounted = round.yes.includes(from) || (!isAnswer && round.no.includes(from))
   if (isCounted || !run.system.members.includes(from)) return { state }
-  const refusal = event.kind === 'answer' ? rounds.refused?.(run, state, event.answer, from, event.random) : undefined
-  if (refusal !== undefined) return refusal
-  const next = counted(round, from, event.kind === 'answer' ? 'yes' : 'failed')
-  const heard = event.kind === 'answer' ? rounds.hear(run, state, next, event.answer, from) : { ...state, round: next }
+  const refusal = isAnswer && rounds.refused?.(run, state, event.answer, from, event.random)
+  if (refusal) return refusal
+
+  const next = counted(round, from, isAnswer ? 'yes' : 'failed')
+  const heard = isAnswer ? rounds.hear(run, state, next, event.answer, from) : { ...state, round: next }
   const { suffices, isPossible } = rounds.quorums(run, heard)
-  if (suffices(setOf(heard.round.yes))) return rounds.enough(run, heard)
+  if (suffices(setOf(next.yes))) return rounds.enough(run, heard)
   // Only failures can rule out a quorum. A refusal may be temporary, and the protocol handles it.
-  if (event.kind === 'answer' || isPossible(setOf(heard.round.lost))) return { state: heard }
-  return { state: heard, end: { reason: 'Too few replicas can be reached.' }, note: 'quorum impossible' }
+  if (isAnswer || isPossible(setOf(next.lost))) return { state: heard }
+  return giveUp(heard, 'Too few replicas can be reached.', 'quorum impossible')
 }
 
-/** Turns a transition into effects. */
-function turned<Run extends RoundRun, State extends RoundState, Ask, Answer, Value>(
+/** Runs one step of an operation, and turns the protocol's transition into effects. */
+export function roundStep<Run extends RoundRun, State extends RoundState, Ask, Answer, Value>(
   rounds: Rounds<Run, State, Ask, Answer, Value>,
   run: Run,
   before: State,
-  { state, isAsking, waitMs, end, note }: Turn<State, Value>,
+  event: OperationEvent<Answer>,
 ): Step<State, OperationEffect<Ask, Value>> {
+  const { state, isAsking, waitMs, end, note } = turnOf(rounds, run, before, event)
   const effects: OperationEffect<Ask, Value>[] = []
   const { call, yes, no } = state.round
   // Nothing follows `done`, so notes come first.
   if (note !== undefined) effects.push({ kind: 'note', note })
   if (end !== undefined) {
     const answers = { got: yes.length, by: yes, refused: no }
-    // `ok` is frequent, and a spread there would take as long as the rest of the step.
     const { reason } = end
+    let outcome: Outcome<Value>
+    // `ok` is frequent, and a spread there would take as long as the rest of the step.
+    if (reason === undefined) outcome = { kind: 'ok', value: end.value, got: yes.length, by: yes, refused: no }
+    else outcome = rounds.isCertain(run, state) ? failed(reason, answers) : unknown(run.id, reason, answers)
     effects.push(
       { kind: 'cancel', timer: attemptTimer },
       { kind: 'cancel', timer: deadlineTimer },
-      {
-        kind: 'done',
-        outcome:
-          reason === undefined
-            ? { kind: 'ok', value: end.value, got: yes.length, by: yes, refused: no }
-            : rounds.isCertain(run, state)
-              ? failed(reason, answers)
-              : unknown(run.id, reason, answers),
-      },
+      { kind: 'done', outcome },
     )
     return { state: { ...state, phase: 'done' }, effects }
   }
@@ -151,3 +141,15 @@ function turned<Run extends RoundRun, State extends RoundState, Ask, Answer, Val
 
 const attemptTimer = 'attempt'
 const deadlineTimer = 'deadline'
+
+export function broadcast<State>(state: State, note?: string): Turn<State, never> {
+  return { state, isAsking: true, note }
+}
+
+export function succeed<State, Value>(state: State, value: Value, note?: string): Turn<State, Value> {
+  return { state, end: { value }, note }
+}
+
+export function giveUp<State>(state: State, reason: string, note?: string): Turn<State, never> {
+  return { state, end: { reason }, note }
+}

@@ -1,9 +1,7 @@
 /** Runs an operation with promises. The caller passes the clock, the timer and the network as functions. */
 
 import type { Outcome } from '../../core/base/outcome'
-import type { Moment } from '../../core/base/protocol'
-import type { Operation, OperationEvent, OperationHost } from './operation'
-import { runEffects } from './operation'
+import type { BareEvent, Operation, OperationEffect, OperationEvent } from './operation'
 
 /** The part of `AbortSignal` that Meldkit uses. */
 export interface AbortSignalLike {
@@ -70,70 +68,59 @@ export async function runOperation<State, Ask, Answer, Value>(
   operation: Operation<State, Ask, Answer, Value>,
   options: RunOptions<State, Ask, Answer>,
 ): Promise<RunOutcome<Value>> {
-  const { now, random, signal, keep } = options
+  const { ask, now, random, sleep, signal, keep, note } = options
   const events = mailbox<OperationEvent<Answer>>()
-  const over = mailbox<void>()
-  const hear: Hear<Answer> = event => {
+  const ended = mailbox<void>()
+  const over = ended.take()
+  const errors = new Map<string, unknown>()
+  /** Only a timer's latest callback may fire. Cancelling stores one that is never scheduled. */
+  const timers = new Map<string, unknown>()
+  let outcome: Outcome<Value> | undefined
+
+  function deliver(event: BareEvent<Answer>): void {
     const wallMs = Math.floor(now())
     events.put({ ...event, wallMs, monotonicMs: wallMs, random: Math.floor(random() * 4294967296) })
   }
-  const abort = () => hear({ kind: 'abort' })
-  let outcome: Outcome<Value> | undefined
-  const errors = new Map<string, unknown>()
-  const host = hostOf(hear, options, over.take(), errors, (last: Outcome<Value>) => {
-    outcome ??= last
-  })
+
+  async function request(from: string, call: number, what: Ask): Promise<void> {
+    try {
+      deliver({ kind: 'answer', from, call, answer: await ask(from, what, over) })
+    } catch (error) {
+      errors.set(from, error)
+      const isCertain = (error as { readonly isCertain?: unknown } | null | undefined)?.isCertain === true
+      deliver({ kind: 'failure', from, call, isCertain })
+    }
+  }
+
+  function perform(effect: OperationEffect<Ask, Value>): void {
+    const { kind } = effect
+    if (kind === 'ask') void request(effect.to, effect.call, effect.ask)
+    else if (kind === 'note') note?.(effect.note)
+    else if (kind === 'done') outcome ??= effect.outcome
+    else {
+      const { timer } = effect
+      const fire = () => timers.get(timer) === fire && deliver({ kind: 'timer', timer })
+      timers.set(timer, fire)
+      if (kind === 'timer') sleep(effect.afterMs, over).then(fire, fire)
+    }
+  }
+
+  const abort = () => deliver({ kind: 'abort' })
   signal?.addEventListener('abort', abort)
   try {
     if (signal?.aborted) abort()
-    hear({ kind: 'begin' })
+    deliver({ kind: 'begin' })
     let state = operation.initial
     while (outcome === undefined) {
       const step = operation.step(state, await events.take())
       if (keep !== undefined && step.state !== state) await keep(step.state)
       state = step.state
-      runEffects(step.effects, host)
+      step.effects.forEach(perform)
     }
-    return errors.size === 0 ? outcome : { ...outcome, errors: Object.fromEntries(errors) }
+    return withErrors(outcome, errors)
   } finally {
     signal?.removeEventListener('abort', abort)
-    over.put()
-  }
-}
-
-/** An event without its time and random number. */
-type Bare<Event> = Event extends unknown ? Omit<Event, keyof Moment> : never
-type Hear<Answer> = (event: Bare<OperationEvent<Answer>>) => void
-
-/** Turns requests and timers into promises, and their results into events. Setting a timer again replaces it. */
-function hostOf<State, Ask, Answer, Value>(
-  hear: Hear<Answer>,
-  { ask, sleep, note }: RunOptions<State, Ask, Answer>,
-  over: Promise<void>,
-  errors: Map<string, unknown>,
-  done: (outcome: Outcome<Value>) => void,
-): OperationHost<Ask, Value> {
-  const timers = new Map<string, () => void>()
-  return {
-    async ask(from, call, what) {
-      try {
-        hear({ kind: 'answer', from, call, answer: await ask(from, what, over) })
-      } catch (error) {
-        errors.set(from, error)
-        const isCertain = (error as { readonly isCertain?: unknown } | null | undefined)?.isCertain === true
-        hear({ kind: 'failure', from, call, isCertain })
-      }
-    },
-    setTimer(timer, afterMs) {
-      const ring = () => {
-        if (timers.get(timer) === ring) hear({ kind: 'timer', timer })
-      }
-      timers.set(timer, ring)
-      sleep(afterMs, over).then(ring, ring)
-    },
-    cancelTimer: timer => timers.delete(timer),
-    note: text => note?.(text),
-    done,
+    ended.put()
   }
 }
 
@@ -151,4 +138,8 @@ function mailbox<Item>() {
       return items.length > 0 ? Promise.resolve(items.shift() as Item) : new Promise(resolve => (waiting = resolve))
     },
   }
+}
+
+export function withErrors<Value>(outcome: Outcome<Value>, errors: ReadonlyMap<string, unknown>): RunOutcome<Value> {
+  return errors.size === 0 ? outcome : { ...outcome, errors: Object.fromEntries(errors) }
 }

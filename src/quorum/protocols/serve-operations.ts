@@ -2,9 +2,8 @@
 
 import type { OperationId } from '../../core/base/operation-id'
 import { unknown } from '../../core/base/outcome'
-import type { Moment, ProtocolEffect } from '../../core/base/protocol'
+import type { ProtocolEffect } from '../../core/base/protocol'
 import type { Operation, OperationEvent } from './operation'
-import { runEffects } from './operation'
 
 /** An operation with any type of state. */
 // biome-ignore lint/suspicious/noExplicitAny: operations of all kinds run beside each other; each sees its own state only.
@@ -35,79 +34,31 @@ export interface RunningOperation<Ask, Answer, Value> {
   readonly isRetry?: boolean | undefined
 }
 
-type List<Ask, Answer, Value> = readonly RunningOperation<Ask, Answer, Value>[]
-
-/** The running operations after an event, and the node's effects. */
-export interface RunningStep<Stored, Ask, Answer, Value> {
-  readonly running: List<Ask, Answer, Value>
-  readonly effects: readonly ServeEffect<Stored, Ask, Answer, Value>[]
-}
-
-export function begun<Stored, Ask, Answer, Value>(
-  running: List<Ask, Answer, Value>,
-  operation: AnyOperation<Ask, Answer, Value>,
-  moment: Moment,
-): RunningStep<Stored, Ask, Answer, Value> {
-  // 52 bits. Two attempts collide only with the same random number in the same millisecond of a 17-minute cycle.
-  const attempt = (moment.monotonicMs % 1_048_576) * 4_294_967_296 + moment.random
-  const first = { operation, attempt, state: operation.initial }
-  return told([...running, first], first, moment, { kind: 'begin' })
-}
-
-export function answered<Stored, Ask, Answer, Value>(
-  running: List<Ask, Answer, Value>,
-  from: string,
-  message: Exclude<ServeMessage<Ask, Answer>, { readonly kind: 'ask' }>,
-  moment: Moment,
-): RunningStep<Stored, Ask, Answer, Value> {
-  const { attempt, call, operation } = message
-  const to = running.find(each => each.attempt === attempt && each.operation.id === operation)
-  if (to === undefined) return { running, effects: [{ kind: 'note', note: 'late answer dropped' }] }
-  const event =
-    message.kind === 'answer'
-      ? ({ kind: 'answer', from, call, answer: message.answer } as const)
-      : ({ kind: 'failure', from, call, isCertain: true } as const)
-  return told(running, to, moment, event)
-}
-
-/** The timer may belong to an attempt that has ended. */
-export function timedOut<Stored, Ask, Answer, Value>(
-  running: List<Ask, Answer, Value>,
-  timer: string,
-  moment: Moment,
-): RunningStep<Stored, Ask, Answer, Value> {
-  const space = timer.indexOf(' ')
-  const to = running.find(each => `${each.attempt}` === timer.slice(0, space))
-  if (to === undefined) return { running, effects: [] }
-  return told(running, to, moment, { kind: 'timer', timer: timer.slice(space + 1) })
-}
-
-/** An event without its time and random number. */
-type Heard<Event> = Event extends unknown ? Omit<Event, keyof Moment> : never
-
-/** Runs one step of an operation, and translates its effects into those of the node. */
-function told<Stored, Ask, Answer, Value>(
-  running: List<Ask, Answer, Value>,
+/** Runs one step of an operation, and adds its effects to the node's. Returns the operations that still run. */
+export function stepOperation<Stored, Ask, Answer, Value>(
+  running: readonly RunningOperation<Ask, Answer, Value>[],
   { operation, attempt, isRetry, state }: RunningOperation<Ask, Answer, Value>,
-  { wallMs, monotonicMs, random }: Moment,
-  heard: Heard<OperationEvent<Answer>>,
-): RunningStep<Stored, Ask, Answer, Value> {
-  const step = operation.step(state, { ...heard, wallMs, monotonicMs, random })
-  let isDone = false
-  const effects: ServeEffect<Stored, Ask, Answer, Value>[] = []
+  event: OperationEvent<Answer>,
+  effects: ServeEffect<Stored, Ask, Answer, Value>[],
+): typeof running {
   const { id } = operation
-  runEffects(step.effects, {
-    ask: (to, call, ask) =>
-      effects.push({ kind: 'send', to, message: { kind: 'ask', operation: id, attempt, call, ask } }),
-    setTimer: (timer, afterMs) => effects.push({ kind: 'timer', timer: `${attempt} ${timer}`, afterMs }),
-    cancelTimer: timer => effects.push({ kind: 'cancel', timer: `${attempt} ${timer}` }),
-    note: note => effects.push({ kind: 'note', note }),
-    done(outcome) {
-      isDone = true
-      const isOpen = isRetry && outcome.kind === 'failed'
-      effects.push({ kind: 'reply', operation: id, outcome: isOpen ? unknown(id, outcome.reason, outcome) : outcome })
-    },
-  })
+  const step = operation.step(state, event)
   const rest = running.filter(each => each.attempt !== attempt)
-  return { running: isDone ? rest : [...rest, { operation, attempt, isRetry, state: step.state }], effects }
+  let isDone = false
+  for (const effect of step.effects) {
+    if (effect.kind === 'ask') {
+      const { to, call, ask } = effect
+      effects.push({ kind: 'send', to, message: { kind: 'ask', operation: id, attempt, call, ask } })
+    } else if (effect.kind === 'done') {
+      const { outcome } = effect
+      const isInDoubt = isRetry && outcome.kind === 'failed'
+      effects.push({
+        kind: 'reply',
+        operation: id,
+        outcome: isInDoubt ? unknown(id, outcome.reason, outcome) : outcome,
+      })
+      isDone = true
+    } else effects.push(effect.kind === 'note' ? effect : { ...effect, timer: `${attempt} ${effect.timer}` })
+  }
+  return isDone ? rest : [...rest, { operation, attempt, isRetry, state: step.state }]
 }

@@ -4,21 +4,19 @@
  * It does no authorization and does not remember finished operations. A restart loses the running ones. The client
  * resumes them by id, at any node.
  */
+
 import type { OperationId } from '../../core/base/operation-id'
 import { unknown } from '../../core/base/outcome'
-import type { Protocol } from '../../core/base/protocol'
-import type { ReplicaFunction } from './operation'
+import type { Protocol, ProtocolEvent } from '../../core/base/protocol'
+import type { BareEvent, ReplicaFunction } from './operation'
 import {
   type AnyOperation,
-  answered,
-  begun,
   type RunningOperation,
-  type RunningStep,
   type ServeEffect,
   type ServeMessage,
-  timedOut,
+  stepOperation,
 } from './serve-operations'
-import { asked, type HeldStep, released, type ServedReplica } from './serve-replica'
+import type { ServedReplica } from './serve-replica'
 
 /** The information that an operation gets about the node that runs it. */
 export interface Coordinator<Stored> {
@@ -87,55 +85,104 @@ export function serve<Stored, Request, Ask, Answer, Value>({
   Stored
 > {
   type State = ServeState<Stored, Ask, Answer, Value>
-  type Step = { readonly state: State; readonly effects: readonly ServeEffect<Stored, Ask, Answer, Value>[] }
+  type Message = ServeMessage<Ask, Answer>
+  type Effects = ServeEffect<Stored, Ask, Answer, Value>[]
 
-  const fresh = (members: readonly string[], epoch: number, stored: Stored): State => {
+  function fresh(members: readonly string[], epoch: number, stored: Stored): State {
     return { members, epoch, replica: { stored, token: 0, answers: [] }, running: [] }
   }
-  const coordinate = (state: State, { running, effects }: RunningStep<Stored, Ask, Answer, Value>): Step => {
-    return { state: { ...state, running }, effects }
+
+  /** Answers a request, but holds the answer back until the state behind it is on disk. */
+  function answerRequest(
+    held: State['replica'],
+    to: string,
+    { operation, attempt, call, ask }: Extract<Message, { kind: 'ask' }>,
+    effects: Effects,
+  ): State['replica'] {
+    let { token, answers } = held
+    if (answers.length >= answersMax) {
+      const message: Message = { kind: 'refusal', operation, attempt, call }
+      effects.push({ kind: 'note', note: 'ask refused' }, { kind: 'send', to, message })
+      return held
+    }
+    const { state: stored, answer } = replica.answer(held.stored, ask)
+    const message: Message = { kind: 'answer', operation, attempt, call, answer }
+    if (stored !== held.stored) effects.push({ kind: 'persist', token: ++token, key: record, value: stored })
+    // The answer may reveal an earlier write that a crash could still undo.
+    else if (answers.length > 0) effects.push({ kind: 'note', note: 'answer waits for another write' })
+    else {
+      effects.push({ kind: 'send', to, message })
+      return held
+    }
+    return { stored, token, answers: [...answers, { token, to, message }] }
   }
-  const replicate = (state: State, step: HeldStep<Stored, Ask, Answer, Value>): Step => {
-    return { state: { ...state, replica: step.held }, effects: step.effects }
+
+  function nextState(
+    self: string,
+    state: State,
+    event: ProtocolEvent<Message, Request, Stored>,
+    effects: Effects,
+  ): State {
+    const { members, epoch, running, replica: held } = state
+    const { wallMs, monotonicMs, random } = event
+    const deliver = (to: State['running'][number], input: BareEvent<Answer>): State => ({
+      ...state,
+      running: stepOperation(running, to, { ...input, wallMs, monotonicMs, random }, effects),
+    })
+
+    switch (event.kind) {
+      case 'start':
+        return fresh(event.members, event.epoch, event.records.get(record) ?? replica.initial)
+      case 'members':
+        return { ...state, members: event.members, epoch: event.epoch }
+      case 'request': {
+        const { operation: id, isRetry = false } = event
+        const same = running.find(each => each.operation.id === id)
+        if (same !== undefined)
+          return isRetry
+            ? { ...state, running: [...running.filter(each => each !== same), { ...same, isRetry }] }
+            : state
+        if (running.length >= operationsMax) {
+          // Another node may have begun this request, so it cannot be reported as `failed`.
+          const reason = `${operationsMax} operations are already running. Retry later or on another node.`
+          effects.push({ kind: 'reply', operation: id, outcome: unknown(id, reason) })
+          return state
+        }
+        const created = operation(event.request, id, { id: self, members, epoch, stored: held.stored, isRetry })
+        // 52 bits. Attempts collide only with the same random number in the same millisecond of a 17-minute cycle.
+        const attempt = (monotonicMs % 1_048_576) * 4_294_967_296 + random
+        return deliver({ operation: created, attempt, state: created.initial }, { kind: 'begin' })
+      }
+      case 'message': {
+        const { from, message } = event
+        const { kind, attempt, call } = message
+        if (kind === 'ask') return { ...state, replica: answerRequest(held, from, message, effects) }
+        const to = running.find(each => each.attempt === attempt && each.operation.id === message.operation)
+        if (to === undefined) {
+          effects.push({ kind: 'note', note: 'late answer dropped' })
+          return state
+        }
+        if (kind === 'answer') return deliver(to, { kind, from, call, answer: message.answer })
+        return deliver(to, { kind: 'failure', from, call, isCertain: true })
+      }
+      case 'persisted': {
+        const ready = held.answers.filter(each => each.token <= event.token)
+        for (const { to, message } of ready) effects.push({ kind: 'send', to, message })
+        return { ...state, replica: { ...held, answers: held.answers.slice(ready.length) } }
+      }
+      case 'timer': {
+        const { timer } = event
+        const to = running.find(each => timer.startsWith(`${each.attempt} `))
+        return to ? deliver(to, { kind: 'timer', timer: timer.slice(timer.indexOf(' ') + 1) }) : state
+      }
+    }
   }
 
   return ({ id }) => ({
     initial: fresh([], 0, replica.initial),
-    step(state, event): Step {
-      const { members, epoch, running } = state
-      switch (event.kind) {
-        case 'start':
-          return { state: fresh(event.members, event.epoch, event.records.get(record) ?? replica.initial), effects: [] }
-        case 'members':
-          return { state: { ...state, members: event.members, epoch: event.epoch }, effects: [] }
-        case 'request': {
-          const same = running.find(each => each.operation.id === event.operation)
-          if (same !== undefined) {
-            const rest = running.filter(each => each !== same)
-            return coordinate(state, {
-              running: event.isRetry ? [...rest, { ...same, isRetry: true }] : running,
-              effects: [],
-            })
-          }
-          if (running.length >= operationsMax) {
-            // Another node may have begun this request, so it cannot be reported as `failed`.
-            const reason = `${operationsMax} operations are already running. Retry later or on another node.`
-            const outcome = unknown(event.operation, reason)
-            return { state, effects: [{ kind: 'reply', operation: event.operation, outcome }] }
-          }
-          const coordinator = { id, members, epoch, stored: state.replica.stored, isRetry: event.isRetry === true }
-          return coordinate(state, begun(running, operation(event.request, event.operation, coordinator), event))
-        }
-        case 'message': {
-          const { from, message } = event
-          if (message.kind !== 'ask') return coordinate(state, answered(running, from, message, event))
-          return replicate(state, asked(replica, state.replica, { from, message, record, answersMax }))
-        }
-        case 'persisted':
-          return replicate(state, released(state.replica, event.token))
-        case 'timer':
-          return coordinate(state, timedOut(running, event.timer, event))
-      }
+    step(state, event) {
+      const effects: Effects = []
+      return { state: nextState(id, state, event, effects), effects }
     },
   })
 }

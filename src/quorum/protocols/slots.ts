@@ -21,7 +21,7 @@ export function slotOf<Found>(
   at: string,
   call: number,
   state: Slot<Found>['state'],
-  found: Found | undefined,
+  found?: Found,
 ): Slot<Found> {
   return { member, at, call, state, found }
 }

@@ -9,6 +9,7 @@
  * Lynch, Shvartsman, "RAMBO: A Reconfigurable Atomic Memory Service for Dynamic Networks" (DISC 2002), for registers.
  * We differ: there is no log, so a joint epoch ends only after a state transfer to the next system.
  */
+
 import { invariant, show } from '../../core/base/error'
 import { checkWhole } from './checks'
 import { joint } from './joint'
@@ -113,7 +114,8 @@ export function settledConfiguration(current: Configuration, transferred: Member
   const { epoch, next } = current
   invariant(next !== undefined && canSettle(current, transferred), 'argument', () => {
     if (next === undefined) return `Configuration: epoch ${epoch} is not joint. Call jointConfiguration first.`
-    return `Configuration: epoch ${epoch} cannot end, too few of ${show(next.members)} hold the data. Transfer it first.`
+    const members = show(next.members)
+    return `Configuration: epoch ${epoch} cannot end, too few of ${members} hold the data. Transfer it first.`
   })
   return configuration(next, epoch + 1)
 }

@@ -8,6 +8,7 @@
  * "Sharing Memory Robustly in Message-Passing Systems" (JACM, 1995) for linearizable; Skrzypczak, Schintke, Schütt,
  * "Linearizable State Machine Replication of State-Based CRDTs without Logs" (PODC 2019) for joins.
  */
+
 import { disjointQuorums, intersects } from './intersection'
 import { bothRules } from './joint'
 import { type QuorumSystem, type Quorums, quorumsOf } from './quorums'
@@ -105,30 +106,22 @@ export function levelOf({ system, versioning, repair, counting = 'strict' }: Lev
     const missing = 'A read can miss a value that an earlier read returned. Use repair `awaited`.'
     return { level: 'regular', because: meet, missing }
   }
-  const because = `${meet} ${isAll ? 'Every read queries all replicas.' : 'A read returns only values that a write quorum holds.'}`
-  return orderedLevel(versioning, repair === 'until equal', intersects(system), because)
-}
-
-/** Returns the level of a setup whose reads are at least monotonic. */
-function orderedLevel(
-  versioning: LevelOptions['versioning'],
-  isUntilEqual: boolean,
-  isQueried: boolean,
-  because: string,
-): Level {
+  const noRegression = isAll
+    ? 'Every read queries all replicas.'
+    : 'A read returns only values that a write quorum holds.'
+  const because = `${meet} ${noRegression}`
+  const monotonic = (missing: string): Level => ({ level: 'monotonic', because, missing })
+  const linearizable = (reason: string): Level => ({ level: 'linearizable', because: `${because} ${reason}` })
+  if (versioning === 'client stamp')
+    return monotonic('A slow clock can order a write before an earlier one. Use versioning `query phase`.')
   if (versioning === 'join') {
-    const shared = `${because} Any two reads share a replica, whose state only grows.`
-    if (isUntilEqual) return { level: 'linearizable', because: shared }
-    const missing = 'Two reads can each miss a different concurrent update. Use `latticeRead`, or a `strong` field.'
-    return { level: 'monotonic', because, missing }
+    return repair === 'until equal'
+      ? linearizable('Any two reads share a replica, whose state only grows.')
+      : monotonic('Two reads can each miss a different concurrent update. Use `latticeRead`, or a `strong` field.')
   }
-  if (versioning === 'client stamp') {
-    const missing = 'A slow clock can order a write before an earlier one. Use versioning `query phase`.'
-    return { level: 'monotonic', because, missing }
-  }
-  if (isQueried) return { level: 'linearizable', because: `${because} Versions follow real time.` }
-  const missing = 'The query phase of a write misses other writes. Use a read quorum that overlaps all writes.'
-  return { level: 'monotonic', because, missing }
+  return intersects(system)
+    ? linearizable('Versions follow real time.')
+    : monotonic('The query phase of a write misses other writes. Use a read quorum that overlaps all writes.')
 }
 
 /** Returns true if a read needs every member. */
