@@ -4,14 +4,15 @@
  */
 
 import type { ChangeFilter } from '../../node/change-filter'
-import { note, partFor, persistVote, send } from '../../node/effects'
+import { note, partFor, persistVote } from '../../node/effects'
 import { areAble } from '../../node/member-quorums'
 import { type Members, membersRecord, votersOf } from '../../node/members'
 import type { MembersMessage, NodeMessage } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
 import { peersOf } from '../../node/replicated/partial-state'
 import { encodeMembers } from '../../node/wire/members-codec'
-import { askFor, type Epochs } from './part'
+import { changeBy } from './operations'
+import { askFor, type Epochs, sendMembers } from './part'
 
 export const epochs: Epochs = { receiveLater, look, refusesRemoved }
 
@@ -58,7 +59,7 @@ function isBelieved(
   const voters = votersOf(members)
   const isGiven = voting.given.includes(from) && !members.removed.includes(from)
   if (changeFilter === undefined || voters.includes(from) || isGiven) return true
-  if (changeFilter({ of: 'members', from, writers: [from], data: [], value: {} }) === undefined) return true
+  if (changeFilter(changeBy(from, 'members', [])) === undefined) return true
   return !voters.includes(self) && !voters.some(name => eventual.sync.peers.has(name))
 }
 
@@ -81,6 +82,6 @@ function refusesRemoved(context: StepContext, from: string, message: NodeMessage
   const told = message as MembersMessage
   if (told.to === 'members' && 'members' in told) return told.members.epoch <= context.members.epoch
   note(context, 'removed member refused')
-  if (!context.isRemoved) send(context, from, { to: 'members', members: context.members })
+  if (!context.isRemoved) sendMembers(context, from)
   return true
 }

@@ -8,13 +8,18 @@
 import { show } from '../../core/base/error'
 import { type OperationId, operationId } from '../../core/base/operation-id'
 import { failed, type Outcome, unknown } from '../../core/base/outcome'
+import type { ChangeFilter } from '../../node/change-filter'
 import { cancelTimer, note, persist, reply, send, setTimer, votingWith } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { RequestEvent } from '../../node/node-event'
 import type { AskName, DeniedMessage, NodeMessage } from '../../node/node-message'
+import type { NodeState } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
+import type { Connected } from '../../node/peer-event'
 import { fieldsIn, type Groups, hiddenFor, hidesAll } from '../../node/replicated/partial-state'
-import type { OperationEffect, OperationEvent } from '../../quorum/protocols/operation'
+import type { BlobReader } from '../../node/wire/blobs'
+import type { OperationEffect } from '../../quorum/protocols/operation'
+import { askFor, sendMembers } from './part'
 
 /** A running operation. */
 export interface Run {
@@ -38,6 +43,37 @@ export type RunTimer = readonly [part: string, kind: 'run', attempt: number, nam
 
 /** The default limit of running and waiting operations, for each guarantee. */
 export const operationsMaxDefault = 1000
+
+/** Returns the monotonic time of the current step. */
+export const timeOf = (context: StepContext): number => context.moment.monotonicMs
+
+/** Returns true if a store votes in the current epoch. */
+export const isVoter = (node: Pick<NodeState, 'members'>, name: string): boolean =>
+  votersOf(node.members).includes(name)
+
+export const hasVote = (node: Pick<NodeState, 'members' | 'self'>): boolean => isVoter(node, node.self)
+
+/** Returns the event that opened the connection to a peer, or undefined if there is none. */
+export const connectionOf = (node: Pick<NodeState, 'outbox'>, peer: string): Connected | undefined =>
+  node.outbox.contacts.get(peer)?.event
+
+export function setVoting(context: StepContext, changes: Partial<NodeState['voting']>): void {
+  context.voting = votingWith(context.voting, changes)
+}
+
+/** Returns the running and the waiting operations of strong or quorum fields. */
+export function operationsIn<Item>(state: {
+  readonly running: readonly NoInfer<Item>[]
+  readonly waiting: readonly Item[]
+}): readonly Item[] {
+  return [...state.running, ...state.waiting]
+}
+
+/** Drops the oldest entry of a map that has grown beyond `max`. */
+export function capSize<Key, Value>(map: Map<Key, Value>, max: number): Map<Key, Value> {
+  if (map.size > max) map.delete(map.keys().next().value as Key)
+  return map
+}
 
 /** Returns why a node with `count` operations cannot start another, or undefined if it can. */
 export function admissionProblem(context: StepContext, count: number, operationsMax: number): string | undefined {
@@ -72,9 +108,19 @@ export function carryOutRun<Ask, Value>(
   }
 }
 
-/** The runs with one of them replaced by its next version. */
-export function withRun<R extends Run>(running: readonly R[], next: R): readonly R[] {
+/** Each version of a run is a new object, so runs are compared by attempt. */
+type Attempted = Pick<Run, 'attempt'>
+
+export function runOf<R extends Attempted>(running: readonly R[], attempt: number): R | undefined {
+  return running.find(each => each.attempt === attempt)
+}
+
+export function withRun<R extends Attempted>(running: readonly R[], next: R): readonly R[] {
   return running.map(each => (each.attempt === next.attempt ? next : each))
+}
+
+export function withoutRun<R extends Attempted>(running: readonly R[], { attempt }: Attempted): readonly R[] {
+  return running.filter(each => each.attempt !== attempt)
 }
 
 /** Returns the run that an answer belongs to, or undefined if it has ended. */
@@ -88,15 +134,6 @@ export function answeredRun<R extends Run>(
   return run
 }
 
-/** Aborts the runs of earlier epochs. Their parts resume them among the new members. */
-export function abortOutdated<R extends Run>(
-  context: StepContext,
-  running: readonly R[],
-  step: (run: R, event: OperationEvent<never>) => void,
-): void {
-  for (const run of running) if (run.epoch < context.members.epoch) step(run, { kind: 'abort', ...context.moment })
-}
-
 /** Turns `failed` into `unknown`, for a change that an earlier attempt may have made. */
 export function doubted<Value>(id: OperationId, outcome: Outcome<Value>): Outcome<Value> {
   if (outcome.kind !== 'failed') return outcome
@@ -106,9 +143,14 @@ export function doubted<Value>(id: OperationId, outcome: Outcome<Value>): Outcom
 
 /** Returns an id for an operation that the node starts by itself. */
 export function ownId(context: StepContext): OperationId {
-  const runs = context.voting.runs + 1
-  context.voting = votingWith(context.voting, { runs })
-  return operationId(`${context.self} ${context.life}`, runs)
+  return operationId(`${context.self} ${context.life}`, countRun(context) + 1)
+}
+
+/** Counts a new run, and returns the number of earlier ones. */
+export function countRun(context: StepContext): number {
+  const { runs } = context.voting
+  setVoting(context, { runs: runs + 1 })
+  return runs
 }
 
 /** Refuses a request for a field that this node may not read, as the members would. Returns false for any other. */
@@ -147,7 +189,8 @@ export function isOfOtherEpoch(context: StepContext, from: string, epoch: number
   const { members } = context
   if (epoch === members.epoch) return false
   note(context, epoch < members.epoch ? 'ask of an earlier epoch' : 'ask of a later epoch')
-  send(context, from, epoch < members.epoch ? { to: 'members', members } : { to: 'members', epoch: members.epoch })
+  if (epoch < members.epoch) sendMembers(context, from)
+  else askFor(context, from)
   return true
 }
 
@@ -155,7 +198,7 @@ export function isOfOtherEpoch(context: StepContext, from: string, epoch: number
 export function isDeferred(context: StepContext, from: string, message: NodeMessage): boolean {
   const { deferred } = context.voting
   if (deferred !== undefined && deferred.length < operationsMaxDefault)
-    context.voting = votingWith(context.voting, { deferred: [...deferred, { from, message }] })
+    setVoting(context, { deferred: [...deferred, { from, message }] })
   return deferred !== undefined
 }
 
@@ -168,6 +211,11 @@ export function isDeferred(context: StepContext, from: string, message: NodeMess
 export function abstains({ self, voting: { lost }, members: { members } }: StepContext, size: number): boolean {
   if (!lost.has(self) || !members.includes(self)) return false
   return size < members.length || members.length === 1 || lost.size > 1
+}
+
+/** Adds the damaged records with a prefix to those that the node reports. */
+export function noteDamaged(context: StepContext, prefix: string, damaged: readonly string[]): void {
+  context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith(prefix))]
 }
 
 /** Deletes the damaged records among those of some keys, and returns the other keys. */
@@ -192,10 +240,38 @@ export function rejectedBy(self: string, data: readonly string[], why: string): 
 /** Denies a peer's request. Earlier releases do not know `denied`, so a `refusal` follows. */
 export function deny(context: StepContext, peer: string, to: 'strong' | 'quorum', name: AskName, reason: string): void {
   send<DeniedMessage>(context, peer, { to, kind: 'denied', name, reason })
+  sendRefusal(context, peer, to, name)
+}
+
+/** Answers that a request had no effect, and never will. */
+export function sendRefusal(context: StepContext, peer: string, to: 'strong' | 'quorum', name: AskName): void {
   send<Pick<DeniedMessage, 'to' | 'name'> & { kind: 'refusal' }>(context, peer, { to, kind: 'refusal', name })
 }
+
+/** Describes a peer's own change of some fields for the change filter. */
+export function changeBy(
+  from: string,
+  of: FilteredChange['of'],
+  data: readonly string[],
+  value: FilteredChange['value'] = {},
+): FilteredChange {
+  return { of, from, writers: [from], data, value }
+}
+
+type FilteredChange = Parameters<ChangeFilter>[0]
 
 /** Replaces the reason of a failure if this node was removed from the members. */
 export function ofRemoved<T>({ isRemoved }: StepContext, outcome: Outcome<T>): Outcome<T> {
   return isRemoved && outcome.kind !== 'ok' ? { ...outcome, reason: removed } : outcome
+}
+
+/** Reads the index of one of `choices`. Throws `DecodeError` for any other number. */
+export function readChoice<Choice>(
+  { head }: BlobReader,
+  choices: readonly Choice[],
+  expected: string,
+  code?: 'upgrade',
+): Choice {
+  const number = head.uint()
+  return choices[number] ?? head.refuse(expected, number, code)
 }

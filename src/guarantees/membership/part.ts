@@ -43,7 +43,7 @@ export function membershipPart(
       const { members } = context
       if ('members' in message) {
         if (message.members.epoch > members.epoch) epochs().receiveLater(context, changeFilter, from, message.members)
-      } else if (message.epoch < members.epoch) send(context, from, { to: 'members', members })
+      } else if (message.epoch < members.epoch) sendMembers(context, from)
       else if (message.epoch > members.epoch) askFor(context, from)
     },
     timer(context) {
@@ -62,8 +62,7 @@ export function membershipPart(
       if (membersFrom === undefined) return false
       context.membersFrom = undefined
       if (isReliable) {
-        for (const name of peersOf(context, 'eventual').keys())
-          if (name !== membersFrom) send(context, name, { to: 'members', members: context.members })
+        for (const name of peersOf(context, 'eventual').keys()) if (name !== membersFrom) sendMembers(context, name)
         keepLooking(context)
       }
       for (const part of context.parts) part.membersChanged?.(context)
@@ -75,4 +74,8 @@ export function membershipPart(
 /** Requests a peer's member list, if that is later than ours. */
 export function askFor(context: StepContext, peer: string): void {
   send(context, peer, { to: 'members', epoch: context.members.epoch })
+}
+
+export function sendMembers(context: StepContext, peer: string): void {
+  send(context, peer, { to: 'members', members: context.members })
 }

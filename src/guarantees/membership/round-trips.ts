@@ -6,13 +6,12 @@
  */
 
 import { champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
-import { votingWith } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { AskName } from '../../node/node-message'
 import type { NodeState, PeerTiming } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
-import type { Connected } from '../../node/peer-event'
 import { majorityOf } from '../../quorum/systems/counts'
+import { connectionOf, isVoter, setVoting, timeOf } from './operations'
 
 /** A request or other work whose caller may have a deadline. `askMembers` sets it. */
 export interface Timed {
@@ -35,42 +34,32 @@ const retryMsMax = 2000
 const connectedSilenceMs = 10_000
 const absentSilenceMs = 2400
 
-function timingOf({ voting: { timings }, outbox }: Node, peer: string): PeerTiming {
+function timingOf(node: Node, peer: string): PeerTiming {
+  const { timings } = node.voting
   const known = timings && champGet(timings, peer)
   if (known !== undefined) return known
-  const handshakeMs = outbox.contacts.get(peer)?.event.roundTripMs
+  const handshakeMs = connectionOf(node, peer)?.roundTripMs
   return { samplesMs: handshakeMs === undefined ? [] : [handshakeMs], asks: [] }
 }
 
-function forget(context: StepContext, peer: string): void {
-  const { voting } = context
-  if (voting.timings && champGet(voting.timings, peer))
-    context.voting = votingWith(voting, { timings: champDelete(voting.timings, peer) })
-}
-
 function setTiming(context: StepContext, peer: string, timing: PeerTiming): void {
-  const { voting } = context
-  context.voting = votingWith(voting, { timings: champSet(voting.timings ?? emptyChamp(), peer, timing) })
+  setVoting(context, { timings: champSet(context.voting.timings ?? emptyChamp(), peer, timing) })
 }
-
-const withSample = (samplesMs: readonly number[], ms: number): readonly number[] => [
-  ...samplesMs.slice(1 - samplesMax),
-  Math.min(ms, sampleMsMax),
-]
 
 /** Forgets what was measured on an earlier connection. Call it from the hook `connected`. */
-export function recordConnected(context: StepContext, { peer }: Connected): void {
-  forget(context, peer)
+export function forgetTiming(context: StepContext, peer: string): void {
+  const { timings } = context.voting
+  if (timings && champGet(timings, peer)) setVoting(context, { timings: champDelete(timings, peer) })
 }
 
 /** Forgets a client, and keeps the samples of a member. Call it from the hook `disconnected`. */
 export function recordDisconnected(context: StepContext, peer: string): void {
-  if (!votersOf(context.members).includes(peer)) forget(context, peer)
+  if (!isVoter(context, peer)) forgetTiming(context, peer)
 }
 
 /** Records that a request is sent or resent now. */
 export function recordAsk(context: StepContext, peer: string, { attempt, call }: AskName): void {
-  const nowMs = context.moment.monotonicMs
+  const nowMs = timeOf(context)
   const { samplesMs, asks: before } = timingOf(context, peer)
   const asks = before.map(ask => ({ ...ask, mostMs: 2 * ask.mostMs }))
   const at = asks.findIndex(ask => ask.attempt === attempt && ask.call === call)
@@ -90,16 +79,16 @@ export function recordAnswer(context: StepContext, peer: string, { attempt, call
   const asked = asks.find(ask => ask.attempt === attempt && ask.call === call)
   if (asked === undefined) return
   const { sentMs, mostMs } = asked
-  const tookMs = sentMs === undefined ? undefined : Math.min(mostMs, context.moment.monotonicMs - sentMs)
+  const withSample = (ms: number) => [...samplesMs.slice(1 - samplesMax), Math.min(ms, mostMs, sampleMsMax)]
   setTiming(context, peer, {
-    samplesMs: tookMs === undefined ? samplesMs : withSample(samplesMs, tookMs),
+    samplesMs: sentMs === undefined ? samplesMs : withSample(timeOf(context) - sentMs),
     asks: asks.slice(asks.indexOf(asked) + 1),
   })
 }
 
 /** Returns true for this node, and for a peer whose connection is open. */
 export function isReached(node: Node, peer: string): boolean {
-  return peer === node.self || node.outbox.contacts.get(peer) !== undefined
+  return peer === node.self || connectionOf(node, peer) !== undefined
 }
 
 /** Returns the time that a peer usually takes to answer: the median of its samples, or 0 without any. */
@@ -111,7 +100,7 @@ export function roundTripMs(node: Node, peer: string): number {
 /** Returns the time that a majority of the members usually takes to answer. */
 export function majorityTripMs(node: Node): number {
   const voters = votersOf(node.members)
-  const reached = voters.filter(name => isReached(node, name))
+  const reached = reachedAmong(node, voters)
   const needed = majorityOf(voters.length)
   const tripsMs = (reached.length >= needed ? reached : voters).map(name => roundTripMs(node, name))
   return tripsMs.sort((a, b) => a - b)[needed - 1] ?? 0
@@ -141,7 +130,11 @@ export function answerWaitMs(node: Node, peers: readonly string[], misses = 0, l
  * @param needed how many of the peers must answer.
  */
 export function giveUpAtMs(node: Node, peers: readonly string[], needed: number, heardMs: number, work: Timed): number {
-  const areReached = peers.filter(peer => isReached(node, peer)).length >= needed
+  const areReached = reachedAmong(node, peers).length >= needed
   const silenceMs = Math.max(areReached ? connectedSilenceMs : absentSilenceMs, 4 * answerWaitMs(node, peers))
   return Math.max(heardMs + silenceMs, work.deadlineAtMs ?? 0)
+}
+
+export function reachedAmong(node: Node, peers: readonly string[]): readonly string[] {
+  return peers.filter(peer => isReached(node, peer))
 }

@@ -10,7 +10,7 @@ import type { CopyAsk, QuorumMessage } from './codec'
 import type { Copies, Copy } from './copy'
 import { changesAfter, noVersion, type Rows } from './history'
 import type { Held } from './records'
-import type { QuorumContext, QuorumDatum } from './state'
+import { type QuorumContext, type QuorumDatum, setQuorum } from './state'
 
 type Read = Pick<Extract<CopyAsk, { kind: 'read' }>, 'key' | 'name' | 'known'>
 
@@ -41,7 +41,7 @@ export function answerTo(
   if (copy !== undefined && isReached(context, from) && from !== context.self) {
     const { wholes } = context.quorum
     const sent = new Map(champGet(wholes, from)).set(key, name.attempt)
-    context.quorum = { ...context.quorum, wholes: champSet(wholes, from, sent) }
+    setQuorum(context, { wholes: champSet(wholes, from, sent) })
   }
   return { ...about, isWhole: true, copies: copy ? [copies.encode(copy)] : [] }
 }
@@ -71,5 +71,5 @@ export function isAnswered({ quorum }: QuorumContext, from: string, { key, name 
 
 /** Forgets what was sent over a connection that has ended. */
 export function forgetAnswers(context: QuorumContext, peer: string): void {
-  context.quorum = { ...context.quorum, wholes: champDelete(context.quorum.wholes, peer) }
+  setQuorum(context, { wholes: champDelete(context.quorum.wholes, peer) })
 }

@@ -6,12 +6,13 @@
  */
 
 import { contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
-import { champGet, champSet } from '../../core/collections/champ'
+import { champSet } from '../../core/collections/champ'
 import { votersOf } from '../../node/members'
 import { schemasOf } from '../../node/schema/state'
 import type { Versioning } from '../../quorum/protocols/versioning'
 import type { AnyCrdt } from '../../types/contract'
 import { lastValueOf, type WithLastValues } from '../live/last-values'
+import { isVoter } from '../membership/operations'
 import { ifReadable } from './copy'
 import {
   changesBeyond,
@@ -24,7 +25,8 @@ import {
   versionWith,
 } from './history'
 import { heldInEntries } from './last-value'
-import type { Answered, Cache, QuorumContext, QuorumDatum } from './state'
+import { heldBy } from './records'
+import { type Answered, type Cache, cacheAt, type QuorumContext, type QuorumDatum, setQuorum } from './state'
 
 /** The answer of a member, as a round counts it. */
 export interface Finding {
@@ -43,10 +45,19 @@ export const joinFindings: Versioning<Finding> = (held, offered) => {
 const emptyCache = (type: AnyCrdt): Cache => ({ history: historyOf(type), members: new Map(), assumed: noVersion })
 
 function put(context: QuorumContext, key: string, cache: Cache): void {
-  context.quorum = { ...context.quorum, caches: champSet(context.quorum.caches, key, cache) }
+  setQuorum(context, { caches: champSet(context.quorum.caches, key, cache) })
 }
 
-function putMember(context: QuorumContext, key: string, cache: Cache, member: string, answered: Answered): void {
+const lastAnswer = (context: QuorumContext, key: string, member: string): Answered | undefined =>
+  cacheAt(context, key)?.members.get(member)
+
+function putMember(
+  context: QuorumContext,
+  key: string,
+  member: string,
+  answered: Answered,
+  cache = cacheAt(context, key) as Cache,
+): void {
   put(context, key, { ...cache, members: new Map(cache.members).set(member, answered) })
 }
 
@@ -55,9 +66,9 @@ function putMember(context: QuorumContext, key: string, cache: Cache, member: st
  * subscribers.
  */
 function cacheOf(context: QuorumContext, key: string, datum: QuorumDatum): Cache {
-  const known = champGet(context.quorum.caches, key)
+  const known = cacheAt(context, key)
   if (known !== undefined) return known
-  const own = champGet(context.quorum.kept, key)?.history
+  const own = heldBy(context, key).history
   const saved = lastValueOf(context as Partial<WithLastValues>, key)
   const history =
     own ??
@@ -66,8 +77,9 @@ function cacheOf(context: QuorumContext, key: string, datum: QuorumDatum): Cache
   const assumed = { seen: history.seen, hash: history.hash }
   // A saved value counts as every member's last answer, so it is dropped if one of them lacks it.
   const members = new Map((own ? [context.self] : saved ? votersOf(context.members) : []).map(name => [name, assumed]))
-  put(context, key, { history, members, assumed })
-  return { history, members, assumed }
+  const cache = { history, members, assumed }
+  put(context, key, cache)
+  return cache
 }
 
 /** Returns the versions after which a member is asked for changes. The cache contains them. */
@@ -89,7 +101,7 @@ export function addWritten(
   rows: Rows,
   by: readonly string[],
 ): void {
-  const cache = champGet(context.quorum.caches, key)
+  const cache = cacheAt(context, key)
   if (cache === undefined) return
   const history = extended(type, cache.history, rows)
   const { seen, hash } = history
@@ -139,18 +151,18 @@ export function receiveAnswer(
   // Equal versions share their dots, which makes comparing them quick.
   const { seen } = version.hash === history.hash ? history : version
   const answered = { seen, hash: version.hash, needsWhole: hash === undefined, offered: last?.offered }
-  putMember(context, key, { ...cache, history }, member, answered)
+  putMember(context, key, member, answered, { ...cache, history })
   return { history, hash: version.hash }
 }
 
 /** Returns the changes that a member lacks, and the hash of its version; undefined if it needs the whole copy. */
 export function repairFor(
-  { quorum }: QuorumContext,
+  context: QuorumContext,
   key: string,
   member: string,
   history: History,
 ): { readonly base: number; readonly changes: readonly Rows[] } | undefined {
-  const last = champGet(quorum.caches, key)?.members.get(member)
+  const last = lastAnswer(context, key, member)
   const changes = last && !last.needsWhole ? changesBeyond(history, last.seen) : undefined
   return last && changes && { base: last.hash, changes }
 }
@@ -162,27 +174,24 @@ export function repairFor(
  * same changes after each read.
  */
 export function startsRepair(context: QuorumContext, key: string, member: string, { seen }: Version): boolean {
-  const cache = champGet(context.quorum.caches, key)
-  const last = cache?.members.get(member)
-  if (cache === undefined || last === undefined) return true
+  const last = lastAnswer(context, key, member)
+  if (last === undefined) return true
   const before = last.offered && !contextLeq(last.offered.seen, last.seen) ? last.offered : { seen, reads: 0 }
-  putMember(context, key, cache, member, { ...last, offered: { ...before, reads: before.reads + 1 } })
+  putMember(context, key, member, { ...last, offered: { ...before, reads: before.reads + 1 } })
   return (before.reads & (before.reads + 1)) === 0
 }
 
 /** Notes that a member may no longer have the version that it last answered with. */
 export function noteRefusal(context: QuorumContext, key: string, member: string): void {
-  const cache = champGet(context.quorum.caches, key)
-  const last = cache?.members.get(member)
-  if (cache && last) putMember(context, key, cache, member, { ...last, needsWhole: true })
+  const last = lastAnswer(context, key, member)
+  if (last) putMember(context, key, member, { ...last, needsWhole: true })
 }
 
 /** Forgets the members that have left, and the whole cache if only they had some of it. */
 export function dropFormerMembers(context: QuorumContext, key: string, type: AnyCrdt): void {
-  const cache = champGet(context.quorum.caches, key)
+  const cache = cacheAt(context, key)
   if (cache === undefined) return
-  const voters = votersOf(context.members)
-  const members = new Map([...cache.members].filter(([name]) => voters.includes(name)))
+  const members = new Map([...cache.members].filter(([name]) => isVoter(context, name)))
   const held = [...members.values()].reduce(
     (sum, { seen }) => joinContexts(sum, seen),
     cache.written?.seen ?? emptyContext(),

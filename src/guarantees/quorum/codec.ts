@@ -7,26 +7,26 @@ import { DecodeError } from '../../codec/decode-error'
 import type { AskName, DeniedMessage } from '../../node/node-message'
 import type { MessageCodec } from '../../node/part'
 import { readName, writeName } from '../../node/wire/ask-name'
-import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
-import { checked, opened, readFlag, readText, writeText } from '../../node/wire/blobs'
+import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from '../../node/wire/blobs'
 import { isQuorumSize, type QuorumSize } from '../../schema/fields/quorum'
+import { readChoice } from '../membership/operations'
 
-/** The forms of messages by number. Earlier releases know the first eight. */
-const forms = [
-  ['read'],
-  ['write'],
-  ['found'],
-  ['nothing'],
-  ['stored'],
-  ['refusal'],
-  ['read', 'terms'],
-  ['write', 'terms'],
-  ['read', 'known'],
-  ['read', 'terms', 'known'],
-  ['repair'],
-  ['repair', 'terms'],
-  ['changes'],
-] as const
+/** The forms of messages by number: a kind, followed by its optional parts. Earlier releases know the first eight. */
+const forms: readonly string[] = [
+  'read',
+  'write',
+  'found',
+  'nothing',
+  'stored',
+  'refusal',
+  'read terms',
+  'write terms',
+  'read known',
+  'read terms known',
+  'repair',
+  'repair terms',
+  'changes',
+]
 
 /** The type and quorum sizes with which a member can host a field that its schema lacks. */
 export interface FieldTerms {
@@ -98,10 +98,8 @@ function writeQuorum(to: BlobWriter, message: QuorumMessage): void {
     writeText(to, message.reason)
     return
   }
-  const terms = 'terms' in message ? message.terms : undefined
-  const known = 'known' in message ? message.known : undefined
-  const form = [kind, ...(terms ? ['terms'] : []), ...(known ? ['known'] : [])].join()
-  to.head.uint(forms.findIndex(each => each.join() === form))
+  const { terms, known } = message as Partial<Extract<CopyAsk, { kind: 'read' }>>
+  to.head.uint(forms.indexOf(kind + (terms ? ' terms' : '') + (known ? ' known' : '')))
   if (terms) writeTerms(to, terms)
   writeName(to, name)
   if ('epoch' in message) to.head.uint(message.epoch)
@@ -116,21 +114,26 @@ function writeQuorum(to: BlobWriter, message: QuorumMessage): void {
 function readQuorum(from: BlobReader, _: unknown, numbered: string | undefined): QuorumMessage {
   if (numbered === 'denied') return { to: 'quorum', kind: numbered, name: readName(from), reason: readText(from) }
   const { head } = from
-  const number = head.uint()
-  const [kind, ...parts] = forms[number] ?? head.refuse('a kind of message of quorum data', number)
-  const has = (part: string): boolean => parts.some(each => each === part)
-  const terms = has('terms') ? readTerms(from) : undefined
+  const form = readChoice(from, forms, 'a kind of message of quorum data')
+  const kind = form.split(' ')[0] as Exclude<QuorumMessage['kind'], 'denied'>
+  const terms = form.includes('terms') ? readTerms(from) : undefined
   const name = readName(from)
   if (kind === 'found') return { to: 'quorum', kind, name, copy: from.blob() }
-  if (kind === 'changes') {
-    const [key, hash, isWhole] = [readText(from), head.uint(), readFlag(from)]
-    return { to: 'quorum', kind, name, key, hash, isWhole, copies: readCopies(from) }
-  }
+  if (kind === 'changes')
+    return {
+      to: 'quorum',
+      kind,
+      name,
+      key: readText(from),
+      hash: head.uint(),
+      isWhole: readFlag(from),
+      copies: readCopies(from),
+    }
   if (kind !== 'read' && kind !== 'write' && kind !== 'repair') return { to: 'quorum', kind, name }
   const ask: Ask = { to: 'quorum', name, epoch: head.uint(), key: readText(from), ...(terms && { terms }) }
   if (kind === 'repair') return { ...ask, kind, base: head.uint(), copies: readCopies(from) }
   if (kind === 'write') return { ...ask, kind, copy: from.blob() }
-  return has('known')
+  return form.includes('known')
     ? { ...ask, kind, known: readFlag(from) ? [head.uint(), head.uint()] : [head.uint()] }
     : { ...ask, kind }
 }

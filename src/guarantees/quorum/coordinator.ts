@@ -8,12 +8,11 @@
 import { replicaId } from '../../clocks/replica-id'
 import { invariant, show } from '../../core/base/error'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
-import { lifeIn, note, reply, send, setTimer, votingWith } from '../../node/effects'
+import { lifeIn, note, reply, send, setTimer } from '../../node/effects'
 import type { Members } from '../../node/members'
 import type { NodeReply, RequestEvent } from '../../node/node-event'
 import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
-import type { QuorumPlan } from '../../quorum/protocols/quorum-plan'
-import { quorumPlan } from '../../quorum/protocols/quorum-plan'
+import { type QuorumPlan, quorumPlan } from '../../quorum/protocols/quorum-plan'
 import { quorumRead } from '../../quorum/protocols/quorum-read'
 import type { QuorumEvent } from '../../quorum/protocols/quorum-state'
 import { quorumWrite } from '../../quorum/protocols/quorum-write'
@@ -26,23 +25,37 @@ import type { AnyCrdt } from '../../types/contract'
 import { conflictWithMembers } from '../membership/field-types'
 import {
   admissionProblem,
+  capSize,
   carryOutRun,
   doubted,
   newAttempt,
   ofRemoved,
+  operationsIn,
+  ownId,
   removed,
+  setVoting,
+  timeOf,
+  withoutRun,
   withRun,
 } from '../membership/operations'
 import { answerWaitMs, giveUpAtMs, recordAsk } from '../membership/round-trips'
 import { addWritten } from './cache'
 import type { CopyAsk } from './codec'
-import type { Copy, Made, QuorumRecipe } from './copy'
+import type { Copies, Copy, Made, QuorumRecipe } from './copy'
 import type { Rows } from './history'
 import { datumOf } from './hosted'
 import { answerFound } from './proxy'
 import type { QuorumSettings } from './replica'
 import { askFor, heldIn, joinFor } from './rounds'
-import type { QuorumAsked, QuorumContext, QuorumData, QuorumRequest, QuorumRun, QuorumWork } from './state'
+import {
+  type QuorumAsked,
+  type QuorumContext,
+  type QuorumData,
+  type QuorumRequest,
+  type QuorumRun,
+  type QuorumWork,
+  setQuorum,
+} from './state'
 
 /** The longest pause between the rounds of an operation that retries indefinitely. */
 const pauseMsMax = 2000
@@ -58,15 +71,15 @@ export function requestQuorum(
   { data, operationsMax }: QuorumSettings,
   { operation: id, request, isRetry = false }: RequestEvent<QuorumRequest>,
 ): void {
-  const { running, waiting } = context.quorum
-  if ([...running, ...waiting].some(each => each.id === id)) return
+  const operations = operationsIn(context.quorum)
+  if (operations.some(each => each.id === id)) return
   const { key } = request
   const problem = data.has(key)
-    ? admissionProblem(context, running.length + waiting.length, operationsMax)
+    ? admissionProblem(context, operations.length, operationsMax)
     : `There is no quorum field ${key}.`
   if (problem !== undefined) reply(context, id, outcomeOf({ id, work: request, mayHold: isRetry }, failed(problem)))
   else {
-    context.quorum = { ...context.quorum, waiting: [...waiting, { id, key, work: request, isRetry }] }
+    setQuorum(context, { waiting: [...context.quorum.waiting, { id, key, work: request, isRetry }] })
     pump(context, data, key)
   }
 }
@@ -77,7 +90,7 @@ function pump(context: QuorumContext, data: QuorumData, key: string): void {
   if (running.some(each => each.key === key && each.work.kind === 'quorum')) return
   const next = waiting.find(each => each.key === key)
   if (next === undefined) return
-  context.quorum = { ...context.quorum, waiting: waiting.filter(each => each !== next) }
+  setQuorum(context, { waiting: waiting.filter(each => each !== next) })
   begin(context, data, {
     ...next,
     made: undefined,
@@ -87,12 +100,8 @@ function pump(context: QuorumContext, data: QuorumData, key: string): void {
 }
 
 /** Begins internal work immediately, without queueing behind the application's operations. */
-export function beginBeside(
-  context: QuorumContext,
-  data: QuorumData,
-  about: Pick<QuorumAsked, 'id' | 'key' | 'work'>,
-): void {
-  begin(context, data, { ...about, isRetry: false, made: undefined, mayHold: false, misses: 0 })
+export function beginBeside(context: QuorumContext, data: QuorumData, key: string, work: QuorumWork): void {
+  begin(context, data, { id: ownId(context), key, work, isRetry: false, made: undefined, mayHold: false, misses: 0 })
 }
 
 /** Begins the next round: a read, or the write once the recipe has run. */
@@ -110,7 +119,7 @@ export function begin(context: QuorumContext, data: QuorumData, between: Between
   const round = made === undefined ? quorumRead(about) : quorumWrite({ ...about, write: made.copy })
   const attempt = newAttempt(context, quorum.rounds)
   const run: QuorumRun = { ...between, attempt, epoch: members.epoch, round, state: round.initial }
-  context.quorum = { ...quorum, rounds: quorum.rounds + 1, running: [...quorum.running, run] }
+  setQuorum(context, { rounds: quorum.rounds + 1, running: [...quorum.running, run] })
   step(context, data, run, { kind: 'begin', ...moment })
 }
 
@@ -119,7 +128,7 @@ export function step(context: QuorumContext, data: QuorumData, run: QuorumRun, e
   const datum = datumOf(context, data, run.key)
   const { state, effects } = run.round.step(run.state, event)
   const next = { ...run, state }
-  context.quorum = { ...context.quorum, running: withRun(context.quorum.running, next) }
+  update(context, next)
   carryOutRun(context, run, effects, {
     part: 'quorum',
     ask(to, name, ask) {
@@ -136,33 +145,25 @@ function ended(context: QuorumContext, data: QuorumData, run: QuorumRun, outcome
   const { members, isRemoved } = context
   const next = { ...run, mayHold: run.mayHold || outcome.kind === 'unknown' }
   const conflict = conflictOf(context, data, run, outcome)
-  if (conflict !== undefined) {
-    take(context, run)
-    finish(context, data, next, failed(conflict))
+  const canRetry = conflict === undefined && outcome.kind !== 'ok' && !isRemoved
+  const isOutdated = run.epoch < members.epoch
+  if (canRetry && !isOutdated && isPatient(data, run)) {
+    // It stays in `running`, so that later operations on the key cannot overtake it.
+    const misses = run.misses + 1
+    update(context, { ...next, misses })
+    setTimer(context, ['quorum', 'run', run.attempt, 'pause'], Math.min(pauseMsMax, 200 * misses))
+    note(context, 'no quorum, retried')
     return
   }
-  if (outcome.kind === 'ok') {
-    take(context, run)
-    found(context, data, run, outcome)
-    return
-  }
-  if (run.epoch < members.epoch && !isRemoved) {
-    take(context, run)
+
+  take(context, run)
+  if (conflict !== undefined) finish(context, data, next, failed(conflict))
+  else if (outcome.kind === 'ok') found(context, data, run, outcome)
+  else if (!canRetry || !isOutdated) finish(context, data, next, ofRemoved(context, outcome))
+  else if (run.work.kind === 'quorum') {
     // The round was aborted because the members changed. A write continues among the new ones, with the same value.
-    if (run.work.kind !== 'quorum') return
     note(context, 'operation goes on in a new epoch')
     begin(context, data, next)
-  } else if (!isRemoved && isPatient(data, run)) {
-    // It stays in `running`, so that later operations on the key cannot overtake it.
-    context.quorum = {
-      ...context.quorum,
-      running: withRun(context.quorum.running, { ...next, misses: run.misses + 1 }),
-    }
-    setTimer(context, ['quorum', 'run', run.attempt, 'pause'], Math.min(pauseMsMax, 200 * (run.misses + 1)))
-    note(context, 'no quorum, retried')
-  } else {
-    take(context, run)
-    finish(context, data, next, ofRemoved(context, outcome))
   }
 }
 
@@ -184,8 +185,12 @@ function isPatient(data: QuorumData, { key, work }: QuorumRun): boolean {
   return work.kind === 'transfer' || (work.kind === 'quorum' && data.get(key)?.declared.otherwise === 'queue')
 }
 
-export function take(context: QuorumContext, { attempt }: QuorumRun): void {
-  context.quorum = { ...context.quorum, running: context.quorum.running.filter(each => each.attempt !== attempt) }
+function update(context: QuorumContext, run: QuorumRun): void {
+  setQuorum(context, { running: withRun(context.quorum.running, run) })
+}
+
+export function take(context: QuorumContext, run: QuorumRun): void {
+  setQuorum(context, { running: withoutRun(context.quorum.running, run) })
 }
 
 /** Continues after a quorum has answered a read or stored a write. */
@@ -202,27 +207,32 @@ function found(
   const held = heldIn(datum, made, value)
   const { copy } = held
   if (work.kind === 'transfer') {
-    context.voting = votingWith(context.voting, { transferred: [...context.voting.transferred, key] })
+    setVoting(context, { transferred: [...context.voting.transferred, key] })
     return
   }
   if (work.kind === 'proxy') {
     answerFound(context, key, datum, work, held)
     return
   }
-  if (made !== undefined) addWritten(context, key, datum.declared.type, made.copy as Rows, outcome.by ?? [])
-  if (made !== undefined || work.recipe === undefined) {
-    const shown = made !== undefined ? made.shown : work.wantsCopy ? held : copies.shown(copy)
-    finish(context, data, run, ok({ kind: 'shown', value: shown }, answers))
+  const succeed = (shown: unknown) => finish(context, data, run, ok({ kind: 'shown', value: shown }, answers))
+  if (made !== undefined) {
+    addWritten(context, key, datum.declared.type, made.copy as Rows, outcome.by ?? [])
+    succeed(made.shown)
     return
   }
+  if (work.recipe === undefined) {
+    succeed(work.wantsCopy ? held : copies.shown(copy))
+    return
+  }
+
   let next: Made | 'nothing' | 'forgotten'
   try {
-    next = makeOf(context, data, run, copy, work.recipe)
+    next = makeOf(context, copies, run, copy, work.recipe)
   } catch (error) {
     finish(context, data, run, failed(`The change threw: ${String(error)}`))
     return
   }
-  if (next === 'nothing') finish(context, data, run, ok({ kind: 'shown', value: copies.shown(copy) }, answers))
+  if (next === 'nothing') succeed(copies.shown(copy))
   else if (next !== 'forgotten') begin(context, data, { ...run, made: next })
   else {
     note(context, 'change of another instance')
@@ -238,13 +248,13 @@ function found(
 /** Runs the recipe. A retry reuses the earlier write, because a second run would apply the change twice. */
 function makeOf(
   context: QuorumContext,
-  data: QuorumData,
+  copies: Copies,
   { id, key, isRetry }: QuorumRun,
   copy: Copy | undefined,
   recipe: QuorumRecipe,
 ): Made | 'nothing' | 'forgotten' {
   const { quorum, moment, self } = context
-  const { copies } = datumOf(context, data, key)
+
   const before = quorum.made.get(id) ?? copies.writtenBy(copy, id)
   if (before !== undefined) return { copy: before, shown: copies.shownAfter(copy, before), last: undefined }
   if (isRetry) return 'forgotten'
@@ -258,10 +268,9 @@ function makeOf(
   if (made === undefined) return 'nothing'
   const { length: bytes } = copies.encode(made.copy)
   invariant(bytes <= messageBytesDefault, 'value', () => tooLarge(show(key), bytes))
-  const latest = new Map(quorum.made).set(id, made.copy)
-  if (latest.size > madeMax) latest.delete(latest.keys().next().value as typeof id)
+  const latest = capSize(new Map(quorum.made).set(id, made.copy), madeMax)
   const last = made.last === undefined ? quorum.last : new Map(quorum.last).set(key, made.last)
-  context.quorum = { ...context.quorum, made: latest, last }
+  setQuorum(context, { made: latest, last })
   return made
 }
 
@@ -274,7 +283,7 @@ export function finish(context: QuorumContext, data: QuorumData, between: Betwee
     // A caller that missed this reply may retry, which must not store a write that was reported as failed.
     const made = new Map(context.quorum.made)
     made.delete(between.id)
-    context.quorum = { ...context.quorum, made }
+    setQuorum(context, { made })
   }
   reply(context, between.id, told)
   pump(context, data, between.key)
@@ -285,9 +294,10 @@ function outcomeOf(
   { id, work, mayHold }: Pick<Between, 'id' | 'work' | 'mayHold'>,
   outcome: Outcome<NodeReply>,
 ): Outcome<NodeReply> {
-  const isChange = work.kind === 'quorum' && work.recipe !== undefined
-  return mayHold && isChange ? doubted(id, outcome) : outcome
+  return mayHold && isChange(work) ? doubted(id, outcome) : outcome
 }
+
+const isChange = (work: QuorumWork): boolean => work.kind === 'quorum' && work.recipe !== undefined
 
 /** Cancels an operation. Returns undefined if it is neither running nor waiting. */
 export function endQuorum(
@@ -300,11 +310,7 @@ export function endQuorum(
   const run = running.find(each => each.id === id)
   const given = asked ?? run
   if (given === undefined) return undefined
-  context.quorum = {
-    ...context.quorum,
-    running: running.filter(each => each !== run),
-    waiting: waiting.filter(each => each !== asked),
-  }
+  setQuorum(context, { running: running.filter(each => each !== run), waiting: waiting.filter(each => each !== asked) })
   // A running write may have reached a member.
   const mayHold = run === undefined ? given.isRetry : run.mayHold || run.made !== undefined
   const outcome = outcomeOf({ ...given, mayHold }, failed('No quorum was reached in time.'))
@@ -330,8 +336,8 @@ function planAmong(context: QuorumContext, declared: Quorum<AnyCrdt>, work: Quor
   const later = next === undefined ? now : quorumsAmong(declared, next)
   const isTransfer = work.kind === 'transfer'
   const system = next === undefined ? now : isTransfer ? pairOf(now.reads, later.writes) : joint(now, later)
-  const isRead = work.kind === 'proxy' || (work.kind === 'quorum' && work.recipe === undefined)
-  const nowMs = context.moment.monotonicMs
+  const isRead = !isTransfer && !isChange(work)
+  const nowMs = timeOf(context)
   const needed = sizeAmong(isRead ? declared.read : declared.write, members)
   const endMs = giveUpAtMs(context, system.members, needed, nowMs, work.kind === 'quorum' ? work : {})
   return quorumPlan({

@@ -8,12 +8,10 @@ import type { Quorum } from '../../schema/fields/quorum'
 import { quorumProblem, sizeAmong } from '../../schema/fields/quorum-level'
 import { askMembers } from '../../store/ask-members'
 import { checkFunction, guard, type StoreContext } from '../../store/context'
-import type { Field } from '../../store/plan'
-import { containsType } from '../../store/plan'
+import { containsType, type Field } from '../../store/plan'
 import type { AskOptions } from '../../store/receipt'
 import type { Runtime } from '../../store/runtime'
-import type { AnyCrdt, Edit, Value } from '../../types/contract'
-import { shownType } from '../../types/contract'
+import { type AnyCrdt, type Edit, shownType, type Value } from '../../types/contract'
 import type { RegisterEdit } from '../../types/register'
 import { type LiveHandle, type Methods, withLive } from '../live/handle'
 import { isSaved, type Saveable } from '../live/handle-saved'
@@ -121,13 +119,7 @@ export const runtime: Runtime<Quorum<AnyCrdt>> = {
   part: (fields, options) =>
     quorumPart(Object.fromEntries(fields.map(({ name, datum }) => [name, datum])), options, operationsMaxDefault),
   livePart,
-  handle: (context, field) =>
-    withLive(
-      context,
-      field,
-      isPlainDatum(shownType(field.type)) ? quorumRegisterHandle(context, field) : quorumHandle(context, field),
-      saveable(context, field),
-    ),
+  handle: (context, field) => withLive(context, field, methodsOf(context, field), saveable(context, field)),
 }
 
 function saveable(context: StoreContext, field: QuorumField): Saveable<unknown> {
@@ -152,21 +144,21 @@ function saveable(context: StoreContext, field: QuorumField): Saveable<unknown> 
   }
 }
 
-function quorumRegisterHandle<V>(context: StoreContext, place: QuorumField): Methods<QuorumRegisterHandle<V>> {
+function methodsOf(
+  context: StoreContext,
+  field: QuorumField,
+): Methods<QuorumRegisterHandle<unknown>> | Methods<QuorumHandle<AnyCrdt>> {
+  const read = (options?: AskOptions) => ask(context, field, undefined, options)
+  if (isPlainDatum(shownType(field.type)))
+    return {
+      read,
+      write: (value, options) => ask(context, field, (edit: RegisterEdit<unknown>) => edit.set(value), options),
+    }
   return {
-    read: options => ask(context, place, undefined, options) as Promise<Outcome<V>>,
-    write: (value, options) =>
-      ask(context, place, (edit: RegisterEdit<V>) => edit.set(value), options) as Promise<Outcome<V>>,
-  }
-}
-
-function quorumHandle<T extends AnyCrdt>(context: StoreContext, place: QuorumField): Methods<QuorumHandle<T>> {
-  type Shown = Promise<Outcome<Value<T>>>
-  return {
-    read: options => ask(context, place, undefined, options) as Shown,
-    async change(recipe: (edit: Edit<T>, value: Value<T>) => unknown, options) {
-      checkFunction(`${place.label}.change`, recipe)
-      return ask(context, place, recipe as QuorumRecipe, options) as Shown
+    read,
+    async change(recipe, options) {
+      checkFunction(`${field.label}.change`, recipe)
+      return ask(context, field, recipe, options)
     },
   }
 }

@@ -6,15 +6,16 @@
  */
 
 import { isWellFormed } from '../../clocks/replica-id'
-import { champDelete, champGet } from '../../core/collections/champ'
-import { membersKey, votersOf } from '../../node/members'
+import { champDelete } from '../../core/collections/champ'
+import { membersKey } from '../../node/members'
 import { sizeAmong } from '../../schema/fields/quorum-level'
 import { outlineOf } from '../../types/layout'
 import { layoutAt } from '../membership/field-types'
+import { hasVote, isVoter } from '../membership/operations'
 import { type CopyAsk, decodeRecord, type FieldTerms, recordPrefix } from './codec'
 import { copiesOf, ifReadable } from './copy'
 import { loadCopy, logMark } from './records'
-import type { FieldRecords, QuorumContext, QuorumData, QuorumDatum } from './state'
+import { copyAt, type FieldRecords, type QuorumContext, type QuorumData, type QuorumDatum, setQuorum } from './state'
 
 const hostedMax = 1024
 
@@ -32,16 +33,16 @@ export function termsFor(
 ): FieldTerms | undefined {
   if (context.schema === undefined || layoutAt(context, to, key) !== undefined) return undefined
   const { type, read, write } = declared
-  return votersOf(context.members).includes(context.self) ? { outline: outlineOf(type), read, write } : undefined
+  return hasVote(context) ? { outline: outlineOf(type), read, write } : undefined
 }
 
 /** Returns the field for a request that the schema does not cover, or undefined to refuse it. */
 export function hostedFor(context: QuorumContext, from: string, { key, terms }: CopyAsk): QuorumDatum | undefined {
-  const { members } = context
+  const { members } = context.members
   // No rules exist here for what a client may do to the field.
-  if (terms === undefined || !votersOf(members).includes(from)) return undefined
+  if (terms === undefined || !isVoter(context, from)) return undefined
   // Its transfer would block the removal of a dead member, even after the field has left all schemas.
-  if (sizeAmong(terms.read, members.members) > sizeAmong('majority', members.members)) return undefined
+  if (sizeAmong(terms.read, members) > sizeAmong('majority', members)) return undefined
   const isKey = key !== membersKey && !key.startsWith(logMark) && key.length <= 256 && isWellFormed(key)
   return isKey && !context.damaged.includes(recordPrefix + key) ? host(context, key, terms) : undefined
 }
@@ -50,7 +51,7 @@ export function hostedFor(context: QuorumContext, from: string, { key, terms }: 
  * Keeps the records of a field that the schema lacks. Without terms they stay unread until a member asks for the field.
  */
 export function loadUndeclared(context: QuorumContext, key: string, records: FieldRecords): void {
-  context.quorum = { ...context.quorum, unread: new Map(context.quorum.unread).set(key, records) }
+  setQuorum(context, { unread: new Map(context.quorum.unread).set(key, records) })
   const snapshot = records.get(recordPrefix + key)
   const terms = snapshot && ifReadable(() => decodeRecord(snapshot).terms)
   if (terms !== undefined) host(context, key, terms)
@@ -63,16 +64,15 @@ function host(context: QuorumContext, key: string, { outline, read, write }: Fie
   if (type === undefined || (known === undefined && quorum.hosted.size >= hostedMax)) return undefined
   const isSameType = known?.declared.type === type
   if (isSameType && known.declared.read === read && known.declared.write === write) return known
-  if (!isSameType && champGet(quorum.replica.copies, key) !== undefined) return undefined
+  if (!isSameType && copyAt(context, key) !== undefined) return undefined
   const declared = { guarantee: 'quorum', type, read, write, repair: 'background', otherwise: 'fail' } as const
   const datum = { declared, copies: copiesOf(type, true) }
   const records = quorum.unread.get(key)
   if (records !== undefined && loadCopy(context, key, datum, records) !== undefined) return undefined
-  context.quorum = {
-    ...context.quorum,
+  setQuorum(context, {
     hosted: new Map(quorum.hosted).set(key, datum),
     unread: new Map([...quorum.unread].filter(([other]) => other !== key)),
     caches: isSameType ? quorum.caches : champDelete(quorum.caches, key),
-  }
+  })
   return datum
 }

@@ -2,25 +2,22 @@
 
 import { invariant, show } from '../../core/base/error'
 import { failed } from '../../core/base/outcome'
-import { champGet, emptyChamp } from '../../core/collections/champ'
+import { emptyChamp } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import { note } from '../../node/effects'
-import { membersKey, votersOf } from '../../node/members'
-import type { NodeOptions } from '../../node/node-state'
-import { heldLimits } from '../../node/node-state'
+import { membersKey } from '../../node/members'
+import { heldLimits, type NodeOptions } from '../../node/node-state'
 import type { Part } from '../../node/part'
 import { sizeOfPart } from '../../node/replicated/memory-limits'
 import { isSameAsk } from '../../node/wire/ask-name'
 import type { Quorum } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
 import { typeConflict } from '../membership/field-types'
-import type { RunTimer } from '../membership/operations'
-import { abortOutdated, answeredRun, isHiddenAsk, isHiddenRequest, ownId } from '../membership/operations'
-import { recordAnswer, recordConnected, recordDisconnected } from '../membership/round-trips'
+import { answeredRun, isHiddenAsk, isHiddenRequest, isVoter, type RunTimer, runOf } from '../membership/operations'
+import { forgetTiming, recordAnswer, recordDisconnected } from '../membership/round-trips'
 import { forgetAnswers, isAnswered } from './answers'
 import { dropFormerMembers } from './cache'
-import type { QuorumMessage } from './codec'
-import { quorumCodec } from './codec'
+import { type QuorumMessage, quorumCodec } from './codec'
 import { begin, beginBeside, endQuorum, finish, requestQuorum, step, take } from './coordinator'
 import { copiesOf } from './copy'
 import { datumOf } from './hosted'
@@ -28,8 +25,15 @@ import { proxyWorkFor } from './proxy'
 import { logMark } from './records'
 import { askedForCopy, dropDamagedCopies, isOtherType, loadCopies, type QuorumSettings, understood } from './replica'
 import { answerOf, receiveChanges } from './rounds'
-import type { QuorumContext, QuorumProxyWork, QuorumRequest, QuorumRun, WithQuorum } from './state'
-import { emptyQuorumData } from './state'
+import {
+  copyAt,
+  emptyQuorumData,
+  type QuorumContext,
+  type QuorumProxyWork,
+  type QuorumRequest,
+  type QuorumRun,
+  type WithQuorum,
+} from './state'
 
 /**
  * Makes the part for these fields.
@@ -67,9 +71,9 @@ export function quorumPart(
     message(context, from, message) {
       if (!isHiddenAsk(context, groups, from, message)) receiveQuorum(context, settings, from, message)
     },
-    connected(context, event) {
-      forgetAnswers(context, event.peer)
-      recordConnected(context, event)
+    connected(context, { peer }) {
+      forgetAnswers(context, peer)
+      forgetTiming(context, peer)
     },
     disconnected(context, peer) {
       forgetAnswers(context, peer)
@@ -79,22 +83,24 @@ export function quorumPart(
     epochChanged(context) {
       for (const [key, { declared }] of [...data, ...context.quorum.hosted])
         dropFormerMembers(context, key, declared.type)
-      abortOutdated(context, context.quorum.running, (run, event) => step(context, data, run, event))
+      // Aborted rounds restart among the new members.
+      for (const run of context.quorum.running)
+        if (run.epoch < context.members.epoch) step(context, data, run, { kind: 'abort', ...context.moment })
     },
     votesLost(context) {
       dropDamagedCopies(context)
-      readAgain(context, settings, context.quorum.running)
+      readAgain(context, settings)
     },
     transfers: {
       keys,
-      held: ({ quorum }) => [
-        ...[...keys, ...quorum.hosted.keys()].filter(key => champGet(quorum.replica.copies, key) !== undefined),
-        ...quorum.lost,
-      ],
+      held(state) {
+        const { hosted, lost } = state.quorum
+        return [...keys, ...hosted.keys()].filter(key => copyAt(state, key)).concat(lost)
+      },
       start(context, key) {
         if (context.quorum.running.some(each => each.key === key && each.work.kind === 'transfer')) return
         // It bypasses the queue, because running operations may be waiting for the new members.
-        beginBeside(context, data, { id: ownId(context), key, work: { kind: 'transfer' } })
+        beginBeside(context, data, key, { kind: 'transfer' })
       },
     },
     changedKeys({ quorum }, after) {
@@ -108,29 +114,31 @@ export function quorumPart(
 
 /** Handles a message, which may come from this node itself. */
 function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: string, message: QuorumMessage): void {
-  if (message.kind === 'read' && isAnswered(context, from, message)) return
-  if (message.kind === 'read' || message.kind === 'write' || message.kind === 'repair') {
+  const { data } = settings
+  const { kind, name } = message
+  if (kind === 'read' && isAnswered(context, from, message)) return
+  if (kind === 'read' || kind === 'write' || kind === 'repair') {
     const work = proxyWorkFor(context, settings, from, message)
     if (work === undefined) askedForCopy(context, settings, from, message)
     else if (work !== 'answered') look(context, settings, message.key, work)
     return
   }
-  if (votersOf(context.members).includes(from)) recordAnswer(context, from, message.name)
-  const run = answeredRun(context, context.quorum.running, message.name)
+  if (isVoter(context, from)) recordAnswer(context, from, name)
+  const run = answeredRun(context, context.quorum.running, name)
   if (run === undefined) {
     // A member that is always the last to answer would otherwise send more each time.
     if (
-      message.kind === 'changes' &&
+      kind === 'changes' &&
       understood(context, from, () => receiveChanges(context, settings, from, message, true)) === 'reset'
     )
       readFieldAgain(context, settings, message.key)
     return
   }
-  const came = { from, call: message.name.call, ...context.moment }
+  const came = { from, call: name.call, ...context.moment }
   // A denied read repair does not end the read, because members verify such values themselves (`proxy.ts`).
   const isRepair = run.made === undefined && run.state.phase === 'store'
-  const isDecided = run.work.kind === 'quorum' && !isRepair && votersOf(context.members).includes(from)
-  if (message.kind === 'denied' && isDecided) {
+  const isDecided = run.work.kind === 'quorum' && !isRepair && isVoter(context, from)
+  if (kind === 'denied' && isDecided) {
     denied(context, settings, run, message.reason)
     return
   }
@@ -139,15 +147,15 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
     try {
       return answerOf(context, settings, from, run, message)
     } catch (error) {
-      const field = { name: run.key, type: datumOf(context, settings.data, run.key).declared.type }
+      const field = { name: run.key, type: datumOf(context, data, run.key).declared.type }
       if (isOtherType(error)) next = { ...run, conflict: typeConflict(field, `it has another type on ${from}`) }
       throw error
     }
   })
   if (answer === 'outdated') note(context, 'outdated changes dropped')
   else if (answer === 'reset') readFieldAgain(context, settings, run.key)
-  else if (answer === undefined) step(context, settings.data, next, { kind: 'failure', isCertain: true, ...came })
-  else understood(context, from, () => step(context, settings.data, run, { kind: 'answer', answer, ...came }))
+  else if (answer === undefined) step(context, data, next, { kind: 'failure', isCertain: true, ...came })
+  else understood(context, from, () => step(context, data, run, { kind: 'answer', answer, ...came }))
 }
 
 /** Reads on behalf of a client. A client runs one operation per field, so a new request replaces its earlier one. */
@@ -161,7 +169,7 @@ function look(
   const itsOwn = running.find(each => each.key === key && each.work.kind === 'proxy' && each.work.from === work.from)
   if (itsOwn !== undefined && isSameAsk((itsOwn.work as QuorumProxyWork).name, work.name)) return
   if (itsOwn !== undefined) take(context, itsOwn)
-  if (running.length < operationsMax) beginBeside(context, data, { id: ownId(context), key, work })
+  if (running.length < operationsMax) beginBeside(context, data, key, work)
 }
 
 /**
@@ -173,24 +181,21 @@ function denied(context: QuorumContext, { data }: QuorumSettings, run: QuorumRun
   finish(context, data, { ...run, mayHold }, failed(reason))
 }
 
-/** Starts the reads among these runs again, because answers that they have counted are void. */
-function readAgain(context: QuorumContext, settings: QuorumSettings, runs: readonly QuorumRun[]): void {
-  for (const { attempt, made } of runs)
-    if (made === undefined) quorumTimer(context, settings, ['quorum', 'run', attempt, 'pause'])
+/** Restarts the reads of one key or of all keys, because answers that they have counted are void. */
+function readAgain(context: QuorumContext, settings: QuorumSettings, key?: string): void {
+  for (const run of context.quorum.running)
+    if (run.made === undefined && (key === undefined || run.key === key))
+      quorumTimer(context, settings, ['quorum', 'run', run.attempt, 'pause'])
 }
 
 function readFieldAgain(context: QuorumContext, settings: QuorumSettings, key: string): void {
   note(context, 'quorum cache reset')
-  readAgain(
-    context,
-    settings,
-    context.quorum.running.filter(run => run.key === key),
-  )
+  readAgain(context, settings, key)
 }
 
 /** The timer may belong to a round that has ended. */
 function quorumTimer(context: QuorumContext, { data }: QuorumSettings, [, , attempt, timer]: RunTimer): void {
-  const run = context.quorum.running.find(each => each.attempt === attempt)
+  const run = runOf(context.quorum.running, attempt)
   if (run === undefined) return
   if (timer !== 'pause') {
     step(context, data, run, { kind: 'timer', timer, ...context.moment })

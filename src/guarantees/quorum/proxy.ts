@@ -8,8 +8,7 @@
 
 import { shownBy } from '../../node/change-filter'
 import { note, send } from '../../node/effects'
-import { votersOf } from '../../node/members'
-import { deny, rejectedBy } from '../membership/operations'
+import { changeBy, deny, hasVote, isVoter, rejectedBy, sendRefusal } from '../membership/operations'
 import { answerTo } from './answers'
 import type { CopyAsk, QuorumMessage } from './codec'
 import type { Copies, Copy } from './copy'
@@ -29,10 +28,10 @@ export function proxyWorkFor(
 ): QuorumProxyWork | 'answered' | undefined {
   const { members, self, quorum } = context
   const { name, key, epoch } = ask
-  const [voters, datum] = [votersOf(members), data.get(key)]
-  if (changeFilter === undefined || voters.includes(from) || datum === undefined) return undefined
+  const datum = data.get(key)
+  if (changeFilter === undefined || isVoter(context, from) || datum === undefined) return undefined
   // The replica refuses these requests, or makes the client retry.
-  if (epoch !== members.epoch || !voters.includes(self) || quorum.lost.includes(key)) return undefined
+  if (epoch !== members.epoch || !hasVote(context) || quorum.lost.includes(key)) return undefined
   const { copies, declared } = datum
   const isAwaited = declared.repair === 'awaited'
   const work = { kind: 'proxy', from, name, known: 'known' in ask ? ask.known : undefined, offered: undefined } as const
@@ -40,29 +39,24 @@ export function proxyWorkFor(
   const offered = understood(context, from, () => offeredIn(context, limits, from, copies, ask))
   if (offered === undefined) return undefined
   const held = heldBy(context, key)
+  const verify = (why: string) => ({ ...work, offered: { copies: offered, reason: rejectedBy(self, [key], why) } })
   // The peer knows the versions that this member has read for it. The member's own copy may never have been one of
   // them.
-  if (isAwaited && !hasBase(held, ask))
-    return { ...work, offered: { copies: offered, reason: rejectedBy(self, [key], 'No quorum holds it.') } }
+  if (isAwaited && !hasBase(held, ask)) return verify('No quorum holds it.')
   if (holds(copies, held.copy, offered)) return undefined
   if (offered.some(copy => copies.isMadeUp(held.copy, copy))) {
-    send<QuorumMessage>(context, from, { to: 'quorum', kind: 'refusal', name })
+    sendRefusal(context, from, 'quorum', name)
     return 'answered'
   }
   const value = shownBy([key], () => copies.shown(heldWith(datum, held, offered).copy))
   const why = changeFilter({
-    of: 'quorum',
-    from,
-    writers: [from],
-    data: [key],
-    value,
+    ...changeBy(from, 'quorum', [key], value),
     before: () => copies.shown(held.copy),
   })
   if (why === undefined) return undefined
-  const reason = rejectedBy(self, [key], why)
-  if (isAwaited) return { ...work, offered: { copies: offered, reason } }
+  if (isAwaited) return verify(why)
   note(context, 'quorum change rejected')
-  deny(context, from, 'quorum', name, reason)
+  deny(context, from, 'quorum', name, rejectedBy(self, [key], why))
   return 'answered'
 }
 

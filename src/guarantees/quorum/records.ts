@@ -13,7 +13,7 @@ import type { Schemas } from '../../types/contract'
 import { decodeLog, decodeRecord, encodeLog, encodeRecord, type FieldTerms, recordPrefix } from './codec'
 import type { Copies, Copy } from './copy'
 import { changesAfter, extended, type History, historyOf, type Rows } from './history'
-import type { FieldRecords, Kept, QuorumContext, QuorumDatum } from './state'
+import { copyAt, type FieldRecords, type Kept, type QuorumContext, type QuorumDatum, setQuorum } from './state'
 
 /** No field has a name that starts like this. */
 export const logMark = '\u0001'
@@ -40,8 +40,8 @@ export interface Held {
   readonly history?: History | undefined
 }
 
-export function heldBy({ quorum }: QuorumContext, key: string): Held {
-  return { copy: champGet(quorum.replica.copies, key), history: champGet(quorum.kept, key)?.history }
+export function heldBy(context: QuorumContext, key: string): Held {
+  return { copy: copyAt(context, key), history: champGet(context.quorum.kept, key)?.history }
 }
 
 /** Merges copies into one that is held. Throws `ForkedReplicaError`. */
@@ -56,11 +56,10 @@ export function heldWith({ declared: { type }, copies }: QuorumDatum, held: Held
 function hold(context: QuorumContext, key: string, { copy, history }: Held, log: Omit<Kept, 'history'>): void {
   const { replica, kept } = context.quorum
   if (copy === undefined) return
-  context.quorum = {
-    ...context.quorum,
-    replica: { ...replica, copies: champSet(replica.copies, key, copy) },
+  setQuorum(context, {
+    replica: { copies: champSet(replica.copies, key, copy) },
     kept: history ? champSet(kept, key, { ...log, history }) : kept,
-  }
+  })
 }
 
 /** Holds a newer copy, and saves it. Only a hosted field has terms. */

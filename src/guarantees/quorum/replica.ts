@@ -9,22 +9,28 @@ import type { Limits } from '../../codec/format'
 import { invariant } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import type { ChangeFilter } from '../../node/change-filter'
-import { answerWhenSaved, note, persist, send } from '../../node/effects'
-import { votersOf } from '../../node/members'
+import { answerWhenSaved, note, persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
 import { schemasOf } from '../../node/schema/state'
 import { ForkedReplicaError } from '../../replica/chain'
 import { sizeAmong } from '../../schema/fields/quorum-level'
 import { typeConflict } from '../membership/field-types'
-import { abstains, dropDamaged, isDeferred, isOfOtherEpoch } from '../membership/operations'
+import {
+  abstains,
+  dropDamaged,
+  hasVote,
+  isDeferred,
+  isOfOtherEpoch,
+  noteDamaged,
+  sendRefusal,
+} from '../membership/operations'
 import { answerTo } from './answers'
-import type { QuorumMessage } from './codec'
-import { type CopyAsk, recordPrefix } from './codec'
+import { type CopyAsk, type QuorumMessage, recordPrefix } from './codec'
 import type { Copies, Copy } from './copy'
 import { changesAfter } from './history'
 import { hostedFor, loadUndeclared } from './hosted'
 import { fieldOfRecord, type Held, heldBy, heldWith, loadCopy, saveCopy } from './records'
-import type { QuorumContext, QuorumData, QuorumDatum } from './state'
+import { type QuorumContext, type QuorumData, type QuorumDatum, setQuorum } from './state'
 
 export interface QuorumSettings {
   readonly data: QuorumData
@@ -41,8 +47,8 @@ export function askedForCopy(context: QuorumContext, settings: QuorumSettings, f
   const { key, name, epoch } = ask
   if (isOfOtherEpoch(context, from, epoch) || isDeferred(context, from, ask)) return
   const datum = settings.data.get(key) ?? hostedFor(context, from, ask)
-  const { members, quorum, voting, self } = context
-  const isServed = !quorum.lost.includes(key) && votersOf(members).includes(self)
+  const { members, quorum, voting } = context
+  const isServed = !quorum.lost.includes(key) && hasVote(context)
   // Dropped, so that the sender retries. A refusal would promise that no duplicate of the request is ever applied.
   if (voting.held.length >= settings.operationsMax) {
     note(context, 'ask dropped')
@@ -51,12 +57,11 @@ export function askedForCopy(context: QuorumContext, settings: QuorumSettings, f
   // A member that lost data still stores writes: that is how it catches up.
   const isWithheld = datum && ask.kind === 'read' && abstains(context, sizeAmong(datum.declared.read, members.members))
   const held = heldBy(context, key)
-  if (datum === undefined || !isServed || isWithheld || !hasBase(held, ask))
-    send<QuorumMessage>(context, from, { to: 'quorum', kind: 'refusal', name })
+  if (datum === undefined || !isServed || isWithheld || !hasBase(held, ask)) sendRefusal(context, from, 'quorum', name)
   else if (ask.kind === 'read') answerWhenSaved<QuorumMessage>(context, from, answerTo(context, from, ask, datum, held))
   else if (store(context, settings, from, datum, ask))
     answerWhenSaved<QuorumMessage>(context, from, { to: 'quorum', kind: 'stored', name })
-  else send<QuorumMessage>(context, from, { to: 'quorum', kind: 'refusal', name })
+  else sendRefusal(context, from, 'quorum', name)
 }
 
 type WriteAsk = Exclude<CopyAsk, { kind: 'read' }>
@@ -142,7 +147,7 @@ function isNewer(error: unknown): boolean {
  * @throws InvariantError `schema` when a record is of another type.
  */
 export function loadCopies(context: QuorumContext, { data }: QuorumSettings, { records, damaged }: NodeStart): void {
-  context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith(recordPrefix))]
+  noteDamaged(context, recordPrefix, damaged)
   const fields = new Map<string, Map<string, Uint8Array>>()
   for (const [name, bytes] of records) {
     const key = fieldOfRecord(name)
@@ -154,10 +159,14 @@ export function loadCopies(context: QuorumContext, { data }: QuorumSettings, { r
     const error = datum && loadCopy(context, key, datum, own)
     if (datum === undefined || error === undefined) continue
     invariant(!isOtherType(error), 'schema', () => {
-      return `${typeConflict({ name: key, type: datum.declared.type }, `the record ${recordPrefix}${key} on disk is of another type`)} ${error.message}`
+      const found = `the record ${recordPrefix}${key} on disk is of another type`
+      return `${typeConflict({ name: key, type: datum.declared.type }, found)} ${error.message}`
     })
-    context.quorum = { ...context.quorum, unread: new Map(context.quorum.unread).set(key, own) }
-    lose(context, key, isNewer(error) ? 'kept' : 'damaged')
+    const { unread, lost } = context.quorum
+    const status = isNewer(error) ? 'kept' : 'damaged'
+    setQuorum(context, { unread: new Map(unread).set(key, own), lost: [...lost, key] })
+    context[status] = [...context[status], recordPrefix + key]
+    note(context, `quorum record ${status}`)
   }
 }
 
@@ -170,11 +179,5 @@ export function dropDamagedCopies(context: QuorumContext): void {
     for (const name of unread.get(key)?.keys() ?? []) if (name !== recordPrefix + key) persist(context, name, undefined)
     unread.delete(key)
   }
-  context.quorum = { ...context.quorum, lost, unread }
-}
-
-function lose(context: QuorumContext, key: string, as: 'damaged' | 'kept'): void {
-  context.quorum = { ...context.quorum, lost: [...context.quorum.lost, key] }
-  context[as] = [...context[as], recordPrefix + key]
-  note(context, `quorum record ${as}`)
+  setQuorum(context, { lost, unread })
 }

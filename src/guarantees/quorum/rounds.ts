@@ -1,11 +1,10 @@
 /** Translates between a quorum round and the messages on the wire. Reads of maps and sets go through `cache.ts`. */
 
-import { champGet } from '../../core/collections/champ'
-import { votersOf } from '../../node/members'
 import type { AskName } from '../../node/node-message'
 import { schemasOf } from '../../node/schema/state'
 import type { QuorumAnswer, QuorumAsk } from '../../quorum/protocols/quorum-ask'
 import type { Versioning } from '../../quorum/protocols/versioning'
+import { isVoter } from '../membership/operations'
 import { encodeChanges } from './answers'
 import { type Finding, joinFindings, knownFor, noteRefusal, receiveAnswer, repairFor, startsRepair } from './cache'
 import type { ChangesMessage, CopyAsk, QuorumMessage } from './codec'
@@ -14,7 +13,7 @@ import { noVersion, type Rows } from './history'
 import { datumOf, termsFor } from './hosted'
 import type { Held } from './records'
 import type { QuorumSettings } from './replica'
-import type { QuorumContext, QuorumDatum, QuorumRun } from './state'
+import { cacheAt, type QuorumContext, type QuorumDatum, type QuorumRun } from './state'
 
 const countsFindings = ({ declared }: QuorumDatum, made: Made | undefined): boolean =>
   declared.type.isKeyed === true && made === undefined
@@ -73,7 +72,7 @@ export function receiveChanges(
   { key, hash, isWhole, copies: encoded }: Pick<ChangesMessage, 'key' | 'isWhole' | 'copies'> & { hash?: number },
   isLate: boolean,
 ): Received {
-  if (!champGet(context.quorum.caches, key) || !votersOf(context.members).includes(from)) return 'outdated'
+  if (!cacheAt(context, key) || !isVoter(context, from)) return 'outdated'
   const datum = datumOf(context, data, key)
   const rows = () => encoded.map(bytes => datum.copies.decode(bytes, limits, schemasOf(context, from)) as Rows)
   return receiveAnswer(context, key, datum, from, { hash, isWhole, isLate, rows })

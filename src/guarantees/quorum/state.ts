@@ -3,11 +3,9 @@
 import type { Dot } from '../../clocks/dot'
 import { once } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
-import { type Champ, emptyChamp } from '../../core/collections/champ'
+import { type Champ, champGet, emptyChamp } from '../../core/collections/champ'
 import type { AskName } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
-import { noHints } from '../../quorum/protocols/hints'
-import type { QuorumReplicaState } from '../../quorum/protocols/quorum-replica'
 import type { QuorumOperation } from '../../quorum/protocols/quorum-state'
 import type { Quorum } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
@@ -61,7 +59,7 @@ export interface Cache {
 
 export interface QuorumDataState {
   /** The copies that this node keeps, by key. */
-  readonly replica: QuorumReplicaState<Copy>
+  readonly replica: { readonly copies: Champ<string, Copy> }
   /** The histories and logs of those that are maps or sets. */
   readonly kept: Champ<string, Kept>
   readonly caches: Champ<string, Cache>
@@ -131,7 +129,7 @@ export interface QuorumRun extends QuorumAsked {
 
 export const emptyQuorumData: () => QuorumDataState = /* @__PURE__ */ once(() => {
   return {
-    replica: { copies: emptyChamp(), hints: noHints() },
+    replica: { copies: emptyChamp() },
     kept: emptyChamp(),
     caches: emptyChamp(),
     wholes: emptyChamp(),
@@ -160,3 +158,11 @@ export interface WithQuorum {
 }
 
 export type QuorumContext = StepContext & WithQuorum
+
+export function setQuorum(context: QuorumContext, changes: Partial<QuorumDataState>): void {
+  context.quorum = { ...context.quorum, ...changes }
+}
+
+export const cacheAt = (context: QuorumContext, key: string): Cache | undefined => champGet(context.quorum.caches, key)
+
+export const copyAt = ({ quorum }: WithQuorum, key: string): Copy | undefined => champGet(quorum.replica.copies, key)

@@ -3,9 +3,9 @@
  */
 
 import type { MessageCodec } from '../../node/part'
-import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
-import { checked, opened, readText, writeText } from '../../node/wire/blobs'
-import { livesMax, type Mark, type WriteHistory } from './history'
+import { type BlobReader, type BlobWriter, checked, opened, readText, writeText } from '../../node/wire/blobs'
+import { readChoice } from '../membership/operations'
+import { livesMax, type Mark, noWrites, type WriteHistory } from './history'
 
 /** How a member found out that it lost data. */
 export type Loss = 'older' | 'damaged'
@@ -78,8 +78,7 @@ export const recoveryCodec: MessageCodec<RecoveryMessage> = {
     writeReport(to, message)
   },
   read(from) {
-    const number = from.head.uint()
-    const kind = kinds[number] ?? from.head.refuse('a kind of message', number, 'upgrade')
+    const kind = readChoice(from, kinds, 'a kind of message', 'upgrade')
     return { to: 'recovery', kind, ...readReport(from) }
   },
 }
@@ -95,3 +94,6 @@ export function encodeReport(report: Report): Uint8Array {
 export function decodeReport(bytes: Uint8Array): Report {
   return opened(bytes, reportMark, readReport)
 }
+
+/** Returns a report with only marks, as clients and backups keep it. */
+export const reportOfMarks = (marks: Report['marks']): Report => ({ history: noWrites, marks, loss: undefined })

@@ -37,9 +37,11 @@ export function includes({ floor, lives }: WriteHistory, { life, count }: Mark):
 }
 
 /** Returns the number of the last write. */
-export function countOf({ floor, lives }: WriteHistory): number {
-  return lives.at(-1)?.count ?? floor
-}
+export const countOf = (history: WriteHistory): number => lastMark(history)?.count ?? history.floor
+
+export const lastMark = (history: WriteHistory): Mark | undefined => history.lives.at(-1)
+
+export const isSameWrite = (a: Mark | undefined, b: Mark): boolean => a?.life === b.life && a.count === b.count
 
 /** Returns a history with one more write. */
 export function withWrite(history: WriteHistory, life: number): WriteHistory {

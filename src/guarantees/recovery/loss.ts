@@ -7,15 +7,17 @@
  */
 
 import { show } from '../../core/base/error'
-import { cancelTimer, note, partFor, setTimer, votingWith } from '../../node/effects'
+import { cancelTimer, note, partFor, setTimer } from '../../node/effects'
 import { isAlone, votersOf } from '../../node/members'
 import { isReachable } from '../../node/sync/queries'
 import { majorityOf } from '../../quorum/systems/counts'
+import { setVoting } from '../membership/operations'
 import type { Loss } from './codec'
 import { otherMembers, type RecoveryContext, saveNext, sendReport, update } from './state'
 
 /** How often it tries again to catch up. */
 const retryMs = 500
+export const catchUpTimer = ['recovery', 'catch up'] as const
 
 const causes: Readonly<Record<Loss, string>> = {
   older: 'its storage is empty, an older copy, or a clone',
@@ -40,7 +42,7 @@ export function setLoss(context: RecoveryContext, name: string, loss: Loss | und
     // Another process may have replaced a sole member. Only a write that succeeds shows that it has not.
     if (!isAlone(context)) warn(context, text)
   }
-  context.voting = votingWith(context.voting, { lost })
+  setVoting(context, { lost })
 }
 
 export function warn(context: RecoveryContext, text: string): void {
@@ -52,11 +54,11 @@ export function lose(context: RecoveryContext, loss: Loss, witness?: string): vo
   note(context, 'member lost data')
   update(context, { loss })
   setLoss(context, context.self, loss, witness)
-  context.voting = votingWith(context.voting, { renewed: 0 })
-  saveNext(context, otherMembers(context))
+  setVoting(context, { renewed: 0 })
+  saveNext(context)
   sendReport(context, otherMembers(context), 'update')
-  for (const part of context.parts) part.votesLost?.(context)
-  setTimer(context, ['recovery', 'catch up'], 0)
+  dropVotes(context)
+  setTimer(context, catchUpTimer, 0)
 }
 
 /** Starts the change of members, unless it cannot succeed now. */
@@ -68,7 +70,7 @@ export function catchUp(context: RecoveryContext): void {
   const helpers = others.filter(name => isReachable(eventual.sync, name) && !voting.lost.has(name))
   const needed = Math.min(others.length, majorityOf(members.members.length))
   if (helpers.length >= Math.max(1, needed)) partFor(context, 'strong')?.timer?.(context, ['strong', 'renew'])
-  setTimer(context, ['recovery', 'catch up'], retryMs)
+  setTimer(context, catchUpTimer, retryMs)
 }
 
 /** Votes again if its change of members has ended. */
@@ -83,6 +85,11 @@ export function endIfCaughtUp(context: RecoveryContext): void {
 export function voteAgain(context: RecoveryContext): void {
   update(context, { loss: undefined })
   setLoss(context, context.self, undefined)
-  cancelTimer(context, ['recovery', 'catch up'])
-  saveNext(context, otherMembers(context))
+  cancelTimer(context, catchUpTimer)
+  saveNext(context)
+}
+
+/** Makes the other parts discard their damaged records, and the answers that their operations have counted. */
+export function dropVotes(context: RecoveryContext): void {
+  for (const part of context.parts) part.votesLost?.(context)
 }

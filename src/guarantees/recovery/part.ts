@@ -8,17 +8,36 @@
 
 import { ok } from '../../core/base/outcome'
 import { lostWrites } from '../../core/base/protocol'
-import { cancelTimer, partFor, persist, reply, setTimer, votingWith } from '../../node/effects'
-import { isAlone, isReliedOn, membersRecord, votersOf } from '../../node/members'
+import { cancelTimer, partFor, persist, reply, setTimer } from '../../node/effects'
+import { isAlone, isReliedOn, membersRecord } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
 import type { NodeOptions, NodeState } from '../../node/node-state'
 import type { Part } from '../../node/part'
 import { unlessDamaged } from '../../node/wire/members-codec'
-import { decodeReport, encodeReport, type RecoveryMessage, recoveryCodec, reportRecord } from './codec'
-import { countOf, includes, type Mark, noWrites, withAllBefore } from './history'
-import { catchUp, endIfCaughtUp, lose, setLoss, voteAgain, warn } from './loss'
-import type { RecoveryContext, WithRecovery } from './state'
-import { emptyRecovery, noMarks, otherMembers, save, saveMs, saveNext, sendReport, update } from './state'
+import { hasVote, isVoter, setVoting } from '../membership/operations'
+import {
+  decodeReport,
+  encodeReport,
+  type RecoveryMessage,
+  type Report,
+  recoveryCodec,
+  reportOfMarks,
+  reportRecord,
+} from './codec'
+import { countOf, includes, isSameWrite, lastMark, type Mark, withAllBefore } from './history'
+import { catchUp, catchUpTimer, dropVotes, endIfCaughtUp, lose, setLoss, voteAgain, warn } from './loss'
+import {
+  emptyRecovery,
+  noMarks,
+  otherMembers,
+  type RecoveryContext,
+  save,
+  saveMs,
+  saveNext,
+  sendReport,
+  update,
+  type WithRecovery,
+} from './state'
 import {
   checkReturned,
   forgetPeer,
@@ -47,6 +66,7 @@ type RecoveryTimer = readonly ['recovery', 'catch up' | 'save'] | readonly ['rec
  */
 const checkMs = 100
 const checkTurns = 5
+const checkTimer = (turnsLeft: number): RecoveryTimer => ['recovery', 'check', turnsLeft]
 
 /** `keys` are those of the schema's strong and quorum fields. */
 export function recoveryPart(
@@ -86,8 +106,7 @@ export function recoveryPart(
       return refusesAsk(context, from, message)
     },
     message(context, from, report) {
-      const voters = votersOf(context.members)
-      if (voters.includes(from)) (voters.includes(context.self) ? receiveReport : witness)(context, from, report)
+      if (isVoter(context, from)) (hasVote(context) ? receiveReport : witness)(context, from, report)
       // Without a storage, the loss of all data at a restart is expected.
       else if (!isVolatile) checkReturned(context, from, report, options, keys)
     },
@@ -98,15 +117,14 @@ export function recoveryPart(
       else if (timer[2] === 0) endCheck(context)
       else {
         if (!isReliable) sendReport(context, otherMembers(context), 'ask')
-        setTimer(context, ['recovery', 'check', timer[2] - 1], checkMs)
+        setTimer(context, checkTimer(timer[2] - 1), checkMs)
       }
     },
     saved: sendSaved,
     epochEntered: endIfCaughtUp,
     membersChanged(context) {
-      const voters = votersOf(context.members)
       for (const name of context.voting.lost.keys())
-        if (name !== context.self && !voters.includes(name)) setLoss(context, name, undefined)
+        if (name !== context.self && !isVoter(context, name)) setLoss(context, name, undefined)
       sendReport(context, otherMembers(context), 'ask')
     },
     followUp(context) {
@@ -125,9 +143,9 @@ export function recoveryPart(
     handOver: ({ recovery }) =>
       Array.from(recovery.witnessed, ([member, mark]) => ({ kind: 'witnessed', member, mark })),
     backup({ self, recovery: { history, marks } }) {
-      const last = history.lives.at(-1)
+      const last = lastMark(history)
       if (last === undefined) return []
-      const report = { history: noWrites, marks: new Map(marks).set(self, last), loss: undefined }
+      const report = reportOfMarks(new Map(marks).set(self, last))
       return [{ key: reportRecord, value: encodeReport(report) }]
     },
   }
@@ -135,18 +153,20 @@ export function recoveryPart(
 
 /** Runs after the parts that keep votes have read their records. */
 function load(context: RecoveryContext, { records, damaged }: NodeStart, hasFields: boolean): void {
-  const bytes = records.get(reportRecord)
-  const report = bytes && unlessDamaged(context, reportRecord, () => decodeReport(bytes))
+  function read(key: string): Report | undefined {
+    const bytes = records.get(key)
+    return bytes && unlessDamaged(context, key, () => decodeReport(bytes))
+  }
+  const report = read(reportRecord)
   if (report !== undefined) update(context, { ...report, saved: report.history })
-  const kept = records.get(witnessedRecord)
-  const witnessed = kept && unlessDamaged(context, witnessedRecord, () => decodeReport(kept).marks)
+  const witnessed = read(witnessedRecord)?.marks
   if (witnessed !== undefined) update(context, { witnessed })
   // A torn write, which the event names, was never acknowledged.
   const isUnreadable = context.damaged.some(key => isReliedOn(key) && !damaged.includes(key))
   const isCut = records.has(lostWrites) || damaged.includes(lostWrites)
   if (isCut) context.damaged = [...context.damaged, lostWrites]
   const hasVoted = [...records.keys()].some(key => isReliedOn(key) && key !== membersRecord)
-  if (!hasVoted && !(hasFields && votersOf(context.members).includes(context.self))) return
+  if (!hasVoted && !(hasFields && hasVote(context))) return
   // A single member cannot catch up. If it knows which key is damaged, it keeps voting on the other keys.
   if (isCut || (isUnreadable && !isAlone(context))) update(context, { loss: 'damaged' })
 }
@@ -163,15 +183,15 @@ function begin(context: RecoveryContext, isVolatile: boolean): void {
   if (others.length === 0) return
   // A first start does not wait for members that have not been started yet.
   update(context, { needed: countOf(history) === 0 ? 1 : others.length })
-  context.voting = votingWith(context.voting, { deferred: [] })
-  setTimer(context, ['recovery', 'check', checkTurns - 1], checkMs)
+  setVoting(context, { deferred: [] })
+  setTimer(context, checkTimer(checkTurns - 1), checkMs)
   sendReport(context, others, 'ask')
   // A write at each start shows a clone before it votes.
   if (!isVolatile) saveNext(context, others)
 }
 
 function acceptLoss(context: RecoveryContext): void {
-  for (const part of context.parts) part.votesLost?.(context)
+  dropVotes(context)
   // Clients may return any lost write later, also if none has done so yet.
   if (isAlone(context)) forgive(context, context.moment.wallMs)
   if (isAlone(context) || context.recovery.loss !== undefined) voteAgain(context)
@@ -190,9 +210,9 @@ const isChecking = ({ voting }: RecoveryContext): boolean => voting.deferred !==
 function prolongCheck(context: RecoveryContext, roundTripMs: number): void {
   const { heard, needed } = context.recovery
   if (needed === 0 || (heard.length > 0 && !isChecking(context))) return
-  context.voting = votingWith(context.voting, { deferred: context.voting.deferred ?? [] })
-  for (let turn = 1; turn < checkTurns; turn++) cancelTimer(context, ['recovery', 'check', turn])
-  setTimer(context, ['recovery', 'check', 0], checkTurns * roundTripMs)
+  setVoting(context, { deferred: context.voting.deferred ?? [] })
+  for (let turn = 1; turn < checkTurns; turn++) cancelTimer(context, checkTimer(turn))
+  setTimer(context, checkTimer(0), checkTurns * roundTripMs)
 }
 
 function countHeard(context: RecoveryContext, from: string): void {
@@ -205,17 +225,16 @@ function countHeard(context: RecoveryContext, from: string): void {
 /** Answers the requests that have waited for the check. */
 function endCheck(context: RecoveryContext): void {
   const { deferred = [] } = context.voting
-  context.voting = votingWith(context.voting, { deferred: undefined })
+  setVoting(context, { deferred: undefined })
   for (const { from, message } of deferred) partFor(context, message.to)?.message?.(context, from, message)
 }
 
 function receiveReport(context: RecoveryContext, from: string, { kind, history, marks, loss }: RecoveryMessage): void {
-  const voters = votersOf(context.members)
   for (const [name, mark] of marks) {
     if (name === context.self) check(context, mark)
-    else if (name !== from && voters.includes(name)) passOn(context, name, mark)
+    else if (name !== from && isVoter(context, name)) passOn(context, name, mark)
   }
-  const [known, last] = [context.recovery.marks.get(from), history.lives.at(-1)]
+  const [known, last] = [context.recovery.marks.get(from), lastMark(history)]
   // The mark of a write that the member lacks is kept until it has saved that it lost data.
   const lacksWrite = known !== undefined && !includes(history, known)
   if (!lacksWrite && last !== undefined) remember(context, from, last)
@@ -231,7 +250,7 @@ function receiveReport(context: RecoveryContext, from: string, { kind, history, 
     )
   if (kind === 'update') return
   countHeard(context, from)
-  if (context.recovery.loss !== undefined) setTimer(context, ['recovery', 'catch up'], 0)
+  if (context.recovery.loss !== undefined) setTimer(context, catchUpTimer, 0)
 }
 
 /** Compares this member's history with a write that another member remembers. */
@@ -252,8 +271,7 @@ function passOn(context: RecoveryContext, name: string, mark: Mark): void {
 
 function remember(context: RecoveryContext, name: string, mark: Mark): void {
   const { marks, isDirty } = context.recovery
-  const known = marks.get(name)
-  if (known?.life === mark.life && known.count === mark.count) return
+  if (isSameWrite(marks.get(name), mark)) return
   if (!isDirty) setTimer(context, ['recovery', 'save'], saveMs)
   update(context, { marks: new Map(marks).set(name, mark), isDirty: true })
 }

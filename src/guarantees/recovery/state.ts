@@ -6,7 +6,7 @@ import { type Champ, emptyChamp } from '../../core/collections/champ'
 import { persist, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { StepContext } from '../../node/part'
-import { encodeReport, type Loss, type RecoveryMessage, type Report, reportRecord } from './codec'
+import { encodeReport, type Loss, type RecoveryMessage, type Report, reportOfMarks, reportRecord } from './codec'
 import { type Mark, noWrites, type WriteHistory, withWrite } from './history'
 
 /**
@@ -41,9 +41,17 @@ export const saveMs = 50
 export const noMarks: ReadonlyMap<string, Mark> = /* @__PURE__ */ new Map()
 
 export const emptyRecovery = (): RecoveryState => ({
-  ...{ history: noWrites, marks: noMarks, loss: undefined },
-  ...{ hasBegun: false, saved: noWrites, writes: [], needed: 0, heard: [], isDirty: false },
-  ...{ savedLoss: undefined, informed: emptyChamp(), witnessed: noMarks, isWitnessedDirty: false },
+  ...reportOfMarks(noMarks),
+  hasBegun: false,
+  saved: noWrites,
+  savedLoss: undefined,
+  writes: [],
+  needed: 0,
+  heard: [],
+  isDirty: false,
+  informed: emptyChamp(),
+  witnessed: noMarks,
+  isWitnessedDirty: false,
 })
 
 export interface WithRecovery {
@@ -70,7 +78,7 @@ export function save(context: RecoveryContext, to: readonly string[]): void {
 }
 
 /** Counts one more write, and saves the record. */
-export function saveNext(context: RecoveryContext, to: readonly string[]): void {
+export function saveNext(context: RecoveryContext, to = otherMembers(context)): void {
   update(context, { history: withWrite(context.recovery.history, context.life) })
   save(context, to)
 }

@@ -7,15 +7,16 @@
  */
 
 import { champDelete, champEntries, champGet, champSet, emptyChamp } from '../../core/collections/champ'
-import { persist, send, setTimer } from '../../node/effects'
-import { isAlone, votersOf } from '../../node/members'
+import { persist, setTimer } from '../../node/effects'
+import { isAlone } from '../../node/members'
 import type { NodeEffect } from '../../node/node-event'
 import type { AskName, NodeMessage } from '../../node/node-message'
 import type { NodeOptions, NodeState } from '../../node/node-state'
 import { keysChangedIn } from '../../node/part'
 import { fieldsIn } from '../../node/replicated/partial-state'
-import { encodeReport, type RecoveryMessage, type Report } from './codec'
-import { includes, type Mark, noWrites, type Prover, withFloor } from './history'
+import { changeBy, connectionOf, hasVote, sendRefusal } from '../membership/operations'
+import { encodeReport, type RecoveryMessage, type Report, reportOfMarks } from './codec'
+import { includes, isSameWrite, lastMark, type Mark, type Prover, withFloor } from './history'
 import { lose, setLoss } from './loss'
 import { noMarks, type RecoveryContext, saveMs, saveNext, update, type WithRecovery } from './state'
 
@@ -83,21 +84,21 @@ function withProof(context: RecoveryContext, mark: Mark): Mark {
 }
 
 /** Earlier releases would take the sender for another member. */
-function needsMark({ outbox }: RecoveryContext, effect: NodeEffect): effect is Extract<NodeEffect, { kind: 'send' }> {
+function needsMark(context: RecoveryContext, effect: NodeEffect): effect is Extract<NodeEffect, { kind: 'send' }> {
   if (effect.kind !== 'send' || unrelated.includes(effect.message.to)) return false
-  return outbox.contacts.get(effect.to)?.event.hasOutbox === true
+  return connectionOf(context, effect.to)?.hasOutbox === true
 }
 
 /** Forgets what a peer was sent, and a loss that it has reported to this client. */
 export function forgetPeer(context: RecoveryContext, peer: string): void {
   const { informed } = context.recovery
   if (champGet(informed, peer)) update(context, { informed: champDelete(informed, peer) })
-  if (!votersOf(context.members).includes(context.self)) setLoss(context, peer, undefined)
+  if (!hasVote(context)) setLoss(context, peer, undefined)
 }
 
 /** A client receives the report of its member. */
 export function witness(context: RecoveryContext, from: string, { history, loss }: Report): void {
-  const mark = history.lives.at(-1)
+  const mark = lastMark(history)
   setLoss(context, from, loss)
   if (mark !== undefined) keepMark(context, from, mark)
 }
@@ -105,7 +106,7 @@ export function witness(context: RecoveryContext, from: string, { history, loss 
 export function keepMark(context: RecoveryContext, member: string, mark: Mark): void {
   const { witnessed, isWitnessedDirty } = context.recovery
   const known = witnessed.get(member)
-  if (known?.life === mark.life && known.count === mark.count && known.proof === mark.proof) return
+  if (isSameWrite(known, mark) && known?.proof === mark.proof) return
   if (!isWitnessedDirty) setTimer(context, ['recovery', 'save'], saveMs)
   update(context, { witnessed: new Map(witnessed).set(member, mark), isWitnessedDirty: true })
 }
@@ -113,15 +114,14 @@ export function keepMark(context: RecoveryContext, member: string, mark: Mark): 
 export function saveWitnessed(context: RecoveryContext): void {
   const { witnessed: marks, isWitnessedDirty } = context.recovery
   if (!isWitnessedDirty) return
-  persist(context, witnessedRecord, encodeReport({ history: noWrites, marks, loss: undefined }))
+  persist(context, witnessedRecord, encodeReport(reportOfMarks(marks)))
   update(context, { isWitnessedDirty: false })
 }
 
 /** A client returns a member's mark, before any operation that has waited for the connection. */
 export function returnMark(context: RecoveryContext, member: string): void {
   const mark = context.recovery.witnessed.get(member)
-  if (mark !== undefined)
-    sendFirst(context, [member], { history: noWrites, marks: new Map([[member, mark]]), loss: undefined })
+  if (mark !== undefined) sendFirst(context, [member], reportOfMarks(new Map([[member, mark]])))
 }
 
 /** Stops a sole member if it lacks the write that a trusted client returns. */
@@ -135,8 +135,7 @@ export function checkReturned(
   const { history, loss } = context.recovery
   const mark = marks.get(context.self)
   if (mark === undefined || !isAlone(context) || includes(history, mark)) return
-  const mayChange = (...data: string[]): boolean =>
-    changeFilter?.({ of: 'strong', from, writers: [from], data, value: {} }, true) === undefined
+  const mayChange = (...data: string[]): boolean => changeFilter?.(changeBy(from, 'strong', data), true) === undefined
   const { proof, ...bare } = mark
   // The running instance has all its own writes, unless its process was restored from a memory snapshot. Only a proof
   // shows that.
@@ -158,7 +157,6 @@ export function refusesAsk(context: RecoveryContext, from: string, message: Node
   const { loss, savedLoss } = context.recovery
   const { to, name, key } = message as { readonly to: string; readonly name?: AskName; readonly key?: string }
   if (loss === undefined || !isAlone(context) || (to !== 'strong' && to !== 'quorum') || !name || !key) return false
-  if (savedLoss !== undefined)
-    send<NodeMessage & { kind: 'refusal'; name: AskName }>(context, from, { to, kind: 'refusal', name })
+  if (savedLoss !== undefined) sendRefusal(context, from, to, name)
   return true
 }

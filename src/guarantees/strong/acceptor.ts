@@ -6,20 +6,27 @@
  */
 
 import { isWellFormed } from '../../clocks/replica-id'
-import { answerWhenSaved, persist, persistVote, send } from '../../node/effects'
-import { membersKey, votersOf } from '../../node/members'
+import { answerWhenSaved, persist, persistVote } from '../../node/effects'
+import { membersKey } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
 import { unlessDamaged } from '../../node/wire/members-codec'
 import { acceptor } from '../../quorum/protocols/acceptor'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import { majorityOf } from '../../quorum/systems/counts'
-import { abstains, dropDamaged, isDeferred, isOfOtherEpoch } from '../membership/operations'
+import { abstains, dropDamaged, hasVote, isDeferred, isOfOtherEpoch, noteDamaged } from '../membership/operations'
 import { conflictIn, versionsKnownTo } from './field-data'
-import type { StrongMessage } from './messages'
+import { answerMessage, type StrongMessage, signal } from './messages'
 import type { RegisterValue } from './register-value'
 import { shortPromise } from './short-votes'
-import type { StrongAcceptor, StrongContext } from './state'
-import { type StrongSettings, type StrongState, setRows, strongWith } from './state'
+import {
+  acceptorOf,
+  type StrongAcceptor,
+  type StrongContext,
+  type StrongSettings,
+  type StrongState,
+  setRows,
+  setStrong,
+} from './state'
 import {
   nothingSaved,
   readRegister,
@@ -42,20 +49,17 @@ export function askedForVote(
   const { members, strong } = context
   const { epoch, key, name, ask } = message
   if (isOfOtherEpoch(context, from, epoch) || isDeferred(context, from, message)) return
-  if (
-    !isKept(strong, keys, key) ||
-    !votersOf(members).includes(context.self) ||
-    abstains(context, majorityOf(members.members.length)) ||
-    context.voting.held.length >= operationsMax
-  ) {
-    send<StrongMessage>(context, from, { to: 'strong', kind: 'refusal', name })
+  const mayVote =
+    isKept(strong, keys, key) && hasVote(context) && !abstains(context, majorityOf(members.members.length))
+  if (!mayVote || context.voting.held.length >= operationsMax) {
+    signal(context, from, 'refusal', name)
     return
   }
-  const before = strong.acceptors.get(key) ?? emptyAcceptor
+  const before = acceptorOf(context, key) ?? emptyAcceptor
   const { state, answer } = answerOf(before, ask)
   if (state !== before) storeVote(context, key, state)
   const short = answer.kind === 'promised' && message.holds ? shortPromise(message, answer, message.holds) : undefined
-  answerWhenSaved<StrongMessage>(context, from, short ?? { to: 'strong', kind: 'answer', name, answer })
+  answerWhenSaved<StrongMessage>(context, from, short ?? answerMessage(name, answer))
 }
 
 /** Replaces the acceptor of a register, and saves it. Its ballots must be larger than before. */
@@ -67,7 +71,7 @@ export function storeVote(context: StrongContext, key: string, state: StrongAcce
     if (value === undefined) persist(context, record, undefined)
     else persistVote(context, record, value)
   }
-  context.strong = strongWith(context.strong, { acceptors: acceptors.with(key, state) })
+  setStrong(context, { acceptors: acceptors.with(key, state) })
   setRows(context, { saved: rows.saved.with(key, saved) })
 }
 
@@ -99,7 +103,7 @@ export function loadAcceptors(
     rows: { saved },
   } = context.strong
   const lost: string[] = []
-  context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith(votePrefix))]
+  noteDamaged(context, votePrefix, damaged)
   for (const [key, found] of recordsByKey(votePrefix, records)) {
     const [state, onDisk] = unlessDamaged(context, votePrefix + key, () => readRegister(found)) ?? []
     saved = saved.with(key, onDisk ?? { ...nothingSaved, top: topOf(found) })
@@ -111,7 +115,7 @@ export function loadAcceptors(
     if (conflict !== undefined) throw conflict
   }
   if (saved.size === 0) return
-  context.strong = strongWith(context.strong, { acceptors, lost })
+  setStrong(context, { acceptors, lost })
   setRows(context, { saved })
 }
 
@@ -124,5 +128,5 @@ export function dropLostVotes(context: StrongContext): void {
       persist(context, record.key, undefined)
     setRows(context, { saved: saved.without(key) })
   }
-  context.strong = strongWith(context.strong, { lost })
+  setStrong(context, { lost })
 }

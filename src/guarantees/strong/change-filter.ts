@@ -5,17 +5,17 @@
  */
 
 import { valuesEqual } from '../../codec/value'
-import { type OperationId, operationIdParts } from '../../core/base/operation-id'
 import { type ChangeFilter, shownBy } from '../../node/change-filter'
 import { membersKey } from '../../node/members'
+import type { AskName } from '../../node/node-message'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import type { TypedField } from '../membership/field-types'
-import { rejectedBy } from '../membership/operations'
+import { changeBy, rejectedBy } from '../membership/operations'
 import { hasRows } from '../rows/used-keys'
 import { conflictIn, isReadable, versionsKnownTo } from './field-data'
 import { isNextEpoch } from './members-register'
-import type { RegisterValue } from './register-value'
-import { datumIn, fieldsOfEntries, memoryOf } from './register-value'
+import { rowOf } from './messages'
+import { datumIn, fieldsOfEntries, memoryOf, type RegisterValue } from './register-value'
 import { changedData } from './round'
 import type { StrongContext, StrongSettings } from './state'
 
@@ -32,14 +32,12 @@ export type Decider = Pick<StrongContext, 'self' | 'members' | 'schema'>
  * - `next`: it is a change of exactly that state.
  * - `outdated`: another operation came in between.
  */
-export function standingOf(asked: State, operation: OperationId, found: State): 'same' | 'made' | 'next' | 'outdated' {
-  const { replica: writer, number } = operationIdParts(operation)
-  const rowIn = ({ rows }: State) => rows.find(row => row.writer === writer)
-  const [mine, known] = [rowIn(asked), rowIn(found)]
-  const isRead = mine?.number !== number
-  if (isRead) return asked.places === found.places && comesFrom(asked, found, undefined) ? 'same' : 'outdated'
-  if (known?.number === number) return valuesEqual(known.result, mine.result) ? 'made' : 'outdated'
-  return asked.places === found.places + 1 && comesFrom(asked, found, writer) ? 'next' : 'outdated'
+export function standingOf(asked: State, name: AskName, found: State): 'same' | 'made' | 'next' | 'outdated' {
+  const [proposed, recorded] = [rowOf(asked, name), rowOf(found, name)]
+  if (proposed && recorded) return valuesEqual(recorded.result, proposed.result) ? 'made' : 'outdated'
+  if (asked.places !== found.places + (proposed ? 1 : 0) || !comesFrom(asked, found, proposed?.writer))
+    return 'outdated'
+  return proposed ? 'next' : 'same'
 }
 
 /**
@@ -54,25 +52,25 @@ function comesFrom({ rows }: State, before: State, writer: string | undefined): 
   )
 }
 
-/** A client's proposed state (`asked`), and the state that it is based on (`found`). */
+/** The entries that a client proposes (`asked`), and those that they are based on (`found`). */
 export interface Wanted {
   readonly key: string
   readonly from: string
-  readonly found: State
-  readonly asked: State
+  readonly found: RegisterValue | undefined
+  readonly asked: RegisterValue | undefined
 }
 
 /** Returns the fields that a client changes, with a reason if the change is rejected. */
 export function filteredChange(
   { self, members }: Decider,
   changeFilter: ChangeFilter | undefined,
-  { key, from, found: { value: found }, asked: { value: asked } }: Wanted,
+  { key, from, found, asked }: Wanted,
 ): { readonly data: readonly string[]; readonly reason: string | undefined } {
   const data = changedData(found, asked)
   if (key === membersKey) {
     const isNext = data.length === 0 || isNextEpoch(members, found, asked)
     const why = isNext
-      ? changeFilter?.({ of: 'members', from, writers: [from], data: [], value: {} })
+      ? changeFilter?.(changeBy(from, 'members', []))
       : 'The change is not based on the current members.'
     return { data, reason: why && rejectedBy(self, [], why) }
   }
@@ -81,33 +79,31 @@ export function filteredChange(
   const names = data.length > 0 ? data : namesIn(key, found)
   const before = () => found ?? {}
   const growth = () => memoryOf(asked) - memoryOf(found)
-  const why = changeFilter?.({ of: 'strong', from, writers: [from], data: names, value: asked ?? {}, before, growth })
+  const why = changeFilter?.({ ...changeBy(from, 'strong', names, asked), before, growth })
   return { data, reason: why && rejectedBy(self, names, why) }
 }
 
-/** Rejects a change that gives a field another type than this member declares. It could not open its storage again. */
-export function retypingChange(
+/** Like `filteredChange`, but first rejects a change of a field's type. This member could not reopen its storage. */
+export function checkChange(
   context: Decider,
   { fields }: StrongSettings,
-  { key, found, asked }: Wanted,
-): ReturnType<typeof filteredChange> | undefined {
-  const data = changedData(found.value, asked.value)
+  changeFilter: ChangeFilter | undefined,
+  wanted: Wanted,
+): ReturnType<typeof filteredChange> {
+  const { key, found = {}, asked = {} } = wanted
+  const data = changedData(found, asked)
   const changed = fields.filter(field => field.key === key && data.includes(field.name))
   const versions = versionsKnownTo(context)
-  const conflict = conflictIn(changed, asked.value, versions)
+  const rejected = (why: string) => ({ data, reason: rejectedBy(context.self, data, why) })
+  // No client could use such a map again.
   const breaks = (field: TypedField): boolean =>
-    hasRows(field.type) &&
-    !isReadable(field, asked.value ?? {}, versions) &&
-    isReadable(field, found.value ?? {}, versions)
-  // No client could use that map again.
-  if (conflict === undefined && changed.some(breaks))
-    return { data, reason: rejectedBy(context.self, data, 'Its data cannot be decoded.') }
-  // If the data did not fit before either, it is this member that has the wrong type.
-  if (conflict === undefined || conflictIn(changed, found.value, versions) !== undefined) return undefined
-  return {
-    data,
-    reason: rejectedBy(context.self, data, 'Its schema declares another type. Give the changed field a new name.'),
-  }
+    hasRows(field.type) && !isReadable(field, asked, versions) && isReadable(field, found, versions)
+  if (conflictIn(changed, asked, versions)) {
+    // If the data did not fit before either, it is this member that has the wrong type.
+    if (!conflictIn(changed, found, versions))
+      return rejected('Its schema declares another type. Give the changed field a new name.')
+  } else if (changed.some(breaks)) return rejected('Its data cannot be decoded.')
+  return filteredChange(context, changeFilter, wanted)
 }
 
 const namesIn = (key: string, value: RegisterValue | undefined) => (value ? fieldsOfEntries(Object.keys(value)) : [key])
@@ -130,7 +126,12 @@ export function isReadOnly(
   }
   const isForbidden = (name: string) =>
     changeFilter(
-      { of: 'strong', from, writers: [from], data: [name], value: shownBy([name], () => look(name)) },
+      changeBy(
+        from,
+        'strong',
+        [name],
+        shownBy([name], () => look(name)),
+      ),
       true,
     ) !== undefined
   return namesIn(key, value).every(isForbidden) && !hasLooked

@@ -6,19 +6,17 @@
  * resend an old value that they still hold, and overwrite a newer one under a higher ballot.
  */
 
-import { operationIdParts } from '../../core/base/operation-id'
 import type { ChangeFilter } from '../../node/change-filter'
-import { note, send } from '../../node/effects'
-import { membersKey, votersOf } from '../../node/members'
+import { membersKey } from '../../node/members'
 import { applyOnce, type CasRow, type CasState } from '../../quorum/protocols/cas-state'
-import { deny, isOfOtherEpoch } from '../membership/operations'
-import { filteredChange, isReadOnly, retypingChange, standingOf } from './change-filter'
-import { advance, dropAsk, enter, queueOf, refuse, setQueue, turnTaken } from './client-queue'
+import { hasVote, isOfOtherEpoch, isVoter, timeOf } from '../membership/operations'
+import { checkChange, isReadOnly, standingOf } from './change-filter'
+import { advance, dropAsk, enter, refuse, turnTaken } from './client-queue'
 import { passesBack, passesOn } from './forward'
-import type { StrongMessage } from './messages'
+import { rejectChange, type StrongMessage, signal, writerOf } from './messages'
 import type { RegisterValue } from './register-value'
 import { trimRows } from './results'
-import type { QueuedClient, StrongContext, StrongSettings } from './state'
+import { acceptedValue, type QueuedClient, queueOf, type StrongContext, type StrongSettings, setQueue } from './state'
 
 /** Handles a client's message. Returns false for any other message. */
 export function servesClient(
@@ -27,33 +25,32 @@ export function servesClient(
   from: string,
   message: StrongMessage,
 ): boolean {
-  const { members, self, strong } = context
-  const voters = votersOf(members)
-  if (message.kind === 'refusal' && (dropAsk(context, from, message.name) || !voters.includes(from))) return true
+  const { running, waiting } = context.strong
+  const isFromMember = isVoter(context, from)
+  if (message.kind === 'refusal' && (dropAsk(context, from, message.name) || !isFromMember)) return true
   if (passesBack(context, from, message) || passesOn(context, settings, from, message)) return true
-  if (message.kind !== 'ask' && message.kind !== 'proxy ask') return false
-  if (message.kind === 'ask' && voters.includes(from)) return false
+  // Earlier releases send `ask` to all members. They could use only one member's turn, so they get none.
+  const asksAll = message.kind === 'ask'
+  if (!('ask' in message) || (asksAll && isFromMember)) return false
   const { epoch, key, name, ask } = message
   if (isOfOtherEpoch(context, from, epoch)) return true
   const isKnown = key === membersKey || settings.keys.includes(key)
-  if (!isKnown || !voters.includes(self) || strong.running.length + strong.waiting.length >= settings.operationsMax) {
-    send<StrongMessage>(context, from, { to: 'strong', kind: 'refusal', name })
+  if (!isKnown || !hasVote(context) || running.length + waiting.length >= settings.operationsMax) {
+    signal(context, from, 'refusal', name)
     return true
   }
-  if (message.kind === 'ask') send<StrongMessage>(context, from, { to: 'strong', kind: 'proxy offer', name })
-  // Earlier releases send to all members. They could use only one member's turn, so they get none.
-  const asksAll = message.kind === 'ask'
-  const via = voters.includes(from) ? from : undefined
+  if (asksAll) signal(context, from, 'proxy offer', name)
+  const via = isFromMember ? from : undefined
   const changeFilter = via === undefined ? settings.changeFilter : undefined
   const isRead = asksAll || ask.ballot.counter === 0 || getsNoTurn(context, changeFilter, from, message)
   // A forwarded client is known only by its writer id.
-  const who = via === undefined ? from : `${via} ${operationIdParts(name.operation).replica}`
-  const client: QueuedClient = { from: who, via, name, isRead, asksAll, sinceMs: context.moment.monotonicMs }
+  const who = via === undefined ? from : `${via} ${writerOf(name)}`
+  const client: QueuedClient = { from: who, via, name, isRead, asksAll, sinceMs: timeOf(context) }
   if (!enter(context, key, client, ask.kind)) return true
   if (ask.kind === 'accept') {
     // A client that skips `prepare` builds on its last change, which was agreed on.
-    const isAgreed = message.kind === 'ask' || name.call === 1
-    make(context, settings, { key, client, asked: ask.value, isAgreed })
+    const isAgreed = asksAll || name.call === 1
+    make(context, settings, key, client, ask.value, isAgreed)
   }
   advance(context, key)
   return true
@@ -64,13 +61,13 @@ export function servesClient(
  * nothing.
  */
 function getsNoTurn(
-  { strong }: StrongContext,
+  context: StrongContext,
   changeFilter: ChangeFilter | undefined,
   from: string,
   { key, name, ask }: Extract<StrongMessage, { readonly kind: 'proxy ask' | 'ask' }>,
 ): boolean {
   if (ask.kind !== 'prepare' || name.call > 1) return false
-  return isReadOnly(changeFilter, key, from, strong.acceptors.get(key)?.value?.value)
+  return isReadOnly(changeFilter, key, from, acceptedValue(context, key))
 }
 
 /** Applies the changes that were sent without a turn, once a round has read the current state. */
@@ -78,42 +75,42 @@ export function takeEarly(context: StrongContext, settings: StrongSettings, key:
   const { early, newest } = queueOf(context, key)
   if (early.length === 0 || newest === undefined) return
   setQueue(context, key, { early: [] })
-  for (const { asked, ...client } of early) make(context, settings, { key, client, asked, isAgreed: true })
+  for (const { asked, ...client } of early) make(context, settings, key, client, asked, true)
 }
 
-/** A state that a client proposes. */
-interface Made {
-  readonly key: string
-  readonly client: QueuedClient
-  readonly asked: CasState<RegisterValue>
-  /** True if the state that it is based on was certainly agreed on. */
-  readonly isAgreed: boolean
-}
-
-/** Checks a client's proposed state, and adds it to the next round. */
-function make(context: StrongContext, settings: StrongSettings, { key, client, asked, isAgreed }: Made): void {
+/**
+ * Checks a client's proposed state, and adds it to the next round. `isAgreed` is true if the state that it is based on
+ * was certainly agreed on.
+ */
+function make(
+  context: StrongContext,
+  settings: StrongSettings,
+  key: string,
+  client: QueuedClient,
+  asked: CasState<RegisterValue>,
+  isAgreed: boolean,
+): void {
   const queue = queueOf(context, key)
   const { from, via, name } = client
   const changeFilter = via === undefined ? settings.changeFilter : undefined
   const { newest: found, holder } = queue
   const isTurn = holder?.from === from && holder.name.attempt === name.attempt && holder.name.call === name.call - 1
   turnTaken(context, key, from, isTurn)
-  if (found === undefined && isAgreed) {
-    setQueue(context, key, { early: [...queue.early, { ...client, asked }] })
+  if (found === undefined) {
+    if (isAgreed) setQueue(context, key, { early: [...queue.early, { ...client, asked }] })
+    else refuse(context, key, client)
     return
   }
-  const standing = found && standingOf(asked, name.operation, found)
+  const standing = standingOf(asked, name, found)
   // A change without a turn must not overtake waiting clients. One from an expired turn or another member's turn may
   // build on a state that was never agreed on, which cannot be detected.
   const isFree = isTurn || (isAgreed && holder === undefined && queue.waiting.length === 0)
-  const wanted = found && standing === 'next' ? { key, from, found, asked } : undefined
-  const { data = [], reason } = wanted
-    ? (retypingChange(context, settings, wanted) ?? filteredChange(context, changeFilter, wanted))
-    : {}
+  const wanted = { key, from, found: found.value, asked: asked.value }
+  const { data = [], reason } = standing === 'next' ? checkChange(context, settings, changeFilter, wanted) : {}
   // Rejecting a read-only client needs no turn.
   const mayPass =
-    isFree || standing === 'made' || (reason !== undefined && isReadOnly(changeFilter, key, from, found?.value))
-  if (found === undefined || standing === 'outdated' || !mayPass) {
+    isFree || standing === 'made' || (reason !== undefined && isReadOnly(changeFilter, key, from, found.value))
+  if (standing === 'outdated' || !mayPass) {
     refuse(context, key, client)
     return
   }
@@ -126,14 +123,11 @@ function make(context: StrongContext, settings: StrongSettings, { key, client, a
     add(standing === 'same')
     return
   }
-  if (reason !== undefined && data.length > 0) {
-    note(context, 'strong change rejected')
-    deny(context, via ?? from, 'strong', name, reason)
-    return
-  }
+
   // A client without write permission may still run an update that changes nothing. It is not recorded.
   if (reason !== undefined) {
-    add(true)
+    if (data.length > 0) rejectChange(context, via ?? from, name, reason)
+    else add(true)
     return
   }
   const value = data.length > 0 || asked.version > found.version ? asked.value : found.value

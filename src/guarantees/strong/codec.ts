@@ -8,8 +8,7 @@ import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, 
 import { type Ballot, ballotOf } from '../../quorum/protocols/ballot'
 import { type CasRow, type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { appended, LogTail, logAt, ownTail, RowLog } from '../rows/row-log'
-import type { RegisterValue, StrongDatum } from './register-value'
-import { namesMax } from './register-value'
+import { namesMax, type RegisterValue, type StrongDatum } from './register-value'
 import type { StrongAcceptor } from './state'
 import type { Entries, StateDiff } from './state-diff'
 
@@ -50,23 +49,32 @@ function readState(from: BlobReader, hasTails: boolean): CasState<Entries> | und
   if (kind > 2) head.refuse('0, 1 or 2', kind)
   if (kind === 0) return undefined
   const value = kind === 2 ? readEntries(from, hasTails) : undefined
-  const [version, places, dropped] = [head.uint(), head.uint(), head.uint()]
-  const rows = head.list((): CasRow => {
-    return {
-      writer: readText(from),
-      number: head.uint(),
-      result: head.value(),
-      version: head.uint(),
-      place: head.uint(),
-    }
+  const readRow = (): CasRow => ({
+    writer: readText(from),
+    number: head.uint(),
+    result: head.value(),
+    version: head.uint(),
+    place: head.uint(),
   })
-  return { value, version, places, dropped, rows }
+  return { value, version: head.uint(), places: head.uint(), dropped: head.uint(), rows: head.list(readRow) }
 }
 
 export function writeDiff(to: BlobWriter, diff: StateDiff): void {
   writeCasState(to, diff)
-  to.head.list(diff.removed, name => writeText(to, name))
+  writeTexts(to, diff.removed)
   to.head.uint(diff.hasAllRows ? 1 : 0)
+}
+
+export const writeTexts = (to: BlobWriter, texts: readonly string[]): void =>
+  to.head.list(texts, text => writeText(to, text))
+
+export function writeOptional<Value>(
+  to: BlobWriter,
+  value: Value | undefined,
+  write: (to: BlobWriter, value: Value) => void,
+): void {
+  to.head.uint(value === undefined ? 0 : 1)
+  if (value !== undefined) write(to, value)
 }
 
 export function readDiff(from: BlobReader): StateDiff {

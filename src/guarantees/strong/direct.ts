@@ -7,13 +7,12 @@
 
 import { ballotOf } from '../../quorum/protocols/ballot'
 import { type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
-import { ownId } from '../membership/operations'
 import { storeVote } from './acceptor'
-import { advance, queueOf, refuse, setQueue } from './client-queue'
-import { enqueue, pump } from './proposer'
+import { advance, beginWith, refuse } from './client-queue'
+import { enqueueOwn, isHeldClaim, pump } from './proposer'
 import { setHint } from './proxies'
 import type { RegisterValue } from './register-value'
-import { type StrongContext, strongWith, type WaitingOperation } from './state'
+import { hasQueue, removeWaiting, type StrongContext, setStrong, type WaitingOperation, workOn } from './state'
 
 const claimOf = ({ strong }: StrongContext, key: string): WaitingOperation | undefined =>
   strong.waiting.find(each => each.key === key && each.work.kind === 'claim')
@@ -24,17 +23,14 @@ export function claimRegisters(context: StrongContext, keys: readonly string[], 
     // Nothing is ever agreed on a damaged register.
     if ((isWanted && !context.strong.lost.includes(key)) === (claimOf(context, key) !== undefined)) continue
     if (claimOf(context, key) !== undefined) release(context, key)
-    else enqueue(context, { id: ownId(context), key, work: { kind: 'claim', isHeld: false }, isRetry: false })
+    else enqueueOwn(context, key, { kind: 'claim', isHeld: false })
     return true
   }
   return false
 }
 
 export function holdsRegisters(context: StrongContext, keys: readonly string[]): boolean {
-  return keys.every(key => {
-    const work = claimOf(context, key)?.work
-    return context.strong.lost.includes(key) || (work?.kind === 'claim' && work.isHeld)
-  })
+  return keys.every(key => context.strong.lost.includes(key) || workOn(context, key).some(isHeldClaim))
 }
 
 /** Stores the new values of held registers, and lets the other operations go on. */
@@ -50,8 +46,8 @@ export function releaseRegisters(
 function release(context: StrongContext, key: string): void {
   const claim = claimOf(context, key)
   if (claim === undefined) return
-  context.strong = strongWith(context.strong, { waiting: context.strong.waiting.filter(each => each !== claim) })
-  if (context.strong.queues.has(key)) advance(context, key)
+  removeWaiting(context, claim)
+  if (hasQueue(context, key)) advance(context, key)
   pump(context, key)
 }
 
@@ -65,19 +61,17 @@ function accept(context: StrongContext, key: string, value: RegisterValue): void
   const promised = ballotOf(counter, proposer)
   storeVote(context, key, { promised, accepted: ballotOf(counter - 1, proposer), value: state })
   setHint(context, key, { counter, promised: { ballot: promised, state } })
-  if (context.strong.queues.has(key)) moveQueue(context, key, state)
+  if (hasQueue(context, key)) moveQueue(context, key, state)
 }
 
 /** Lets the clients build on the new state. A change that was made without a turn since the claim is made again. */
 function moveQueue(context: StrongContext, key: string, state: CasState<RegisterValue>): void {
-  const moved = (each: WaitingOperation): WaitingOperation =>
-    each.key === key && each.work.kind === 'round'
-      ? { ...each, work: { ...each.work, base: state, next: state, made: [] } }
-      : each
-  const { waiting } = context.strong
-  const { made, holder } = queueOf(context, key)
-  const inRounds = waiting.flatMap(each => (each.key === key && each.work.kind === 'round' ? each.work.made : []))
-  context.strong = strongWith(context.strong, { waiting: waiting.map(moved) })
-  setQueue(context, key, { base: state, newest: state, made: [], holder: undefined })
-  for (const client of [...inRounds, ...made, ...(holder ? [holder] : [])]) refuse(context, key, client)
+  const waiting = context.strong.waiting.map(each => {
+    const { work } = each
+    if (each.key !== key || work.kind !== 'round') return each
+    for (const client of work.made) refuse(context, key, client)
+    return { ...each, work: { ...work, base: state, next: state, made: [] } }
+  })
+  setStrong(context, { waiting })
+  beginWith(context, key, state)
 }

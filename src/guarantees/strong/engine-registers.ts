@@ -4,13 +4,13 @@
  * As in CASPaxos (`quorum/protocols/cas-state.ts`), a register has a row with each writer's last operation. A
  * transaction over several registers is recorded in each of them.
  */
+
 import type { OperationId } from '../../core/base/operation-id'
 import { type Applied, applyOnce, type CasRow, type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import type { EngineEntry } from '../../store/engine-adapter'
 import { decodeRegister, encodeRegister } from './codec'
 import type { RegisterChange } from './messages'
-import type { RegisterValue } from './register-value'
-import { checkData, fieldOfEntry } from './register-value'
+import { checkData, checkResult, fieldOfEntry, type RegisterValue } from './register-value'
 import { trimRows, withinBytes } from './results'
 
 /** A decoded register with its entry in the engine. */
@@ -69,7 +69,7 @@ export function changed(registers: readonly Register[], change: Change): readonl
       state,
       (value = {}, version) => {
         made ??= make(before, version)
-        const result = checkData({ result: made.result ?? null }).result
+        const result = checkResult(made.result)
         if (made.data === before) return { value: state.value, result, rows: trimRows }
         const next =
           registers.length === 1 ? made.data : partOf(made.data, value, name => placeOf(fieldOfEntry(name)) === at)

@@ -3,11 +3,9 @@
 import type { EngineDeadline } from '../../store/engine-adapter'
 import type { Clock } from '../../store/platform'
 
-/**
- * The shortest wait for one answer. It doubles after a timeout, up to the second number, unless the engine is known to
- * be slower.
- */
-const answerMs = { least: 3000, most: 24_000 }
+/** The wait for one answer doubles after each timeout, within these bounds, unless the engine is known to be slower. */
+const answerMsMin = 3000
+const answerMsMax = 24_000
 /**
  * An operation without a deadline is tried for this long, or for this many of the engine's answers if that is longer.
  */
@@ -31,19 +29,19 @@ export function engineTiming(clock: Clock): EngineTiming {
   let samplesMs: readonly number[] = []
   let doubledMs = 0
   const usualMs = (): number => samplesMs.toSorted((a, b) => a - b)[samplesMs.length >> 1] ?? 0
-  const waitMs = (): number => Math.max(answerMs.least, doubledMs, 2 * usualMs())
+  const waitMs = (): number => Math.max(answerMsMin, doubledMs, 2 * usualMs())
   return {
-    async call(run, endMs = Number.POSITIVE_INFINITY) {
+    async call(run, endMs = Infinity) {
       const [startMs, givenMs] = [clock.monotonicMs(), waitMs()]
       const outcome = await run({ deadlineMs: Math.max(1, Math.min(givenMs, endMs - startMs)) })
       const tookMs = Math.min(givenMs, clock.monotonicMs() - startMs)
       if (outcome.kind === 'ok') {
         samplesMs = [...samplesMs.slice(-4), tookMs]
         // A write may take longer than a read, so only a quick answer ends the doubling.
-        if (tookMs < answerMs.least / 8) doubledMs = 0
+        if (tookMs < answerMsMin / 8) doubledMs = 0
       }
       // An adapter may give one server only half of the time.
-      else if (tookMs >= givenMs / 2) doubledMs = Math.max(doubledMs, Math.min(2 * givenMs, answerMs.most))
+      else if (tookMs >= givenMs / 2) doubledMs = Math.max(doubledMs, Math.min(2 * givenMs, answerMsMax))
       return outcome
     },
     answerMs: waitMs,

@@ -19,7 +19,9 @@ const deadlineMs = 1000
  * @throws InvariantError `schema`, after closing the engine.
  */
 export async function checkTypes(
-  { engine, plan, clock }: { readonly engine: StrongEngine; readonly plan: Plan; readonly clock: Clock },
+  engine: StrongEngine,
+  plan: Plan,
+  clock: Clock,
   names: ReadonlyMap<string, string>,
   versions: OtherVersions,
 ): Promise<void> {

@@ -7,13 +7,18 @@ import { duration } from '../../core/base/duration'
 import { type OperationId, operationId } from '../../core/base/operation-id'
 import type { Outcome } from '../../core/base/outcome'
 import type { NodeReply } from '../../node/node-event'
-import type { EngineDeadline, EngineEntry, EngineOutcome, StrongEngine } from '../../store/engine-adapter'
-import { engineName } from '../../store/engine-adapter'
-import type { Plan } from '../../store/plan'
-import { fieldsWith, keysOf } from '../../store/plan'
+import {
+  type EngineDeadline,
+  type EngineEntry,
+  type EngineOutcome,
+  engineName,
+  type StrongEngine,
+} from '../../store/engine-adapter'
+import { fieldsWith, keysOf, type Plan } from '../../store/plan'
 import type { Clock } from '../../store/platform'
 import type { AskOptions } from '../../store/receipt'
 import type { Waiters } from '../../store/waiters'
+import { capSize } from '../membership/operations'
 import { type CopyReader, copyReader } from './engine-copies'
 import { ended, type Registers, type Running, runRead, runUpdate } from './engine-operation'
 import { type Register, registerOf } from './engine-registers'
@@ -66,11 +71,11 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   const { engine, store, plan, clock, random, waiters, writer } = parts
   const names = new Map(keysOf(fieldsWith(plan, 'strong')).map(key => [key, engineName(store, 'strong', key)]))
   const nameOf = (key: string) => names.get(key) as string
-  const queue = engineQueue()
+  const enqueue = engineQueue()
   const timing = engineTiming(clock)
   const silence = `The engine ${engine.label} has not answered yet.`
   /** When an update succeeded last. */
-  let doneMs = Number.NEGATIVE_INFINITY
+  let doneMs = -Infinity
   /** The registers as this store last wrote them, so that an uncontended update needs no read. */
   const known = new Map<string, Register>()
   /** The revisions after this store's last locked update, to detect other writers. */
@@ -99,8 +104,9 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
         for (const key of keys) known.delete(key)
         const swap = await timing.call(deadline => engine.compareAndSet(writes, deadline), endMs)
         heard(run, swap)
-        if (swap.kind === 'ok') run.problem = 'Every attempt conflicted with another write.'
-        if (swap.kind === 'ok' && swap.value.kind === 'swapped')
+        if (swap.kind !== 'ok') return swap
+        run.problem = 'Every attempt conflicted with another write.'
+        if (swap.value.kind === 'swapped')
           for (const [at, entry] of swap.value.entries.entries()) known.set(keys[at] as string, registerOf(entry))
         return swap
       },
@@ -149,8 +155,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   function remember(outcome: Outcome<NodeReply>, run: Running): void {
     if (outcome.kind !== 'unknown') return
     unknowns++
-    unresolved.set(outcome.operation, run.since)
-    if (unresolved.size > unresolvedMax) unresolved.delete(unresolved.keys().next().value as OperationId)
+    capSize(unresolved.set(outcome.operation, run.since), unresolvedMax)
   }
 
   async function ask({ keys, change, isQueued }: EngineAsk, options: AskOptions): Promise<Outcome<NodeReply>> {
@@ -158,7 +163,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     const isRetry = change !== undefined && operation !== undefined
     const since = isRetry ? (unresolved.get(operation) ?? keys.map(() => 0)) : undefined
     const run: Running = { id: operation, isRetry, since, isOpen: isRetry, isOver: false, problem: silence }
-    const endMs = deadline === undefined ? Number.POSITIVE_INFINITY : clock.monotonicMs() + duration(deadline)
+    const endMs = deadline === undefined ? Infinity : clock.monotonicMs() + duration(deadline)
     const registers = registersOf(run, keys, endMs)
     let outcome: Outcome<NodeReply> | undefined
     async function go(): Promise<void> {
@@ -183,7 +188,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
       }
     }
     let cancel = deadline === undefined && !isQueued ? clock.after(timing.triedMs(), expire, false) : undefined
-    const leave = queue.enter(change === undefined ? [] : keys, () => {
+    const leave = enqueue(change === undefined ? [] : keys, () => {
       turnMs = Math.max(startMs, doneMs)
       void go()
     })
@@ -201,7 +206,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   const copies = engine.copies && copyReader({ copies: engine.copies, waiters, nameOf })
   return {
     engine,
-    checkTypes: (versions, client) => checkTypes({ ...parts, engine: client }, names, versions),
+    checkTypes: (versions, client) => checkTypes(client, plan, clock, names, versions),
     ask,
     timing,
     nameOf,
@@ -211,39 +216,26 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   }
 }
 
-/** A queue for each key: a store does not compete with itself, and its operations reach a register in order. */
-interface EngineQueue {
-  /**
-   * Calls `start` once all earlier entries for these keys have left. Returns a function that leaves, even before the
-   * start.
-   */
-  readonly enter: (keys: readonly string[], start: () => void) => () => void
-}
-
-function engineQueue(): EngineQueue {
-  /** The last entry of each key, until it has left. */
+/**
+ * A queue per key, so that a store does not compete with itself, and its operations reach a register in order.
+ *
+ * The returned function calls `start` once all earlier entries for `keys` have left. Its result leaves the queue.
+ */
+function engineQueue(): (keys: readonly string[], start: () => void) => () => void {
+  /** The last entry of each key. The keys are those of the schema, so the map does not grow. */
   const last = new Map<string, Promise<void>>()
-  return {
-    enter(keys, start) {
-      let hasLeft = false
-      let leave = () => {}
-      const left = new Promise<void>(resolve => {
-        leave = resolve
-      })
-      const before = Promise.all(keys.map(key => last.get(key)))
-      // An entry that leaves early must not let later entries overtake earlier ones.
-      const done = before.then(() => left)
-      for (const key of keys) last.set(key, done)
-      void before.then(() => {
-        if (!hasLeft) start()
-      })
-      void done.then(() => {
-        for (const key of keys) if (last.get(key) === done) last.delete(key)
-      })
-      return () => {
-        hasLeft = true
-        leave()
-      }
-    },
+  return (keys, start) => {
+    let hasLeft = false
+    let leave: () => void
+    const left = new Promise<void>(resolve => (leave = resolve))
+    const before = Promise.all(keys.map(key => last.get(key)))
+    // An entry that leaves early must not let later entries overtake earlier ones.
+    const done = before.then(() => left)
+    for (const key of keys) last.set(key, done)
+    void before.then(() => hasLeft || start())
+    return () => {
+      hasLeft = true
+      leave()
+    }
   }
 }

@@ -10,16 +10,15 @@ import type { ChangeFilter } from '../../node/change-filter'
 import { note, send, setTimer } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import { isReachable } from '../../node/sync/queries'
-import { ballotOf, noBallot } from '../../quorum/protocols/ballot'
+import { noBallot } from '../../quorum/protocols/ballot'
 import { emptyCasState } from '../../quorum/protocols/cas-state'
-import { deny } from '../membership/operations'
-import { answerWaitMs, recordAsk } from '../membership/round-trips'
+import { capSize, timeOf } from '../membership/operations'
+import { answerWaitMs } from '../membership/round-trips'
 import { filteredChange, isReadOnly, standingOf } from './change-filter'
 import { deniesHidden } from './hidden-entries'
-import type { StrongMessage } from './messages'
+import { rejectChange, requestReread, type StrongMessage, sendRequest, signal } from './messages'
 import { queuedNoticeMs } from './patience'
-import type { StrongContext } from './state'
-import { type Relay, type StrongSettings, strongWith } from './state'
+import { acceptorOf, type Relay, type StrongContext, type StrongSettings, setStrong } from './state'
 
 /** The minimum time without an answer after which a member counts as silent. */
 const silentMs = 400
@@ -41,7 +40,7 @@ export function passesOn(
   from: string,
   message: StrongMessage,
 ): boolean {
-  const { members, self, strong, moment } = context
+  const { members, self, strong } = context
   const voters = votersOf(members)
   if (message.kind !== 'proxy ask' || voters.includes(from) || !voters.includes(self)) return false
   if (message.epoch !== members.epoch || !keys.includes(message.key)) return false
@@ -50,7 +49,7 @@ export function passesOn(
   const before = strong.relays.get(id)
   // The client began at another member, which was silent.
   if (before === undefined && name.call > 1) return false
-  const now = moment.monotonicMs
+  const now = timeOf(context)
   const isSilent =
     before !== undefined &&
     !before.isAnswered &&
@@ -64,7 +63,7 @@ export function passesOn(
   relays.delete(id)
   if (isSilent) note(context, 'client served here, since another member is silent')
   if (to === undefined || to === self) {
-    context.strong = strongWith(strong, { relays, avoided })
+    setStrong(context, { relays, avoided })
     return false
   }
   const passed = changeFilter === undefined ? message : permitted(context, changeFilter, from, message, before)
@@ -72,56 +71,43 @@ export function passesOn(
     // A client that must reread keeps its relay, so that its next request joins the shared queue.
     const [isRead, isAnswered] = [message.ask.ballot.counter === 0, passed === 'outdated']
     relays.set(id, { from, to, name, isRead, isAnswered, sinceMs: now, looks: 0, given: before?.given })
-    const [oldest] = relays.keys()
-    if (relays.size > relaysMax && oldest !== undefined) relays.delete(oldest)
+    capSize(relays, relaysMax)
   }
+  setStrong(context, { relays, avoided })
   if (typeof passed === 'object') {
-    recordAsk(context, to, name)
-    send<StrongMessage>(context, to, passed)
+    sendRequest(context, to, passed)
+    lookLater(context)
   } else if (before !== undefined) giveUp(context, before)
-  context.strong = strongWith(context.strong, { relays, avoided })
-  if (typeof passed === 'object') lookLater(context)
   return true
 }
 
 function lookLater(context: StrongContext): void {
   if (context.strong.isRelayTimed) return
-  context.strong = strongWith(context.strong, { isRelayTimed: true })
+  setStrong(context, { isRelayTimed: true })
   setTimer(context, ['strong', 'relays'], lookMs)
 }
 
 /** Makes clients retry if the member that has their request is silent. */
 export function lookAtRelays(context: StrongContext): void {
-  const { strong, moment } = context
+  const { strong } = context
   const relays = new Map(strong.relays)
   const avoided = new Map(strong.avoided)
   for (const [id, relay] of strong.relays) {
     const { from, to, name, isAnswered, sinceMs, looks } = relay
     if (isAnswered) continue
     // A relay survives one check. If this process was stalled, the answer may already be waiting.
-    if (looks < looksMax || moment.monotonicMs - sinceMs < answerWaitMs(context, [to])) {
+    if (looks < looksMax || timeOf(context) - sinceMs < answerWaitMs(context, [to])) {
       // The client does not know the latency to the other member, so it needs a heartbeat.
-      if (looks % (queuedNoticeMs / lookMs) === looksMax)
-        send<StrongMessage>(context, from, { to: 'strong', kind: 'queued', name })
+      if (looks % (queuedNoticeMs / lookMs) === looksMax) signal(context, from, 'queued', name)
       relays.set(id, { ...relay, looks: looks + 1 })
       continue
     }
     relays.delete(id)
-    avoided.set(to, moment.monotonicMs + avoidMs(context, to))
-    mustLook(context, from, name)
+    avoided.set(to, timeOf(context) + avoidMs(context, to))
+    requestReread(context, from, name)
   }
-  context.strong = strongWith(strong, { relays, avoided, isRelayTimed: false })
+  setStrong(context, { relays, avoided, isRelayTimed: false })
   if ([...relays.values()].some(({ isAnswered }) => !isAnswered)) lookLater(context)
-}
-
-/** Refuses a client's ballot, so that it reads the register again. */
-function mustLook(context: StrongContext, from: string, name: Asked['name']): void {
-  send<StrongMessage>(context, from, {
-    to: 'strong',
-    kind: 'answer',
-    name,
-    answer: { kind: 'refused', ballot: ballotOf(0, '') },
-  })
 }
 
 /**
@@ -136,36 +122,40 @@ function permitted(
   before: Relay | undefined,
 ): Asked | 'outdated' | undefined {
   const { key, name, ask } = message
-  const held = context.strong.acceptors.get(key)?.value
+  const held = acceptorOf(context, key)?.value
   if (ask.kind === 'prepare') {
     const isRead = name.call === 1 && isReadOnly(changeFilter, key, from, held?.value)
     return isRead ? { ...message, ask: { ...ask, ballot: noBallot } } : message
   }
   // A client that skips `prepare` builds on its last change, which this member usually has too.
   const found = name.call === 1 ? held : before?.given?.call === name.call - 1 ? before.given.state : undefined
-  const standing = found && standingOf(ask.value, name.operation, found)
+  const standing = found && standingOf(ask.value, name, found)
   if (found === undefined || standing === 'outdated') {
-    mustLook(context, from, name)
+    requestReread(context, from, name)
     return 'outdated'
   }
   if (standing !== 'next') return message
-  const { data, reason } = filteredChange(context, changeFilter, { key, from, found, asked: ask.value })
+  const { data, reason } = filteredChange(context, changeFilter, {
+    key,
+    from,
+    found: found.value,
+    asked: ask.value.value,
+  })
   if (reason === undefined) return message
   // An update that changes nothing is forwarded as a read.
   if (data.length === 0) return { ...message, ask: { ...ask, value: found } }
-  note(context, 'strong change rejected')
-  deny(context, from, 'strong', name, reason)
+  rejectChange(context, from, name, reason)
   return undefined
 }
 
 /** Withdraws a forwarded request. */
 function giveUp(context: StrongContext, { to, name }: Relay): void {
-  send<StrongMessage>(context, to, { to: 'strong', kind: 'refusal', name })
+  signal(context, to, 'refusal', name)
 }
 
 /** Relays the answer to a forwarded request. Returns false for any other message. */
 export function passesBack(context: StrongContext, from: string, message: StrongMessage): boolean {
-  if (message.kind === 'ask' || message.kind === 'proxy ask') return false
+  if ('ask' in message) return false
   const id = relayOf(message.name)
   const relay = context.strong.relays.get(id)
   if (relay === undefined || relay.to !== from) return false
@@ -175,8 +165,8 @@ export function passesBack(context: StrongContext, from: string, message: Strong
   const given = isGiven ? { call: message.name.call, state: answer.value ?? emptyCasState() } : relay.given
   if (answer?.kind === 'accepted' || (isGiven && relay.isRead)) relays.delete(id)
   else relays.set(id, { ...relay, given, isAnswered: true })
-  context.strong = strongWith(context.strong, { relays })
-  if (isGiven && deniesHidden(context, relay.from, message, answer.value)) giveUp(context, relay)
+  setStrong(context, { relays })
+  if (isGiven && deniesHidden(context, relay.from, message, answer.value?.value)) giveUp(context, relay)
   else send<StrongMessage>(context, relay.from, message)
   return true
 }
@@ -187,5 +177,5 @@ export function dropRelays(context: StrongContext, peer: string): void {
   const left = [...relays].filter(([, { from, to }]) => from !== peer && to !== peer)
   if (left.length === relays.size) return
   for (const relay of relays.values()) if (relay.from === peer) giveUp(context, relay)
-  context.strong = strongWith(context.strong, { relays: new Map(left) })
+  setStrong(context, { relays: new Map(left) })
 }

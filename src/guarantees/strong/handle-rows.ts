@@ -13,12 +13,12 @@ import type { AnyCrdt, Value } from '../../types/contract'
 import type { RowOf } from '../eventual/handle'
 import { type LiveHandle, type LiveValue, withLive } from '../live/handle'
 import type { Saveable } from '../live/handle-saved'
+import { isVoter } from '../membership/operations'
 import { selectionName } from '../rows/selection'
 import { datumIn, selectionsPart } from './register-value'
 import { rowServer } from './row-server'
 import { idleMs } from './selection-client'
 import { type SelectRequest, selectionPart } from './selection-part'
-import { isVoter } from './selection-state'
 
 export { rowServer, selectionPart }
 

@@ -11,18 +11,15 @@ import type { NodeReply } from '../../node/node-event'
 import type { Unreachable } from '../../schema/facts'
 import type { Strong } from '../../schema/fields/strong'
 import { askMembers } from '../../store/ask-members'
-import type { StoreContext } from '../../store/context'
-import { checkFunction, refusePromise, unheard } from '../../store/context'
+import { checkFunction, refusePromise, type StoreContext, unheard } from '../../store/context'
 import { lazy } from '../../store/lazy'
-import type { Field, Plan } from '../../store/plan'
-import { containsType, fieldsWith, keysOf, shownFields } from '../../store/plan'
+import { containsType, type Field, fieldsWith, keysOf, type Plan, shownFields } from '../../store/plan'
 import { isDownloaded } from '../../store/platform'
 import type { AskOptions } from '../../store/receipt'
 import type { RowsHandle } from '../../store/rows'
 import type { Runtime } from '../../store/runtime'
 import { checkDeadline } from '../../store/waiters'
-import type { AnyCrdt, Edit, Value } from '../../types/contract'
-import { shownType } from '../../types/contract'
+import { type AnyCrdt, type Edit, shownType, type Value } from '../../types/contract'
 import { type LiveHandle, type Methods, withLive } from '../live/handle'
 import type { Saveable } from '../live/handle-saved'
 import { lastValueOf, type WithLastValues } from '../live/last-values'
@@ -37,8 +34,16 @@ import { watched } from './handle-warnings'
 import { hiddenProblem } from './hidden-entries'
 import type { RegisterChange, StrongRequest } from './messages'
 import { agreedPart } from './part'
-import type { RegisterValue } from './register-value'
-import { checkData, checkSize, datumIn, entriesOf, hasLogs, isPlainDatum, selectionsPart } from './register-value'
+import {
+  checkData,
+  checkSize,
+  datumIn,
+  entriesOf,
+  hasLogs,
+  isPlainDatum,
+  type RegisterValue,
+  selectionsPart,
+} from './register-value'
 import { keepRuns, takeRuns, withDigest } from './result-recovery'
 import { isDigest } from './results'
 
@@ -254,13 +259,12 @@ function rowsIn(context: StoreContext, source: RowSource<StrongField>, filter: u
 
 export function registerHandle<V>(context: StoreContext, place: StrongField): Methods<StrongRegisterHandle<V>> {
   return {
-    read: options => read(context, place, options) as Promise<Outcome<V>>,
-    readCopy: options => readCopy(context, place, options) as ReturnType<StrongRegisterHandle<V>['readCopy']>,
+    ...readMethods<V>(context, place),
     async update(f, options) {
       checkFunction(`${place.label}.update`, f)
       const run = watched(`${place.label}.update`, f)
       const change = (data: RegisterValue) => {
-        const versions = isPlainDatum(place.type) ? undefined : versionsKnownTo(context.state())
+        const versions = isPlainDatum(place.type) ? undefined : versionsOf(context)
         const value = checkedFor(place.label, atOnce(run(valueIn(place, data, versions) as V)))
         const next = withValue(place, data, value as Json, versions)
         return { data: next, result: valueIn(place, next, versions) }
@@ -273,8 +277,7 @@ export function registerHandle<V>(context: StoreContext, place: StrongField): Me
 function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongField): Methods<StrongHandle<T>> {
   const name = place.label
   return {
-    read: options => read(context, place, options) as Promise<Outcome<Value<T>>>,
-    readCopy: options => readCopy(context, place, options) as ReturnType<StrongHandle<T>['readCopy']>,
+    ...readMethods<Value<T>>(context, place),
     async change<R extends RecipeResult | Storable>(
       recipe: (edit: Edit<T>, value: Value<T>) => R,
       options?: AskOptions,
@@ -289,7 +292,7 @@ function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongFie
         }
         const next = named(
           () => name,
-          () => withChange(place, data, run, versionsKnownTo(context.state())),
+          () => withChange(place, data, run, versionsOf(context)),
         )
         return {
           data: next,
@@ -309,21 +312,23 @@ async function updateGroup(
 ): Promise<Outcome<unknown>> {
   const places = groupOf(context, names)
   const run = watched(`store.update([${places.map(({ label }) => show(label)).join(', ')}], …)`, f)
-  const versions = () => versionsKnownTo(context.state())
+
   const valuesIn = (data: RegisterValue) =>
-    Object.fromEntries(places.map(place => [place.label, valueIn(place, data, versions())]))
+    Object.fromEntries(places.map(place => [place.label, valueIn(place, data, versionsOf(context))]))
   const change = (data: RegisterValue) => {
     const changed = atOnce(run(valuesIn(data)))
     let next = data
     for (const place of places) {
       const name = place.label
       if (Object.hasOwn(changed, name))
-        next = withValue(place, next, checkedFor(name, changed[name]) as Json, versions())
+        next = withValue(place, next, checkedFor(name, changed[name]) as Json, versionsOf(context))
     }
     return { data: next, result: valuesIn(next) }
   }
   return update(context, places, options, change, valuesIn)
 }
+
+const versionsOf = (context: StoreContext) => versionsKnownTo(context.state())
 
 function checkedFor<V>(name: string, value: V): V {
   return named(
@@ -356,13 +361,28 @@ function failureOf(error: unknown): Outcome<never> {
 
 function shown(context: StoreContext, place: StrongField, data: RegisterValue): unknown {
   checkUnwritten(context, place, data)
-  return valueIn(place, data, versionsKnownTo(context.state()))
+  return valueIn(place, data, versionsOf(context))
 }
 
-function read(context: StoreContext, place: StrongField, options: AskOptions = {}): Promise<Outcome<unknown>> {
-  return readEntries(context, place, options)
-    .then(outcome => mapOutcome(outcome, data => shown(context, place, data)))
-    .catch(failureOf)
+function readMethods<V>(context: StoreContext, place: StrongField): Pick<StrongRegisterHandle<V>, 'read' | 'readCopy'> {
+  const decode = (data: RegisterValue) => shown(context, place, data) as V
+  return {
+    read: (options = {}) =>
+      readEntries(context, place, options)
+        .then(outcome => mapOutcome(outcome, decode))
+        .catch(failureOf),
+    async readCopy(options = {}) {
+      context.assertOpen()
+      checkDeadline(options.deadline)
+      const copies = context.strong?.copies
+      invariant(copies !== undefined, 'argument', () => {
+        return `${place.label}.readCopy needs an engine with copies, such as postgresStrong(primary, { copies: [standby] }). Without one, use read().`
+      })
+      return copies(place.key, options)
+        .then(outcome => mapOutcome(outcome, ({ value, token }) => ({ value: decode(value), token })))
+        .catch(failureOf)
+    },
+  }
 }
 
 async function readEntries(
@@ -374,22 +394,6 @@ async function readEntries(
   return mapOutcome(outcome, reply =>
     entriesOf(reply.kind === 'data' ? (reply.data as RegisterValue) : {}, name => name === place.name),
   )
-}
-
-async function readCopy(
-  context: StoreContext,
-  place: StrongField,
-  options: CopyOptions = {},
-): Promise<Outcome<CopyRead<unknown>>> {
-  context.assertOpen()
-  checkDeadline(options.deadline)
-  const copies = context.strong?.copies
-  invariant(copies !== undefined, 'argument', () => {
-    return `${place.label}.readCopy needs an engine with copies, such as postgresStrong(primary, { copies: [standby] }). Without one, use read().`
-  })
-  return copies(place.key, options)
-    .then(outcome => mapOutcome(outcome, ({ value: data, token }) => ({ value: shown(context, place, data), token })))
-    .catch(failureOf)
 }
 
 /**
@@ -412,8 +416,7 @@ async function update(
       for (const place of places) checkUnwritten(context, place, data)
       const { data: next, result } = change(data, used)
       // Engines keep whole values, which earlier releases read too.
-      const stored =
-        context.strong && hasLogs(next) ? withoutLogs(places, next, versionsKnownTo(context.state())) : next
+      const stored = context.strong && hasLogs(next) ? withoutLogs(places, next, versionsOf(context)) : next
       const checked = next === data ? data : checkData(stored)
       // An engine enforces its own limits.
       if (context.strong === undefined) checkSize(data, checked)
@@ -429,7 +432,9 @@ async function update(
   const otherwise = places.some(place => place.datum.otherwise === 'queue') ? 'queue' : 'fail'
   const outcome = await ask(context, places, guarded, otherwise, options)
   if (outcome.kind === 'unknown') keepRuns(context, outcome.operation, runs)
-  let result = outcome.kind === 'ok' ? resultOf(outcome.value) : undefined
+  if (outcome.kind !== 'ok') return outcome
+  // The wrapped result of the run that took effect, or null if that run threw.
+  let { result } = outcome.value as { readonly result?: readonly unknown[] | null | undefined }
   if (isDigest(result)) {
     const digest = result
     result = withDigest(digest, runs)
@@ -444,20 +449,14 @@ async function update(
     // Only a resumed operation gets here: any other has its result among its runs.
     if (result === undefined) return unknown(options.operation as OperationId, resultDropped)
   }
-  if (result !== undefined) return mapOutcome(outcome, () => result[0])
+  if (result !== undefined && result !== null) return mapOutcome(outcome, () => result[0])
   // An error counts only if the value that caused it was agreed on.
-  if (thrown !== undefined && outcome.kind === 'ok') return failureOf((thrown as { readonly error: unknown }).error)
-  if (outcome.kind !== 'ok') return outcome
+  if (thrown !== undefined) return failureOf((thrown as { readonly error: unknown }).error)
   return failed('The function threw in an earlier attempt, so nothing was changed. Start a new operation.')
 }
 
 const resultDropped =
   'The operation was applied, but its result is no longer stored. Do not repeat it. Read the field for its current value.'
-
-/** Returns the wrapped result of the run that took effect, or undefined if that run threw. */
-function resultOf(reply: NodeReply): readonly unknown[] | undefined {
-  return reply.kind === 'updated' ? ((reply.result as readonly unknown[] | null) ?? undefined) : undefined
-}
 
 function groupOf({ plan, strong }: StoreContext, names: readonly string[]): readonly StrongField[] {
   const fields = shownFields(fieldsWith(plan, 'strong'))

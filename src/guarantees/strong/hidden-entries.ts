@@ -3,17 +3,15 @@
  * only until a hidden one has data. The content is checked, which also covers fields of other schema versions.
  */
 
-import { operationIdParts } from '../../core/base/operation-id'
 import { isHidden } from '../../node/field-set'
 import { membersKey } from '../../node/members'
 import type { AskName } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
 import { hiddenFor } from '../../node/replicated/partial-state'
-import type { CasState } from '../../quorum/protocols/cas-state'
 import { deny } from '../membership/operations'
-import type { StrongMessage } from './messages'
+import { rowOf, type StrongMessage } from './messages'
 import { fieldOfEntry, type RegisterValue } from './register-value'
-import type { StrongContext } from './state'
+import { acceptorOf, type StrongContext } from './state'
 
 /** Returns why this store cannot use a field, although it receives the rest of its group. Undefined if it can. */
 export function hiddenProblem({ partial }: NodeState, field: { name: string; label: string }): string | undefined {
@@ -24,11 +22,9 @@ export function hiddenProblem({ partial }: NodeState, field: { name: string; lab
  * Returns true if a request repeats a change that is in the register. Its answer shows no data, and a denial would
  * report it as failed.
  */
-export function isRepeatedChange({ strong }: StrongContext, message: StrongMessage): boolean {
+export function isRepeatedChange(context: StrongContext, message: StrongMessage): boolean {
   if (!('ask' in message) || message.ask.kind !== 'accept') return false
-  const { replica, number } = operationIdParts(message.name.operation)
-  const rows = strong.acceptors.get(message.key)?.value?.rows ?? []
-  return rows.some(row => row.writer === replica && row.number === number)
+  return rowOf(acceptorOf(context, message.key)?.value, message.name) !== undefined
 }
 
 /** Denies a request and returns true if a state holds a field that the peer may not read. */
@@ -36,11 +32,11 @@ export function deniesHidden(
   context: StrongContext,
   peer: string,
   { key, name }: { readonly key?: string; readonly name: AskName },
-  state: CasState<RegisterValue> | undefined,
+  value: RegisterValue = {},
 ): boolean {
   const hidden = hiddenFor(context, peer)
   if (hidden.length === 0 || key === membersKey) return false
-  if (!Object.keys(state?.value ?? {}).some(entry => isHidden(hidden, fieldOfEntry(entry)))) return false
+  if (!Object.keys(value).some(entry => isHidden(hidden, fieldOfEntry(entry)))) return false
   deny(context, peer, 'strong', name, 'This store may not read a field that has data in this group.')
   return true
 }

@@ -8,9 +8,16 @@
 
 import { votersOf } from '../../node/members'
 import { isReachable } from '../../node/sync/queries'
+import { hasVote, timeOf } from '../membership/operations'
 import { majorityTripMs } from '../membership/round-trips'
-import type { ClientQueue, RunningOperation, StrongContext, StrongWork } from './state'
-import { strongWith } from './state'
+import {
+  type ClientQueue,
+  isFieldRequest,
+  queueOf,
+  type RunningOperation,
+  type StrongContext,
+  type StrongWork,
+} from './state'
 
 /** The longest turn of a client. A member follows a leader for as long after one of its rounds. */
 export const slowTurnMsMax = 10_000
@@ -27,8 +34,8 @@ export const restMs = (context: StrongContext): number => Math.max(150, 1.5 * ma
  * changes.
  */
 export function isLeading(context: StrongContext, key: string, name: string): boolean {
-  const other = context.strong.queues.get(key)?.other
-  return other?.name === name && context.moment.monotonicMs - other.lastMs < leadMs(context)
+  const { other } = queueOf(context, key)
+  return other?.name === name && timeOf(context) - other.lastMs < leadMs(context)
 }
 
 /**
@@ -36,34 +43,25 @@ export function isLeading(context: StrongContext, key: string, name: string): bo
  * leads.
  */
 export function leaderAfterRound(context: StrongContext, key: string, from: string): ClientQueue['leader'] {
-  const { members, self, strong, moment } = context
+  const { members, self, strong } = context
   const voters = votersOf(members)
   if (members.next !== undefined || voters.indexOf(from) > voters.indexOf(self)) return undefined
   // The round may serve only this member. Extending the lead then would make it follow forever.
-  if (strong.running.some(run => run.key === key && isLed(context, run))) return strong.queues.get(key)?.leader
-  return { name: from, untilMs: moment.monotonicMs + slowTurnMsMax }
+  if (strong.running.some(run => run.key === key && isLed(context, run))) return queueOf(context, key).leader
+  return { name: from, untilMs: timeOf(context) + slowTurnMsMax }
 }
 
 /** Returns the member that is to carry out an operation of this member; undefined if it proposes itself. */
 export function leaderFor(context: StrongContext, key: string, work: StrongWork): string | undefined {
-  const { members, self, strong, moment, eventual } = context
-  const leader = strong.queues.get(key)?.leader
-  if (leader === undefined || leader.untilMs <= moment.monotonicMs) return undefined
+  const { members, self, eventual } = context
+  const { leader } = queueOf(context, key)
+  if (leader === undefined || leader.untilMs <= timeOf(context)) return undefined
   // The clients of maps need no turns, and that queue would carry the whole map.
-  if ((work.kind !== 'read' && work.kind !== 'update') || work.rows !== undefined || members.next !== undefined)
-    return undefined
+  if (!isFieldRequest(work) || work.rows !== undefined || members.next !== undefined) return undefined
   const areMembers = members.members.includes(self) && members.members.includes(leader.name)
   return areMembers && isReachable(eventual.sync, leader.name) ? leader.name : undefined
 }
 
 /** Returns true if a leader carries out this operation of a member. */
-export function isLed({ members, self }: StrongContext, { proxies }: RunningOperation): boolean {
-  return proxies !== undefined && votersOf(members).includes(self)
-}
-
-export function forgetLeader(context: StrongContext, key: string): void {
-  const { queues } = context.strong
-  const queue = queues.get(key)
-  if (queue !== undefined)
-    context.strong = strongWith(context.strong, { queues: queues.with(key, { ...queue, leader: undefined }) })
-}
+export const isLed = (context: StrongContext, run: RunningOperation): boolean =>
+  run.proxies !== undefined && hasVote(context)

@@ -2,6 +2,7 @@
  * The member list is kept in a strong register. A change takes two steps, as in Raft's joint consensus: to a joint
  * epoch with the old and new members, and then to a settled epoch. `reconfigure.ts` runs them.
  */
+
 import { type Json, valuesEqual } from '../../codec/value'
 import { jointMembers, made, settledMembers } from '../../node/member-quorums'
 import { type Members, membersOf } from '../../node/members'
@@ -15,7 +16,7 @@ export function changeOfMembers(
   work: Extract<StrongWork, { kind: 'members' | 'settle' }>,
 ): CasChange<RegisterValue, unknown> {
   return value => {
-    const current = membersFromJson(value?.members) ?? known
+    const current = membersIn(value) ?? known
     const next = current.epoch === known.epoch ? nextOf(current, work) : current
     const carried = work.kind === 'settle' ? { carried: work.carried } : {}
     return { value: next === current ? value : { members: jsonOf(next), ...carried }, result: jsonOf(next) }
@@ -28,7 +29,7 @@ export function changeOfMembers(
  */
 export function renewal(known: Members): CasChange<RegisterValue, unknown> {
   return value => {
-    const current = membersFromJson(value?.members) ?? known
+    const current = membersIn(value) ?? known
     if (current.epoch !== known.epoch || current.next !== undefined) return { value, result: jsonOf(current) }
     const members = jsonOf(jointMembers(current, current.members))
     return { value: { members }, result: [...members, true] }
@@ -55,8 +56,8 @@ export function isNextEpoch(
   before: RegisterValue | undefined,
   after: RegisterValue | undefined,
 ): boolean {
-  const current = membersFromJson(before?.members) ?? known
-  const decided = membersFromJson(after?.members)
+  const current = membersIn(before) ?? known
+  const decided = membersIn(after)
   if (decided === undefined || (current.next === undefined) === (decided.next === undefined)) return false
   const next = made(() => (decided.next ? jointMembers(current, decided.next) : settledMembers(current)))
   return next !== undefined && valuesEqual(jsonOf(next), jsonOf(decided))
@@ -67,7 +68,7 @@ export function carriedBefore(
   { epoch, next }: Members,
   value: RegisterValue | undefined,
 ): readonly string[] | undefined {
-  const decided = membersFromJson(value?.members)
+  const decided = membersIn(value)
   if (next === undefined || decided === undefined || decided.epoch <= epoch) return undefined
   return isNames(value?.carried) ? value.carried : []
 }
@@ -86,6 +87,8 @@ export function membersFromJson(json: unknown): Members | undefined {
   if (next === null) return membersOf(epoch as number, members, undefined, removed)
   return isNames(next) ? membersOf(epoch as number, members, next, removed) : undefined
 }
+
+export const membersIn = (value: RegisterValue | undefined): Members | undefined => membersFromJson(value?.members)
 
 function isNames(json: unknown): json is readonly string[] {
   return Array.isArray(json) && json.every(name => typeof name === 'string') && new Set(json).size === json.length

@@ -8,7 +8,7 @@ import type { AskName } from '../../node/node-message'
 import type { MessageCodec } from '../../node/part'
 import { readName, writeName } from '../../node/wire/ask-name'
 import { type BlobReader, type BlobWriter, readFlag, readText, writeText } from '../../node/wire/blobs'
-import type { CasState } from '../../quorum/protocols/cas-state'
+import { readChoice } from '../membership/operations'
 import { readKeys } from '../rows/patch'
 import {
   readBallot,
@@ -19,28 +19,39 @@ import {
   writeCasState,
   writeDiff,
   writeEntries,
+  writeOptional,
+  writeTexts,
 } from './codec'
-import type { FieldUse, RowsAnswer, RowsAsk, ShortVote, StrongAnswer, StrongAsk, StrongMessage } from './messages'
-import { namesMax, type RegisterValue } from './register-value'
+import {
+  answerMessage,
+  type FieldUse,
+  type RowsAnswer,
+  type RowsAsk,
+  type ShortVote,
+  type StrongAnswer,
+  type StrongAsk,
+  type StrongMessage,
+  stateIn,
+} from './messages'
+import { namesMax } from './register-value'
 
 export const strongCodec: MessageCodec<StrongMessage> = {
   write: writeStrong,
-  read: (from, _, kind) => readStrong(from, kind as StrongMessage['kind'] | undefined),
-  forEarlier: (message, isLate) => ((isLate ? holdsDate : holdsBytes)(stateIn(message)) ? undefined : message),
+  read: readStrong,
+  forEarlier: (message, isLate) => ((isLate ? holdsDate : holdsBytes)(plainValuesIn(message)) ? undefined : message),
 }
 
 /**
  * Returns the plain values in a message. Fields that are entirely bytes travel as blobs, which all releases can read.
  */
-function stateIn(message: StrongMessage): unknown {
-  const of = message.kind === 'answer' ? message.answer : 'ask' in message ? message.ask : undefined
-  const state: CasState<RegisterValue> | undefined = of && 'value' in of ? of.value : undefined
+function plainValuesIn(message: StrongMessage): unknown {
+  const state = stateIn(message)
   return state && [Object.values(state.value ?? {}).filter(field => !(field instanceof Uint8Array)), state.rows]
 }
 
 function writeStrong(to: BlobWriter, message: StrongMessage): void {
   writeName(to, message.name)
-  if (message.kind === 'ask' || message.kind === 'proxy ask') {
+  if ('ask' in message) {
     to.head.uint(message.epoch)
     writeText(to, message.key)
     writeAsk(to, message.ask)
@@ -49,12 +60,12 @@ function writeStrong(to: BlobWriter, message: StrongMessage): void {
   else if ('key' in message) writeAboutRows(to, message as ShortVote | RowsAsk | RowsAnswer)
 }
 
-function readStrong(from: BlobReader, kind: StrongMessage['kind'] | undefined): StrongMessage {
+function readStrong(from: BlobReader, _: unknown, kind: string | undefined): StrongMessage {
   const name = readName(from)
   if (kind === undefined) return readAboutRows(from, name)
   if (kind === 'refusal' || kind === 'proxy offer' || kind === 'queued') return { to: 'strong', kind, name }
   if (kind === 'denied') return { to: 'strong', kind, name, reason: readText(from) }
-  if (kind === 'answer') return { to: 'strong', kind, name, answer: readAnswer(from) }
+  if (kind === 'answer') return answerMessage(name, readAnswer(from))
   return {
     to: 'strong',
     kind: kind as 'ask' | 'proxy ask',
@@ -94,19 +105,13 @@ function writeAnswer(to: BlobWriter, answer: StrongAnswer): void {
 }
 
 function readAnswer(from: BlobReader): StrongAnswer {
-  const number = from.head.uint()
-  const kind = answerKinds[number] ?? from.head.refuse('a kind of answer', number)
+  const kind = readChoice(from, answerKinds, 'a kind of answer')
   if (kind === 'refused') return { kind, ballot: readBallot(from) }
   return kind === 'promised' ? { kind, accepted: readBallot(from), value: readCasState(from) } : { kind }
 }
 
 const rowKinds = ['rows ask', 'rows answer', 'short prepare', 'short promise', 'short accept', 'lacks'] as const
 const verdicts = ['done', 'data', 'lost', 'open', 'failed'] as const
-
-function writeOptional<Value>({ head }: BlobWriter, value: Value | undefined, write: (value: Value) => void): void {
-  head.uint(value === undefined ? 0 : 1)
-  if (value !== undefined) write(value)
-}
 
 function writeAboutRows(to: BlobWriter, message: ShortVote | RowsAsk | RowsAnswer): void {
   const { head } = to
@@ -122,7 +127,7 @@ function writeAboutRows(to: BlobWriter, message: ShortVote | RowsAsk | RowsAnswe
   if (message.kind === 'rows ask') writeRowsAsk(to, message)
   else if (message.kind === 'rows answer') writeRowsAnswer(to, message)
   else if (message.kind === 'short promise') writeBallot(to, message.accepted)
-  else if (message.kind === 'short accept') writeOptional(to, message.next, next => writeBallot(to, next))
+  else if (message.kind === 'short accept') writeOptional(to, message.next, writeBallot)
   else if (message.kind === 'lacks') writeIds(message.ids)
   else {
     writeBallot(to, message.holds.accepted)
@@ -132,8 +137,7 @@ function writeAboutRows(to: BlobWriter, message: ShortVote | RowsAsk | RowsAnswe
 
 function readAboutRows(from: BlobReader, name: AskName): StrongMessage {
   const { head } = from
-  const number = head.uint()
-  const kind = rowKinds[number] ?? head.refuse('a kind of message', number, 'upgrade')
+  const kind = readChoice(from, rowKinds, 'a kind of message', 'upgrade')
   const about = { to: 'strong', key: readText(from), name } as const
   const ballot = () => readBallot(from)
   const state = () => ({ base: ballot(), diff: readDiff(from) })
@@ -166,11 +170,11 @@ function writeRowsAsk(to: BlobWriter, { uses, write }: RowsAsk): void {
   const { head } = to
   head.list(uses, ({ name, keys, digest, layout }) => {
     writeText(to, name)
-    writeOptional(to, keys, all => head.list(all, key => head.value(key)))
+    writeOptional(to, keys, (_, all) => head.list(all, key => head.value(key)))
     head.uint(digest)
     head.uint(layout)
   })
-  writeOptional(to, write, ({ entries, result, since, turnMs }) => {
+  writeOptional(to, write, (_, { entries, result, since, turnMs }) => {
     writeEntries(to, entries)
     head.value(result)
     head.uint(since)
@@ -206,15 +210,14 @@ function writeRowsAnswer(to: BlobWriter, { place, version, verdict }: RowsAnswer
   else if (verdict.is !== 'data') writeText(to, verdict.reason)
   else {
     writeEntries(to, verdict.entries)
-    head.list(verdict.partial, name => writeText(to, name))
+    writeTexts(to, verdict.partial)
     head.uint(verdict.canPatch ? 1 : 0)
   }
 }
 
 function readVerdict(from: BlobReader): RowsAnswer['verdict'] {
   const { head } = from
-  const number = head.uint()
-  const is = verdicts[number] ?? head.refuse('a kind of answer', number)
+  const is = readChoice(from, verdicts, 'a kind of answer')
   if (is === 'done') return { is, result: head.value() }
   if (is !== 'data') return { is, reason: readText(from) }
   return { is, entries: readEntries(from, true), partial: head.list(() => readText(from)), canPatch: readFlag(from) }

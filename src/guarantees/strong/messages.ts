@@ -2,15 +2,19 @@
  * The messages and requests of strong data.
  */
 
+import { operationIdParts } from '../../core/base/operation-id'
 import type { Scalar } from '../../core/collections/key'
+import { note, send } from '../../node/effects'
 import type { MembersRequest } from '../../node/node-event'
 import type { AskName, DeniedMessage } from '../../node/node-message'
+import type { StepContext } from '../../node/part'
 import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/protocols/acceptor'
-import type { Ballot } from '../../quorum/protocols/ballot'
-import type { CasState } from '../../quorum/protocols/cas-state'
+import { type Ballot, noBallot } from '../../quorum/protocols/ballot'
+import type { CasRow, CasState } from '../../quorum/protocols/cas-state'
 import type { Unreachable } from '../../schema/facts'
 import type { TypedField } from '../membership/field-types'
-import type { Timed } from '../membership/round-trips'
+import { deny } from '../membership/operations'
+import { recordAsk, type Timed } from '../membership/round-trips'
 import type { UsedKeys } from '../rows/used-keys'
 import type { RegisterValue, StrongDatum } from './register-value'
 import type { Entries, StateDiff } from './state-diff'
@@ -154,3 +158,60 @@ type UntimedRequest =
    */
   | { readonly kind: 'update'; readonly key: string; readonly change: RegisterChange; readonly otherwise?: Unreachable }
   | MembersRequest
+
+/** Sends a message that consists of its kind and the id of a request. */
+export function signal(
+  context: StepContext,
+  peer: string,
+  kind: 'refusal' | 'proxy offer' | 'queued',
+  name: AskName,
+): void {
+  send<StrongMessage>(context, peer, { to: 'strong', kind, name })
+}
+
+export const answerMessage = (name: AskName, answer: StrongAnswer): StrongMessage => ({
+  to: 'strong',
+  kind: 'answer',
+  name,
+  answer,
+})
+
+/** Refuses a client's ballot, so that it reads the register again. */
+export function requestReread(context: StepContext, peer: string, name: AskName): void {
+  send<StrongMessage>(context, peer, answerMessage(name, { kind: 'refused', ballot: noBallot }))
+}
+
+export function rejectChange(context: StepContext, peer: string, name: AskName, reason: string): void {
+  note(context, 'strong change rejected')
+  deny(context, peer, 'strong', name, reason)
+}
+
+/** Returns the state that a message carries whole. */
+export function stateIn(message: StrongMessage): CasState<RegisterValue> | undefined {
+  const vote = message.kind === 'answer' ? message.answer : 'ask' in message ? message.ask : undefined
+  return vote && 'value' in vote ? vote.value : undefined
+}
+
+export const writerOf = (name: AskName): string => operationIdParts(name.operation).replica
+
+/** Returns the row in which a state records a request's operation. */
+export function rowOf(state: CasState<RegisterValue> | undefined, name: AskName): CasRow | undefined {
+  const { replica, number } = operationIdParts(name.operation)
+  const row = state?.rows.find(each => each.writer === replica)
+  return row?.number === number ? row : undefined
+}
+
+/** Returns true if a request is a duplicate of a queued one, or was overtaken by it. */
+export function repeats(
+  from: string,
+  name: AskName,
+  queued: { readonly from: string; readonly name: AskName },
+): boolean {
+  return queued.from === from && queued.name.attempt === name.attempt && queued.name.call >= name.call
+}
+
+/** Sends a request, and starts to measure its round trip. */
+export function sendRequest(context: StepContext, peer: string, message: StrongMessage): void {
+  recordAsk(context, peer, message.name)
+  send<StrongMessage>(context, peer, message)
+}

@@ -2,15 +2,13 @@
 
 import { invariant, show } from '../../core/base/error'
 import { eachChange, orderedMap } from '../../core/collections/ordered-map'
-import { partFor, votingWith } from '../../node/effects'
+import { partFor } from '../../node/effects'
 import { membersKey } from '../../node/members'
 import type { Part } from '../../node/part'
 import { sizeOfPart } from '../../node/replicated/memory-limits'
-import type { Groups } from '../../node/replicated/partial-state'
-import { hiddenFor } from '../../node/replicated/partial-state'
-import type { RunTimer } from '../membership/operations'
-import { isHiddenAsk, isHiddenRequest } from '../membership/operations'
-import { recordAnswer, recordConnected, recordDisconnected } from '../membership/round-trips'
+import { type Groups, hiddenFor } from '../../node/replicated/partial-state'
+import { isHiddenAsk, isHiddenRequest, type RunTimer, setVoting } from '../membership/operations'
+import { forgetTiming, recordAnswer, recordDisconnected } from '../membership/round-trips'
 import { dropLostVotes, isValidKey, loadAcceptors } from './acceptor'
 import { leaveQueues, lookAtQueue, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
@@ -34,8 +32,15 @@ import { changedData } from './round'
 import { callTimer, cancelCall, dropCopies, findMembers, receivesForCall, requestsRows } from './row-client'
 import type { WithRowGuard } from './row-server'
 import { completeMessage, shortenSent } from './short-votes'
-import type { Ended, StrongAcceptor, StrongContext, StrongSettings, WithStrong } from './state'
-import { strongWith } from './state'
+import {
+  acceptedValue,
+  type Ended,
+  type StrongAcceptor,
+  type StrongContext,
+  type StrongSettings,
+  setStrong,
+  type WithStrong,
+} from './state'
 
 type StrongTimer =
   | RunTimer
@@ -83,26 +88,27 @@ export function agreedPart(
       if (!('key' in message)) recordAnswer(context, from, message.name)
       if ('key' in message && hiddenFor(context, from).length > 0 && !isRepeatedChange(context, message)) {
         if (isHiddenAsk(context, groups, from, message)) return
-        if (deniesHidden(context, from, message, context.strong.acceptors.get(message.key)?.value)) return
+        if (deniesHidden(context, from, message, acceptedValue(context, message.key))) return
       }
       if (servesClient(context, settings, from, message)) return
       if (!isTooEarly(context, settings, message)) receiveFromMember(context, settings, from, message)
     },
-    timer(context, timer) {
-      if (timer[1] === 'run') strongTimer(context, timer)
-      else if (timer[1] === 'queue') lookAtQueue(context, timer[2])
-      else if (timer[1] === 'rows') settings.rowServer().lookAtRows(context, settings, timer[2])
-      else if (timer[1] === 'call') callTimer(context, settings, timer[2])
-      else if (timer[1] === 'relays') lookAtRelays(context)
-      else if (timer[1] === 'renew' && context.members.next === undefined) renew(context)
+    timer(context, [, kind, target]) {
+      if (kind === 'run') strongTimer(context, target)
+      else if (kind === 'queue') lookAtQueue(context, target)
+      else if (kind === 'rows') settings.rowServer().lookAtRows(context, settings, target)
+      else if (kind === 'call') callTimer(context, settings, target)
+      else if (kind === 'relays') lookAtRelays(context)
+      else if (kind === 'renew' && context.members.next === undefined) renew(context)
       else startMove(context, settings, [])
     },
     connected(context, event) {
-      recordConnected(context, event)
-      memberConnected(context, event.peer)
-      findMembers(context, event.peer)
+      const { peer } = event
+      forgetTiming(context, peer)
+      memberConnected(context, peer)
+      findMembers(context, peer)
       if (event.denied?.length) dropCopies(context)
-      if (hiddenFor(context, event.peer).length > 0) leaveQueues(context, event.peer)
+      if (hiddenFor(context, peer).length > 0) leaveQueues(context, peer)
       if (!context.rowGuard && settings.fields.some(({ name }) => event.readers?.has(name)))
         partFor(context, selectionsPart)?.connected?.(context, event)
     },
@@ -116,14 +122,13 @@ export function agreedPart(
     },
     votesLost(context) {
       dropLostVotes(context)
-      context.strong = strongWith(context.strong, { hints: orderedMap() })
+      setStrong(context, { hints: orderedMap() })
       for (const run of context.strong.running) retry(context, run)
     },
     epochChanged: strongInNewEpoch,
     epochEntered(context) {
       findMembers(context)
-      const { move } = context.strong
-      if (move !== undefined && move.epoch < context.members.epoch) endMove(context)
+      endMove(context)
     },
     followUp: context => followUp(context, settings),
     afterEvent: (context, before) => shortenSent(context, settings, before as Partial<WithStrong>),
@@ -151,10 +156,10 @@ function leaveRows(context: StrongContext, settings: StrongSettings, peer: strin
 function followUp(context: StrongContext, settings: StrongSettings): boolean {
   const { strong, voting } = context
   if (strong.ended.length > 0) {
-    context.strong = strongWith(strong, { ended: strong.ended.slice(1) })
+    setStrong(context, { ended: strong.ended.slice(1) })
     settleEnded(context, settings, strong.ended[0] as Ended)
   } else if (voting.transferred.length > 0) {
-    context.voting = votingWith(voting, { transferred: voting.transferred.slice(1) })
+    setVoting(context, { transferred: voting.transferred.slice(1) })
     carried(context, voting.transferred[0] as string)
   } else return false
   return true

@@ -6,8 +6,16 @@
 import { votersOf } from '../../node/members'
 import { casStateWith } from '../../quorum/protocols/cas-operation'
 import { majorityOf } from '../../quorum/systems/counts'
+import { timeOf } from '../membership/operations'
 import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from '../membership/round-trips'
-import type { Patience, RunningOperation, StrongContext, StrongWork } from './state'
+import {
+  acceptorOf,
+  isFieldRequest,
+  type Patience,
+  type RunningOperation,
+  type StrongContext,
+  type StrongWork,
+} from './state'
 
 /** The shortest wait for a proxy, which may have to contact the other members. */
 const proxyMsMin = 500
@@ -18,13 +26,13 @@ const conflictsMax = 50
 /** One timeout may be chance, as after a long time in a queue. So each proxy is asked this often. */
 const missesMin = 2
 
-export function newPatience({ moment }: StrongContext, proxy: string | undefined): Patience {
-  return { proxy, misses: 0, heardMs: moment.monotonicMs }
+export function newPatience(context: StrongContext, proxy: string | undefined): Patience {
+  return { proxy, misses: 0, heardMs: timeOf(context) }
 }
 
 /** Returns true if an operation is retried until it is answered. */
 export function isPatient(work: StrongWork): boolean {
-  return (work.kind === 'read' || work.kind === 'update') && work.otherwise === 'queue'
+  return isFieldRequest(work) && work.otherwise === 'queue'
 }
 
 /**
@@ -38,7 +46,7 @@ function timedOf({ strong }: StrongContext, work: StrongWork): Timed {
 }
 
 function endMs(context: StrongContext, { work, proxies, patience }: RunningOperation): number {
-  if (isPatient(work)) return Number.POSITIVE_INFINITY
+  if (isPatient(work)) return Infinity
   const peers = proxies ?? votersOf(context.members)
   const needed = proxies === undefined ? majorityOf(peers.length) : 1
   return giveUpAtMs(context, peers, needed, patience.heardMs, timedOf(context, work))
@@ -49,7 +57,7 @@ const missedLaps = ({ patience, proxies }: RunningOperation): number =>
 
 /** Returns why an operation gives up now that its timer has fired; undefined if it goes on. */
 export function reasonToGiveUp(context: StrongContext, run: RunningOperation): string | undefined {
-  const nowMs = context.moment.monotonicMs
+  const nowMs = timeOf(context)
   if (missedLaps(run) >= missesMin && nowMs >= endMs(context, run)) return 'No majority of the members answered.'
   if (isPatient(run.work) || nowMs < (timedOf(context, run.work).deadlineAtMs ?? 0)) return undefined
   return run.state.conflicts < conflictsMax ? undefined : `Other changes came first ${conflictsMax} times.`
@@ -63,7 +71,7 @@ export function attemptMs(context: StrongContext, run: RunningOperation): number
       ? answerWaitMs(context, votersOf(context.members), misses)
       : answerWaitMs(context, [proxy], missedLaps(run), proxyMsMin)
   const mayEnd = misses + 1 >= missesMin * (run.proxies?.length ?? 1)
-  const leftMs = mayEnd ? endMs(context, run) - context.moment.monotonicMs : 0
+  const leftMs = mayEnd ? endMs(context, run) - timeOf(context) : 0
   return leftMs > 0 ? Math.min(waitMs, leftMs) : waitMs
 }
 
@@ -73,11 +81,9 @@ export function queuedMs(context: StrongContext, member: string): number {
 }
 
 /** Returns the operation after a sign that its peers are alive: a finished round, a refusal or a late answer. */
-export function heard({ moment }: StrongContext, run: RunningOperation): RunningOperation {
+export function heard(context: StrongContext, run: RunningOperation): RunningOperation {
   const { proxy, misses, heardMs } = run.patience
-  return misses === 0 && heardMs === moment.monotonicMs
-    ? run
-    : { ...run, patience: { proxy, misses: 0, heardMs: moment.monotonicMs } }
+  return misses === 0 && heardMs === timeOf(context) ? run : { ...run, patience: newPatience(context, proxy) }
 }
 
 /** Counts a timeout, and moves on to the next connected proxy. */
@@ -95,8 +101,8 @@ export function isBackingOff({ state: { round } }: RunningOperation): boolean {
 }
 
 /** Returns true if another member has prepared a ballot here, and has not sent its value yet. */
-function isRivalMidway({ strong }: StrongContext, { key, proxies, state }: RunningOperation): boolean {
-  const held = strong.acceptors.get(key)
+function isRivalMidway(context: StrongContext, { key, proxies, state }: RunningOperation): boolean {
+  const held = acceptorOf(context, key)
   if (held === undefined || proxies !== undefined) return false
   return held.promised.proposer !== held.accepted.proposer && held.promised.proposer !== state.ballot.proposer
 }
@@ -109,7 +115,7 @@ function isRivalMidway({ strong }: StrongContext, { key, proxies, state }: Runni
  */
 export function holdBackMs(context: StrongContext, run: RunningOperation): number {
   const tripMs = majorityTripMs(context)
-  const leftMs = run.patience.heardMs + 2 * tripMs - context.moment.monotonicMs
+  const leftMs = run.patience.heardMs + 2 * tripMs - timeOf(context)
   return leftMs > 0 && isRivalMidway(context, run) ? Math.ceil(Math.min(leftMs, tripMs / 8)) : 0
 }
 
@@ -126,8 +132,7 @@ export function beforeRefusal(context: StrongContext, run: RunningOperation): Ru
  * trips.
  */
 export function backOffMs(context: StrongContext, { key, proxies, state }: RunningOperation, drawnMs: number): number {
-  const isUnseen =
-    proxies === undefined && context.strong.acceptors.get(key)?.promised.proposer === state.ballot.proposer
+  const isUnseen = proxies === undefined && acceptorOf(context, key)?.promised.proposer === state.ballot.proposer
   if (!isUnseen || state.conflicts < 2) return drawnMs
   return drawnMs + Math.floor((context.moment.random / 4_294_967_296) * 2 * majorityTripMs(context))
 }
@@ -135,9 +140,9 @@ export function backOffMs(context: StrongContext, { key, proxies, state }: Runni
 /**
  * Returns the operation before its next ballot. Of members that prepare at once, the one with the most conflicts wins.
  */
-export function outbidding({ strong }: StrongContext, run: RunningOperation): RunningOperation {
+export function outbidding(context: StrongContext, run: RunningOperation): RunningOperation {
   const { key, proxies, state } = run
   if (proxies !== undefined) return run
-  const seen = Math.max(state.counter, strong.acceptors.get(key)?.promised.counter ?? 0)
+  const seen = Math.max(state.counter, acceptorOf(context, key)?.promised.counter ?? 0)
   return { ...run, state: casStateWith(state, { counter: seen + 2 * (state.conflicts - 1) }) }
 }

@@ -5,9 +5,10 @@
  */
 
 import { once } from '../../core/base/memo'
-import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
+import type { OperationId } from '../../core/base/operation-id'
+import { failed, mapOutcome, type Outcome, ok, unknown } from '../../core/base/outcome'
 import { orderedMap } from '../../core/collections/ordered-map'
-import { cancelTimer, note, reply, send, setTimer, votingWith } from '../../node/effects'
+import { cancelTimer, note, reply, setTimer } from '../../node/effects'
 import { configurationOf } from '../../node/member-quorums'
 import { membersKey, votersOf } from '../../node/members'
 import type { NodeReply, RequestEvent } from '../../node/node-event'
@@ -17,23 +18,34 @@ import { type CasAnswer, type CasEvent, type CasOptions, casStateWith } from '..
 import { casChange, casPrepared, casRead } from '../../quorum/protocols/cas-paxos'
 import { type CasChange, emptyCasState } from '../../quorum/protocols/cas-state'
 import { counts } from '../../quorum/systems/counts'
-import type { RunTimer } from '../membership/operations'
 import {
-  abortOutdated,
   admissionProblem,
   answeredRun,
   carryOutRun,
+  countRun,
   doubted,
+  isVoter,
   newAttempt,
   ofRemoved,
+  operationsIn,
+  ownId,
+  type RunTimer,
   removed,
+  runOf,
+  withoutRun,
   withRun,
 } from '../membership/operations'
-import { isReached, recordAsk } from '../membership/round-trips'
-import { askedForVote } from './acceptor'
-import { forgetLeader, isLeading, isLed, leaderFor } from './leader'
+import { isReached } from '../membership/round-trips'
+import { isLeading, isLed, leaderFor } from './leader'
 import { changeOfMembers, renewal } from './members-register'
-import type { StrongAnswer, StrongAsk, StrongMessage, StrongRequest } from './messages'
+import {
+  type StrongAnswer,
+  type StrongAsk,
+  type StrongMessage,
+  type StrongRequest,
+  sendRequest,
+  signal,
+} from './messages'
 import {
   attemptMs,
   backOffMs,
@@ -49,17 +61,24 @@ import {
   reasonToGiveUp,
 } from './patience'
 import { chooseProxy, proxiesOf, setHint, setProxy, setServedHint } from './proxies'
-import type { RegisterValue } from './register-value'
-import { checkData } from './register-value'
+import { checkData, checkResult, type RegisterValue } from './register-value'
 import { trimRows, writersMax } from './results'
-import { mayGiveWay, roundOn } from './round'
-import type { Ended, StrongContext } from './state'
+import { isSameState } from './round'
 import {
+  asksAll,
+  type Ended,
+  hasQueue,
+  mapOperations,
+  queueOf,
   type RunningOperation,
+  removeWaiting,
+  runningOn,
+  type StrongContext,
   type StrongSettings,
   type StrongState,
   type StrongWork,
-  strongWith,
+  setQueue,
+  setStrong,
   type WaitingOperation,
 } from './state'
 
@@ -87,30 +106,33 @@ export function requestStrong(
   { keys, operationsMax }: StrongSettings,
   { operation: id, request, isRetry = false }: RequestEvent<StrongRequest>,
 ): void {
-  const { running, waiting } = context.strong
-  if ([...running, ...waiting].some(each => each.id === id)) {
+  const operations = operationsIn(context.strong)
+  if (operations.some(each => each.id === id)) {
     // The caller may have tried another node in between.
-    const again = <O extends WaitingOperation>(each: O): O => (each.id === id ? { ...each, isRetry: true } : each)
-    if (isRetry)
-      context.strong = strongWith(context.strong, { running: running.map(again), waiting: waiting.map(again) })
+    if (isRetry) mapOperations(context, each => (each.id === id ? { ...each, isRetry } : each))
     return
   }
   const key = request.kind === 'members' ? membersKey : request.key
   const asked: WaitingOperation = { id, key, work: request, isRetry }
   const isKnown = request.kind === 'members' || keys.includes(key)
   const problem = isKnown
-    ? admissionProblem(context, running.length + waiting.length, operationsMax)
+    ? admissionProblem(context, operations.length, operationsMax)
     : `There is no strong field or group ${key}.`
   if (problem === undefined) enqueue(context, asked)
-  else reply(context, id, refusalOf(asked, problem))
+  else reply(context, id, replyTo(asked, failed(problem)))
 }
 
 /** Queues an operation. A round for clients goes first, because it completes changes that began earlier. */
-export function enqueue(context: StrongContext, operation: WaitingOperation): void {
+function enqueue(context: StrongContext, operation: WaitingOperation): void {
   const { waiting } = context.strong
   const isRound = operation.work.kind === 'round'
-  context.strong = strongWith(context.strong, { waiting: isRound ? [operation, ...waiting] : [...waiting, operation] })
+  setStrong(context, { waiting: isRound ? [operation, ...waiting] : [...waiting, operation] })
   pump(context, operation.key)
+}
+
+/** Queues work that the node starts by itself. */
+export function enqueueOwn(context: StrongContext, key: string, work: StrongWork): void {
+  enqueue(context, { id: ownId(context), key, work, isRetry: false })
 }
 
 /** Returns true for work that changes a register without a turn in the client queue. */
@@ -120,21 +142,24 @@ export function isOwnChange({ kind }: StrongWork): boolean {
 
 /** Begins the next operation of a key, if none runs. */
 export function pump(context: StrongContext, key: string): void {
-  const { running, waiting, queues } = context.strong
-  if (running.some(each => each.key === key)) return
-  if (waiting.some(each => each.key === key && each.work.kind === 'claim' && each.work.isHeld)) return
+  if (runningOn(context, key)) return
+  const { waiting, ended } = context.strong
   const next = waiting.find(each => each.key === key)
-  if (next === undefined) return
-  // Starting now would force the clients to redo their changes.
-  const queue = isOwnChange(next.work) ? queues.get(key) : undefined
-  if (queue !== undefined && (queue.holder !== undefined || queue.made.length > 0)) return
-  // A client that waits has its turn between two changes of this member (`followOwn`).
-  if (queue?.waiting.length && context.strong.ended.some(({ run }) => run.key === key && run.work.kind === 'update'))
-    return
-  const held = next.work.kind === 'claim' ? [{ ...next, work: { ...next.work, isHeld: true } }] : []
-  context.strong = strongWith(context.strong, { waiting: [...held, ...waiting.filter(each => each !== next)] })
-  if (held.length === 0) begin(context, next)
+  if (next === undefined || waiting.some(each => each.key === key && isHeldClaim(each.work))) return
+  const { work } = next
+  if (isOwnChange(work)) {
+    const queue = queueOf(context, key)
+    // Starting now would force the clients to redo their changes.
+    if (queue.holder || queue.made.length > 0) return
+    // A client that waits has its turn between two changes of this member (`followOwn`).
+    if (queue.waiting.length > 0 && ended.some(({ run }) => run.key === key && run.work.kind === 'update')) return
+  }
+  removeWaiting(context, next)
+  if (work.kind !== 'claim') begin(context, next)
+  else setStrong(context, { waiting: [{ ...next, work: { ...work, isHeld: true } }, ...context.strong.waiting] })
 }
+
+export const isHeldClaim = (work: StrongWork): boolean => work.kind === 'claim' && work.isHeld
 
 /** `tried` is the state that the operation reached while a leader ran it. */
 function begin(
@@ -145,7 +170,7 @@ function begin(
   chooseProxy(context)
   const { members, life, self, moment } = context
   const { hints } = context.strong
-  const { runs } = context.voting
+  const runs = countRun(context)
   const leader = tried === undefined ? leaderFor(context, key, work) : undefined
   const hint = leader === undefined ? hints.get(key) : undefined
   const proxies = leader === undefined ? proxiesOf(context) : [leader]
@@ -161,24 +186,29 @@ function begin(
     // `retries.ts` decides when it ends.
     attemptsMax: Number.MAX_SAFE_INTEGER,
   }
-  const operation = operationOf(context, { id, work }, options)
+  const operation = operationOf(context, id, work, options)
   const attempt = newAttempt(context, runs)
-  context.voting = votingWith(context.voting, { runs: runs + 1 })
+
   const { epoch } = members
   const patience = newPatience(context, proxies?.[0])
   const { initial } = operation
   const state = tried ? casStateWith(initial, { since: tried.since, isSent: tried.isSent }) : initial
   const run = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, patience }
-  context.strong = strongWith(context.strong, { hints: kept, running: [...context.strong.running, run] })
+  setStrong(context, { hints: kept, running: [...context.strong.running, run] })
   step(context, run, { kind: 'begin', ...moment })
 }
 
 function operationOf(
   context: StrongContext,
-  { id, work }: Pick<WaitingOperation, 'id' | 'work'>,
+  id: OperationId,
+  work: StrongWork,
   options: CasOptions<RegisterValue>,
 ): RunningOperation['operation'] {
-  if (work.kind === 'round') return casPrepared(id, found => roundOn(work, found), options)
+  if (work.kind === 'round') {
+    // The clients' changes are proposed only if the round finds the state that they are based on.
+    const { base, next } = work
+    return casPrepared(id, found => (base && next && isSameState(found, base) ? next : found), options)
+  }
   if (work.kind === 'batch') return casPrepared(id, work.prepared, options)
   const change = changeOf(context, work)
   return change === undefined
@@ -191,7 +221,7 @@ function changeOf(context: StrongContext, work: StrongWork): CasChange<RegisterV
     return (value = {}, version) => {
       const { data, result } = work.change(value, version)
       const next = data === value ? value : checkData(data)
-      return { value: next, result: checkData({ result: result ?? null }).result, rows: trimRows }
+      return { value: next, result: checkResult(result), rows: trimRows }
     }
   }
   if (work.kind === 'renew') return renewal(context.members)
@@ -206,7 +236,7 @@ function step(context: StrongContext, run: RunningOperation, event: CasEvent<Reg
   const isAnswered = event.kind === 'answer' && state.round.call !== run.state.round.call
   const { patience } = isAnswered ? heard(context, run) : run
   const next = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, patience }
-  context.strong = strongWith(context.strong, { running: withRun(context.strong.running, next) })
+  update(context, next)
   const { proxy } = patience
   carryOutRun(context, run, effects, {
     part: 'strong',
@@ -214,8 +244,7 @@ function step(context: StrongContext, run: RunningOperation, event: CasEvent<Reg
     ask(to, name, asked) {
       if ((proxy ?? to) !== to) return
       const ask: StrongAsk = proxy !== undefined && work.kind === 'read' ? { kind: 'prepare', ballot: noBallot } : asked
-      recordAsk(context, to, name)
-      send<StrongMessage>(context, to, {
+      sendRequest(context, to, {
         to: 'strong',
         kind: proxy === undefined ? 'ask' : 'proxy ask',
         epoch,
@@ -268,9 +297,16 @@ function found(
   conclude(context, run, ok({ result, version, place, hint: { counter: place } }, { got: 1, by: [from], refused: [] }))
 }
 
-function take(context: StrongContext, { attempt }: RunningOperation): void {
-  const { strong } = context
-  context.strong = strongWith(strong, { running: strong.running.filter(each => each.attempt !== attempt) })
+function update(context: StrongContext, run: RunningOperation): void {
+  setStrong(context, { running: withRun(context.strong.running, run) })
+}
+
+function take(context: StrongContext, run: RunningOperation): void {
+  setStrong(context, { running: withoutRun(context.strong.running, run) })
+}
+
+function abort(context: StrongContext, run: RunningOperation, reason?: string): void {
+  step(context, run, { kind: 'abort', ...context.moment }, reason)
 }
 
 function conclude(
@@ -283,7 +319,7 @@ function conclude(
 
 /** Leaves the outcome to `settleEnded`, and begins the next operation of its key. */
 function report(context: StrongContext, over: Ended): void {
-  context.strong = strongWith(context.strong, { ended: [...context.strong.ended, over] })
+  setStrong(context, { ended: [...context.strong.ended, over] })
   pump(context, over.run.key)
 }
 
@@ -292,79 +328,67 @@ export function endStrong(context: StrongContext, id: WaitingOperation['id']): O
   const { running, waiting } = context.strong
   const asked = waiting.find(each => each.id === id)
   if (asked !== undefined) {
-    context.strong = strongWith(context.strong, { waiting: waiting.filter(each => each !== asked) })
-    return refusalOf(asked, 'No majority was reached in time.')
+    removeWaiting(context, asked)
+    return replyTo(asked, failed('No majority was reached in time.'))
   }
   const run = running.find(each => each.id === id)
   if (run === undefined) return undefined
-  step(context, run, { kind: 'abort', ...context.moment })
+  abort(context, run)
   const over = context.strong.ended.find(each => each.run.id === id)
   return over && replyTo(over.run, over.outcome)
 }
 
-/** Handles a message, which may come from this node itself. */
-export function receiveStrong(
-  context: StrongContext,
-  settings: StrongSettings,
-  from: string,
-  message: StrongMessage,
-): void {
-  if (message.kind === 'ask') {
-    askedForVote(context, settings, from, message)
+/** Handles the response to one of this node's requests. Only those of members count. */
+export function receiveStrong(context: StrongContext, from: string, message: StrongMessage): void {
+  const { kind, name } = message
+  const { call } = name
+  if (kind === 'proxy ask' || !isVoter(context, from)) return
+  if (kind === 'proxy offer') {
+    offered(context, from, name)
     return
   }
-  // Only the answers of members count.
-  if (message.kind === 'proxy ask' || !votersOf(context.members).includes(from)) return
-  const { attempt, call } = message.name
-  if (message.kind === 'proxy offer') {
-    offered(context, from, message.name)
-    return
-  }
-  const run = answeredRun(context, context.strong.running, message.name)
+  const run = answeredRun(context, context.strong.running, name)
   if (run === undefined) return
-  if (message.kind === 'denied') denied(context, run, message.reason)
-  else if (message.kind === 'queued') {
+  if (kind === 'denied') denied(context, run, message.reason)
+  else if (kind === 'answer') answered(context, run, from, call, message.answer)
+  else if (kind === 'queued') {
     if (call === run.state.round.call && !isBackingOff(run)) waitFor(context, run, queuedMs(context, from))
-  } else if (message.kind === 'answer') {
-    const { answer } = message
-    const isRead = run.proxies !== undefined && run.work.kind === 'read' && answer.kind === 'promised'
-    if (isRead) found(context, run, from, answer.value)
-    else if (
-      run.work.kind === 'round' &&
-      mayGiveWay(run.work) &&
-      isOutbid(run, call, answer) &&
-      isLeading(context, run.key, memberOf(answer.ballot))
-    ) {
-      take(context, run)
-      cancelTimer(context, ['strong', 'run', attempt, 'attempt'])
-      setHint(context, run.key, { counter: answer.ballot.counter })
-      report(context, { run, outcome: failed('Another member leads.'), leader: memberOf(answer.ballot) })
-    } else answered(context, run, { kind: 'answer', from, call, answer, ...context.moment })
   } else if (isLed(context, run)) proposeItself(context, run)
   // An operation that retries indefinitely ignores refusals, because an overloaded member may accept it later.
   else if (!isPatient(run.work)) step(context, run, { kind: 'failure', from, call, isCertain: true, ...context.moment })
 }
 
-const memberOf = ({ proposer }: Ballot): string => proposer.split(' ').slice(0, -2).join(' ')
-
-/** Returns true if a refusal is due to a competing proposer, and not just to an outdated counter. */
-function isOutbid(
-  { state: { round, isHinted, conflicts, ballot } }: RunningOperation,
-  call: number,
-  answer: StrongAnswer,
-): answer is Extract<StrongAnswer, { kind: 'refused' }> {
-  if (answer.kind !== 'refused' || call !== round.call) return false
-  const before = conflicts - (round.no.length > round.lost.length ? 1 : 0)
-  return (isHinted || before > 0) && !isSameBallot(answer.ballot, ballot)
+/** Ends a round for clients and returns true if `rival` is the ballot of a member that leads the register. */
+function yieldsTo(context: StrongContext, run: RunningOperation, rival: Ballot): boolean {
+  const { key, work, state } = run
+  // A client that needs answers from all members cannot wait for them to lead in turn.
+  if (work.kind !== 'round' || [...work.made, ...work.readers].some(asksAll)) return false
+  // Without a promise, the first conflict may only mean that the counter was outdated.
+  const isContested = state.isHinted || state.conflicts > (isBackingOff(run) ? 1 : 0)
+  const leader = rival.proposer.split(' ').slice(0, -2).join(' ')
+  if (!isContested || isSameBallot(rival, state.ballot) || !isLeading(context, key, leader)) return false
+  take(context, run)
+  cancelTimer(context, timerOf(run))
+  setHint(context, key, { counter: rival.counter })
+  report(context, { run, outcome: failed('Another member leads.'), leader })
+  return true
 }
 
 function answered(
   context: StrongContext,
   before: RunningOperation,
-  event: Extract<CasEvent<RegisterValue>, { kind: 'answer' }>,
+  from: string,
+  call: number,
+  answer: StrongAnswer,
 ): void {
-  const isLate = event.call !== before.state.round.call
-  const isRefusal = event.answer.kind === 'refused'
+  if (before.proxies !== undefined && before.work.kind === 'read' && answer.kind === 'promised') {
+    found(context, before, from, answer.value)
+    return
+  }
+  const isLate = call !== before.state.round.call
+  const isRefusal = answer.kind === 'refused'
+  if (isRefusal && !isLate && yieldsTo(context, before, answer.ballot)) return
+  const event = { kind: 'answer', from, call, answer, ...context.moment } as const
   const run = isLate || isRefusal ? heard(context, before) : before
   // The peer is slow but alive, and the current attempt will take as long.
   if (isLate && !isBackingOff(run) && run.state.attempts > run.state.conflicts + 1)
@@ -372,9 +396,9 @@ function answered(
   step(context, isRefusal && !isLate ? beforeRefusal(context, run) : run, event)
 }
 
-function waitFor(context: StrongContext, { attempt }: RunningOperation, ms: number): void {
-  setTimer(context, ['strong', 'run', attempt, 'attempt'], ms)
-}
+const timerOf = ({ attempt }: RunningOperation): RunTimer => ['strong', 'run', attempt, 'attempt']
+
+const waitFor = (context: StrongContext, run: RunningOperation, ms: number): void => setTimer(context, timerOf(run), ms)
 
 /** Starts the next attempt of an operation now. */
 export function retry(context: StrongContext, run: RunningOperation): void {
@@ -393,19 +417,19 @@ export function proxyLost(context: StrongContext, peer: string): void {
 /** Stops waiting for the leader. This member has a vote, so it can propose directly. */
 function proposeItself(context: StrongContext, run: RunningOperation): void {
   note(context, 'member proposes without its leader')
-  cancelTimer(context, ['strong', 'run', run.attempt, 'attempt'])
+  cancelTimer(context, timerOf(run))
   take(context, run)
-  forgetLeader(context, run.key)
+  if (hasQueue(context, run.key)) setQueue(context, run.key, { leader: undefined })
   begin(context, run, run.state)
 }
 
 /** A member that has just connected missed the earlier requests, so operations that wait for it retry soon. */
 export function memberConnected(context: StrongContext, peer: string): void {
-  if (!votersOf(context.members).includes(peer)) return
+  if (!isVoter(context, peer)) return
   for (const run of context.strong.running) {
     const { proxy, misses } = run.patience
     if (proxy === undefined ? misses === 0 : proxy !== peer && isReached(context, proxy)) continue
-    context.strong = strongWith(context.strong, { running: withRun(context.strong.running, heard(context, run)) })
+    update(context, heard(context, run))
     // Not in this step: the connection takes messages only after it.
     waitFor(context, run, 0)
   }
@@ -418,7 +442,7 @@ function offered(context: StrongContext, from: string, name: AskName): void {
   // All clients prefer the same member, so that they share one queue.
   const { peers } = context.eventual.sync
   if (proxiesOf(context) === undefined) setProxy(context, voters.find(name => peers.has(name)) ?? from)
-  if (from !== context.strong.proxy) send<StrongMessage>(context, from, { to: 'strong', kind: 'refusal', name })
+  if (from !== context.strong.proxy) signal(context, from, 'refusal', name)
   const run = context.strong.running.find(each => each.attempt === name.attempt && each.id === name.operation)
   if (run === undefined || run.proxies !== undefined || run.state.phase !== 'prepare') return
   take(context, run)
@@ -438,8 +462,8 @@ function denied(context: StrongContext, run: RunningOperation, reason: string): 
 }
 
 /** The timer may belong to an operation that has ended. */
-export function strongTimer(context: StrongContext, [, , attempt]: RunTimer): void {
-  const before = context.strong.running.find(each => each.attempt === attempt)
+export function strongTimer(context: StrongContext, attempt: number): void {
+  const before = runOf(context.strong.running, attempt)
   if (before === undefined) return
   const isRefused = isBackingOff(before)
   const laterMs = isRefused ? holdBackMs(context, before) : 0
@@ -451,22 +475,17 @@ export function strongTimer(context: StrongContext, [, , attempt]: RunTimer): vo
   const reason = reasonToGiveUp(context, run)
   if (!isRefused && isLed(context, run)) proposeItself(context, run)
   else if (reason === undefined) retry(context, run)
-  else step(context, run, { kind: 'abort', ...context.moment }, reason)
+  else abort(context, run, reason)
 }
 
 /** After a change of members, old promises are void, and running operations restart among the new members. */
 export function strongInNewEpoch(context: StrongContext): void {
   const { waiting } = context.strong
   // A removed member gets no answers, so its queued operations would wait forever.
-  context.strong = strongWith(context.strong, { hints: orderedMap(), waiting: context.isRemoved ? [] : waiting })
+  setStrong(context, { hints: orderedMap(), waiting: context.isRemoved ? [] : waiting })
   const told = context.isRemoved ? waiting.filter(({ work }) => work.kind !== 'round' && work.kind !== 'batch') : []
-  for (const each of told) reply(context, each.id, refusalOf(each, removed))
-  abortOutdated(context, context.strong.running, (run, event) => step(context, run, event))
-}
-
-/** Returns the outcome of an operation that never started here. */
-export function refusalOf({ id, work, isRetry }: WaitingOperation, reason: string): Outcome<never> {
-  return isRetry && work.kind !== 'read' ? unknown(id, reason) : failed(reason)
+  for (const each of told) reply(context, each.id, replyTo(each, failed(removed)))
+  for (const run of context.strong.running) if (run.epoch < context.members.epoch) abort(context, run)
 }
 
 /** Converts the outcome of CASPaxos into the reply for the caller. */
@@ -475,9 +494,11 @@ export function replyTo(
   outcome: Outcome<CasAnswer<RegisterValue, unknown>>,
 ): Outcome<NodeReply> {
   if (outcome.kind !== 'ok') return isRetry && work.kind !== 'read' ? doubted<never>(id, outcome) : outcome
-  const { result, version } = outcome.value
-  const { kind: _, value: __, ...answers } = outcome
-  if (work.kind === 'read')
-    return ok({ kind: 'data', data: (result as RegisterValue | undefined) ?? {}, version }, answers)
-  return ok({ kind: 'updated', result, version }, answers)
+  return mapOutcome(
+    outcome,
+    ({ result, version }): NodeReply =>
+      work.kind === 'read'
+        ? { kind: 'data', data: (result as RegisterValue | undefined) ?? {}, version }
+        : { kind: 'updated', result, version },
+  )
 }

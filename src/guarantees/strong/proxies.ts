@@ -8,27 +8,25 @@ import { votersOf } from '../../node/members'
 import { ballotOf } from '../../quorum/protocols/ballot'
 import type { CasHint } from '../../quorum/protocols/cas-operation'
 import type { CasState } from '../../quorum/protocols/cas-state'
-import { isReached } from '../membership/round-trips'
+import { connectionOf, hasVote, isVoter } from '../membership/operations'
+import { reachedAmong } from '../membership/round-trips'
 import type { RegisterValue } from './register-value'
-import { type RunningOperation, type StrongContext, strongWith } from './state'
+import { type RunningOperation, type StrongContext, setStrong } from './state'
 
 /** Returns the proxies to try, starting with the last one used. Returns undefined if this node proposes directly. */
 export function proxiesOf(context: StrongContext): readonly string[] | undefined {
-  const { self, members } = context
   const { proxy } = context.strong
-  const voters = votersOf(members)
-  if (proxy === undefined || voters.includes(self) || !voters.includes(proxy)) return undefined
-  const others = voters.filter(name => name !== proxy)
+  if (proxy === undefined || hasVote(context) || !isVoter(context, proxy)) return undefined
+  const others = votersOf(context.members).filter(name => name !== proxy)
   const { peers } = context.eventual.sync
   return [proxy, ...others.filter(name => peers.has(name)), ...others.filter(name => !peers.has(name))]
 }
 
 /** A member of the current release would only offer to be the proxy, so a node without a vote saves that round trip. */
 export function chooseProxy(context: StrongContext): void {
-  const voters = votersOf(context.members)
-  if (voters.includes(context.self) || voters.includes(context.strong.proxy as string)) return
-  const first = voters.find(name => isReached(context, name))
-  if (first !== undefined && context.outbox.contacts.get(first)?.event.hasOutbox) setProxy(context, first)
+  if (hasVote(context) || isVoter(context, context.strong.proxy as string)) return
+  const [first] = reachedAmong(context, votersOf(context.members))
+  if (first !== undefined && connectionOf(context, first)?.hasOutbox) setProxy(context, first)
 }
 
 /**
@@ -37,11 +35,11 @@ export function chooseProxy(context: StrongContext): void {
 export function setProxy(context: StrongContext, proxy: string | undefined): void {
   const { strong } = context
   const isSameWay = (proxy === undefined) === (strong.proxy === undefined)
-  context.strong = strongWith(strong, { proxy, hints: isSameWay ? strong.hints : orderedMap() })
+  setStrong(context, { proxy, hints: isSameWay ? strong.hints : orderedMap() })
 }
 
 export function setHint(context: StrongContext, key: string, hint: CasHint<RegisterValue>): void {
-  context.strong = strongWith(context.strong, { hints: context.strong.hints.with(key, hint) })
+  setStrong(context, { hints: context.strong.hints.with(key, hint) })
 }
 
 /**

@@ -6,69 +6,84 @@
  */
 
 import { failed, ok, unknown } from '../../core/base/outcome'
-import { note, reply, send, votingWith } from '../../node/effects'
+import { note, reply } from '../../node/effects'
 import { membersKey, votersOf } from '../../node/members'
 import type { Transfers } from '../../node/part'
 import { adopt } from '../membership/epochs'
-import { ownId } from '../membership/operations'
+import { setVoting } from '../membership/operations'
+import { sendMembers } from '../membership/part'
 import { advance, followOwn, roundEnded } from './client-queue'
 import { takeEarly } from './clients'
 import { carriedBefore, isRenewed, membersFromJson } from './members-register'
-import type { StrongMessage } from './messages'
-import { enqueue, replyTo } from './proposer'
-import type { Ended, StrongContext, StrongSettings, WaitingOperation } from './state'
-import { strongWith } from './state'
+import { type StrongMessage, stateIn } from './messages'
+import { enqueueOwn, replyTo } from './proposer'
+import {
+  acceptorOf,
+  type Ended,
+  isFieldRequest,
+  type Move,
+  type StrongContext,
+  type StrongSettings,
+  setStrong,
+  type WaitingOperation,
+  workOn,
+} from './state'
 
 /** Handles a finished operation: replies to its callers, or takes the next step of a change of members. */
 export function settleEnded(context: StrongContext, settings: StrongSettings, ended: Ended): void {
   const { run, outcome } = ended
-  const { work } = run
+  const {
+    id,
+    key,
+    work: { kind },
+  } = run
   // Any operation in a joint epoch reaches the new members too, so it counts as the transfer of its key.
-  if (outcome.kind === 'ok' && run.epoch === context.members.epoch) carried(context, run.key)
-  if (work.kind === 'round') {
+  if (outcome.kind === 'ok' && run.epoch === context.members.epoch) carried(context, key)
+  if (kind === 'round') {
     const members = roundEnded(context, ended)
     if (members !== undefined && adopt(context, members)) {
       announce(context)
       if (members.next !== undefined) startMove(context, settings, [])
     }
-    takeEarly(context, settings, run.key)
-    advance(context, run.key)
+    takeEarly(context, settings, key)
+    advance(context, key)
     return
   }
-  followOwn(context, { run, outcome })
-  if (work.kind === 'batch') {
+  followOwn(context, ended)
+  if (kind === 'batch') {
     settings.rowServer().batchEnded(context, settings, ended)
     return
   }
-  if (work.kind === 'read' || work.kind === 'update') {
-    reply(context, run.id, replyTo(run, outcome))
+  if (isFieldRequest(run.work) || (kind === 'members' && outcome.kind !== 'ok')) {
+    reply(context, id, replyTo(run, outcome))
     return
   }
-  const { move } = context.strong
+
   if (outcome.kind !== 'ok') {
-    if (work.kind === 'members') reply(context, run.id, replyTo(run, outcome))
-    if (work.kind === 'members' || work.kind === 'renew') return
-    for (const { id } of move?.clients ?? []) reply(context, id, unknown(id, outcome.reason))
+    const { move } = context.strong
+    if (kind === 'renew' || move === undefined) return
+    for (const client of move.clients) reply(context, client.id, unknown(client.id, outcome.reason))
     // Completed transfers remain valid. The membership timer retries the rest.
-    if (move !== undefined) context.strong = strongWith(context.strong, { move: { ...move, clients: [] } })
+    setStrong(context, { move: { ...move, clients: [] } })
     return
   }
-  if (work.kind === 'transfer') return
+  if (kind === 'transfer') return
   const decided = membersFromJson(outcome.value.result) ?? context.members
-  if (isRenewed(outcome.value.result)) context.voting = votingWith(context.voting, { renewed: decided.epoch })
-  const isAdopted = adopt(context, decided)
-  if (isAdopted) announce(context)
-  if (work.kind === 'settle') return
-  const clients = work.kind === 'members' ? [run] : []
+  if (isRenewed(outcome.value.result)) setVoting(context, { renewed: decided.epoch })
+  if (adopt(context, decided)) announce(context)
+  if (kind === 'settle') return
+  const clients = kind === 'members' ? [run] : []
   if (context.members.next !== undefined) startMove(context, settings, clients)
   else for (const client of clients) replyMembers(context, client)
 }
 
 /** Starts a change to the same members, unless this member has done so already. */
 export function renew(context: StrongContext): void {
-  const { running, waiting } = context.strong
-  if ([...running, ...waiting].some(({ work }) => work.kind === 'renew')) return
-  enqueue(context, { id: ownId(context), key: membersKey, work: { kind: 'renew' }, isRetry: false })
+  enqueueOnce(context, membersKey, 'renew')
+}
+
+function enqueueOnce(context: StrongContext, key: string, kind: 'renew' | 'transfer'): void {
+  if (!workOn(context, key).some(work => work.kind === kind)) enqueueOwn(context, key, { kind })
 }
 
 /** Replies to a change of members, which fails if a concurrent change has won. */
@@ -85,7 +100,7 @@ function replyMembers(context: StrongContext, { id, work }: WaitingOperation): v
 function announce(context: StrongContext): void {
   const { members } = context
   for (const to of new Set([...votersOf(members), ...members.removed])) {
-    if (to !== context.self) send(context, to, { to: 'members', members })
+    if (to !== context.self) sendMembers(context, to)
   }
 }
 
@@ -96,22 +111,17 @@ export function startMove(
   clients: readonly WaitingOperation[],
 ): void {
   const others = transfersIn(context)
-  const { move, running, waiting } = context.strong
+  const { move } = context.strong
   const carried = move?.carried ?? []
   const all = new Set([membersKey, ...settings.keys, ...others.flatMap(({ keys }) => keys), ...heldIn(context)])
   const left = [...all].filter(key => !carried.includes(key))
   const { epoch } = context.members
-  context.strong = strongWith(context.strong, {
-    move: { epoch, left, carried, clients: [...(move?.clients ?? []), ...clients] },
-  })
-  if (left.length === 0) settle(context)
-  const isUnderWay = (key: string) =>
-    [...running, ...waiting].some(each => each.key === key && each.work.kind === 'transfer')
+  setMove(context, { epoch, left, carried, clients: [...(move?.clients ?? []), ...clients] })
   for (const key of left) {
-    const isRegister = context.strong.acceptors.get(key)?.value !== undefined || settings.keys.includes(key)
+    const isRegister = acceptorOf(context, key)?.value !== undefined || settings.keys.includes(key)
     const owner = others.find(each => each.keys.includes(key) || (!isRegister && each.held(context).includes(key)))
     if (owner !== undefined) owner.start(context, key)
-    else if (!isUnderWay(key)) enqueue(context, { id: ownId(context), key, work: { kind: 'transfer' }, isRetry: false })
+    else enqueueOnce(context, key, 'transfer')
   }
 }
 
@@ -124,8 +134,7 @@ export function startMove(
 export function isTooEarly(context: StrongContext, settings: StrongSettings, message: StrongMessage): boolean {
   const { members, strong } = context
   if (message.kind !== 'ask' || message.key !== membersKey || message.epoch !== members.epoch) return false
-  const { ask } = message
-  const carried = ask.kind === 'accept' ? carriedBefore(members, ask.value.value) : undefined
+  const carried = carriedBefore(members, stateIn(message)?.value)
   if (carried === undefined) return false
   const isLeft = (key: string) => !carried.includes(key) && !strong.move?.carried.includes(key)
   if (!heldIn(context).some(isLeft)) return false
@@ -135,16 +144,14 @@ export function isTooEarly(context: StrongContext, settings: StrongSettings, mes
 }
 
 /** Ends the joint epoch, once all keys are transferred. */
-function settle(context: StrongContext): void {
-  const { running, waiting, move } = context.strong
-  const { epoch } = context.members
-  if ([...running, ...waiting].some(({ work }) => work.kind === 'settle' && work.epoch === epoch)) return
-  enqueue(context, {
-    id: ownId(context),
-    key: membersKey,
-    work: { kind: 'settle', epoch, carried: move?.carried ?? [] },
-    isRetry: false,
-  })
+function settle(context: StrongContext, { epoch, carried }: Move): void {
+  if (workOn(context, membersKey).some(work => work.kind === 'settle' && work.epoch === epoch)) return
+  enqueueOwn(context, membersKey, { kind: 'settle', epoch, carried })
+}
+
+function setMove(context: StrongContext, move: Move): void {
+  setStrong(context, { move })
+  if (move.left.length === 0) settle(context, move)
 }
 
 /** Records that a key has reached the new members. */
@@ -152,15 +159,15 @@ export function carried(context: StrongContext, key: string): void {
   const { move } = context.strong
   if (move?.epoch !== context.members.epoch || !move.left.includes(key)) return
   const left = move.left.filter(each => each !== key)
-  context.strong = strongWith(context.strong, { move: { ...move, left, carried: [...move.carried, key] } })
-  if (left.length === 0) settle(context)
+  setMove(context, { ...move, left, carried: [...move.carried, key] })
 }
 
 /** Replies to the waiting callers once a later epoch has begun, on any member. */
 export function endMove(context: StrongContext): void {
   const { move } = context.strong
-  context.strong = strongWith(context.strong, { move: undefined })
-  for (const client of move?.clients ?? []) replyMembers(context, client)
+  if (move === undefined || move.epoch >= context.members.epoch) return
+  setStrong(context, { move: undefined })
+  for (const client of move.clients) replyMembers(context, client)
 }
 
 /** The keys of which this member holds data, whether its schema has them or not. */

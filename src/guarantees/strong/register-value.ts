@@ -6,8 +6,7 @@
 import { sameBytes } from '../../codec/byte-values'
 import { checkValue } from '../../codec/check-value'
 import { sizeOfValue } from '../../codec/size-writer'
-import type { Json } from '../../codec/value'
-import { recordOf, valuesEqual } from '../../codec/value'
+import { type Json, recordOf, valuesEqual } from '../../codec/value'
 import { InvariantError, show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
@@ -30,14 +29,18 @@ export function checkData<Data extends { readonly [name: string]: unknown }>(dat
  * @throws InvariantError `value` with the name of the largest field that was changed.
  */
 export function checkSize(before: RegisterValue, after: RegisterValue): void {
-  const sizes = new Map(Object.entries(after).map(([name, datum]) => [name, bytesOf(datum)]))
-  const bytes = [...sizes.values()].reduce((sum, size) => sum + size, 0)
+  const bytes = bytesOfAll(after)
   if (bytes <= messageBytesDefault) return
-  const changed = [...sizes.keys()].filter(name => name === fieldOfEntry(name) && after[name] !== before[name])
-  const [largest = ''] = changed.sort((a, b) => (sizes.get(b) as number) - (sizes.get(a) as number))
-  const what = fieldsOfEntries([...sizes.keys()]).length === 1 ? show(largest) : `With ${show(largest)} its group`
+  const names = Object.keys(after)
+  const sizeOf = (name: string): number => bytesOf(after[name] as StrongDatum)
+  const changed = names.filter(name => name === fieldOfEntry(name) && after[name] !== before[name])
+  const [largest = ''] = changed.sort((a, b) => sizeOf(b) - sizeOf(a))
+  const what = fieldsOfEntries(names).length === 1 ? show(largest) : `With ${show(largest)} its group`
   throw new InvariantError('value', tooLarge(what, bytes))
 }
+
+/** Returns an operation's result in the form that a register stores. */
+export const checkResult = (result: unknown): unknown => (isBytesOrLog(result) ? result : checkValue(result ?? null))
 
 export const isBytesOrLog = (datum: unknown): datum is Uint8Array | RowLog =>
   datum instanceof Uint8Array || datum instanceof RowLog
@@ -47,8 +50,7 @@ export function isSameDatum(a: StrongDatum | undefined, b: StrongDatum | undefin
   if (a === b) return true
   if (a instanceof RowLog || b instanceof RowLog)
     return isBytesOrLog(a) && isBytesOrLog(b) && logOf(a).last.id === logOf(b).last.id
-  if (!(a instanceof Uint8Array && b instanceof Uint8Array)) return !(a instanceof Uint8Array) && valuesEqual(a, b)
-  return sameBytes(a, b)
+  return a instanceof Uint8Array ? b instanceof Uint8Array && sameBytes(a, b) : valuesEqual(a, b)
 }
 
 /** Returns the size of an entry in a message. */
@@ -120,7 +122,7 @@ export function entriesOf(data: RegisterValue, isWanted: (field: string) => bool
 }
 
 /** Returns undefined for an entry that was never written, also if it is named like a property of all objects. */
-export function datumIn(data: RegisterValue, name: string): StrongDatum | undefined {
+export function datumIn<Entry>(data: { readonly [name: string]: Entry }, name: string): Entry | undefined {
   return Object.hasOwn(data, name) ? data[name] : undefined
 }
 

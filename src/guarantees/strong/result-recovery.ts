@@ -4,7 +4,9 @@
 
 import { checkValue } from '../../codec/check-value'
 import { valuesEqual } from '../../codec/value'
+import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
+import { capSize } from '../membership/operations'
 import { type Digest, digestOf } from './results'
 
 /** The result of each run of an operation's function, in the form that a register stores. */
@@ -12,21 +14,19 @@ export type Runs = (readonly unknown[])[]
 
 /** A store remembers the runs of this many operations with an unknown outcome. */
 const operationsMax = 32
-const unresolved = /* @__PURE__ */ new WeakMap<object, Map<OperationId, Runs>>()
+const unresolvedIn = /* @__PURE__ */ memoByIdentity((_store: object) => new Map<OperationId, Runs>())
 
 /** Returns the earlier runs of a resumed operation, and forgets them. */
 export function takeRuns(store: object, operation: OperationId | undefined): Runs {
-  const known = unresolved.get(store)
-  const runs = operation && known?.get(operation)
-  if (operation) known?.delete(operation)
-  return runs || []
+  if (!operation) return []
+  const runs = unresolvedIn(store).get(operation)
+  unresolvedIn(store).delete(operation)
+  return runs ?? []
 }
 
 /** Remembers the last runs of an operation until it is resumed. */
 export function keepRuns(store: object, operation: OperationId, runs: Runs): void {
-  const known = unresolved.get(store) ?? new Map<OperationId, Runs>()
-  unresolved.set(store, known.set(operation, runs.slice(-4)))
-  if (known.size > operationsMax) known.delete(known.keys().next().value as OperationId)
+  capSize(unresolvedIn(store).set(operation, runs.slice(-4)), operationsMax)
 }
 
 /** Returns the candidate that has this digest. */

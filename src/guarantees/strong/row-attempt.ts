@@ -67,8 +67,8 @@ export function nextAttempt(call: RowCall, versions: OtherVersions | undefined, 
   }
   // A run on whole fields that were never fetched would only waste a write.
   const isFetched = answers > 0 ? partial === undefined : fields.every(({ name }) => datumIn(whole, name) !== undefined)
-  const run = isFetched ? attemptOnWhole(request.change, assumed) : undefined
-  return { uses: run?.uses ?? wholeUses(assumed), run, scope, fetches }
+  const uses = wholeUses(assumed)
+  return { uses, run: isFetched ? attemptOf(uses, whole, request.change(whole, 0)) : undefined, scope, fetches }
 }
 
 /** Returns the uses that ask for whole fields, or for what they have gained. */
@@ -88,13 +88,12 @@ export function attemptOnRows(change: RegisterChange, assumed: Assumed): Attempt
   if (field === undefined || fields.length > 1 || !hasRows(field.type)) return undefined
   const before = partial ?? whole
   const used = noKeysUsed()
-  const { data, result } = change(before, 0, used)
+  const output = change(before, 0, used)
   if (used.isWhole || used.keys.size > keysMax) return undefined
   const keys = [...used.keys]
   try {
     const digest = digestOfKeys(field, decoded(field, before, versions), keys, salt)
-    const uses = [{ name: field.name, keys, digest, layout: layoutHash(field.type) }]
-    return { uses, entries: changedEntries(uses, before, data), result: checkValue(result ?? null), data }
+    return attemptOf([{ name: field.name, keys, digest, layout: layoutHash(field.type) }], before, output)
   } catch (error) {
     // The run has failed for the same reason, which the whole field will show.
     if (isTypeConflict(error)) return undefined
@@ -102,14 +101,11 @@ export function attemptOnRows(change: RegisterChange, assumed: Assumed): Attempt
   }
 }
 
-/** Runs a recipe on whole fields. */
-function attemptOnWhole(change: RegisterChange, assumed: Assumed): Attempt {
-  const { data, result } = change(assumed.whole, 0)
-  const uses = wholeUses(assumed)
-  return { uses, entries: changedEntries(uses, assumed.whole, data), result: checkValue(result ?? null), data }
-}
-
-function changedEntries(uses: readonly FieldUse[], before: RegisterValue, after: RegisterValue): Entries {
+function attemptOf(
+  uses: readonly FieldUse[],
+  before: RegisterValue,
+  { data: after, result }: ReturnType<RegisterChange>,
+): Attempt {
   const entries: Record<string, Entries[string]> = {}
   for (const { name, layout } of uses) {
     const [datum, recorded] = [datumIn(after, name), datumIn(after, layoutEntry(name))]
@@ -118,5 +114,5 @@ function changedEntries(uses: readonly FieldUse[], before: RegisterValue, after:
     entries[name] = isPatch ? new LogTail(0, [datum.last.bytes]) : datum
     if (!isPatch && recorded !== undefined) entries[layoutEntry(name)] = recorded
   }
-  return entries
+  return { uses, entries, result: checkValue(result ?? null), data: after }
 }

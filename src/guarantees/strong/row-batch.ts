@@ -6,9 +6,7 @@
  */
 
 import { DecodeError } from '../../codec/decode-error'
-import { recordOf } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
-import { operationIdParts } from '../../core/base/operation-id'
 import { applyOnce, type CasRow, type CasState } from '../../quorum/protocols/cas-state'
 import { encodeQuickly } from '../../replica/encode'
 import type { TypedField } from '../membership/field-types'
@@ -16,9 +14,9 @@ import { rejectedBy } from '../membership/operations'
 import { decodePatch, fits, someRows } from '../rows/patch'
 import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
 import { hasRows } from '../rows/used-keys'
-import { type Decider, filteredChange, retypingChange } from './change-filter'
+import { checkChange, type Decider } from './change-filter'
 import { decoded, isReadable, layoutText, rowTypeOf, versionsKnownTo, withEntry, withPatch } from './field-data'
-import type { FieldUse, RowsAnswer, RowsWrite } from './messages'
+import { type FieldUse, type RowsAnswer, type RowsWrite, writerOf } from './messages'
 import {
   checkSize,
   datumIn,
@@ -32,7 +30,7 @@ import { trimRows, writersMax } from './results'
 import { digestOfKeys, digestOfWhole, layoutHash } from './row-digest'
 import type { RowRequest } from './row-state'
 import type { StrongSettings } from './state'
-import { type Entries, shortened } from './state-diff'
+import { type Entries, entriesFrom, shortened } from './state-diff'
 
 type State = CasState<RegisterValue>
 
@@ -53,11 +51,14 @@ export type Verdict =
 
 const outdated: Verdict = { is: 'outdated' }
 
+export function denial({ context }: Served, { uses }: RowRequest, why: string): Verdict {
+  const names = uses.map(use => use.name)
+  return { is: 'denied', reason: rejectedBy(context.self, names, why) }
+}
+
 /** Returns the last operations of the writers of some requests. */
 export function rowsOfWriters({ rows }: State, requests: readonly RowRequest[]): Map<string, CasRow> {
-  const writers = new Set(
-    requests.flatMap(({ name, write }) => (write ? [operationIdParts(name.operation).replica] : [])),
-  )
+  const writers = new Set(requests.flatMap(({ name, write }) => (write ? [writerOf(name)] : [])))
   const found = new Map<string, CasRow>()
   // Backwards, because a round has just appended the operations that its answers need.
   for (let at = rows.length - 1; at >= 0 && found.size < writers.size; at--) {
@@ -95,7 +96,7 @@ export function verdictOn(
 ): Verdict {
   const { name, write, uses, from } = request
   if (write === undefined) return outdated
-  const own = known.get(operationIdParts(name.operation).replica)
+  const own = known.get(writerOf(name))
   const { value: found, version, places, dropped } = state
   const once = applyOnce(
     { value: found, version, places, dropped, rows: own ? [own] : [] },
@@ -115,20 +116,11 @@ export function verdictOn(
     value = written(served, uses, write, found ?? {})
   } catch (error) {
     if (!(error instanceof DecodeError || error instanceof InvariantError)) throw error
-    return {
-      is: 'denied',
-      reason: rejectedBy(
-        context.self,
-        uses.map(use => use.name),
-        error.message,
-      ),
-    }
+    return denial(served, request, error.message)
   }
   if (value === undefined) return outdated
   if (Object.keys(write.entries).length === 0) value = found
-  const wanted = { key, from, found: state, asked: { ...state, value } }
-  const { data, reason } =
-    retypingChange(context, settings, wanted) ?? filteredChange(context, settings.changeFilter, wanted)
+  const { data, reason } = checkChange(context, settings, settings.changeFilter, { key, from, found, asked: value })
   // A client that may not write may still find that there is nothing to change. That is not recorded.
   if (reason !== undefined)
     return data.length > 0 ? { is: 'denied', reason } : { is: 'done', result: write.result, version }
@@ -215,5 +207,5 @@ export function dataFor(served: Served, uses: readonly FieldUse[], data: Registe
       if (layout !== undefined && !(entry instanceof LogTail)) entries.set(layoutEntry(name), layout)
     }
   }
-  return { is: 'data', entries: recordOf([...entries.keys()], [...entries.values()]) as Entries, partial, canPatch }
+  return { is: 'data', entries: entriesFrom(entries), partial, canPatch }
 }

@@ -9,21 +9,31 @@
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
 import { orderedMap } from '../../core/collections/ordered-map'
-import { cancelTimer, reply, send, setTimer, votingWith } from '../../node/effects'
+import { cancelTimer, reply, setTimer } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeReply, RequestEvent } from '../../node/node-event'
 import type { TypedField } from '../membership/field-types'
-import { admissionProblem, newAttempt } from '../membership/operations'
-import { answerWaitMs, giveUpAtMs, isReached, recordAnswer, recordAsk } from '../membership/round-trips'
-import { versionsKnownTo } from './field-data'
-import type { RowsAnswer, RowsAsk, StrongMessage, StrongRequest } from './messages'
+import {
+  admissionProblem,
+  countRun,
+  hasVote,
+  isVoter,
+  newAttempt,
+  runOf,
+  timeOf,
+  withoutRun,
+  withRun,
+} from '../membership/operations'
+import { answerWaitMs, giveUpAtMs, isReached, reachedAmong, recordAnswer } from '../membership/round-trips'
+import { versionsKnownTo, withShortLogs } from './field-data'
+import { type RowsAnswer, type RowsAsk, type StrongMessage, type StrongRequest, sendRequest, signal } from './messages'
 import { requestStrong } from './proposer'
 import { bytesOfAll, datumIn, type RegisterValue } from './register-value'
 import { nextAttempt } from './row-attempt'
-import { answeredFields, noCopy, replacing, shortCopy } from './row-copy'
+import { answeredFields, noCopy, replacing } from './row-copy'
 import type { RowCall, RowCopy, RowsOperation } from './row-state'
 import { isEarlierRelease } from './short-votes'
-import { type StrongContext, type StrongSettings, setRows } from './state'
+import { type StrongContext, type StrongSettings, setRows, workOn } from './state'
 
 /**
  * A register forgets its oldest writers. So a write needs a position at most this old, to prove on retry that it was
@@ -45,20 +55,25 @@ const callsOf = ({ strong }: StrongContext): readonly RowCall[] => strong.rows.c
 const copyOf = ({ strong }: StrongContext, key: string): RowCopy => strong.rows.copies.get(key) ?? noCopy()
 const timerOf = ({ attempt }: RowCall) => ['strong', 'call', attempt] as const
 
-function setCopy(context: StrongContext, key: string, parts: Partial<RowCopy>): void {
+export function setCopy(context: StrongContext, key: string, parts: Partial<RowCopy>): void {
   setRows(context, { copies: context.strong.rows.copies.with(key, { ...copyOf(context, key), ...parts }) })
+}
+
+function keepFields(context: StrongContext, key: string, fields: readonly TypedField[], data: RegisterValue): void {
+  setCopy(context, key, { whole: replacing(copyOf(context, key).whole, fields, data) })
 }
 
 function update(context: StrongContext, call: RowCall, parts: Partial<RowCall>): RowCall {
   const next = { ...call, ...parts }
-  setRows(context, { calls: callsOf(context).map(each => (each.attempt === call.attempt ? next : each)) })
+  setRows(context, { calls: withRun(callsOf(context), next) })
   return next
 }
 
 /** Returns true if this node has to send whole values: it votes itself, or a member is of an earlier release. */
 function needsProposer(context: StrongContext): boolean {
-  const voters = votersOf(context.members)
-  return context.isRemoved || voters.includes(context.self) || voters.some(name => isEarlierRelease(context, name))
+  return (
+    context.isRemoved || hasVote(context) || votersOf(context.members).some(name => isEarlierRelease(context, name))
+  )
 }
 
 /** Starts a request of this client, or queues it. Returns false if it is for `proposer.ts`. */
@@ -76,17 +91,16 @@ export function requestsRows(
     if (isRetry) update(context, same, { open: same.open + 1, since: 0 })
     return true
   }
-  const { running, waiting } = context.strong
+
   const isQueued = calls.some(call => call.request.key === request.key)
-  if (!isQueued && (needsProposer(context) || [...running, ...waiting].some(({ key }) => key === request.key)))
-    return false
-  const { runs } = context.voting
-  const nowMs = context.moment.monotonicMs
+  if (!isQueued && (needsProposer(context) || workOn(context, request.key).length > 0)) return false
+
+  const nowMs = timeOf(context)
   const open = isRetry && request.kind === 'update' ? 1 : 0
   const call: RowCall = {
     id,
     request: request as RowsOperation,
-    attempt: newAttempt(context, runs),
+    attempt: newAttempt(context, context.voting.runs),
     startMs: nowMs,
     ask: undefined,
     whole: nothing,
@@ -108,7 +122,7 @@ export function requestsRows(
     reply(context, id, failureOf(call, problem))
     return true
   }
-  context.voting = votingWith(context.voting, { runs: runs + 1 })
+  countRun(context)
   setRows(context, { calls: [...calls, call] })
   if (!isQueued) begin(context, settings, call)
   return true
@@ -120,7 +134,7 @@ const failureOf = ({ id, open }: RowCall, reason: string): Outcome<never> =>
 function begin(context: StrongContext, settings: StrongSettings, call: RowCall): void {
   const { key, rows } = call.request
   const { whole, recent, place, heardMs } = copyOf(context, key)
-  const nowMs = context.moment.monotonicMs
+  const nowMs = timeOf(context)
   const hasCopy = rows.fields.some(({ name }) => datumIn(whole, name) !== undefined)
   askNext(context, settings, {
     ...call,
@@ -135,7 +149,7 @@ function begin(context: StrongContext, settings: StrongSettings, call: RowCall):
 /** Runs the recipe on what the call has now, and sends the result. */
 function askNext(context: StrongContext, settings: StrongSettings, call: RowCall): void {
   const { id: operation, attempt, request, since, to } = call
-  const { uses, run, scope, fetches } = nextAttempt(call, versionsKnownTo(context), context.moment.monotonicMs)
+  const { uses, run, scope, fetches } = nextAttempt(call, versionsKnownTo(context), timeOf(context))
   const turnMs = call.answers === 0 ? 0 : answerWaitMs(context, to === undefined ? [] : [to])
   const write = run && since !== undefined ? { entries: run.entries, result: run.result, since, turnMs } : undefined
   const name = { operation, attempt, call: (call.ask?.name.call ?? 0) + 1 }
@@ -147,7 +161,7 @@ function askNext(context: StrongContext, settings: StrongSettings, call: RowCall
 /** Returns the members that can be asked now. All clients prefer the same one, so that members do not compete. */
 function reachable(context: StrongContext, { isReliable }: StrongSettings): readonly string[] {
   const voters = votersOf(context.members)
-  return isReliable ? voters.filter(name => isReached(context, name)) : voters
+  return isReliable ? reachedAmong(context, voters) : voters
 }
 
 function sendAsk(context: StrongContext, settings: StrongSettings, call: RowCall, wanted: string | undefined): void {
@@ -159,10 +173,7 @@ function sendAsk(context: StrongContext, settings: StrongSettings, call: RowCall
   const to = wanted !== undefined && members.includes(wanted) ? wanted : members[0]
   const ask = call.ask as RowsAsk
   const open = call.open + (to !== undefined && ask.write !== undefined ? 1 : 0)
-  if (to !== undefined) {
-    recordAsk(context, to, ask.name)
-    send<StrongMessage>(context, to, ask)
-  }
+  if (to !== undefined) sendRequest(context, to, ask)
   wait(context, settings, update(context, call, { to, open }))
 }
 
@@ -193,7 +204,7 @@ function handOver(context: StrongContext, settings: StrongSettings, key: string)
 
 /** Ends an operation without a reply, and starts the next one of its register. */
 function remove(context: StrongContext, settings: StrongSettings, call: RowCall): void {
-  const calls = callsOf(context).filter(each => each.attempt !== call.attempt)
+  const calls = withoutRun(callsOf(context), call)
   setRows(context, { calls })
   cancelTimer(context, timerOf(call))
   const next = calls.find(each => each.request.key === call.request.key)
@@ -225,32 +236,29 @@ export function receivesForCall(
   from: string,
   message: StrongMessage,
 ): boolean {
-  const { attempt, call: number } = message.name
-  const known = callsOf(context).find(each => each.attempt === attempt)
-  if (known === undefined && message.kind !== 'rows answer') return false
-  const isMember = votersOf(context.members).includes(from)
-  if (message.kind !== 'queued') recordAnswer(context, from, message.name)
+  const { kind, name } = message
+  const { attempt, call: number } = name
+  const known = runOf(callsOf(context), attempt)
+  if (known === undefined && kind !== 'rows answer') return false
+  const isMember = isVoter(context, from)
+  if (kind !== 'queued') recordAnswer(context, from, name)
   if (known?.ask?.name.call !== number || !isMember) {
-    if (message.kind === 'rows answer' && isMember) keepLateAnswer(context, settings, message)
+    if (kind === 'rows answer' && isMember) keepLateAnswer(context, settings, message)
     return true
   }
-  const call = { ...known, heardMs: context.moment.monotonicMs, misses: 0 }
+  const call = { ...known, heardMs: timeOf(context), misses: 0 }
   // The member has made sure that this copy of the write will never be applied.
   const answered = { ...call, open: known.ask.write === undefined ? call.open : Math.max(0, call.open - 1) }
-  if (message.kind === 'queued' && from === call.to) wait(context, settings, update(context, call, {}))
-  else if (message.kind === 'denied') finish(context, settings, call, failureOf(answered, message.reason))
-  else if (message.kind === 'refusal')
-    refused(context, settings, { ...answered, heardMs: known.heardMs }, from, undefined)
-  else if (message.kind === 'rows answer') {
+  // A refusal is no progress, so it does not postpone giving up.
+  const refuse = (next: RowCall, reason?: string) =>
+    refused(context, settings, { ...next, heardMs: known.heardMs }, from, reason)
+  if (kind === 'queued' && from === call.to) wait(context, settings, update(context, call, {}))
+  else if (kind === 'denied') finish(context, settings, call, failureOf(answered, message.reason))
+  else if (kind === 'refusal') refuse(answered)
+  else if (kind === 'rows answer') {
     const { verdict } = message
-    if (verdict.is === 'failed' || verdict.is === 'open')
-      refused(
-        context,
-        settings,
-        { ...(verdict.is === 'open' ? call : answered), heardMs: known.heardMs },
-        from,
-        verdict.reason,
-      )
+    if (verdict.is === 'failed') refuse(answered, verdict.reason)
+    else if (verdict.is === 'open') refuse(call, verdict.reason)
     else receiveAnswer(context, settings, answered, from, message)
   }
   return true
@@ -306,8 +314,8 @@ function receiveAnswer(
   const isPartial = verdict.partial.length > 0
   const data = answeredFields(fields, isPartial ? {} : call.whole, verdict.entries, versions)
   const whole = isPartial ? call.whole : (data ?? {})
-  if (!isPartial)
-    setCopy(context, key, { whole: replacing(copyOf(context, key).whole, fields, shortCopy(fields, whole, versions)) })
+  // A log that this client cannot compact is forgotten, so that the next read fetches a new snapshot.
+  if (!isPartial) keepFields(context, key, fields, withShortLogs(fields, whole, versions) ?? {})
   if (request.kind === 'read' && data !== undefined) {
     const kept = copyOf(context, key).whole
     const shown = fields.every(({ name }) => datumIn(kept, name) !== undefined) ? replacing({}, fields, kept) : data
@@ -345,20 +353,17 @@ function keepLateAnswer(context: StrongContext, { fields }: StrongSettings, { ke
   const sent = fields.filter(({ name }) => Object.hasOwn(verdict.entries, name))
   const data = answeredFields(sent, whole, verdict.entries, versionsKnownTo(context))
   const isNew = sent.every(({ name }) => datumIn(whole, name) === undefined)
-  if (data !== undefined && isNew) setCopy(context, key, { whole: replacing(whole, sent, data) })
+  if (data !== undefined && isNew) keepFields(context, key, sent, data)
 }
 
 /** A member has been silent, or a pause is over. */
 export function callTimer(context: StrongContext, settings: StrongSettings, attempt: number): void {
-  const before = callsOf(context).find(each => each.attempt === attempt)
+  const before = runOf(callsOf(context), attempt)
   if (before?.ask === undefined) return
   const call = update(context, before, { misses: before.misses + 1 })
   const { request, to } = call
   const voters = votersOf(context.members)
-  if (
-    request.otherwise !== 'queue' &&
-    context.moment.monotonicMs >= giveUpAtMs(context, voters, 1, call.heardMs, request)
-  ) {
+  if (request.otherwise !== 'queue' && timeOf(context) >= giveUpAtMs(context, voters, 1, call.heardMs, request)) {
     finish(context, settings, call, cancelled(context, call))
     return
   }
@@ -372,22 +377,18 @@ export function callTimer(context: StrongContext, settings: StrongSettings, atte
 function cancelled(context: StrongContext, call: RowCall): Outcome<never> {
   const { to, ask } = call
   // Releases the turn that the write may hold on its rows.
-  if (to !== undefined && ask?.write)
-    send<StrongMessage>(context, to, { to: 'strong', kind: 'refusal', name: ask.name })
+  if (to !== undefined && ask?.write) signal(context, to, 'refusal', ask.name)
   return failureOf(call, call.reason ?? 'No member answered in time.')
 }
 
 /** A connection has opened or closed, or the members have changed. Operations without a member ask one soon. */
 export function findMembers(context: StrongContext, peer?: string): void {
-  const voters = votersOf(context.members)
+  const hasNewMember = peer !== undefined && isVoter(context, peer) && isReached(context, peer)
   for (const call of callsOf(context)) {
     const { to, ask } = call
-    if (ask === undefined || (to !== undefined && to !== peer && voters.includes(to) && !needsProposer(context)))
-      continue
-    const heardMs =
-      peer !== undefined && voters.includes(peer) && isReached(context, peer)
-        ? context.moment.monotonicMs
-        : call.heardMs
+    const keepsMember = to !== undefined && to !== peer && isVoter(context, to) && !needsProposer(context)
+    if (ask === undefined || keepsMember) continue
+    const heardMs = hasNewMember ? timeOf(context) : call.heardMs
     // Not in this step: a new connection takes messages only after it.
     setTimer(context, timerOf(update(context, call, { to: undefined, misses: 0, heardMs })), 0)
   }

@@ -6,7 +6,7 @@ import type { TypedField } from '../membership/field-types'
 import { shareRows } from '../rows/patch'
 import { LogTail, logOf } from '../rows/row-log'
 import { hasRows } from '../rows/used-keys'
-import { decoded, isTypeConflict, type OtherVersions, rowTypeOf, withEntry, withShortLogs } from './field-data'
+import { decoded, isTypeConflict, type OtherVersions, rowTypeOf, withEntry } from './field-data'
 import {
   datumIn,
   entriesOf,
@@ -19,7 +19,7 @@ import {
 import type { RowCopy } from './row-state'
 import { completed, type Entries } from './state-diff'
 
-export const noCopy = (): RowCopy => ({ whole: {}, recent: orderedMap(), place: 0, heardMs: Number.NEGATIVE_INFINITY })
+export const noCopy = (): RowCopy => ({ whole: {}, recent: orderedMap(), place: 0, heardMs: -Infinity })
 
 /** Returns the data with other entries for some fields. */
 export function replacing(data: RegisterValue, fields: readonly TypedField[], entries: RegisterValue): RegisterValue {
@@ -41,7 +41,7 @@ export function answeredFields(
   let data: RegisterValue = {}
   for (const field of fields) {
     const { name } = field
-    const [entry, own] = [Object.hasOwn(entries, name) ? entries[name] : undefined, datumIn(asked, name)]
+    const [entry, own] = [datumIn(entries, name), datumIn(asked, name)]
     if (entry === undefined) continue
     const datum = completed(entry, own)
     if (datum === undefined) return undefined
@@ -52,18 +52,6 @@ export function answeredFields(
     if (!(isSame || entry instanceof LogTail || own === undefined)) keepRows(field, asked, data, versions)
   }
   return data
-}
-
-/**
- * Compacts the logs of a copy. One that this client cannot compact is forgotten, so that the next read fetches a new
- * snapshot.
- */
-export function shortCopy(
-  fields: readonly TypedField[],
-  data: RegisterValue,
-  versions: OtherVersions | undefined,
-): RegisterValue {
-  return withShortLogs(fields, data, versions) ?? {}
 }
 
 /** A field that arrives whole keeps the identity of its unchanged rows. */

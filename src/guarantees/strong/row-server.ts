@@ -6,22 +6,39 @@
  * retry.
  */
 
-import { note, send, setTimer } from '../../node/effects'
+import { send, setTimer } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import { votersOf } from '../../node/members'
 import { hiddenFor } from '../../node/replicated/partial-state'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import { majorityOf } from '../../quorum/systems/counts'
-import { deny, ownId } from '../membership/operations'
-import { isReached } from '../membership/round-trips'
+import { deny, hasVote, timeOf } from '../membership/operations'
+import { sendMembers } from '../membership/part'
+import { reachedAmong } from '../membership/round-trips'
 import { isReadOnly } from './change-filter'
 import { slowTurnMsMax } from './leader'
-import type { FieldUse, RowsAnswer, RowsAsk, StrongMessage } from './messages'
-import { enqueue } from './proposer'
+import {
+  type FieldUse,
+  type RowsAnswer,
+  type RowsAsk,
+  rejectChange,
+  repeats,
+  type StrongMessage,
+  signal,
+} from './messages'
+import { enqueueOwn } from './proposer'
 import { fieldOfEntry, mapOf, type RegisterValue } from './register-value'
 import { applyBatch, dataFor, rowsOfWriters, type Served, verdictOn } from './row-batch'
 import type { RowQueue, RowRequest, Turn } from './row-state'
-import { type BatchWork, type Ended, type RowServer, type StrongContext, type StrongSettings, setRows } from './state'
+import {
+  agreedState,
+  type BatchWork,
+  type Ended,
+  type RowServer,
+  type StrongContext,
+  type StrongSettings,
+  setRows,
+} from './state'
 
 /** Set once a client has a read rule or a filter (`selection-part.ts`). */
 export interface WithRowGuard {
@@ -66,12 +83,11 @@ function deniesHidden(context: StrongContext, { from, uses, name }: RowRequest):
 function receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: string, ask: RowsAsk): void {
   const { key, name, uses } = ask
   const { waiting, batch } = queueOf(context, key)
-  const isServed = settings.keys.includes(key) && votersOf(context.members).includes(context.self)
+  const isServed = settings.keys.includes(key) && hasVote(context)
   if (!isServed || context.isRemoved || uses.some(use => use.name !== fieldOfEntry(use.name))) {
     // The client may have an earlier list of members.
-    if (!votersOf(context.members).includes(context.self))
-      send(context, from, { to: 'members', members: context.members })
-    send<StrongMessage>(context, from, { to: 'strong', kind: 'refusal', name })
+    if (!hasVote(context)) sendMembers(context, from)
+    signal(context, from, 'refusal', name)
     return
   }
   const request: RowRequest = {
@@ -82,10 +98,9 @@ function receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: 
     uses,
     write: ask.write,
     from,
-    sinceMs: context.moment.monotonicMs,
+    sinceMs: timeOf(context),
   }
-  const isCopy = (each: RowRequest): boolean =>
-    each.from === from && each.name.attempt === name.attempt && each.name.call >= name.call
+  const isCopy = (each: RowRequest): boolean => repeats(from, name, each)
   if (waiting.some(isCopy) || batch.some(isCopy) || deniesHidden(context, request)) return
   // A client runs one operation per register at a time, so it has given up its other request.
   setQueue(context, key, { waiting: [...waiting.filter(each => each.from !== from), request] })
@@ -113,7 +128,7 @@ function startBatch(context: StrongContext & WithRowGuard, settings: StrongSetti
   const hasTurn = ({ from }: RowRequest): boolean => queue.turns.some(turn => turn.from === from)
   const first = queue.waiting.filter(hasTurn)
   const turns = queue.turns.filter(
-    ({ from, untilMs }) => untilMs > context.moment.monotonicMs && !first.some(each => each.from === from),
+    ({ from, untilMs }) => untilMs > timeOf(context) && !first.some(each => each.from === from),
   )
   const batch = [...first]
   const waiting: RowRequest[] = []
@@ -130,16 +145,15 @@ function startBatch(context: StrongContext & WithRowGuard, settings: StrongSetti
   const served = { context: { self, members, schema }, settings, key }
   const decide = context.rowGuard?.verdicts(context)
   const prepared: BatchWork['prepared'] = found => applyBatch(served, batch, found, decide)
-  const work: BatchWork = { kind: 'batch', prepared, epoch: members.epoch }
-  enqueue(context, { id: ownId(context), key, work, isRetry: false })
+  enqueueOwn(context, key, { kind: 'batch', prepared, epoch: members.epoch })
 }
 
 function answer(
   context: StrongContext,
   request: RowRequest,
-  place: number,
-  version: number,
   verdict: RowsAnswer['verdict'],
+  place = 0,
+  version = 0,
 ): void {
   const { from, key, name } = request
   send<StrongMessage>(context, from, { to: 'strong', kind: 'rows answer', key, name, place, version, verdict })
@@ -149,17 +163,18 @@ function answer(
 function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSettings, { run, outcome }: Ended): void {
   const { key, work } = run
   const { batch, waiting } = queueOf(context, key)
-  const agreed = outcome.kind === 'ok' ? outcome.value.hint.promised?.state : undefined
+  const agreed = agreedState(outcome)
   const { rowGuard } = context
   rowGuard?.ended(context, key, agreed)
   if (agreed === undefined) {
     const reason = outcome.kind === 'ok' ? '' : outcome.reason
     const isSent = run.state.isSent || (work.kind === 'batch' && work.epoch !== run.epoch)
-    for (const request of batch) answer(context, request, 0, 0, { is: isSent ? 'open' : 'failed', reason })
-    for (const request of waiting) answer(context, request, 0, 0, { is: 'failed', reason })
+    for (const request of batch) answer(context, request, { is: isSent ? 'open' : 'failed', reason })
+    for (const request of waiting) answer(context, request, { is: 'failed', reason })
     setQueue(context, key, { waiting: [], batch: [], turns: [] })
     return
   }
+  const { places, version, value } = agreed
   const served = { context, settings, key }
   const known = rowsOfWriters(agreed, batch)
   const again: RowRequest[] = []
@@ -169,22 +184,18 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
     if (deniesHidden(context, request)) continue
     const verdict = (rowGuard?.verdicts(context) ?? verdictOn)(served, request, agreed, known)
     const turnMs = Math.min(slowTurnMsMax, write?.turnMs ?? 0)
-    const wantsTurn =
-      verdict.is === 'outdated' && turnMs > 0 && !isReadOnly(settings.changeFilter, key, from, agreed.value)
+    const wantsTurn = verdict.is === 'outdated' && turnMs > 0 && !isReadOnly(settings.changeFilter, key, from, value)
     // A later write of this round may have made it apply.
     if (verdict.is === 'applies' || (wantsTurn && mustWait(request, turns))) again.push(request)
     else if (verdict.is === 'denied') {
-      note(context, 'strong change rejected')
-      deny(context, from, 'strong', name, verdict.reason)
+      rejectChange(context, from, name, verdict.reason)
     } else if (verdict.is === 'done')
-      answer(context, request, agreed.places, verdict.version, { is: 'done', result: verdict.result })
-    else if (verdict.is === 'lost')
-      answer(context, request, agreed.places, agreed.version, { is: 'lost', reason: verdict.reason })
+      answer(context, request, { is: 'done', result: verdict.result }, places, verdict.version)
+    else if (verdict.is === 'lost') answer(context, request, { is: 'lost', reason: verdict.reason }, places, version)
     else {
-      if (wantsTurn)
-        turns = [...turns, { from, attempt: name.attempt, uses, untilMs: context.moment.monotonicMs + turnMs }]
-      const data = rowGuard?.dataFor(context, served, request, agreed.value) ?? dataFor(served, uses, agreed.value)
-      answer(context, request, agreed.places, agreed.version, data)
+      if (wantsTurn) turns = [...turns, { from, attempt: name.attempt, uses, untilMs: timeOf(context) + turnMs }]
+      const data = rowGuard?.dataFor(context, served, request, value) ?? dataFor(served, uses, value)
+      answer(context, request, data, places, version)
     }
   }
   const isWanted = ({ from }: RowRequest): boolean => !waiting.some(each => each.from === from)
@@ -211,14 +222,10 @@ function lookAtRows(context: StrongContext, settings: StrongSettings, key: strin
   if (batch.length > 0) lookLater(context, key)
   const voters = votersOf(context.members)
   const isStuck = context.strong.running.some(run => run.key === key && run.state.attempts - run.state.conflicts > 2)
-  if (
-    isStuck ||
-    (settings.isReliable && voters.filter(name => isReached(context, name)).length < majorityOf(voters.length))
-  )
-    return
+  const lacksMajority = settings.isReliable && reachedAmong(context, voters).length < majorityOf(voters.length)
+  if (isStuck || lacksMajority) return
   for (const { from, name, sinceMs } of [...waiting, ...batch])
-    if (context.moment.monotonicMs - sinceMs >= lookMs / 2)
-      send<StrongMessage>(context, from, { to: 'strong', kind: 'queued', name })
+    if (timeOf(context) - sinceMs >= lookMs / 2) signal(context, from, 'queued', name)
 }
 
 /**
@@ -227,10 +234,13 @@ function lookAtRows(context: StrongContext, settings: StrongSettings, key: strin
  */
 function leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void {
   for (const [key, { waiting, turns }] of context.strong.rows.queues) {
-    const stays = ({ from, name }: RowRequest): boolean => from !== peer || (attempt ?? name.attempt) !== name.attempt
-    const endsTurn = (turn: Turn): boolean => turn.from === peer && (attempt ?? turn.attempt) === turn.attempt
-    if (waiting.every(stays) && !turns.some(endsTurn)) continue
-    setQueue(context, key, { waiting: waiting.filter(stays), turns: turns.filter(turn => !endsTurn(turn)) })
+    const stays = (from: string, of: number): boolean => from !== peer || (attempt ?? of) !== of
+    const left = {
+      waiting: waiting.filter(each => stays(each.from, each.name.attempt)),
+      turns: turns.filter(each => stays(each.from, each.attempt)),
+    }
+    if (left.waiting.length === waiting.length && left.turns.length === turns.length) continue
+    setQueue(context, key, left)
     startBatch(context, settings, key)
   }
 }

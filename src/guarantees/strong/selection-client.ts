@@ -19,9 +19,10 @@ import {
   type RegisterValue,
   selectionsPart,
 } from './register-value'
+import { setCopy } from './row-client'
 import { mapNamed } from './selection-server'
 import type { SelectionContext } from './selection-state'
-import { type StrongSettings, setRows } from './state'
+import type { StrongSettings } from './state'
 
 /** Rows without a subscriber are dropped after this time. */
 export const idleMs = 30_000
@@ -43,8 +44,7 @@ function dropLastValue(context: SelectionContext, name: string): void {
 }
 
 function changeCopies(context: SelectionContext, change: (whole: RegisterValue) => RegisterValue): void {
-  for (const [key, copy] of context.strong.rows.copies)
-    setRows(context, { copies: context.strong.rows.copies.with(key, { ...copy, whole: change(copy.whole) }) })
+  for (const [key, { whole }] of context.strong.rows.copies) setCopy(context, key, { whole: change(whole) })
 }
 
 export function dropSelections(context: SelectionContext, names: readonly string[]): void {

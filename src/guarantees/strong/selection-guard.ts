@@ -6,25 +6,24 @@
  */
 
 import { DecodeError } from '../../codec/decode-error'
-import { recordOf, valuesEqual } from '../../codec/value'
+import { valuesEqual } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
-import { operationIdParts } from '../../core/base/operation-id'
 import { type AnyChamp, champEach } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
 import type { TypedField } from '../membership/field-types'
-import { deny, rejectedBy } from '../membership/operations'
+import { connectionOf, deny } from '../membership/operations'
 import { decodePatch, type Rows } from '../rows/patch'
 import { LogTail } from '../rows/row-log'
 import { entryFor, type Reader, selectionOf, storedRows, withChanges } from '../rows/selection'
 import { decoded, isReadable, layoutText, rowTypeOf, versionsKnownTo } from './field-data'
-import type { FieldUse, RowsAnswer } from './messages'
+import { type FieldUse, type RowsAnswer, writerOf } from './messages'
 import { datumIn, layoutEntry, mapOf, type RegisterValue } from './register-value'
-import { dataFor, type Served, type Verdict, verdictOn } from './row-batch'
+import { dataFor, denial, type Served, type Verdict, verdictOn } from './row-batch'
 import { digestOfKeys, digestOfWhole, layoutHash } from './row-digest'
 import type { RowRequest } from './row-state'
 import { changedRows, filtersMax, mapNamed, selectorOf, setSelector, startSelecting } from './selection-server'
 import { readersOf, type SelectionContext } from './selection-state'
-import type { Entries } from './state-diff'
+import { type Entries, entriesFrom } from './state-diff'
 
 type Known = Pick<SelectionContext, 'members' | 'outbox' | 'selected' | 'life'>
 
@@ -68,18 +67,15 @@ export function guardedVerdicts({ members, outbox, selected, life }: Known): typ
     let problem: string | undefined
     const checked = uses.map(use => {
       const reader = readers?.get(use.name)
-      const found = isGone
-        ? wrongDigest
-        : reader
-          ? trueDigest(known, served, request, use, reader, state.value)
-          : use.digest
-      if (typeof found === 'string') problem = found
-      return { ...use, digest: typeof found === 'string' ? wrongDigest : found }
+      if (isGone) return { ...use, digest: wrongDigest }
+      const digest = reader ? trueDigest(known, served, request, use, reader, state.value) : use.digest
+      if (typeof digest === 'number') return { ...use, digest }
+      problem = digest
+      return { ...use, digest: wrongDigest }
     })
-    const names = uses.map(use => use.name)
+
     const verdict = verdictOn(served, { ...request, uses: checked }, state, writers)
-    if (verdict.is === 'outdated' && problem !== undefined)
-      return { is: 'denied', reason: rejectedBy(served.context.self, names, problem) }
+    if (verdict.is === 'outdated' && problem !== undefined) return denial(served, request, problem)
     const hasRule = isGone || served.settings.fields.some(({ key, name }) => key === served.key && readers?.has(name))
     return hasRule ? withOwnResult(request, verdict) : verdict
   }
@@ -105,7 +101,7 @@ function trueDigest(
     ? digest === digestOfKeys(field, rows, readableKeys(map, reader, keys), name.attempt)
     : hasSelection(known, served, from, use, map)
   if (!isCurrent) return wrongDigest
-  const entry = write && Object.hasOwn(write.entries, use.name) ? write.entries[use.name] : undefined
+  const entry = write && datumIn(write.entries, use.name)
   // A whole value would delete the hidden rows.
   if (entry !== undefined && !(entry instanceof LogTail)) return otherSchema
   if (entry && keysIn(served, field, entry).some(key => mayRead(map, reader, key) === false))
@@ -148,7 +144,7 @@ function withOwnResult(request: RowRequest, verdict: Verdict): Verdict {
   if (verdict.is !== 'done') return verdict
   const { result } = verdict
   const sent = request.write?.result
-  const { replica } = operationIdParts(request.name.operation)
+  const replica = writerOf(request.name)
   const isOwn = replica.slice(0, replica.lastIndexOf(':')) === request.from
   const isEmpty = result === null || valuesEqual(result as never, [])
   const isSent = applied.has(request)
@@ -169,7 +165,7 @@ export function selectedData(
   data: RegisterValue = {},
 ): RowsAnswer['verdict'] {
   const { key } = served
-  if (uses.length > 0 && !context.outbox.contacts.has(from)) return { is: 'failed', reason: 'The connection was lost.' }
+  if (uses.length > 0 && !connectionOf(context, from)) return { is: 'failed', reason: 'The connection was lost.' }
   /** After `failed` alone, the client would retry until its deadline. */
   const denied = (reason: string): RowsAnswer['verdict'] => {
     deny(context, from, 'strong', asked, reason)
@@ -210,6 +206,6 @@ export function selectedData(
     canPatch &&= isShared || layout === 0
   }
   const rest = dataFor(served, plain, data)
-  const own = recordOf([...entries.keys()], [...entries.values()]) as Entries
+  const own = entriesFrom(entries)
   return { ...rest, entries: { ...rest.entries, ...own }, canPatch: canPatch && rest.canPatch }
 }

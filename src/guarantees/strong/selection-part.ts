@@ -10,8 +10,9 @@ import type { MessageCodec, Part } from '../../node/part'
 import { parseFilter } from '../../node/rows/filter'
 import type { KeepRequest } from '../live/last-values'
 import type { LiveMessage, LiveRequest } from '../live/part'
-import { deny } from '../membership/operations'
+import { connectionOf, deny, isVoter, readChoice } from '../membership/operations'
 import { isReached } from '../membership/round-trips'
+import { writeTexts } from './codec'
 import type { StrongMessage } from './messages'
 import { fieldOfEntry, mapOf, type RegisterValue, selectionsPart } from './register-value'
 import { findMembers } from './row-client'
@@ -19,7 +20,6 @@ import { dropIdle, dropSelections, eraseLeftRows, sweepLater } from './selection
 import { guardedVerdicts, selectedData } from './selection-guard'
 import { followAcceptors, notifyOfAll, readAgain, roundEnded, setSelector, watchFilter } from './selection-server'
 import {
-  isVoter,
   readersOf,
   type SelectionContext,
   type SelectionMessage,
@@ -27,7 +27,7 @@ import {
   tell,
   type WithSelections,
 } from './selection-state'
-import type { StrongSettings } from './state'
+import { acceptedValue, type StrongSettings } from './state'
 
 type Fields = StrongSettings['fields']
 
@@ -38,13 +38,13 @@ export interface SelectRequest {
 }
 
 export const selectionCodec: MessageCodec<SelectionMessage> = {
-  write({ head }, { kind, names }) {
-    head.uint(selectionKinds.indexOf(kind))
-    head.list(names, name => head.value(name))
+  write(to, { kind, names }) {
+    to.head.uint(selectionKinds.indexOf(kind))
+    writeTexts(to, names)
   },
-  read({ head }) {
-    const number = head.uint()
-    const kind = selectionKinds[number] ?? head.refuse('a kind of message', number, 'upgrade')
+  read(from) {
+    const { head } = from
+    const kind = readChoice(from, selectionKinds, 'a kind of message', 'upgrade')
     const names = head.list(() => {
       const name = head.value()
       if (kind === 'watch' || kind === 'unwatch') parseFilter(name)
@@ -112,7 +112,7 @@ const toLive = (context: SelectionContext, from: string, kind: LiveMessage['kind
 function receive(context: SelectionContext, fields: Fields, from: string, { kind, names }: SelectionMessage): void {
   if (kind === 'watch' || kind === 'unwatch')
     for (const id of names) watchFilter(context, fields, from, parseFilter(id), kind === 'watch')
-  else if (!isVoter(context, from) && context.outbox.contacts.get(from)?.event.denied === undefined) return
+  else if (!isVoter(context, from) && connectionOf(context, from)?.denied === undefined) return
   else if (kind === 'changed') {
     const changed = new Set(names)
     for (const [key, watch] of context.live)
@@ -158,10 +158,7 @@ function takesOver(context: SelectionContext, fields: Fields, from: string, came
   else if (kind === 'watch' && isRuled) {
     watchRuled(context, key, from, true)
     send<LiveMessage>(context, from, { to: 'live', kind: 'changed', key })
-  } else if (
-    (kind === 'ask' || kind === 'proxy ask') &&
-    (isRuled || (readers && hasRuledEntry(context, from, context.strong.acceptors.get(key)?.value?.value)))
-  )
+  } else if ('ask' in message && (isRuled || (readers && hasRuledEntry(context, from, acceptedValue(context, key)))))
     deny(context, from, 'strong', message.name, wholeValues)
   else return false
   return true

@@ -12,7 +12,7 @@ import { send } from '../../node/effects'
 import type { Filter } from '../../node/rows/filter'
 import { type LiveMessage, watchField } from '../live/part'
 import type { TypedField } from '../membership/field-types'
-import { newAttempt, ownId } from '../membership/operations'
+import { isVoter, newAttempt, ownId } from '../membership/operations'
 import type { Rows } from '../rows/patch'
 import {
   type Selection,
@@ -30,14 +30,13 @@ import { type RegisterValue, selectionsPart } from './register-value'
 import { changedData } from './round'
 import {
   type Interests,
-  isVoter,
   readersOf,
   type SelectedRegister,
   type SelectionContext,
   type Selector,
   tell,
 } from './selection-state'
-import type { StrongSettings } from './state'
+import { acceptedValue, acceptorOf, type StrongSettings } from './state'
 
 type Fields = StrongSettings['fields']
 
@@ -233,7 +232,7 @@ function moveTo(context: SelectionContext, fields: Fields, key: string, data: Re
 /** Follows what this member has accepted, which is enough for a notice. Returns false if nothing is new. */
 export function followAcceptors(context: SelectionContext, fields: Fields): boolean {
   for (const [key, { stored }] of context.selected) {
-    const value = context.strong.acceptors.get(key)?.value?.value
+    const value = acceptedValue(context, key)
     if (value === stored) continue
     setRegister(context, key, { stored: value })
     moveTo(context, fields, key, value ?? {})
@@ -255,7 +254,7 @@ export function roundEnded(
     for (const [peer, { hasRead }] of register.clients) if (hasRead) notifyOfAll(context, key, peer)
     return
   }
-  const own = context.strong.acceptors.get(key)?.value
+  const own = acceptorOf(context, key)?.value
   // The next round may have been accepted in this step already.
   setRegister(context, key, { stored: own && own.places > agreed.places ? undefined : own?.value })
   moveTo(context, fields, key, agreed.value ?? {})

@@ -5,12 +5,12 @@
 
 import type { OrderedMap } from '../../core/collections/ordered-map'
 import { send } from '../../node/effects'
-import { votersOf } from '../../node/members'
 import type { NodeState } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
 import type { Filter } from '../../node/rows/filter'
 import type { RowReaders } from '../../node/rows/markers'
 import type { WithLive } from '../live/part'
+import { connectionOf, isVoter } from '../membership/operations'
 import type { Selection, Wanted } from '../rows/selection'
 import { type RegisterValue, selectionsPart } from './register-value'
 import type { WithRowGuard } from './row-server'
@@ -87,9 +87,7 @@ export function tell(
 
 type Knower = Pick<NodeState, 'members' | 'outbox'>
 
-export const isVoter = ({ members }: Pick<Knower, 'members'>, name: string): boolean => votersOf(members).includes(name)
-
 /** Returns the read rules of a peer. Members hold all rows. */
 export function readersOf(node: Knower, peer: string): RowReaders | undefined {
-  return isVoter(node, peer) ? undefined : node.outbox.contacts.get(peer)?.event.readers
+  return isVoter(node, peer) ? undefined : connectionOf(node, peer)?.readers
 }

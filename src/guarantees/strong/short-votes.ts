@@ -8,32 +8,32 @@
 
 import { sameBytes } from '../../codec/byte-values'
 import { note, send } from '../../node/effects'
-import { votersOf } from '../../node/members'
 import type { NodeEffect } from '../../node/node-event'
 import type { NodeState } from '../../node/node-state'
 import { ballotOf, isBelow, isSameBallot, noBallot } from '../../quorum/protocols/ballot'
 import { type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
-import { isOfOtherEpoch } from '../membership/operations'
+import { connectionOf, hasVote, isOfOtherEpoch, isVoter, runOf } from '../membership/operations'
 import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
 import { encodedField, isReadable, versionsKnownTo, withEntry, withoutLogs, withShortLogs } from './field-data'
-import type { Holdings, StrongAnswer, StrongMessage } from './messages'
+import { answerMessage, type Holdings, type StrongAnswer, type StrongMessage, stateIn } from './messages'
 import { datumIn, hasLogs, layoutEntry, type RegisterValue } from './register-value'
-import { type StrongAcceptor, type StrongContext, type StrongSettings, setRows, type WithStrong } from './state'
+import {
+  acceptedValue,
+  acceptorOf,
+  type StrongAcceptor,
+  type StrongContext,
+  type StrongSettings,
+  setRows,
+  type WithStrong,
+} from './state'
 import { diffOf, idsIn, withDiffs } from './state-diff'
 
 type State = CasState<RegisterValue>
 type Of<Kind extends StrongMessage['kind']> = Extract<StrongMessage, { readonly kind: Kind }>
 
 /** Returns true for a peer of release 0.1, which knows no logs. */
-export const isEarlierRelease = ({ outbox }: Pick<NodeState, 'outbox'>, peer: string): boolean =>
-  outbox.contacts.get(peer)?.event.hasOutbox === false
-
-/** Returns the state that a message carries whole. */
-function stateIn(message: StrongMessage): State | undefined {
-  if (message.kind === 'answer') return message.answer.kind === 'promised' ? message.answer.value : undefined
-  const isAsk = message.kind === 'ask' || message.kind === 'proxy ask'
-  return isAsk && message.ask.kind === 'accept' ? message.ask.value : undefined
-}
+export const isEarlierRelease = (node: Pick<NodeState, 'outbox'>, peer: string): boolean =>
+  connectionOf(node, peer)?.hasOutbox === false
 
 function withValue(message: StrongMessage, value: RegisterValue): StrongMessage {
   const state = stateIn(message) as State
@@ -64,7 +64,7 @@ export function shortenSent(context: StrongContext, settings: StrongSettings, be
     const message = effect.message as StrongMessage
     const sent = isEarlierRelease(context, effect.to)
       ? forEarlierRelease(context, settings, message)
-      : message.kind === 'ask' && votersOf(context.members).includes(context.self)
+      : message.kind === 'ask' && hasVote(context)
         ? shortAsk(message, before.strong?.acceptors.get(message.key))
         : message
     if (sent === undefined) effects.splice(at, 1)
@@ -115,7 +115,7 @@ export function completeMessage(
   from: string,
   message: StrongMessage,
 ): StrongMessage | undefined {
-  const isMember = votersOf(context.members).includes(from)
+  const isMember = isVoter(context, from)
   switch (message.kind) {
     case 'short prepare':
     case 'short accept':
@@ -124,7 +124,7 @@ export function completeMessage(
     case 'short promise': {
       const { name, accepted } = message
       const value = isMember ? completeState(context, settings, message) : undefined
-      return value && { to: 'strong', kind: 'answer', name, answer: { kind: 'promised', accepted, value } }
+      return value && answerMessage(name, { kind: 'promised', accepted, value })
     }
     case 'lacks':
       if (isMember) catchUp(context, from, message)
@@ -143,7 +143,7 @@ function completeAsk(
   const { epoch, key, name, ballot } = message
   const whole = { to: 'strong', kind: 'ask', epoch, key, name } as const
   if (message.kind === 'short prepare') return { ...whole, ask: { kind: 'prepare', ballot }, holds: message.holds }
-  const own = context.strong.acceptors.get(key)
+  const own = acceptorOf(context, key)
   // The acceptor does not look at the state of a ballot that it has accepted already, or that it refuses.
   const isUnread = own !== undefined && (isSameBallot(ballot, own.accepted) || isBelow(ballot, own.promised))
   const value = isUnread ? (own.value ?? emptyCasState<RegisterValue>()) : completeState(context, settings, message)
@@ -161,7 +161,7 @@ function completeState(
   { fields }: StrongSettings,
   { kind, key, base, diff }: Of<'short accept' | 'short promise'>,
 ): State | undefined {
-  const own = context.strong.acceptors.get(key)
+  const own = acceptorOf(context, key)
   const hasBase = !isSameBallot(base, noBallot)
   if (hasBase && !isSameBallot(base, own?.accepted ?? noBallot)) return undefined
   const state = withDiffs(hasBase ? own?.value : undefined, [diff], own?.value?.value)
@@ -188,7 +188,10 @@ function catchUp(context: StrongContext, to: string, { key, name: asked, ballot:
   if (ballot === undefined || value === undefined || isBelow(lacked, rows.caughtUp.get(link) ?? noBallot)) return
   setRows(context, { caughtUp: rows.caughtUp.with(link, ballot) })
   send<StrongMessage>(context, to, {
-    ...{ to: 'strong', kind: 'short accept', epoch: run?.epoch ?? context.members.epoch, key },
+    to: 'strong',
+    kind: 'short accept',
+    epoch: run?.epoch ?? context.members.epoch,
+    key,
     name: run ? { operation: run.id, attempt: run.attempt, call: run.state.round.call } : asked,
     ballot,
     next: ballotOf(ballot.counter + 1, ballot.proposer),
@@ -209,10 +212,9 @@ function withKnownLogs(
 ): StrongMessage {
   const { value } = stateIn(message) ?? {}
   if (value === undefined) return message
-  const { acceptors, running } = context.strong
-  const key = 'key' in message ? message.key : running.find(({ attempt }) => attempt === message.name.attempt)?.key
-  const stored = (key === undefined ? undefined : acceptors.get(key)?.value?.value) ?? {}
-  const isTrusted = votersOf(context.members).includes(from)
+  const key = 'key' in message ? message.key : runOf(context.strong.running, message.name.attempt)?.key
+  const stored = (key === undefined ? undefined : acceptedValue(context, key)) ?? {}
+  const isTrusted = isVoter(context, from)
   let known = value
   for (const [name, datum] of Object.entries(value)) {
     const own = datumIn(stored, name)

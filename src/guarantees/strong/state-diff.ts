@@ -15,6 +15,9 @@ export interface Entries {
   readonly [name: string]: StrongDatum | LogTail
 }
 
+export const entriesFrom = (map: ReadonlyMap<string, Entries[string]>): Entries =>
+  recordOf([...map.keys()], [...map.values()]) as Entries
+
 /** `value` has the changed entries, and `rows` the changed operations. */
 export interface StateDiff extends CasState<Entries> {
   readonly removed: readonly string[]
@@ -79,7 +82,7 @@ function changedRows(before: readonly CasRow[], { rows, dropped }: State): reado
   return gone.every(isReplaced) && before.slice(at).every(isReplaced) ? changed : undefined
 }
 
-const isSameRow = (a: CasRow, b: CasRow | undefined): boolean =>
+export const isSameRow = (a: CasRow, b: CasRow | undefined): boolean =>
   a === b || (a.place === b?.place && valuesEqual({ ...a } as never, { ...b } as never))
 
 /**
@@ -118,6 +121,6 @@ export function withDiffs(
     rows = [...rows.filter(({ writer }) => !added.has(writer)), ...added.values()]
       .filter(({ place }) => place > dropped)
       .sort((a, b) => a.place - b.place)
-  const value = isChanged ? last.value && recordOf([...entries.keys()], [...entries.values()]) : start.value
+  const value = isChanged ? last.value && entriesFrom(entries) : start.value
   return { value: value as RegisterValue | undefined, version, places, dropped, rows }
 }

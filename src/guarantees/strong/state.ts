@@ -14,6 +14,7 @@ import type { Ballot } from '../../quorum/protocols/ballot'
 import type { CasAnswer, CasHint, CasOperation } from '../../quorum/protocols/cas-operation'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import type { TypedField } from '../membership/field-types'
+import { operationsIn } from '../membership/operations'
 import type { RowsAsk, StrongRequest } from './messages'
 import type { RegisterValue } from './register-value'
 import type { RowCall, RowCopy, RowQueue } from './row-state'
@@ -91,7 +92,7 @@ export interface SavedRegister {
 
 export function setRows(context: StrongContext, parts: Partial<RowsState>): void {
   const { saved, caughtUp, queues, calls, copies } = context.strong.rows
-  context.strong = strongWith(context.strong, {
+  setStrong(context, {
     rows: Object.assign({ saved, caughtUp, queues, calls, copies }, parts),
   })
 }
@@ -111,15 +112,45 @@ export interface Relay {
   readonly given: { readonly call: number; readonly state: CasState<RegisterValue> } | undefined
 }
 
-/** Returns an updated copy. The properties are written out, since a spread takes ten times as long. */
-export function strongWith(strong: StrongState, parts: Partial<StrongState>): StrongState {
+/** Updates the strong state. The properties are written out, since a spread takes ten times as long. */
+export function setStrong(context: StrongContext, parts: Partial<StrongState>): void {
   const { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided, rows } =
-    strong
-  return Object.assign(
+    context.strong
+  context.strong = Object.assign(
     { acceptors, lost, ended, running, waiting, hints, proxy, move, queues, relays, isRelayTimed, avoided, rows },
     parts,
   )
 }
+
+export const acceptorOf = (context: StrongContext, key: string): StrongAcceptor | undefined =>
+  context.strong.acceptors.get(key)
+
+/** Returns the entries that this member has accepted for a register, which may not be agreed on. */
+export const acceptedValue = (context: StrongContext, key: string): RegisterValue | undefined =>
+  acceptorOf(context, key)?.value?.value
+
+export const runningOn = (context: StrongContext, key: string): RunningOperation | undefined =>
+  context.strong.running.find(run => run.key === key)
+
+/** Returns the work of a register's running and waiting operations. */
+export function workOn(context: StrongContext, key: string): readonly StrongWork[] {
+  return operationsIn(context.strong)
+    .filter(each => each.key === key)
+    .map(each => each.work)
+}
+
+export function mapOperations(context: StrongContext, change: <O extends WaitingOperation>(each: O) => O): void {
+  const { running, waiting } = context.strong
+  setStrong(context, { running: running.map(change), waiting: waiting.map(change) })
+}
+
+export function removeWaiting(context: StrongContext, operation: WaitingOperation): void {
+  setStrong(context, { waiting: context.strong.waiting.filter(each => each !== operation) })
+}
+
+/** Returns the state that an operation has agreed on, or undefined if it failed. */
+export const agreedState = (outcome: Ended['outcome']): CasState<RegisterValue> | undefined =>
+  outcome.kind === 'ok' ? outcome.value.hint.promised?.state : undefined
 
 /** The kinds of operations on a register. */
 export type StrongWork =
@@ -215,6 +246,39 @@ export interface ClientQueue {
   readonly isTimed: boolean
 }
 
+/** While other clients wait, a turn may last this multiple of the recent average, within these bounds. */
+export const turnTimes = 8
+export const turnMsMin = 50
+export const turnMsMax = 500
+
+const emptyQueue: ClientQueue = {
+  waiting: [],
+  holder: undefined,
+  seen: undefined,
+  base: undefined,
+  newest: undefined,
+  made: [],
+  early: [],
+  readers: [],
+  again: [],
+  tookMs: turnMsMax / turnTimes,
+  slow: new Map(),
+  other: undefined,
+  leader: undefined,
+  lookedMs: 0,
+  isTimed: false,
+}
+
+export const hasQueue = ({ strong }: StrongContext, key: string): boolean => strong.queues.has(key)
+
+export const queueOf = ({ strong }: StrongContext, key: string): ClientQueue => strong.queues.get(key) ?? emptyQueue
+
+export function setQueue(context: StrongContext, key: string, parts: Partial<ClientQueue>): void {
+  setStrong(context, { queues: context.strong.queues.with(key, { ...queueOf(context, key), ...parts }) })
+}
+
+export const asksAll = (client: QueuedClient): boolean => client.asksAll
+
 /** An operation that waits for its turn. */
 export interface WaitingOperation {
   readonly id: OperationId
@@ -271,3 +335,7 @@ export interface WithStrong {
 }
 
 export type StrongContext = StepContext & WithStrong
+
+/** Returns true for a handle's read or update, as opposed to the node's internal work. */
+export const isFieldRequest = (work: StrongWork): work is Extract<StrongWork, { kind: 'read' | 'update' }> =>
+  work.kind === 'read' || work.kind === 'update'

@@ -8,7 +8,7 @@
 import { DecodeError } from '../../codec/decode-error'
 import { checked, opened, readFlag } from '../../node/wire/blobs'
 import { isBelow, isSameBallot } from '../../quorum/protocols/ballot'
-import { decodeAcceptor, encodeAcceptor, readBallot, readDiff, writeBallot, writeDiff } from './codec'
+import { decodeAcceptor, encodeAcceptor, readBallot, readDiff, writeBallot, writeDiff, writeOptional } from './codec'
 import type { SavedRegister, StrongAcceptor } from './state'
 import { diffOf, type StateDiff, withDiffs } from './state-diff'
 
@@ -71,16 +71,17 @@ function encodeVote({ promised, accepted, count, diff }: Vote): Uint8Array {
     writeBallot(to, promised)
     writeBallot(to, accepted)
     to.head.uint(count)
-    to.head.uint(diff === undefined ? 0 : 1)
-    if (diff !== undefined) writeDiff(to, diff)
+    writeOptional(to, diff, writeDiff)
   })
 }
 
 function decodeVote(bytes: Uint8Array): Vote {
-  return opened(bytes, voteMark, from => {
-    const [promised, accepted, count] = [readBallot(from), readBallot(from), from.head.uint()]
-    return { promised, accepted, count, diff: readFlag(from) ? readDiff(from) : undefined }
-  })
+  return opened(bytes, voteMark, from => ({
+    promised: readBallot(from),
+    accepted: readBallot(from),
+    count: from.head.uint(),
+    diff: readFlag(from) ? readDiff(from) : undefined,
+  }))
 }
 
 /** Every vote raises the accepted ballot, or keeps it and raises the promised one. */
@@ -98,9 +99,8 @@ export function withRecords(state: StrongAcceptor, records: readonly Uint8Array[
 function withVotes(state: StrongAcceptor, votes: readonly Vote[]): StrongAcceptor {
   const { promised, accepted } = votes.at(-1) ?? state
   const diffs = votes.flatMap(({ diff }) => diff ?? [])
-  if (diffs.length === 0) return { promised, accepted, value: state.value }
-  const value = withDiffs(state.value, diffs)
-  if (value === undefined) throw missing('the log that a difference extends')
+  const value = diffs.length === 0 ? state.value : withDiffs(state.value, diffs)
+  if (value === undefined && diffs.length > 0) throw missing('the log that a difference extends')
   return { promised, accepted, value }
 }
 
