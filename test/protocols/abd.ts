@@ -1,5 +1,5 @@
-// A register on a majority of nodes, after Attiya, Bar-Noy & Dolev (JACM 1995) with many writers, and the mistakes that
-// people make with it, each behind a switch. What the simulator and the checkers are tried on; not the library's own.
+// A multi-writer majority register (Attiya, Bar-Noy & Dolev, JACM 1995), with common bugs behind switches. It tests the
+// simulator and the checkers, and is not the library's implementation.
 
 import { type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, randomInt } from 'meldkit'
 import { checkRegister } from 'meldkit/check'
@@ -57,7 +57,7 @@ interface Next {
   readonly effects: readonly Effect[]
 }
 
-// One maker for each record: a spread copy would be slower than all the rest of a step.
+// A spread copy would be slower than the rest of a step.
 const stateOf = (
   members: readonly string[],
   tagged: Tagged,
@@ -83,7 +83,6 @@ const none: Tagged = { seq: 0, writer: '', value: null }
 const nothing: readonly Effect[] = []
 const resendMs = 60
 
-/** The machine of one node. */
 export function abd(id: string, bug?: AbdBug): Machine<AbdState, Event, Effect> {
   const isNewer = (a: Tagged, b: Tagged) =>
     a.seq > b.seq || (a.seq === b.seq && bug !== 'no writer in the tag' && a.writer > b.writer)
@@ -141,7 +140,7 @@ export function abd(id: string, bug?: AbdBug): Machine<AbdState, Event, Effect> 
       const done = end(step.state, pending, tagged)
       return nextOf(done.state, [...step.effects, ...done.effects])
     }
-    // Two writes of one node may be under way at a time, so the operation stands in the tag, not the node.
+    // One node may run two writes at once, so the tag names the operation and not the node.
     const seq = (bug === 'a writer counts by itself' ? state.rounds : tagged.seq) + 1
     const writer = bug === 'one tag for two writes of a node' ? id : operation
     return begin(state, pending, 'store', { seq, writer, value: request.write })
@@ -151,7 +150,7 @@ export function abd(id: string, bug?: AbdBug): Machine<AbdState, Event, Effect> 
     const { members, tagged, rounds, pending, unsaved } = state
     const isNews = bug === 'stores without comparing tags' || isNewer(offered, tagged)
     const stored: Effect = { kind: 'send', to, message: { kind: 'stored', round } }
-    // What an acknowledgement promises must be on disk, and so must all that was taken before it.
+    // An acknowledgement waits until its write and all earlier ones are on disk.
     if (!isNews && unsaved.length === 0) return nextOf(state, [stored])
     const next = isNews ? offered : tagged
     const persist: Effect = { kind: 'persist', token: round, key: 'register', value: next }
@@ -181,7 +180,7 @@ export function abd(id: string, bug?: AbdBug): Machine<AbdState, Event, Effect> 
     step(state, event) {
       switch (event.kind) {
         case 'start': {
-          // Rounds of an earlier life must not be taken for new ones.
+          // Rounds from before a restart must not match new ones.
           const rounds = event.monotonicMs * 1000
           return nextOf(stateOf(event.members, event.records.get('register') ?? none, rounds, [], []), nothing)
         }

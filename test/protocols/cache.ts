@@ -1,5 +1,5 @@
-// One value with a cache before it: the first node owns it, the second answers from what it fetched some time ago. How
-// old that may be, and how long a value lasts at all, are promises; each mistake behind a switch breaks one of them.
+// A value that one node owns and another caches. Staleness and expiry are bounded, and each bug behind a switch breaks
+// one of the bounds.
 
 import { type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, randomInt } from 'meldkit'
 import type { Scenario } from 'meldkit/simulate'
@@ -20,24 +20,24 @@ export type CacheRequest = { readonly write: number } | 'read'
 
 export type CacheMessage =
   | { readonly kind: 'get'; readonly round: number }
-  /** `leftMs`: how long the value still lasts; absent when it lasts for ever. */
+  /** `leftMs` is the time until the value expires. Absent if it never does. */
   | { readonly kind: 'got'; readonly round: number; readonly value: number | null; readonly leftMs?: number }
   | { readonly kind: 'put'; readonly operation: OperationId; readonly value: number }
   | { readonly kind: 'done'; readonly operation: OperationId }
 
 interface Held {
   readonly value: number | null
-  /** Writes that are in the value or were overwritten; one that comes again is not done again. */
+  /** The applied writes, so that a duplicate is ignored. */
   readonly done: readonly OperationId[]
 }
 
 export interface CacheState {
   readonly members: readonly string[]
-  /** What is on the disk; only that is served. */
+  /** The saved value. Only this one is served. */
   readonly held: Held
-  /** Since when, by the node's own clock; absent after a restart, when nobody can say. */
+  /** The time of the write by the node's clock. Absent after a restart. */
   readonly sinceMs?: number
-  /** What is on its way to the disk, with who waits for it. */
+  /** The pending writes, with their waiting clients. */
   readonly writing: readonly {
     readonly token: number
     readonly held: Held
@@ -45,7 +45,7 @@ export interface CacheState {
     readonly to?: string
   }[]
   readonly tokens: number
-  /** What was fetched, and until when it may be served by either clock. */
+  /** The cached value, with its staleness limit and its expiry. */
   readonly fetched?: { readonly value: number | null; readonly until: number; readonly expires: number }
   readonly round: number
   readonly askedAt: number
@@ -102,7 +102,7 @@ export function cache(id: string, expiring: boolean, bug?: CacheBug): Machine<Ca
         to === undefined ? reply(operation, null) : { kind: 'send', to, message: { kind: 'done', operation } },
     )
     const writing = state.writing.filter(each => each.token > token)
-    // A write that came again changes nothing, so its value goes on with the time that it has.
+    // A duplicate write does not extend the value's lifetime.
     const isNew = last.held.value !== state.held.value
     return { state: { ...state, held: last.held, writing, ...(isNew ? { sinceMs: event.monotonicMs } : {}) }, effects }
   }
@@ -127,7 +127,7 @@ export function cache(id: string, expiring: boolean, bug?: CacheBug): Machine<Ca
       return { state, effects: [reply(operation, isGone ? null : fetched.value)] }
     }
     const next = { ...state, readers: [...state.readers, operation] }
-    // Who comes when the question is old already would get an older value than was promised.
+    // A read that joins an old fetch could get a value beyond the staleness limit.
     const isYoung = clock(event) < state.askedAt + fetchedMs
     return state.readers.length > 0 && isYoung ? { state: next, effects: [] } : fetch(next, event)
   }
@@ -186,7 +186,7 @@ export function cache(id: string, expiring: boolean, bug?: CacheBug): Machine<Ca
     step(state, event) {
       switch (event.kind) {
         case 'start': {
-          // Rounds of an earlier life must not be taken for new ones.
+          // Rounds from before a restart must not match new ones.
           const round = event.monotonicMs * 1000
           const held = event.records.get('held') ?? nothing
           return { state: { ...state, members: event.members, held, round }, effects: [] }

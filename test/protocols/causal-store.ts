@@ -1,6 +1,5 @@
-// Registers that each node applies in causal order, after Birman, Schiper & Stephenson (TOCS 1991), with sessions that
-// move from node to node, and the mistakes that people make with it, each behind a switch. What the checkers are tried
-// on.
+// Registers with causal delivery (Birman, Schiper & Stephenson, TOCS 1991) and sessions that move between nodes. Common
+// bugs behind switches test the checkers.
 
 import {
   type Machine,
@@ -47,7 +46,7 @@ export interface CausalReply {
   readonly version?: Version
 }
 
-/** What a session has seen until it asks for its operation `next`. */
+/** The updates that a session has seen before its operation `next`. */
 interface Token {
   readonly session: string
   readonly next: number
@@ -65,11 +64,11 @@ export type CausalMessage =
 interface Waiting {
   readonly operation: OperationId
   readonly request: CausalRequest
-  /** Who knows nothing of the session. When a majority does not, it is new, as tokens are kept by majorities. */
+  /** The nodes without a token for the session. Majorities store tokens, so it is new if a majority has none. */
   readonly lacking: readonly string[]
 }
 
-/** An answer that waits until a majority keeps what the session has seen, so that any majority can go on with it. */
+/** An answer that waits until a majority has stored the session's token. */
 interface Unkept {
   readonly operation: OperationId
   readonly reply: CausalReply
@@ -106,7 +105,6 @@ const withDot = (seen: Seen, [node, counter]: Update['dot']): Seen => ({
 })
 const joined = (a: Seen, b: Seen): Seen => Object.entries(b).reduce(withDot, a)
 
-/** The machine of one node. */
 export function causalStore(id: string, bug?: CausalBug): Machine<CausalState, Event, Effect> {
   const isReady = ({ seen }: CausalState, { dot: [from, counter], seen: needed }: Update) => {
     if (bug === 'delivers without waiting') return true

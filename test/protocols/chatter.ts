@@ -1,4 +1,4 @@
-// Nodes that talk all the time and write down all that they hear: what the tests of the simulator's faults look at.
+// Nodes that send constantly and log all that they receive, for the tests of the simulator's faults.
 
 import { type Machine, ok, type ProtocolEffect, type ProtocolEvent } from 'meldkit'
 import type { Scenario, Schedule } from 'meldkit/simulate'
@@ -67,7 +67,7 @@ export const chatterScenario: Scenario<Chatter, number, string, string, number> 
   settled: () => undefined,
 }
 
-/** A second in which nothing fails but what is added. */
+/** One second without faults. */
 export const quiet: Schedule = {
   seed: 1,
   nodes: 3,

@@ -1,6 +1,5 @@
-// Any object, kept by one node that all others ask on behalf of their clients: the plainest protocol that is right, and
-// mistakes that people make with it, each behind a switch. What the searching checkers are tried on; not the library's
-// own.
+// The simplest correct protocol: one leader holds an object, and the other nodes forward requests to it. Common bugs
+// behind switches test the checkers. It is not part of the library.
 
 import { type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, randomInt } from 'meldkit'
 import type { Operation } from 'meldkit/check'
@@ -19,7 +18,7 @@ export const leaderBugs = [
 export type LeaderBug = (typeof leaderBugs)[number]
 
 type Call = Pick<Operation, 'name' | 'input'>
-/** An answer as a list: one that tells nothing is empty. */
+/** A result wrapped in a list, which is empty if there is none. */
 type Answer = readonly unknown[]
 
 export type LeaderMessage =
@@ -28,7 +27,7 @@ export type LeaderMessage =
 
 interface Saved {
   readonly value: unknown
-  /** What was done and answered, so that it is done once however often it is asked for. */
+  /** The answers by operation, so that retries are applied once. */
   readonly answers: Readonly<Record<string, Answer>>
 }
 
@@ -36,9 +35,9 @@ interface LeaderState {
   readonly saved: Saved
   readonly token: number
   readonly unsaved: readonly { readonly to: string; readonly operation: OperationId; readonly token: number }[]
-  /** What clients of this node wait for. */
+  /** The pending calls of this node's clients. */
   readonly asked: ReadonlyMap<OperationId, Call>
-  /** The last value that the leader told of. */
+  /** The last value received from the leader. */
   readonly heard: unknown
 }
 
@@ -52,7 +51,6 @@ interface Next {
 const leader = 'n1'
 const resendMs = 40
 
-/** The machine of one node. */
 export function leaderOf(object: NaiveObject, id: string, bug?: LeaderBug): Machine<LeaderState, Event, Effect> {
   const initial: Saved = { value: object.initial, answers: {} }
 
@@ -64,7 +62,7 @@ export function leaderOf(object: NaiveObject, id: string, bug?: LeaderBug): Mach
   const perform = (state: LeaderState, from: string, operation: OperationId, call: Call): Next => {
     const { saved, unsaved } = state
     const isKnown = saved.answers[operation] !== undefined && bug !== 'does again what it is asked again'
-    // What was done but is not saved could still be forgotten: its answer waits.
+    // An unsaved change could still be lost, so its answer waits.
     if (isKnown && unsaved.length === 0) return { state, effects: [done(state, from, operation)] }
     if (isKnown)
       return { state: { ...state, unsaved: [...unsaved, { to: from, operation, token: state.token }] }, effects: [] }
@@ -144,7 +142,7 @@ export function leaderOf(object: NaiveObject, id: string, bug?: LeaderBug): Mach
 
 const blank = { process: '', key: '', outcome: 'ok', call: 0 } as const
 
-/** Clients that do what the object can do. One copy survives no damaged disk, so that is left out. */
+/** Clients call the object's methods. Disk damage is excluded, because there is only one copy. */
 export function leaderScenario(
   object: NaiveObject,
   bug?: LeaderBug,
@@ -152,7 +150,7 @@ export function leaderScenario(
   return {
     name: bug === undefined ? object.name : `${object.name} that ${bug}`,
     protocol: ({ id }) => leaderOf(object, id, bug),
-    // The leader is in every majority of two: with more nodes one without it would have to answer when the faults stop.
+    // With more than two nodes, the simulator would expect a majority without the leader to answer.
     nodes: 2,
     faults: usualFaults.filter(kind => kind !== 'torn-write' && kind !== 'corruption'),
     workload: {
@@ -172,7 +170,7 @@ export function leaderScenario(
   }
 }
 
-/** Values that occur once show more; what takes a value away, or compares it, needs those that were there. */
+/** Unique values reveal more bugs, but removals and comparisons need values that occurred before. */
 function unique(call: Call, number: number): Call {
   return call.name === 'write' || call.name === 'enqueue' || call.name === 'append' || call.name === 'put'
     ? { ...call, input: typeof call.input === 'string' ? `${number}` : number + 1 }

@@ -11,7 +11,7 @@ export type NotesBug =
   | 'acknowledges before it is persisted'
   | 'takes over what it hears'
 
-/** A note is its dot. */
+/** A note is identified by its writer and counter. */
 export interface Note {
   readonly id: string
   readonly counter: number
@@ -21,7 +21,7 @@ export interface NotesState {
   readonly members: readonly string[]
   readonly notes: readonly Note[]
   readonly count: number
-  /** Notes that are on their way to the disk. Nobody hears of them before. */
+  /** Notes are sent only after they are saved. */
   readonly unsaved: readonly { readonly note: Note; readonly operation: OperationId }[]
 }
 
@@ -123,7 +123,7 @@ export function seenOf({ notes: known }: NotesState): Readonly<Record<string, nu
   return seen
 }
 
-/** What each node holds at a moment. */
+/** Returns the current state of each node. */
 export function observationsOf(cluster: Cluster<NotesState>): readonly Observation[] {
   return [...cluster].map(([replica, state]) => ({
     replica,
@@ -133,7 +133,7 @@ export function observationsOf(cluster: Cluster<NotesState>): readonly Observati
   }))
 }
 
-/** The notes, with nothing that is checked. */
+/** The scenario, without any checker. */
 export function notesScenario(
   nodes: number,
   bug?: NotesBug,

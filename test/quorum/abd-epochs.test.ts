@@ -1,5 +1,4 @@
-// A register whose members change while it is used: the joint epoch keeps it linearizable and live, and to leave it out
-// does not.
+// An ABD register stays linearizable and live during a change of members, but only with a joint epoch.
 
 import { type AnyScenario, type Run, runSchedule, type Schedule, scheduleOf } from 'meldkit/simulate'
 import { expect, test } from 'vitest'
@@ -29,7 +28,7 @@ test.each([
   600_000,
 )
 
-test('without a joint epoch the new members answer with what they never had', () => {
+test('without a joint epoch, the new members return stale values', () => {
   let schedules = 0
   for (const run of runs(movingRegister({ hasJoint: false }), 2000, same => same)) {
     schedules++

@@ -12,7 +12,7 @@ const seeds = byDepth(80, 400, 20_000)
 const notes: Record<string, number> = {}
 const lines: string[] = []
 
-/** Two for the first, one for each of the others. */
+/** The first member has two votes, and the rest have one each. */
 const votes = (ids: readonly string[]) => ids.map((id, i) => [id, i === 0 ? 2 : 1] as const)
 
 const addNotes = (more: Readonly<Record<string, number>>) => {
@@ -47,7 +47,7 @@ describe('a register is linearizable', () => {
   )
 })
 
-test('a register is linearizable when replicas refuse because they are too busy, and whoever asks again is answered', () => {
+test('a register stays linearizable when busy replicas refuse requests, and retries succeed', () => {
   expect(held({ answersMax: 1, clients: 5, operations: 14, operate: persistent }).failure).toBeUndefined()
 }, 600_000)
 
@@ -63,7 +63,7 @@ describe('every known mistake is found', () => {
   )
 })
 
-/** How many schedules there are between two that show it. */
+/** Returns the mean number of schedules needed to detect a mutant. */
 function gapOf({ options, within }: AbdMutant, times: number) {
   const scenario = abdScenario(options)
   let found = 0

@@ -1,4 +1,4 @@
-// A register step by step: what an operation asks, when it is done, and what its answer is worth.
+// The ABD register step by step: its requests, phases and outcomes.
 
 import {
   type AbdAnswer,
@@ -59,7 +59,7 @@ const write = abdWrite({ id: mine, configuration: abc, value: 'ajar' })
 const again = abdWrite({ id: mine, configuration: abc, value: 'ajar', resume: 'find' })
 
 describe('a read', () => {
-  test('asks everyone, and is done when a write quorum holds the same', () => {
+  test('queries all members, and finishes when a write quorum agrees', () => {
     expect(play(read, begin).asked).toEqual(['a', 'b', 'c'])
     const { outcome, notes } = play(read, begin, found('a', open), found('c', open))
     expect(outcome).toEqual({ kind: 'ok', value: 'open', got: 2, by: ['a', 'c'], refused: [] })
@@ -71,7 +71,7 @@ describe('a read', () => {
     expect(back.asked).toEqual(['a', 'c'])
     expect(play(read, begin, found('a', old), found('b', open), stored('c')).outcome).toMatchObject({ value: 'open' })
   })
-  test('has failed, whenever it ends early', () => {
+  test('is `failed` whenever it ends early', () => {
     const heard = [begin, found('a', old), found('b', open)]
     expect(play(read, ...heard, { kind: 'timer', timer: 'deadline' }).outcome?.kind).toBe('failed')
     expect(play(read, begin, { kind: 'abort' }).outcome?.kind).toBe('failed')
@@ -107,10 +107,10 @@ describe('a write', () => {
     expect(ended.notes).toEqual(['quorum impossible'])
     expect(ended.outcome).toMatchObject({ kind: 'failed', refused: ['a', 'b'] })
   })
-  test('asks the silent ones again', () => {
+  test('resends to silent members', () => {
     expect(play(write, begin, found('b', old), { kind: 'timer', timer: 'attempt' }).asked).toEqual(['a', 'c'])
   })
-  test('drops answers of the other phase, of strangers, and all that comes when it is done', () => {
+  test('ignores answers from the other phase, from non-members, and after it is done', () => {
     expect(play(write, begin, stored('a')).notes).toEqual(['answer of the other phase dropped'])
     expect(play(write, begin, found('mallory', open)).state.round.yes).toEqual([])
     const heard = [begin, found('a', old), found('b', old), stored('a'), stored('c')]
@@ -120,18 +120,18 @@ describe('a write', () => {
 
 describe('a write that is resumed', () => {
   const own = versioned(3, 'alice/1', 'ajar')
-  test('goes on under its own tag when that is the largest', () => {
+  test('continues with its own tag if that is the largest', () => {
     const step = play(again, begin, found('a', own, true), found('b', open))
     expect(step.notes).toEqual(['resume found its own tag'])
     expect(step.state.best).toBe(own)
     expect(play(again, begin, found('a', own, true), found('b', open), stored('c')).outcome?.kind).toBe('ok')
   })
-  test('makes sure of what has overwritten it when a replica remembers it', () => {
+  test('stores the value that overwrote it, if a replica remembers it', () => {
     const later = versioned(4, 'carol/2', 'locked')
     const heard = [begin, found('a', later, true), found('b', open)]
     expect(play(again, ...heard).notes).toEqual(['resume found its tag overwritten'])
     expect(play(again, ...heard).state.best).toBe(later)
-    // It was to write 'ajar', and did so.
+    // The outcome has the resumed write's own value.
     expect(play(again, ...heard, stored('b')).outcome).toMatchObject({ kind: 'ok', value: 'ajar' })
   })
   test('waits for all when a quorum has no trace, and stays unknown when nobody has one', () => {
@@ -140,7 +140,7 @@ describe('a write that is resumed', () => {
     expect(ended.outcome).toMatchObject({ kind: 'unknown', operation: mine })
     expect(play(again, begin, found('a', open), found('b', open), found('c', own, true)).asked).toEqual(['a', 'b'])
   })
-  test('never takes a second tag: with the first one at hand it need not look', () => {
+  test('skips the query if it is given its first tag', () => {
     const resumed = abdWrite({ id: mine, configuration: abc, value: 'ajar', resume: own.version })
     expect(play(resumed, begin).last[1]).toMatchObject({ call: 2, ask: { kind: 'store', stored: own } })
     expect(play(resumed, begin, stored('a'), stored('b')).outcome).toMatchObject({ kind: 'ok', value: 'ajar' })
@@ -155,12 +155,12 @@ describe('a replica', () => {
     expect(store(store(initial, open).state, old)).toMatchObject({ state: { held: open }, answer: { kind: 'stored' } })
     expect(store(store(initial, old).state, open).state.held).toBe(open)
   })
-  test('does not change when it is asked or told what it knows', () => {
+  test('keeps its state on a query or a duplicate store', () => {
     const { state } = store(initial, open)
     expect(store(state, { ...open }).state).toBe(state)
     expect(answer(state, { kind: 'query', epoch: 1 }).state).toBe(state)
   })
-  test('remembers what was overwritten, in whichever order it came, and no more than it may', () => {
+  test('remembers overwritten writes in any order, up to the limit', () => {
     const { state } = store(store(initial, open).state, old)
     expect(answer(state, { kind: 'query', epoch: 1, trace: operationId('bob', 1) }).answer).toMatchObject({
       isTraced: true,
@@ -172,7 +172,7 @@ describe('a replica', () => {
     }
     expect(held.past).toEqual(['bob/4'])
   })
-  test('enters a later epoch that it hears of, and answers no ask of an earlier one', () => {
+  test('adopts a later epoch, and rejects requests from earlier ones', () => {
     const { state } = answer(initial, { kind: 'query', epoch: 3 })
     expect(store(state, open, 2)).toEqual({ state, answer: { kind: 'epoch', epoch: 3 } })
   })
@@ -202,7 +202,7 @@ describe('a change of members', () => {
   const writing = (at: Configuration, value: string, id = ids[0]!) => abdWrite({ id, configuration: at, value })
   const reading = (at: Configuration, id = ids[1]!) => abdRead<string>({ id, configuration: at })
 
-  test('a read in the joint epoch carries the state over, and its answer says who holds it', () => {
+  test('a read in the joint epoch transfers the state, and lists the replicas that hold it', () => {
     const world = new Map<string, AbdReplicaState<string>>()
     expect(run(writing(abc, 'open'), world, 'ab')?.kind).toBe('ok')
     const joint = jointConfiguration(abc, next)
@@ -212,18 +212,18 @@ describe('a change of members', () => {
     expect(canSettle(joint, holders)).toBe(true)
     expect(run(reading(settledConfiguration(joint, holders), ids[2]), world, 'de')).toMatchObject({ value: 'open' })
   })
-  test('who still writes in the epoch before is refused as soon as the joint one has begun', () => {
+  test('a write from the previous epoch is refused once the joint epoch has begun', () => {
     const world = new Map<string, AbdReplicaState<string>>()
     const joint = jointConfiguration(abc, next)
     expect(run(reading(joint), world, 'abcde')?.kind).toBe('ok')
     expect(run(writing(abc, 'open'), world, 'abc')).toMatchObject({ kind: 'failed', refused: ['a', 'b'] })
   })
-  test('in the joint epoch a quorum of one side is none', () => {
+  test('a quorum of only one system does not suffice in the joint epoch', () => {
     const joint = jointConfiguration(abc, next)
     expect(run(writing(joint, 'open'), new Map(), 'ab')).toBeUndefined()
     expect(run(writing(joint, 'open'), new Map(), 'de')).toBeUndefined()
   })
-  test('without the joint epoch the new members know nothing, which is why there is one', () => {
+  test('without the joint epoch, the new members lack the value', () => {
     const world = new Map<string, AbdReplicaState<string>>()
     run(writing(abc, 'open'), world, 'ab')
     expect(run(reading(configuration(next, 2)), world, 'de')).toMatchObject({ value: 'shut' })

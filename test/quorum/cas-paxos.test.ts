@@ -1,4 +1,4 @@
-// CASPaxos under faults: linearizable with every kind of quorum, and its usual mistakes are seen.
+// CASPaxos under faults is linearizable with every kind of quorum, and its mutants are caught.
 
 import { runSchedule, scheduleOf, simulate } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'
@@ -23,13 +23,13 @@ describe('is linearizable and answers when faults stop', () => {
     const report = simulate(casCluster(name, scenarios[name]), { seeds: byDepth(20, 100, 4000) })
     expect(report.failure?.run.problem?.text).toBeUndefined()
     expect(report.undecided).toBe(0)
-    // What is rare must have happened.
+    // The runs must have reached the rare states.
     const usual = ['ballot conflict', 'no answer', 'one round trip', 'promise dropped', 'resume recognised']
     expect(usual.filter(note => report.notes[note] === undefined)).toEqual([])
   })
 })
 
-test('what is unknown to its client may be completed by another, and is read then', () => {
+test('another proposer can complete an `unknown` operation, which reads then see', () => {
   const scenario = casCluster('a register of impatient clients', { timeoutMs: 100, isRetried: false, operations: 12 })
   let completed = 0
   for (let seed = 1; seed <= 40; seed++) {
@@ -42,21 +42,21 @@ test('what is unknown to its client may be completed by another, and is read the
   expect(completed).toBeGreaterThan(0)
 })
 
-describe('members that change while it is used', () => {
-  test('keep the register, and all is answered in the end', () => {
+describe('a change of members under load', () => {
+  test('preserves the register, and all operations finish', () => {
     const report = simulate(movingCluster(), { seeds: byDepth(20, 100, 3000) })
     expect(report.failure?.run.problem?.text).toBeUndefined()
     expect(report.notes['epoch changed in the first phase']).toBeGreaterThan(0)
   })
 
-  test.each(['settles without a pass', 'has no fence', 'has no joint epoch'] as const)('not when one %s', bug => {
+  test.each(['settles without a pass', 'has no fence', 'has no joint epoch'] as const)('is caught if it %s', bug => {
     const found = gapsOf(movingCluster(bug), 1, 1000)
     console.info(`${gapText(found)} schedules: ${bug}`)
     expect(found.found).toBe(1)
   })
 })
 
-describe('a mistake is seen', () => {
+describe('a mutant is caught', () => {
   const rows: string[] = []
   afterAll(() => console.info(`schedules to detection:\n${rows.join('\n')}`))
   test.each(casMutants.filter(({ isRare }) => isLong || isRare !== true))('$name', mutant => {
@@ -67,7 +67,7 @@ describe('a mistake is seen', () => {
   })
 })
 
-describe('half of a mistake is none', () => {
+describe('a harmless variant passes', () => {
   test.each(casSafe)('$name', about => {
     expect(gapsOf(casCluster(about.name, about), 1, byDepth(40, 200, 5000)).found).toBe(0)
   })

@@ -1,4 +1,4 @@
-// The removal of deleted CASPaxos registers: stories with messages by hand, and under faults.
+// The removal of deleted CASPaxos registers, with manually delivered messages and under faults.
 
 import { type Outcome, operationId } from 'meldkit'
 import { runSchedule, scheduleOf, simulate } from 'meldkit/simulate'
@@ -61,7 +61,7 @@ function shop(erasedRowsMax?: number) {
   return { replicas, begin, end, registers }
 }
 
-/** One whose register had the value 2 and is deleted, at version 3. */
+/** A register that held the value 2, and was deleted at version 3. */
 function deleted(erasedRowsMax?: number) {
   const made = shop(erasedRowsMax)
   const { begin, end } = made
@@ -82,13 +82,13 @@ describe('a deleted register is removed', () => {
     expect(replicas.states.get('a')!.floor).toMatchObject({ version: 3, places: 3, dropped: 0 })
   })
 
-  test('again, with the same end', () => {
+  test('idempotently', () => {
     const { begin, end, registers } = deleted()
     for (let i = 0; i < 3; i++) expect(told(end(begin.remove()))).toBe(true)
     expect(registers()).toEqual([0, 0, 0, 0, 0])
   })
 
-  test('and goes on from its version when it is made again', () => {
+  test('and continues its version when it is recreated', () => {
     const { begin, end } = deleted()
     end(begin.remove())
     expect(told(end(begin.read()))).toMatchObject({ result: undefined, version: 3 })
@@ -108,7 +108,7 @@ describe('a deleted register is removed', () => {
     const { begin, end, replicas } = deleted()
     const removal = begin.remove({ hint: { counter: 9 } })
     for (let i = 0; i < 2; i++) removal.reach(replicas, ...three)
-    // All have accepted that there is nothing. One erases; then somebody writes, and the others are asked.
+    // All have accepted the tombstone. One member erases it, and a write arrives before the rest do.
     const rest = removal.asks.splice(1)
     removal.reach(replicas, 'a')
     end(begin.change('carol', 1, casPut(7)))
@@ -119,8 +119,8 @@ describe('a deleted register is removed', () => {
   })
 })
 
-describe('a removal that does not end', () => {
-  test('has failed while a member is down, and has taken nothing', () => {
+describe('an unfinished removal', () => {
+  test('fails without an effect while a member is down', () => {
     const { begin, end, registers } = deleted()
     expect(end(begin.remove(), ['a', 'b'])).toMatchObject({ kind: 'failed' })
     expect(registers()).toEqual([1, 1, 1, 0, 0])
@@ -138,7 +138,7 @@ describe('a removal that does not end', () => {
     else end(removal, [])
     expect(removal.outcome()).toMatchObject({ kind: 'unknown', operation: 'cleaner/1', by: ['a'] })
     expect(registers()).toEqual([0, 1, 1, 0, 0])
-    // Whoever is asked says the same of it.
+    // Every quorum returns the same state.
     for (const names of [
       ['a', 'b'],
       ['b', 'c'],
@@ -150,7 +150,7 @@ describe('a removal that does not end', () => {
     expect(registers()).toEqual([0, 0, 0, 0, 0])
   })
 
-  test('hears nothing that is not meant for it', () => {
+  test('ignores unrelated events', () => {
     const { begin, replicas } = deleted()
     const removal = begin.remove({ hint: { counter: 9 } })
     const erased = { kind: 'answer', from: 'a', call: 1, answer: { kind: 'erased' } } as const
@@ -169,8 +169,8 @@ describe('a removal that does not end', () => {
   })
 })
 
-describe('what was under way before', () => {
-  test('does not come through: neither a late acceptance nor a promise that its proposer kept', () => {
+describe('a proposal from before the removal', () => {
+  test('is refused, whether it is a late accept or uses a cached promise', () => {
     const { begin, end, replicas } = shop()
     const late = begin.change('alice', 1, casPut(7))
     late.reach(replicas, ...three)
@@ -184,11 +184,11 @@ describe('what was under way before', () => {
     expect(cached.notes).toContain('promise dropped')
   })
 
-  test('keeps the promise that it was given since the tombstone', () => {
+  test('keeps a promise that it received after the tombstone', () => {
     const { begin, end, replicas } = deleted()
     const removal = begin.remove({ hint: { counter: 9 } })
     for (let i = 0; i < 2; i++) removal.reach(replicas, ...three)
-    // It finds that there is nothing, and is promised that nobody below it will be heard.
+    // It finds the tombstone, and receives promises for a high ballot.
     const slow = begin.change('carol', 1, add, { hint: { counter: 30 } })
     slow.reach(replicas, 'a', 'b')
     removal.reach(replicas, ...three)
@@ -213,10 +213,10 @@ describe('an operation is done once', () => {
   test.each([
     ['b', 'a'],
     ['a', 'b'],
-  ])('also when the floor was read from disk, and one that never erased anything is heard: %s, %s', (...order) => {
+  ])('also with a floor loaded from disk and a member that never erased anything: %s, %s', (...order) => {
     const { begin, end, replicas } = deleted()
     end(begin.remove())
-    // As after a transfer that left out what was erased; a quorum still has one that knows.
+    // Like a new member whose transfer skipped erased keys. Each quorum still has a member with the floor.
     replicas.states.set('b', structuredClone(acceptors<number>().initial))
     const again = begin.change('bob', 1, casPut(9), { isResumed: true, hint: { counter: 9 } })
     for (let i = 0; i < 2; i++) {
@@ -234,7 +234,7 @@ describe('an operation is done once', () => {
     expect(told(end(begin.change('erin', 1, add, { ...again, since: place })))).toMatchObject({ result: 1 })
   })
 
-  test('and the rows of one key are none of another', () => {
+  test('and the rows of one key do not affect another', () => {
     const { begin, end, replicas } = deleted()
     end(begin.remove())
     const options = { system: counted(three), proposer: 'other', isResumed: true }
@@ -247,7 +247,7 @@ describe('an operation is done once', () => {
   })
 })
 
-test('members that come later learn what is left of erased registers by a removal in the joint epoch', () => {
+test('a removal in the joint epoch transfers the floor to new members', () => {
   const { begin, end, replicas } = deleted()
   end(begin.remove())
   const next = ['c', 'd', 'e']
@@ -282,7 +282,7 @@ describe('is linearizable, does everything once, and ends when faults stop', () 
     expect(usual.filter(note => report.notes[note] === undefined)).toEqual([])
   })
 
-  test('says that it does not know rather than do something twice, where little is remembered', () => {
+  test('reports `unknown` instead of applying an operation twice, if few rows are kept', () => {
     const scenario = removalCluster('one row', { keys: ['x'], clients: 4, parts: { erasedRowsMax: 1 }, timeoutMs: 150 })
     let forgotten = 0
     for (let seed = 1; seed <= byDepth(6, 30, 2000); seed++) {
@@ -294,7 +294,7 @@ describe('is linearizable, does everything once, and ends when faults stop', () 
   })
 })
 
-describe('a mistake is seen', () => {
+describe('a mutant is caught', () => {
   const rows: string[] = []
   afterAll(() => console.info(`schedules to detection:\n${rows.join('\n')}`))
   test.each(removalMutants.filter(({ isRare }) => isLong || isRare !== true))('$name', mutant => {

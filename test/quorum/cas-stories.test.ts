@@ -1,4 +1,4 @@
-// CASPaxos step by step: what an operation answers after which messages, and what becomes of it afterwards.
+// CASPaxos step by step: the outcome and effect of an operation for each order of messages.
 
 import { type Outcome, operationId } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -31,7 +31,7 @@ const answerOf = <Result>(outcome: Outcome<CasAnswer<number, Result>> | undefine
   if (outcome?.kind !== 'ok') throw new Error(outcome?.kind ?? 'not done')
   return outcome.value
 }
-/** Runs an operation with all that can be reached. */
+/** Runs an operation against the reachable replicas. */
 function done<Result>(
   change: CasChange<number, Result> | 'read',
   id: string,
@@ -52,8 +52,8 @@ function done<Result>(
 }
 const lost = (replica: AcceptorState<CasState<number>>) => ({ ...replica, promised: replica.accepted })
 
-describe('what it costs', () => {
-  test('a change is two round trips, one with the promise of the one before', () => {
+describe('round trips', () => {
+  test("a change takes two, or one with the previous operation's promise", () => {
     const replicas = acceptors()
     const run = runs('a')
     const first = done(add, 'alice', 1, replicas, run())
@@ -66,7 +66,7 @@ describe('what it costs', () => {
     expect(answerOf(second.outcome())).toMatchObject({ result: 2, version: 2 })
   })
 
-  test('a promise that others have overtaken is dropped, which costs one round trip', () => {
+  test('an outdated promise is dropped, which costs one round trip', () => {
     const replicas = acceptors()
     const run = runs('a')
     const { hint } = answerOf(done(add, 'alice', 1, replicas, run()).outcome())
@@ -78,8 +78,8 @@ describe('what it costs', () => {
   })
 })
 
-describe('what is not answered', () => {
-  test('has failed when nobody was asked to accept, and is unknown afterwards', () => {
+describe('an operation without a quorum', () => {
+  test('is `failed` before any accept was sent, and `unknown` afterwards', () => {
     const replicas = acceptors()
     const early = play(casChange(operationId('alice', 1), add, runs('a')()))
     early.reach(replicas, 'a')
@@ -108,7 +108,7 @@ describe('what is not answered', () => {
     expect(change.outcome()).toMatchObject({ kind: 'failed', refused: ['a', 'b'] })
   })
 
-  test.each(['failure last', 'failure first'])('goes on when one has promised more and another fails: %s', order => {
+  test.each(['failure last', 'failure first'])('continues when one acceptor refuses and another fails: %s', order => {
     const replicas = acceptors()
     done(add, 'bob', 1, replicas, runs('z')())
     const change = play(casChange(operationId('alice', 1), add, runs('a')()))
@@ -117,21 +117,21 @@ describe('what is not answered', () => {
     change.reach(replicas, 'a')
     if (order === 'failure last') fail()
     expect(change.outcome()).toBeUndefined()
-    // Either it asks again at once, or soon; it does not wait for a whole attempt.
+    // It retries at once or after a short backoff, without waiting for the timeout.
     expect(change.asks.length > 0 || change.waits.at(-1)! <= 10).toBe(true)
     change.hear({ kind: 'timer', timer: 'attempt' })
     for (let i = 0; i < 2; i++) change.reach(replicas, 'a', 'b')
     expect(answerOf(change.outcome()).result).toBe(2)
   })
 
-  test('ends after so many attempts', () => {
+  test('ends after `attemptsMax` attempts', () => {
     const change = play(casChange(operationId('alice', 1), add, runs('a')({ attemptsMax: 3 })))
     for (let i = 0; i < 3; i++) change.hear({ kind: 'timer', timer: 'attempt' })
     expect(change.outcome()).toMatchObject({ kind: 'failed', reason: 'No agreement in 3 attempts.' })
     expect(change.asks.map(({ ask }) => ask.ballot.counter)).toEqual([1, 1, 1, 2, 2, 2, 3, 3, 3])
   })
 
-  test('is asked again with the same ballot when acceptors were silent', () => {
+  test('resends the same ballot to silent acceptors', () => {
     const replicas = acceptors()
     const change = play(casChange(operationId('alice', 1), add, runs('a')()))
     change.reach(replicas, 'a', 'b')
@@ -145,7 +145,7 @@ describe('what is not answered', () => {
     expect(answerOf(change.outcome()).result).toBe(1)
   })
 
-  test('a function that throws has done nothing', () => {
+  test('has no effect if its function throws', () => {
     const replicas = acceptors()
     const change = done(
       () => {
@@ -162,7 +162,7 @@ describe('what is not answered', () => {
 })
 
 describe('an operation is done once', () => {
-  test('when it is resumed after a minority has accepted it, and another has taken that up', () => {
+  test('when it is resumed after a minority accepted it and another proposer adopted it', () => {
     const replicas = acceptors()
     const first = play(casChange(operationId('alice', 1), add, runs('a')()))
     first.reach(replicas, 'a', 'b')
@@ -176,7 +176,7 @@ describe('an operation is done once', () => {
     expect(answerOf(done('read', 'carol', 1, replicas, runs('d')()).outcome()).result).toBe(2)
   })
 
-  test('when a slow proposer comes to it after the writer has gone on', () => {
+  test("when a slow proposer runs it after the writer's next operation", () => {
     const replicas = acceptors()
     done(add, 'alice', 1, replicas, runs('a')())
     done(add, 'alice', 2, replicas, runs('b')())
@@ -185,7 +185,7 @@ describe('an operation is done once', () => {
     expect(answerOf(done('read', 'carol', 1, replicas, runs('d')()).outcome()).result).toBe(2)
   })
 
-  test('also when it was refused, and would not be any more', () => {
+  test('also if it was declined, and would now succeed', () => {
     const replicas = acceptors()
     const take: CasChange<number, boolean> = (value = 0) => ({ value: Math.max(0, value - 1), result: value > 0 })
     expect(answerOf(done(take, 'alice', 1, replicas, runs('a')()).outcome()).result).toBe(false)
@@ -206,14 +206,14 @@ describe('an operation is done once', () => {
       reason: expect.stringMatching(/Read the value to find out\.$/),
     })
     expect(again.notes).toContain('operation forgotten')
-    // Who knows that it cannot have been among those that were dropped is done.
+    // It succeeds if `since` shows that its row cannot have been dropped.
     const { place: now } = answerOf(done('read', 'alice', 2, replicas, runs('c')(few)).outcome())
     const resumed = { ...few, isResumed: true }
     expect(done(add, 'erin', 1, replicas, runs('d')({ ...resumed, since: place })).outcome()?.kind).toBe('unknown')
     expect(answerOf(done(add, 'erin', 1, replicas, runs('e')({ ...resumed, since: now })).outcome()).result).toBe(5)
   })
 
-  test('but twice, when a first run goes on while it is resumed elsewhere, and its row is dropped: so a run is ended first', () => {
+  test('but twice if its first run continues while it is resumed elsewhere, and its row is dropped', () => {
     const sum = (isEnded: boolean) => {
       const replicas = acceptors()
       const few = { rowsMax: 2 }
@@ -237,7 +237,7 @@ describe('an operation is done once', () => {
     expect(answerOf(done(add, 'bob', 1, replicas, runs('b')({ ...none, isResumed: true })).outcome()).result).toBe(2)
   })
 
-  test('a first try needs no row, and its own attempts are told from those of others', () => {
+  test('a first run needs no row, and distinguishes its own attempts from other operations', () => {
     const replicas = acceptors()
     const few = { rowsMax: 1 }
     done(add, 'bob', 1, replicas, runs('b')(few))
@@ -246,7 +246,7 @@ describe('an operation is done once', () => {
     slow.reach(replicas, 'a', 'b')
     slow.reach(replicas, 'a', 'b')
     expect(answerOf(slow.outcome()).result).toBe(3)
-    // Accepted by one, taken up by another, and dropped.
+    // One acceptor accepts it, another proposer adopts it, and its row is dropped.
     const unlucky = play(casChange(operationId('alice', 2), add, runs('d')({ ...few, hint: { counter: 30 } })))
     unlucky.reach(replicas, 'a', 'b')
     unlucky.reach(replicas, 'a')
@@ -260,7 +260,7 @@ describe('an operation is done once', () => {
   })
 })
 
-describe('doubled and late messages', () => {
+describe('duplicate and late messages', () => {
   test('an answer counts once, and only for its call', () => {
     const replicas = acceptors()
     const change = play(casChange(operationId('alice', 1), add, runs('a')()))
@@ -296,7 +296,7 @@ describe('doubled and late messages', () => {
     expect(answerOf(change.outcome()).result).toBe(1)
   })
 
-  test('to accept twice is to accept once, whatever was promised since', () => {
+  test('a duplicate accept succeeds, even after a later promise', () => {
     const replicas = acceptors()
     const value = emptyCasState<number>()
     const ballot = { counter: 1, proposer: 'a' }
@@ -326,7 +326,7 @@ test('an acceptor that forgets its promise lets two proposers win', () => {
   ])
 })
 
-describe('other members, through a joint epoch', () => {
+describe('changing members through a joint epoch', () => {
   const next = ['c', 'd', 'e']
   const both = [...three, 'd', 'e']
   const fencedRun = (id: string, epoch: number, system: QuorumSystem, names: readonly string[], replicas: Fenced) => {
@@ -339,7 +339,7 @@ describe('other members, through a joint epoch', () => {
   type Fenced = ReturnType<typeof replicasOf>
   const joined = joint(counted(three), counted(next))
 
-  test('the value goes along with a read, and who is behind is refused', () => {
+  test('a read transfers the value, and earlier epochs are refused', () => {
     const replicas = replicasOf()
     const write7 = casChange(operationId('alice', 1), write(7), runs('a')())
     const first = play(fencedOperation(write7, 1))
@@ -361,7 +361,7 @@ describe('other members, through a joint epoch', () => {
   })
 })
 
-describe('other members, one at a time', () => {
+describe('changing members one at a time', () => {
   const four = [...three, 'd']
   const five = [...four, 'e']
   /** From three to four: writes go to the four before reads do. */
@@ -376,11 +376,11 @@ describe('other members, one at a time', () => {
     return answerOf(done('read', 'alice', 3, replicas, runs('c')({ system }), ['c', 'd', 'e']).outcome()).result
   }
 
-  test('keep the value, when every register was read between', () => {
+  test('keeps the value if every register is read in between', () => {
     expect(grown(true)).toBe(7)
   })
 
-  test('lose it when that was left out', () => {
+  test('loses the value without that read', () => {
     expect(grown(false)).toBeUndefined()
   })
 })

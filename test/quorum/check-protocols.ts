@@ -1,6 +1,5 @@
-// `npm run check:protocols` and `npm run soak`: the protocols of quorum/ under many schedules, on two cores. It ends
-// well only if no schedule shows anything wrong, each rare state was reached often enough, and each known mistake was
-// seen within its budget.
+// `npm run check:protocols` and `npm run soak`: simulates the protocols of quorum/ under many schedules, on two cores.
+// It passes if no schedule fails, each rare state is reached often enough, and each mutant is caught within its budget.
 
 import { parseArgs } from 'node:util'
 import { isMainThread, parentPort } from 'node:worker_threads'
@@ -11,7 +10,7 @@ import { correct, mistakes, rareStates, reachedMin } from './support/catalogue'
 import { type Gaps, gapsOf, gapText } from './support/gaps'
 import { cameToLight, watched } from './support/watched'
 
-/** A part of the work, small enough to be shared out. */
+/** A unit of work for one worker. */
 type Job =
   | { readonly kind: 'run'; readonly of: number; readonly from: number; readonly count: number }
   | { readonly kind: 'mistake'; readonly of: number }
@@ -20,7 +19,7 @@ interface Ran {
   readonly schedules: number
   readonly notes: Readonly<Record<string, number>>
   readonly ms: number
-  /** The first seed that shows something wrong. */
+  /** The first failing seed. */
   readonly wrong?: number
 }
 
@@ -28,9 +27,9 @@ type Result = { readonly job: Job; readonly ran?: Ran; readonly gaps?: Gaps }
 
 const chunk = 250
 const program = new URL(import.meta.url)
-/** To watch takes a fifth longer, so it is done for every second schedule. */
+/** Observing rare states takes a fifth longer, so it is done for every second schedule. */
 const watchedEach = 2
-/** Of so many the mean is told; of rare ones it would take too long. */
+/** The number of detections to average over. Rare mutants would take too long. */
 const finds = 2
 const rareFinds = 1
 
@@ -56,15 +55,14 @@ function add(notes: Record<string, number>, more: Readonly<Record<string, number
 }
 
 /**
- * How many schedules the search for the rarest mistakes skips, as they do not show them. If protocols change, it may
- * take longer.
+ * For the rarest mutants, the number of schedules that are known not to catch them. Protocol changes can shift these.
  */
 const skipped: Readonly<Record<string, number>> = {
   'a read does not wait for its write-back': 17_500,
   'linearizable is promised and repair not awaited': 7700,
 }
 
-/** Until it was seen a few times; not at all, if it was not seen in time for the first time. */
+/** Runs until a mutant was caught a few times. It counts as missed if the first detection exceeds its budget. */
 function gapsOfMistake({ name, scenario, within, isRare = false }: (typeof mistakes)[number]): Gaps {
   const skip = skipped[name] ?? 0
   const rest = gapsOf(scenario, 1, within - skip, skip + 1)
@@ -87,7 +85,7 @@ function* runsFor(schedules: number, from: number, isTimeUp: () => boolean): Gen
   const shares = correct.reduce((sum, { share }) => sum + share, 0)
   const seeds = correct.map(() => from)
   const ends = correct.map(({ share }) => from + Math.ceil((schedules * share) / shares))
-  // Round after round, so that whenever it ends each has had its share.
+  // Interleaved, so that each scenario has had its share whenever the run ends.
   for (let round = 1; seeds.some((seed, of) => seed < ends[of]!); round++) {
     for (const [of, { share }] of correct.entries()) {
       const until = Math.min(ends[of]!, from + round * share * 50)
@@ -120,7 +118,7 @@ async function main(): Promise<void> {
     workers,
     scaledMin(reachedMin, schedules),
   )
-  // A long run looks for what is wrong; the mistakes are seen as soon in a short one.
+  // A long run searches for real failures. A short one catches the mutants just as well.
   const areSeen = minutes !== undefined || (await mistakesAreSeen(workers))
   if (!isRight || !areSeen) process.exitCode = 1
 }
@@ -150,7 +148,7 @@ async function holds(jobs: Generator<Job>, workers: number, least: number): Prom
   return areReached(notes, least)
 }
 
-/** With the shortest schedule that shows it. */
+/** Describes a failure, with the shrunk schedule. */
 function wrongText(of: number, seed: number): string {
   const { name, scenario, aim } = correct[of]!
   if (aim !== undefined) {

@@ -1,4 +1,4 @@
-// Epochs: what counts, what follows what, and a change of members step by step, with each rule broken once.
+// The rules of epochs, and a change of members step by step, with each rule broken once.
 
 import {
   canSettle,
@@ -27,18 +27,18 @@ test('a change goes through a joint epoch', () => {
   const last = settledConfiguration(moving, new Set(['d', 'e']))
   expect(last).toEqual({ epoch: 9, system: next })
   expect(last.system).toBe(next)
-  // Each epoch meets the one before it, the first does not meet the last.
+  // Consecutive epochs overlap, but the first and the last do not.
   expect(intersects({ reads: moving.system.reads, writes: old.writes })).toBe(true)
   expect(intersects({ reads: next.reads, writes: moving.system.writes })).toBe(true)
   expect(intersects({ reads: next.reads, writes: old.writes })).toBe(false)
 })
 
-test('answers of another epoch do not count, and neither do strangers', () => {
+test('answers from other epochs and from non-members do not count', () => {
   expect(standingOf(moving, 'a', 8)).toBe('counts')
   expect(standingOf(moving, 'a', 7)).toBe('earlier epoch')
   expect(standingOf(moving, 'a', 9)).toBe('later epoch')
   expect(standingOf(first, 'd', 7)).toBe('no member')
-  // One answer of epoch 7 and one of epoch 8 are not two of either.
+  // Answers from epochs 7 and 8 do not add up to a quorum.
   const answers = new Map([
     ['a', 7],
     ['d', 8],
@@ -58,7 +58,7 @@ test('a joint epoch ends when a write quorum of the next system has everything',
   expect(() => jointConfiguration(moving, old)).toThrow('Call settledConfiguration first')
 })
 
-test('who lost its state returns as another', () => {
+test('a replica that lost its state rejoins under a new name', () => {
   const weighted = counts(['a', 'b', 'c', 'd'], { read: 2, write: 3 })
   const replaced = replacedConfiguration(configuration(weighted), 'b', 'b2')
   expect(replaced.next?.members).toEqual(['a', 'b2', 'c', 'd'])
@@ -69,7 +69,7 @@ test('who lost its state returns as another', () => {
   expect(() => replacedConfiguration(first, 'x', 'y')).toThrow('replace one of')
 })
 
-test('of two configurations the larger epoch holds, and one epoch is one configuration', () => {
+test('the larger epoch wins, and an epoch cannot have two definitions', () => {
   expect(newerConfiguration(first, moving)).toBe(moving)
   expect(newerConfiguration(moving, first)).toBe(moving)
   expect(newerConfiguration(first, configuration(majorities(['a', 'b', 'c']), 7))).toBe(first)
@@ -85,7 +85,7 @@ describe('a write, a change of members and a read, step by step', () => {
     [old, majorities(['a', 'b', 'c', 'd'])],
   ] as const
 
-  /** How many runs had something to see, and how many did not see it. */
+  /** Counts the runs with an acknowledged write, and those that lost it. */
   const seen = (runs: number, bug?: MovingBug) => {
     let [judged, lost] = [0, 0]
     for (let run = 0; run < runs; run++) {
@@ -104,7 +104,7 @@ describe('a write, a change of members and a read, step by step', () => {
     expect(lost).toBe(0)
   })
 
-  test.each(movingBugs)('noticed: %s', bug => {
+  test.each(movingBugs)('catches the mutant: %s', bug => {
     const runs = byDepth(600, 3000, 60_000)
     const { lost } = seen(runs, bug)
     if (isLong) console.log(`${bug}: one in ${Math.round(runs / lost)}`)

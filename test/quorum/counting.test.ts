@@ -20,7 +20,7 @@ function runsToFind(change: Change, runs: number): number | undefined {
   return found === 0 ? undefined : last / found
 }
 
-test('an operation says the outcome of a naive count, and says it as soon as it is certain', () => {
+test('an operation has the outcome of a naive count, as soon as that is certain', () => {
   for (let i = 1; i <= seeds; i++) expect(differenceAt(from + i)).toBeUndefined()
 })
 

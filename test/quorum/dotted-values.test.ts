@@ -39,7 +39,7 @@ describe('the vectors of the paper', () => {
   })
 })
 
-test('to discard takes what was seen, by dots only', () => {
+test('discarding removes exactly the values whose dots were seen', () => {
   const both = writeDotted(v2, versionVector({ a: 1 }), 'v5', a)
   expect(currentValues(discardSeen(both, versionVector({ a: 2 })))).toEqual(['v5'])
   expect(discardSeen(both, versionVector({ a: 1, b: 7 }))).toBe(both)
@@ -85,7 +85,7 @@ test('after any writes, reads and joins exactly the values are current that no k
         if (kind === 'write') {
           const value = `w${writes.size}`
           writes.set(value, { dot: value, seen: reader.known })
-          // What the writer had seen is known here from now on: the context tells it.
+          // The write's context passes on everything that its writer had seen.
           replica.known = new Set([...replica.known, ...reader.known, value])
           replica.held = writeDotted(replica.held, reader.context, value, ids[at] as (typeof ids)[number])
         } else if (kind === 'read') {

@@ -1,5 +1,4 @@
-// Hedged reads: what the policy says for one read, and what comes of it over many, also on a day when everything is
-// slow.
+// Hedged reads: the policy's decision for one read, and its effect on a workload, including a general slowdown.
 
 import fc from 'fast-check'
 import {
@@ -21,7 +20,7 @@ import { slowed, usual, type Workload, workload } from './support/workload'
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const policy = hedgePolicy()
 
-/** A coordinator that knows that 49 of 50 answers take at most 10, and has saved up some asks. */
+/** A coordinator with some budget, which has seen 49 of 50 answers take at most 10. */
 function experienced(reads = 400): Hedging {
   let hedging = startHedging
   for (let i = 0; i < 100; i++) hedging = countAnswer(hedging, i % 50 === 0 ? 50 : 10)
@@ -36,7 +35,7 @@ const waiting = (read: Partial<WaitingRead>): WaitingRead => {
 describe('a read that waits', () => {
   const ask = (read: Partial<WaitingRead>, hedging = experienced(), by = policy) => hedge(by, hedging, waiting(read))
 
-  test('is looked at again when its answer is late', () => {
+  test('sets a timer for when its answer becomes late', () => {
     expect(ask({})).toMatchObject({ targets: [], wakeAt: 10, note: undefined })
     expect(ask({ now: 9 })).toMatchObject({ targets: [], wakeAt: 10 })
   })
@@ -51,7 +50,7 @@ describe('a read that waits', () => {
     expect(ask({ now: 30, sentAt }, first.hedging)).toMatchObject({ targets: [], wakeAt: undefined })
   })
 
-  test('with room for more, is sent again when the extra ask is late too', () => {
+  test('is hedged again if the extra request is late too, and the limit allows', () => {
     const more = hedgePolicy({ extrasMax: 2 })
     expect(ask({ now: 10 }, experienced(), more)).toMatchObject({ targets: ['bob'], wakeAt: 20 })
     const sentAt = new Map([
@@ -62,7 +61,7 @@ describe('a read that waits', () => {
     expect(ask({ now: 20, sentAt }, experienced(), more)).toMatchObject({ targets: ['carol'], wakeAt: undefined })
   })
 
-  test('is not sent anywhere when it has its answers, or others are still in time', () => {
+  test('is not hedged if it has enough answers, or they are not late yet', () => {
     expect(ask({ now: 99, got: new Set(['alice']) })).toMatchObject({ targets: [], wakeAt: undefined })
     const sentAt = new Map([
       ['alice', 0],
@@ -73,7 +72,7 @@ describe('a read that waits', () => {
     expect(ask({ sentAt, now: 18 }, experienced(), more)).toMatchObject({ targets: ['carol'] })
   })
 
-  test('of two replicas that are both late asks two more, if it may', () => {
+  test('sends two extra requests for two late replicas, if the limit allows', () => {
     const sentAt = new Map([
       ['alice', 0],
       ['bob', 0],
@@ -83,22 +82,22 @@ describe('a read that waits', () => {
     expect(ask(read)).toMatchObject({ targets: ['carol'] })
   })
 
-  test('has nobody else to ask, and says nothing', () => {
+  test('does nothing without a spare replica', () => {
     expect(ask({ now: 99, spares: [] })).toMatchObject({ targets: [], wakeAt: undefined, note: undefined })
     expect(ask({ now: 99, spares: ['alice'] })).toMatchObject({ targets: [] })
   })
 
-  test('without a budget goes on alone', () => {
+  test('is not hedged without a budget', () => {
     const poor = ask({ now: 10 }, experienced(19))
     expect(poor).toMatchObject({ targets: [], wakeAt: undefined, note: 'hedge out of budget' })
     expect(ask({ now: 10 }, experienced(20)).targets).toEqual(['bob'])
   })
 
-  test('before anything is known goes on alone', () => {
+  test('is not hedged before latencies are known', () => {
     expect(ask({ now: 1000 }, startHedging)).toMatchObject({ targets: [], wakeAt: undefined, note: undefined })
   })
 
-  test('is not hedged at once though its clock cannot see how long answers take', () => {
+  test('is not hedged at once if a coarse clock measures latencies of 0', () => {
     let hedging = experienced()
     for (let i = 0; i < 6000; i++) hedging = countAnswer(hedging, 0)
     expect(ask({}, hedging)).toMatchObject({ targets: [], wakeAt: 1 })
@@ -110,7 +109,7 @@ describe('a read that waits', () => {
     expect(ask(read).targets).toEqual(['bob'])
   })
 
-  test('on a slow day goes on alone, and on the next is hedged again', () => {
+  test('is not hedged during a general slowdown, but is afterwards', () => {
     let hedging = experienced()
     for (let i = 0; i < 60; i++) hedging = countAnswer(hedging, 40)
     expect(ask({ now: 60 }, hedging)).toMatchObject({ targets: [], note: 'hedge held by slow day' })
@@ -118,7 +117,7 @@ describe('a read that waits', () => {
     expect(ask({ now: 60 }, hedging).targets).toEqual(['bob'])
   })
 
-  test('asking leaves the old value as it was', () => {
+  test('does not mutate the hedging state', () => {
     const before = experienced()
     const copy = structuredClone(before)
     ask({ now: 10 }, before)
@@ -129,7 +128,7 @@ describe('a read that waits', () => {
   })
 })
 
-test('whatever happens, extra asks are within the budget, of replicas not asked yet, and no more than R and a few are open', () => {
+test('extra requests always stay within the budget and the limit per read, and go to new replicas', () => {
   const replicas = ['alice', 'bob', 'carol', 'dave', 'erin']
   const steps = fc.array(
     fc.record({
@@ -167,7 +166,7 @@ test('whatever happens, extra asks are within the budget, of replicas not asked 
   )
 })
 
-test('savings end at the burst', () => {
+test('the budget is capped at the burst', () => {
   expect(experienced(10_000).budget).toBe(10_000)
 })
 
@@ -185,7 +184,7 @@ test.each<Partial<HedgePolicy>>([
 
 const count = byDepth(2000, 10_000, 200_000)
 
-/** The workload without hedging: nothing is known ever. */
+/** A policy that never hedges. */
 const alone = (): Hedge => ({ hedging: startHedging, targets: [], wakeAt: undefined, note: undefined })
 const run = (ask: (hedging: Hedging, read: WaitingRead) => Hedge) =>
   workload({ latencies: usual, count, policy, ask, seed })
@@ -200,10 +199,10 @@ test('99 of 100 answers in 2 ms and one in up to a second: the 99.9th percentile
   expect(after.extras).toBeLessThanOrEqual(0.05 * count)
 })
 
-/** No budget to speak of. */
+/** A practically unlimited budget. */
 const generous = hedgePolicy({ extraPerThousand: 1000, burst: 1000 })
 
-test('when everything becomes ten times as slow, hedging stops before a hundred answers say so, even without a budget', () => {
+test('hedging stops within a hundred answers of a tenfold slowdown, even with an unlimited budget', () => {
   const ask = (hedging: Hedging, read: WaitingRead) => hedge(generous, hedging, read)
   const { firstExtras, notes } = workload({ latencies: slowed, count: 8000, policy: generous, ask, seed })
   if (isLong) console.log('of the first 500 reads of the slow day, asked twice', firstExtras, notes)
@@ -211,7 +210,7 @@ test('when everything becomes ten times as slow, hedging stops before a hundred 
   expect(firstExtras).toBeLessThan(150)
 })
 
-/** Which promises a broken policy breaks. */
+/** Returns the guarantees that a policy violates. */
 function brokenPromises(rules: HedgeRules): string[] {
   const by = mutatedHedge(rules)
   const broken: string[] = []
@@ -232,6 +231,6 @@ test('the policy keeps its promises', () => {
   expect(brokenPromises({})).toEqual([])
 })
 
-test.each(hedgeMutants.map(mutant => [mutant.name, mutant] as const))('noticed: %s', (_, { rules, breaks }) => {
+test.each(hedgeMutants.map(mutant => [mutant.name, mutant] as const))('catches the mutant: %s', (_, { rules, breaks }) => {
   expect(brokenPromises(rules)).toContain(breaks)
 })

@@ -1,4 +1,4 @@
-// Hints and the replica that keeps them, as stories; and replicas that keep them wrongly.
+// Hinted handoff, the replica that keeps hints, and its mutants.
 
 import {
   dropHint,
@@ -27,7 +27,7 @@ const keeping = (...hints: readonly Hint<Tagged>[]): Hints<Tagged> =>
   hints.reduce((kept, each) => keepHint(kept, each, newerTagged), noHints<Tagged>())
 
 describe('a stand-in', () => {
-  test('keeps one hint a member and key, the newest, whatever came in which order', () => {
+  test('keeps the newest hint per member and key, in any order of arrival', () => {
     expect(hintsFor(keeping(hint(2), hint(1), hint(3)), 'a', 0, 9)).toEqual([hint(3)])
     expect(hintsFor(keeping(hint(3), hint(2), hint(1)), 'a', 0, 9)).toEqual([hint(3)])
   })
@@ -38,7 +38,7 @@ describe('a stand-in', () => {
     expect(keepHint(kept, hint(1), newerTagged)).toBe(kept)
   })
 
-  test('drops it when its target has it, but not the newer one that came while it was on its way', () => {
+  test('drops a delivered hint, but keeps a newer one that arrived meanwhile', () => {
     const kept = keeping(hint(1))
     expect(hintOf(dropHint(kept, hint(1), newerTagged), 'a', 'x')).toBeUndefined()
     const newer = keepHint(kept, hint(2), newerTagged)
@@ -75,7 +75,7 @@ const read = { ...about, kind: 'read' } as const
 const write = (counter: number) => ({ ...about, kind: 'write', versioned: tagged(counter) }) as const
 const asHint = (counter: number) => ({ ...write(counter), expiresMs: 100 }) as const
 
-/** The answers to these asks, one after another. */
+/** Returns the answers to a sequence of requests. */
 const answers = (replica: Replica, ...asks: readonly QuorumAsk<Tagged>[]): readonly unknown[] => {
   let state = replica.initial
   return asks.map(ask => {
@@ -91,7 +91,7 @@ const holds = (counter?: number) => ({
 })
 const refuses = expect.objectContaining({ kind: 'refused' })
 
-/** What a replica must do, each as what is asked and what must be answered. */
+/** The rules of a replica, each as actual and expected answers. */
 const rules: Readonly<Record<string, (make: MakeReplica) => readonly [got: unknown, want: unknown]>> = {
   'joins what comes late with what it holds': make => [
     answers(make('a', 1), write(2), write(1), read),
@@ -122,7 +122,7 @@ describe('a replica', () => {
     expect(got).toEqual(want)
   })
 
-  test('gives the same state when it learns nothing', () => {
+  test('returns the same state if nothing is new', () => {
     const replica = right('a', 1)
     const { state } = replica.answer(replica.initial, write(2))
     expect(replica.answer(state, write(1)).state).toBe(state)
@@ -130,7 +130,7 @@ describe('a replica', () => {
   })
 })
 
-/** Each changes what a replica is asked, or does something else. */
+/** Each mutant alters the requests or the behavior of a replica. */
 const mutants: Readonly<Record<string, readonly [breaks: string, make: MakeReplica]>> = {
   'puts what comes in place of what it holds': [
     'joins what comes late with what it holds',

@@ -35,13 +35,13 @@ describe('a replica of many keys', () => {
   const replica = keyedReplica(abdReplica('shut'))
   const now = configuration(majorities(three))
 
-  test('answers of a key that was never written with the first value, and keeps nothing for it', () => {
+  test('returns the initial value for an unwritten key, and stores nothing', () => {
     const { state, answer } = replica.answer(replica.initial, { key: 'door', ask: { kind: 'query', epoch: 0 } })
     expect(answer).toMatchObject({ kind: 'found', held: { value: 'shut' } })
     expect(state).toBe(replica.initial)
   })
 
-  test('keeps the same state when an ask changes nothing', () => {
+  test('keeps the same state when a request changes nothing', () => {
     const ask = { key: 'door', ask: { kind: 'query', epoch: 1 } } as const
     const { state } = replica.answer(replica.initial, ask)
     expect(state.size).toBe(1)

@@ -61,7 +61,7 @@ describe('first use', () => {
       const { servers, empty } = emptiable()
       okValue(await time.wait(quorumKv(without(servers, 'c')).put('k', 'kept')))
       expect(okValue(await time.wait(quorumKv(without(servers, 'a')).get('k')))).toBe('kept')
-      // Any call tells a that c has joined.
+      // Any call adds c to the marker of a.
       await quorumKv(servers).get('k')
       await time.pass(1)
       empty('c')
@@ -216,7 +216,7 @@ describe('a late request', () => {
       const { servers, empty, call } = await joined(time)
       await call('', kv => kv.put('k', 'old'))
       empty('a')
-      // The healer's round is decided by b and c, while its second write to a is on its way.
+      // b and c decide the healer's round, while its second write to a is in flight.
       let writes = 0
       const late = holding(servers, (server, stores) => server === 'a' && !!stores?.includes('-kv-') && ++writes > 1)
       await quorumKv(late.backends).get('k')

@@ -1,4 +1,4 @@
-// The histogram of latencies beside the sorted list of them.
+// Compares the latency histogram with a sorted list.
 
 import fc from 'fast-check'
 import {
@@ -21,7 +21,7 @@ const latencies = fc.array(latency, { maxLength: 60 })
 const of = (list: readonly number[]): LatencyHistogram => list.reduce(recordLatency, emptyHistogram)
 
 describe('a histogram', () => {
-  test('gives each quantile at most a 32nd too high, and never too low', () => {
+  test('overestimates each quantile by at most 1/32, and never underestimates', () => {
     fc.assert(
       fc.property(
         fc.array(latency, { minLength: 1, maxLength: 60 }),
@@ -37,7 +37,7 @@ describe('a histogram', () => {
     )
   })
 
-  test('merged is what one histogram would have recorded, in any order', () => {
+  test('merges to the histogram of all latencies, in any order', () => {
     fc.assert(
       fc.property(latencies, latencies, latencies, (a, b, c) => {
         const whole = of([...c, ...a, ...b])
@@ -69,8 +69,8 @@ describe('a histogram', () => {
     expect(frozen.total).toBe(3)
   })
 
-  test('halved has the quantiles that it had, though most of its buckets hold one', () => {
-    // Ten thousand latencies: one in a hundred from a tail as long as the others are short.
+  test('keeps its quantiles when halved, even if most buckets hold one sample', () => {
+    // Ten thousand latencies, of which one in a hundred is in a long tail.
     const list = Array.from({ length: 10_000 }, (_, i) => (i % 100 === 0 ? 100_000 + 90 * i : i % 3000))
     let halved = of(list)
     for (let i = 0; i < 4; i++) halved = halveHistogram(halved)
@@ -83,7 +83,7 @@ describe('a histogram', () => {
     expect(latencyQuantile(halved, 0.995)).toBeGreaterThan(100_000)
   })
 
-  test('of beyond 2^40 counts it as 2^40', () => {
+  test('caps latencies at 2^40', () => {
     expect(recordLatency(emptyHistogram, Number.MAX_SAFE_INTEGER)).toEqual(recordLatency(emptyHistogram, 2 ** 40))
   })
 

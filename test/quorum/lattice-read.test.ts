@@ -1,5 +1,4 @@
-// Reads of values that only grow: comparable, never back, nothing acknowledged missing; and the usual mistakes are
-// seen.
+// Lattice reads are comparable, monotonic and include all acknowledged updates. Their mutants are caught.
 
 import { operationId } from 'meldkit'
 import { checkLinearizable, type History } from 'meldkit/check'
@@ -32,7 +31,7 @@ describe('reads of a set that grows', () => {
   })
 })
 
-describe('a mistake is seen', () => {
+describe('a mutant is caught', () => {
   const rows: string[] = []
   afterAll(() => console.info(`schedules to detection:\n${rows.join('\n')}`))
   test.each(latticeMutants)('$name: $anomaly', mutant => {
@@ -61,7 +60,7 @@ describe('step by step', () => {
     expect(read.count()).toBe(3)
   })
 
-  test('one that finds an unfinished update writes it back before it answers', () => {
+  test('a read writes an unfinished update back before it returns', () => {
     const on = replicas()
     on.states.set('a', 1)
     const read = play(latticeRead(operationId('alice', 1), options))
@@ -72,7 +71,7 @@ describe('step by step', () => {
     expect([...on.states.values()]).toEqual([1, 1, 1])
   })
 
-  test('one that always meets another update has failed, and says so', () => {
+  test('a read fails with a reason if updates interrupt every round', () => {
     const on = replicas()
     const read = play(latticeRead(operationId('alice', 1), { ...options, roundsMax: 4 }))
     for (let i = 0; i < 4; i++) {
@@ -98,7 +97,7 @@ describe('step by step', () => {
     expect(again.outcome()).toMatchObject({ kind: 'ok', value: null })
   })
 
-  test('too few that can be reached end both at once', () => {
+  test('reads and updates end at once if too few replicas are reachable', () => {
     const read = play(latticeRead(operationId('alice', 1), options))
     const update = play(latticeUpdate(operationId('alice', 2), 2, options))
     for (const played of [read, update]) {

@@ -1,5 +1,5 @@
-// The computed level against simulated protocols: each combination keeps it under faults, and none that is below
-// linearizable keeps the next one. What people believe instead is refuted by the same runs.
+// Compares `levelOf` with simulated protocols. Each setup keeps its level under faults, and violates the next one. The
+// same runs refute common misconceptions.
 
 import { counts, type LevelOptions, levelOf, majorities, type QuorumLevel, type QuorumSystem, quorumsOf } from 'meldkit'
 import { checkLinearizable, checkRegular, setModel, type Verdict } from 'meldkit/check'
@@ -24,7 +24,7 @@ const systems: Readonly<Record<string, QuorumSystem>> = {
   'R = 2, W = 1': counts(three, { read: 2, write: 1 }),
 }
 
-/** How many schedules it took until a history did not keep the level; undefined when all did. */
+/** Returns the number of schedules until a history violates the level, or undefined if none does. */
 function gapOf(options: Leveled, level: QuorumLevel, seeds: number): number | undefined {
   const scenario = leveledScenario(options)
   for (let seed = 1; seed <= seeds; seed++) {
@@ -37,7 +37,7 @@ function gapOf(options: Leveled, level: QuorumLevel, seeds: number): number | un
 
 const cells = versionings.flatMap(versioning => repairs.map(repair => ({ versioning, repair })))
 
-test('the table', () => {
+test('`levelOf` matches the documented table', () => {
   const rows = versionings.map(versioning =>
     repairs.map(repair => levelOf({ system: majorities(three), versioning, repair }).level),
   )
@@ -56,12 +56,11 @@ describe.each(Object.keys(systems))('%s', name => {
     expect(gapOf({ system, ...cell }, level, byDepth(6, 30, 6000))).toBe(undefined)
   })
 
-  // With two of three the next read usually meets the few that know; some combinations take ten thousand schedules to
-  // show it.
+  // With two of three, the next read usually finds the new value. Some setups need ten thousand schedules to miss it.
   const seeds = byDepth(400, 2000, 50_000)
   const below = cells.filter(cell => levelOf({ system, ...cell }).level !== 'linearizable')
   const shown = isLong || name !== 'R = W = 2 of 3' ? below : below.filter(cell => cell.repair.startsWith('awaited'))
-  test.each(shown)('$versioning, repair $repair: the next level is not', cell => {
+  test.each(shown)('$versioning, repair $repair: the next level is violated', cell => {
     const { level, missing } = levelOf({ system, ...cell })
     const gap = gapOf({ system, ...cell }, next(level), seeds)
     if (isLong) console.log(`${name}, ${cell.versioning}, ${cell.repair}: not ${next(level)}, seed ${gap}`)
@@ -98,7 +97,7 @@ test('the checkers of meldkit/check agree', () => {
   const system = majorities(three)
   const regular = (history: never) => checkRegular(history, 'write-order')
   expect(judged({ system, versioning: 'query phase', repair: 'none' }, regular, 100)).not.toContain('violation')
-  // By clocks a write may lie before one that ended before it began: regular by version, and by version only.
+  // Clocks can order a write before an earlier one, so the register is regular by version but not by real time.
   expect(judged({ system, versioning: 'client stamp', repair: 'none' }, regular, 100)).toContain('violation')
   const linearizable = (history: never) => checkLinearizable(setModel(), history)
   expect(judged({ system, versioning: 'join', repair: 'until equal' }, linearizable, 100)).not.toContain('violation')
@@ -106,7 +105,7 @@ test('the checkers of meldkit/check agree', () => {
   expect(judged({ system: few, versioning: 'join', repair: 'awaited' }, linearizable, 1000)).toContain('violation')
 })
 
-describe('what people believe is refuted', () => {
+describe('a common misconception is refuted', () => {
   const few = counts(three, { read: 1, write: 3 })
   const believe = (belief: string, level: QuorumLevel, options: Leveled) => ({ belief, level, options })
   test.each([

@@ -1,5 +1,4 @@
-// Five replicas, split into three and two: which side answers what, and what an answer costs. The table of
-// docs/quorums.md.
+// Five replicas partitioned into three and two: the outcomes and round trips on each side, as in docs/quorums.md.
 
 import {
   abdRead,
@@ -37,20 +36,17 @@ const id = operationId('alice', 1)
 
 interface Told {
   readonly kind: string | undefined
-  /** How often a round of asks was answered. */
+  /** The number of round trips. */
   readonly trips: number
   readonly asks: number
 }
 
-/**
- * Runs an operation that can reach some replicas only; what it has not been told when all is silent, its deadline
- * tells.
- */
+/** Runs an operation against the reachable replicas, and fires its deadline once no answer is left. */
 function told<State, Ask, Answer, Value>(
   operation: Operation<State, Ask, Answer, Value>,
   replicas: Pick<Table<never, Ask, Answer>, 'ask'>,
   reached: readonly string[],
-  /** Who can be reached after the first round trip. */
+  /** The replicas that are reachable after the first round trip. */
   later = reached,
 ): Told {
   const played = play(operation)
@@ -200,18 +196,18 @@ const rows: readonly Row[] = [
 ]
 
 describe.each(rows)('%s', (_what, run, write, read) => {
-  test('a write costs what the table says, and so does a read when all agree', () => {
+  test('a write and an uncontended read take the documented round trips', () => {
     expect(run.write('everyone')).toEqual({ kind: 'ok', trips: write.trips, asks: write.asks })
     const { trips = 1 } = read
     expect(run.read('everyone')).toEqual({ kind: 'ok', trips, asks: 5 * trips })
   })
 
-  test('the side with three of five answers', () => {
+  test('the majority side succeeds', () => {
     const ok = { kind: 'ok' }
     expect([run.write('majority'), run.read('majority')]).toMatchObject([ok, ok])
   })
 
-  test('the side with two of five says no more than it can know', () => {
+  test('the minority side has the documented outcomes', () => {
     expect([run.write('minority').kind, run.read('minority').kind]).toEqual([write.minority, read.minority])
   })
 })

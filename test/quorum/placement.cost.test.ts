@@ -1,4 +1,4 @@
-// Where a key belongs is looked up in few steps, also among a thousand members.
+// A placement lookup takes few steps, even among a thousand members.
 
 import { type PlacementMember, placement, replicasOf } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-// Placement by its laws (little moves, weights and zones count) and beside the definition written down naively.
+// Checks the laws of placement (minimal movement, weights and zones), and compares it with a naive reference.
 
 import fc from 'fast-check'
 import { movedFraction, type Placement, type PlacementMember, placement, preferenceList, replicasOf } from 'meldkit'
@@ -28,7 +28,7 @@ const clusters = memberList.chain(all => {
 })
 
 describe('a preference list', () => {
-  test('is what the definition says', () => {
+  test('matches the naive reference', () => {
     fc.assert(
       fc.property(clusters, fc.string(), (cluster, key) => {
         expect(preferenceList(placement(cluster), key)).toEqual(naivePreferenceList(cluster.members, key))
@@ -48,7 +48,7 @@ describe('a preference list', () => {
     )
   })
 
-  test('does not change for others when weights are equal but not 1', () => {
+  test('is the same for any equal weights', () => {
     const members = even(20)
     const heavy = members.map(member => ({ ...member, weight: 8 }))
     for (const key of keys(50)) {
@@ -69,7 +69,7 @@ describe('a preference list', () => {
     }
   })
 
-  test('is the same for ever: what is stored stays where it was', () => {
+  test('matches pinned results, so stored keys never move between releases', () => {
     const cluster = placement({
       members: [
         { id: 'alice', zone: 'north' },
@@ -92,13 +92,13 @@ describe('a preference list', () => {
   })
 })
 
-/** Who is new and who is gone in the replicas of a key. */
+/** Returns the members that have left and joined the replicas of a key. */
 function difference(before: Placement, after: Placement, key: string): { gone: string[]; come: string[] } {
   const [old, now] = [replicasOf(before, key), replicasOf(after, key)]
   return { gone: old.filter(id => !now.includes(id)), come: now.filter(id => !old.includes(id)) }
 }
 
-describe('little moves', () => {
+describe('movement is minimal', () => {
   const changes = fc.tuple(clusters, fc.nat(), fc.array(fc.string(), { minLength: 5, maxLength: 5 }))
 
   test('when a member goes, only its copies move, each to one other member', () => {
@@ -133,7 +133,7 @@ describe('little moves', () => {
     )
   })
 
-  test('a member that comes takes its share and no more', () => {
+  test('a new member takes only its share', () => {
     const [before, after] = [10, 11].map(count => placement({ members: even(count), replicas: 3 })) as [
       Placement,
       Placement,
@@ -143,7 +143,7 @@ describe('little moves', () => {
     expect(movedFraction(before, before, 10)).toBe(0)
   })
 
-  test('one copy more for each key moves just that', () => {
+  test('one more replica per key moves only the new copies', () => {
     const [before, after] = [2, 3].map(replicas => placement({ members: even(10), replicas })) as [Placement, Placement]
     expect(movedFraction(before, after, 100)).toBeCloseTo(1 / 3, 10)
     expect(movedFraction(after, before, 100)).toBe(0)
@@ -159,7 +159,7 @@ function firsts(members: readonly PlacementMember[]): ReadonlyMap<string, number
 }
 
 describe('balance', () => {
-  test('shares are as the weights, within four standard deviations', () => {
+  test('shares match the weights, within four standard deviations', () => {
     const weights = [1, 1, 2, 4, 0.5, 8, 3.5]
     const counts = firsts(weights.map((weight, i) => ({ id: `node-${i}`, weight })))
     const sum = weights.reduce((a, b) => a + b)
@@ -184,7 +184,7 @@ describe('balance', () => {
     expect(chiSquare).toBeLessThan(50)
   })
 
-  test('each bit of a draw is as often 1 as 0, and turns with each bit of the key as often as not', () => {
+  test('each bit of a hash is unbiased, and flips with half of the changes of a key bit', () => {
     const member = keyHash('node-1')
     const count = 1000
     for (let bit = 0; bit < 32; bit++) {
@@ -238,7 +238,7 @@ describe('zones', () => {
   })
 })
 
-describe('what makes no sense is refused', () => {
+describe('invalid input is refused', () => {
   test.each([
     ['no members', [], 1],
     ['more replicas than members', even(2), 3],
@@ -261,7 +261,7 @@ describe('what makes no sense is refused', () => {
   })
 })
 
-/** Which laws of placement a broken one breaks. */
+/** Returns the laws that a placement violates. */
 function brokenLaws(rules: PlacementRules): string[] {
   const list = (members: readonly PlacementMember[], key: string) => naivePreferenceList(members, key, rules)
   const broken = new Set<string>()
@@ -290,6 +290,6 @@ test('the definition keeps the laws', () => {
   expect(brokenLaws({})).toEqual([])
 })
 
-test.each(placementMutants.map(mutant => [mutant.name, mutant] as const))('noticed: %s', (_, { rules, breaks }) => {
+test.each(placementMutants.map(mutant => [mutant.name, mutant] as const))('catches the mutant: %s', (_, { rules, breaks }) => {
   expect(brokenLaws(rules)).toContain(breaks)
 })

@@ -29,7 +29,7 @@ function schedulesToFind(options: PlainOptions, most: number, finds = byDepth(1,
   return found === 0 ? undefined : run / found
 }
 
-describe('what holds', () => {
+describe('guarantees', () => {
   const reports: SimulationReport[] = []
   const cases: Readonly<Record<string, PlainOptions>> = {
     'a majority for reads and writes is regular without any repair': {},
@@ -57,12 +57,12 @@ describe('what holds', () => {
     reports.push(report)
   })
 
-  test('a stand-in whose replay is refused in a later epoch goes on to that epoch, and keeps no hint for ever: seed 2742', () => {
+  test('a stand-in whose replay is refused adopts the later epoch, and does not keep the hint forever: seed 2742', () => {
     const scenario = plainScenario({ moves: true, guesses: true, standIns: 1 })
     expect(runSchedule(scenario, hinting(scheduleOf(scenario, 2742))).problem).toBeUndefined()
   })
 
-  test('and all that is rare was reached', () => {
+  test('all rare states were reached', () => {
     const { notes } = reports.reduce(addReports)
     const rare = ['quorum refused', 'repair sent', 'hint sent', 'hint stored', 'hint replayed', 'hint expired']
     for (const note of [...rare, 'late answer', 'one more asked']) expect(notes, note).toHaveProperty([note])
@@ -71,7 +71,7 @@ describe('what holds', () => {
   afterAll(() => console.log(`rare states: ${JSON.stringify(reports.reduce(addReports).notes)}`))
 })
 
-describe('what does not hold', () => {
+describe('expected anomalies', () => {
   test('R = 1 and W = 2 of three read stale: seed 13', () => {
     const { failure } = simulate(plainScenario({ r: 1, w: 2 }), { from: 13, seeds: 1 })
     expect(failure?.problem.verdict).toMatchObject({ kind: 'violation', anomaly: 'stale read' })

@@ -1,21 +1,21 @@
-// Stories of single reads.
+// Single quorum reads, event by event.
 
 import { quorumRead } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { common, found, play, refused, stored, tagged } from './support/play'
 
 describe('a quorum read', () => {
-  test('gives the newest of what a quorum holds, and tells who answered', () => {
+  test('returns the newest value of a quorum, and the replicas that answered', () => {
     const { outcome } = play(quorumRead(common({ repair: 'none' })), ['a', 1, found(1)], ['c', 3, found(2)])
     expect(outcome).toEqual({ kind: 'ok', value: tagged(2), needed: 2, got: 2, by: ['a', 'c'], refused: [] })
   })
 
-  test('gives nothing when a quorum found nothing', () => {
+  test('returns undefined if a quorum has no value', () => {
     const { outcome } = play(quorumRead(common()), ['a', 1, found()], ['b', 2, found()])
     expect(outcome).toMatchObject({ kind: 'ok', value: undefined, got: 2 })
   })
 
-  test('lets an old value win over nothing found, and a deletion over an old value', () => {
+  test('prefers an old value to none, and a deletion to an old value', () => {
     const { outcome } = play(quorumRead(common({ repair: 'none' })), ['a', 1, found()], ['b', 2, found(1)])
     expect(outcome).toMatchObject({ kind: 'ok', value: tagged(1) })
     type Note = { readonly version: number; readonly value: string | null }
@@ -32,7 +32,7 @@ describe('a quorum read', () => {
     expect(last.effects).toMatchObject([{ kind: 'done', outcome: { kind: 'ok', value: { version: 2, value: null } } }])
   })
 
-  test('that waits for more than emptiness counts nothing found only when nobody else may know more', () => {
+  test('with `notFound: waits` counts empty answers only when no other can arrive', () => {
     const read = quorumRead(common({ notFound: 'waits', repair: 'none' }))
     expect(play(read, ['a', 1, found()], ['b', 2, found()]).outcome).toBeUndefined()
     expect(play(read, ['a', 1, found()], ['b', 2, found()], ['c', 3, found(4)]).outcome).toMatchObject({
@@ -48,15 +48,15 @@ describe('a quorum read', () => {
     expect(play(read).asks).toEqual(['read c #1'])
     expect(play(read, ['c', 1, 'lost']).asks).toEqual(['read c #1', 'read a #2'])
     expect(play(read, 'again', 'again').asks).toEqual(['read c #1', 'read a #2', 'read b #3'])
-    // All were asked: the silent ones are asked again, under their numbers.
+    // All members were queried, so the requests are resent under their numbers.
     expect(play(read, 'again', 'again', 'again').asks.slice(3)).toEqual(['read c #1', 'read a #2', 'read b #3'])
   })
 
-  test('asks at least a quorum, whatever is asked at once', () => {
+  test('queries at least a quorum, even if `atOnce` is smaller', () => {
     expect(play(quorumRead(common({ atOnce: 1 }))).asks).toEqual(['read a #1', 'read b #2'])
   })
 
-  test('is refused unsent when too few are up', () => {
+  test('fails without sending if too few members are up', () => {
     const { asks, notes, outcome } = play(quorumRead(common({ down: ['a', 'c'] })))
     expect(asks).toEqual([])
     expect(notes).toEqual(['quorum refused'])
@@ -70,7 +70,7 @@ describe('a quorum read', () => {
     expect(notes).toContain('impossible early')
   })
 
-  test('takes a late answer to an ask that was given up for lost', () => {
+  test('counts a late answer to a request that was reported lost', () => {
     const { outcome } = play(
       quorumRead(common({ repair: 'none' })),
       ['a', 1, 'lost'],
@@ -88,7 +88,7 @@ describe('a quorum read', () => {
     expect(effects).toMatchObject([{ kind: 'done', outcome: { kind: 'failed' } }])
   })
 
-  test('takes no hint for an answer where it is strict, and does where it is sloppy', () => {
+  test('counts a stand-in only with sloppy counting', () => {
     const down = { down: ['a'], standIns: ['d'] }
     expect(play(quorumRead(common(down))).asks).toEqual(['read b #1', 'read c #2'])
     const sloppy = play(

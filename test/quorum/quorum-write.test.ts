@@ -1,4 +1,4 @@
-// Stories of single writes.
+// Single quorum writes, event by event.
 
 import { InvariantError, quorumPlan, quorumWrite } from 'meldkit'
 import { describe, expect, test } from 'vitest'
@@ -13,7 +13,7 @@ describe('a quorum write', () => {
     expect(outcome).toEqual({ kind: 'ok', value: tagged(5), needed: 2, got: 2, by: ['a', 'c'], refused: [] })
   })
 
-  test('does not count what is only in memory, unless told to; the later answer of the same replica counts', () => {
+  test('waits for durable acknowledgements unless the plan allows `applied`', () => {
     const applied = { ...stored, durability: 'applied' } as const
     const told = [
       ['a', 1, applied],
@@ -47,24 +47,24 @@ describe('a quorum write', () => {
     expect(play(write(), ['a', 1, refused], ['b', 2, refused]).outcome).toMatchObject({ kind: 'unknown', got: 0 })
   })
 
-  test('does not believe the refusal of a second sending about the first', () => {
+  test('stays in doubt if only a resent request is refused', () => {
     const told = ['a', 'b', 'c'].map((name, i) => [name, i + 1, refused] as const)
     expect(play(write({ againMs: 10 }, { w: 1 }), 'again', ...told).outcome?.kind).toBe('unknown')
   })
 
-  test('does not believe the refusal of a replica that is behind, which may catch up and take a copy', () => {
+  test('stays in doubt if a replica of an earlier epoch refuses, since it may catch up and apply a duplicate', () => {
     const behind = { ...refused, epoch: 0 }
     const told = ['a', 'b', 'c'].map((name, i) => [name, i + 1, behind] as const)
     expect(play(write({}, { w: 1 }), ...told).outcome?.kind).toBe('unknown')
   })
 
-  test('is refused unsent when too few are up, which is certain', () => {
+  test('fails without sending if too few members are up', () => {
     const { asks, outcome } = play(write({ down: ['a', 'b'], standIns: ['d', 'e'] }))
     expect(asks).toEqual([])
     expect(outcome).toMatchObject({ kind: 'failed', needed: 2 })
   })
 
-  test('asks those that were said to be down when the others are silent', () => {
+  test('tries members that are believed down if the rest are silent', () => {
     expect(play(write({ down: ['c'], againMs: 10 }), 'again').asks).toContain('write c #3')
   })
 })
@@ -77,13 +77,13 @@ describe('a version from a query phase', () => {
     ['b', 2, found(3)],
   ] as const
 
-  test('is made after the newest that a read quorum holds', () => {
+  test('follows the newest version of a read quorum', () => {
     const { asks, outcome } = play(madeAfter(), ...queried, ['b', 5, stored], ['c', 6, stored])
     expect(asks.slice(3)).toEqual(['write a #4', 'write b #5', 'write c #6'])
     expect(outcome).toMatchObject({ kind: 'ok', value: tagged(8) })
   })
 
-  test('means that the write has certainly failed while it is being asked for', () => {
+  test('leaves the write `failed` if the query does not finish', () => {
     expect(play(madeAfter(), ['a', 1, found(7)], 'deadline').outcome?.kind).toBe('failed')
     expect(play(madeAfter(), ...queried, 'deadline').outcome?.kind).toBe('unknown')
   })
@@ -112,7 +112,7 @@ describe('stand-ins', () => {
     expect(play(write({ down: ['a'], standIns: ['d'] }), ...told).outcome?.kind).toBe('unknown')
   })
 
-  test('count in the place of one member each under sloppy counting', () => {
+  test('count for one member each with sloppy counting', () => {
     const sloppy = write({ down: ['a', 'b'], standIns: ['d', 'e'], counting: 'sloppy' })
     const { asks, outcome } = play(sloppy, ['d', 1, stored], ['d', 1, stored], ['e', 2, stored])
     expect(asks.slice(0, 2)).toEqual(['write d for a #1', 'write e for b #2'])
@@ -120,7 +120,7 @@ describe('stand-ins', () => {
     expect(play(write({ down: ['a', 'b'], standIns: [], counting: 'sloppy' })).outcome?.kind).toBe('failed')
   })
 
-  test('are told when the hint expires, by the wall clock', () => {
+  test('receive the expiry of the hint in wall-clock time', () => {
     const operation = write({ down: ['a'], standIns: ['d'], windowMs: 50 })
     const { effects } = operation.step(operation.initial, { wallMs: 1000, monotonicMs: 0, random: 0, kind: 'begin' })
     expect(effects.find(effect => effect.kind === 'ask' && effect.to === 'd')).toMatchObject({

@@ -38,7 +38,7 @@ const nine = [
   ['g', 'h', 'i'],
 ]
 
-/** What is wrong with quorums, by their table; the empty list when nothing is. */
+/** Returns the laws that some quorums violate, by trying all subsets. */
 function faultsOf(quorums: Quorums): readonly string[] {
   const faults = new Set<string>()
   const { members, suffices, isPossible } = quorums
@@ -56,7 +56,7 @@ function faultsOf(quorums: Quorums): readonly string[] {
 }
 
 describe('laws of random rules', () => {
-  test('monotone, all are enough, nobody is not, strangers do not count', () => {
+  test('quorums are monotone, include the full set but not the empty one, and ignore non-members', () => {
     each(dice => expect(faultsOf(quorumsOf(randomRule(dice, 5)))).toEqual([]))
   })
 
@@ -70,7 +70,7 @@ describe('laws of random rules', () => {
     })
   })
 
-  test('intersection is what trying every pair says, and the witness does not meet', () => {
+  test('overlap matches a brute-force search, and a counterexample is disjoint', () => {
     let meeting = 0
     each(dice => {
       const system = randomSystem(dice)
@@ -104,7 +104,7 @@ describe('laws of random rules', () => {
     })
   })
 
-  test('tolerated failures and the fail threshold are what all subsets say', () => {
+  test('tolerated failures and the fail threshold match a brute-force search', () => {
     each(dice => {
       const quorums = quorumsOf(randomRule(dice, 5))
       const all = subsets(quorums.members)
@@ -115,7 +115,7 @@ describe('laws of random rules', () => {
     })
   })
 
-  test('joint quorums are those of both, and meet what either meets', () => {
+  test('joint quorums satisfy both systems, and overlap whatever either overlaps', () => {
     each(dice => {
       const [a, b] = [randomSystem(dice, 4), randomSystem(dice, 5)]
       const both = joint(a, b)
@@ -129,7 +129,7 @@ describe('laws of random rules', () => {
   })
 })
 
-test('the members are those at the time of making', () => {
+test('the members are copied at creation', () => {
   const reachable = ['a', 'b', 'c']
   const { reads } = majorities(reachable)
   reachable.length = 1
@@ -143,7 +143,7 @@ test('a single member is joined with itself, and still has one vote', () => {
 })
 
 describe('counts and votes', () => {
-  test('counts meet when R + W > N, and not before', () => {
+  test('counts overlap exactly if R + W > N', () => {
     for (let n = 1; n <= 7; n++) {
       for (let read = 1; read <= n; read++) {
         for (let write = 1; write <= n; write++) {
@@ -173,7 +173,7 @@ describe('counts and votes', () => {
     expect(availability(majorities(['a', 'b', 'c']).reads, 0.9)).toBeCloseTo(0.972, 15)
   })
 
-  test('a majority is more than half, two of them meet, and three are said by Akka to be at least so many', () => {
+  test('majorities are more than half and overlap, and support the options of Akka', () => {
     expect([1, 2, 3, 4, 5, 6].map(count => majorityOf(count))).toEqual([1, 2, 2, 3, 3, 4])
     expect(majorityOf(6, { plus: 1 })).toBe(5)
     expect(majorityOf(7, { least: 5 })).toBe(5)
@@ -183,7 +183,7 @@ describe('counts and votes', () => {
     for (let n = 1; n <= 9; n++) expect(intersects(majorities(numbered(n)))).toBe(true)
   })
 
-  test('votes that add up to more than all meet, and lumps of votes sooner', () => {
+  test('weighted quorums overlap if their votes exceed the total, and sometimes with fewer', () => {
     each(dice => {
       const votes = numbered(1 + dice(6)).map(member => [member, 1 + dice(4)] as const)
       const total = votes.reduce((sum, [, count]) => sum + count, 0)
@@ -195,7 +195,7 @@ describe('counts and votes', () => {
     })
   })
 
-  test('the answers of a map count as those of a set, and a record has no say', () => {
+  test('a Map of answers counts like a Set, and inherited property names do not count', () => {
     const { suffices } = majorities(['__proto__', 'constructor', 'b']).reads
     expect(suffices(new Map([['__proto__', 1]]))).toBe(false)
     expect(suffices(new Set())).toBe(false)
@@ -218,7 +218,7 @@ describe('layouts', () => {
     'hierarchy of mixed depth': hierarchy(['x', ['a', 'b', 'c'], [['d', 'e', 'f'], 'g', 'h']]),
   }
 
-  test.each(Object.keys(systems))('%s: reads meet writes, writes meet writes', name => {
+  test.each(Object.keys(systems))('%s: reads overlap writes, and writes overlap each other', name => {
     const { members, reads, writes } = systems[name] as QuorumSystem
     expect(faultsOf(reads)).toEqual([])
     expect(faultsOf(writes)).toEqual([])
@@ -236,7 +236,7 @@ describe('layouts', () => {
     expect(failuresTolerated(grid(nine).writes)).toBe(2)
   })
 
-  test('the largest systems are answered too', () => {
+  test('the largest systems can be analyzed', () => {
     const rows = Array.from({ length: 8 }, (_, row) => Array.from({ length: 8 }, (_, at) => `r${row}c${at}`))
     const square = grid(rows)
     expect(intersects(square)).toBe(true)
@@ -248,7 +248,7 @@ describe('layouts', () => {
     expect(intersects(joint(majorities(rows.flat().slice(0, 32)), majorities(rows.flat().slice(20))))).toBe(true)
   })
 
-  test('flexible quorums need to meet across only', () => {
+  test('flexible quorums need overlap only between reads and writes', () => {
     const ten = numbered(10)
     const { reads, writes } = flexible(counts(ten, { read: 9, write: 2 }))
     expect(intersects({ reads: writes, writes })).toBe(false)
@@ -319,7 +319,7 @@ describe('nonsense is refused', () => {
     expect((caught as InvariantError).message).toMatch(/^(Quorums|Availability): .*\.$/)
   })
 
-  test('the text says what came and what to do', () => {
+  test('the error names the value and the remedy', () => {
     expect(() => counts(['a', 'b'], { read: 3, write: 1 })).toThrow(
       'Quorums: needed must be a whole number from 1 to 2, the total of all votes, got 3.',
     )
@@ -380,14 +380,14 @@ describe('the checks can fail', () => {
       mutant(reads.suffices, failed => five.filter(one => failed.has(one)).length <= 3),
       'possible is another thing than enough',
     ],
-  ])('noticed: %s', (_, quorums, fault) => {
+  ])('catches the mutant: %s', (_, quorums, fault) => {
     expect(members).toEqual(writes.members)
     expect(rest).toEqual({})
     expect(faultsOf(quorums)).toContain(fault)
   })
 
-  test('noticed: a member that stands twice', () => {
-    // As a map of answers by message would have it: the votes of one member for two.
+  test('catches a member that appears twice', () => {
+    // Counting by message would give one member two votes in the same manner.
     const twice = quorumsOf({ needed: 2, of: ['a', { needed: 1, of: ['a'] }, 'b'] })
     expect(twice.members).toEqual(['a', 'b'])
     expect(intersects({ reads: twice, writes: quorumsOf('b') })).toBe(false)

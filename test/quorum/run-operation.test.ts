@@ -26,7 +26,7 @@ import { tagged } from './support/play'
 
 const members = ['a', 'b', 'c', 'd', 'e']
 
-/** Five Maps, and what asks them; `down` ones reject, `silent` ones never answer. */
+/** Five Maps as replicas. Those in `down` reject, and those in `silent` never answer. */
 function cluster(policy: Partial<QuorumPolicy> = {}) {
   const maps = new Map(members.map(name => [name, new Map<string, Tagged>()]))
   const [down, silent] = [new Set<string>(), new Set<string>()]
@@ -61,7 +61,7 @@ function cluster(policy: Partial<QuorumPolicy> = {}) {
   }
 }
 
-test('what is written is read, with two of five down', async () => {
+test('a read returns the written value, with two of five down', async () => {
   const { down, write, read } = cluster()
   down.add('a').add('d')
   expect(await write(tagged(1))).toMatchObject({ kind: 'ok', by: ['b', 'c', 'e'], needed: 3 })
@@ -76,13 +76,13 @@ test('with three of five down a write is unknown at once, since two have it, and
   expect([...maps.values()].filter(map => map.size === 1)).toHaveLength(2)
 })
 
-test('the deadline ends what never would', async () => {
+test('the deadline ends an operation that gets no answers', async () => {
   const { silent, write } = cluster({ deadlineMs: 5 })
   for (const name of ['a', 'b', 'c']) silent.add(name)
   expect(await write(tagged(1))).toMatchObject({ kind: 'unknown', operation: 'app/1', by: ['d', 'e'] })
 })
 
-test('a signal ends it, also one that was given before', async () => {
+test('a signal aborts an operation, even before it starts', async () => {
   const { silent, read, write } = cluster()
   for (const name of ['a', 'b', 'c']) silent.add(name)
   const controller = new AbortController()
@@ -95,7 +95,7 @@ test('a signal ends it, also one that was given before', async () => {
   expect(await write(tagged(2), { signal: controller.signal })).toMatchObject({ kind: 'failed', got: 0 })
 })
 
-test('what waits is told when it is over, so that no timer is left', async () => {
+test('`over` settles at the end, so that timers can be cleared', async () => {
   const overs: Promise<void>[] = []
   const { read } = cluster()
   const sleep = (_: number, over: Promise<void>) => {
@@ -107,7 +107,7 @@ test('what waits is told when it is over, so that no timer is left', async () =>
   expect(overs).toHaveLength(1)
 })
 
-test('what a write stores is kept before it is sent', async () => {
+test('`keep` receives the state of a write before it is sent', async () => {
   const { write, maps } = cluster()
   const kept: unknown[] = []
   const keep = async ({ versioned }: { versioned: Tagged | undefined }) => {
@@ -118,7 +118,7 @@ test('what a write stores is kept before it is sent', async () => {
   expect(kept[0]).toEqual(tagged(1))
 })
 
-test('an ask that throws at once is one that was lost', async () => {
+test('a request that throws synchronously counts as lost', async () => {
   const { write } = cluster()
   const ask = () => {
     throw new Error('No network.')
@@ -133,7 +133,7 @@ test('a keep that rejects ends the run with its error, and nothing was sent', as
   expect([...maps.values()].every(map => map.size === 0)).toBe(true)
 })
 
-test('notes are passed on, and a timer that was taken back does not ring', async () => {
+test('notes are reported, and a cancelled timer does not fire', async () => {
   const notes: string[] = []
   const operation: Operation<number, null, null, number> = {
     id: operationId('app', 1),

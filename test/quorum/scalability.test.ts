@@ -1,4 +1,4 @@
-// The law of scalability: what was put in comes out, also through noise, and what the data cannot say is not said.
+// The scalability fit recovers a model despite noise, and flags results that the measurements do not support.
 
 import fc from 'fast-check'
 import {
@@ -18,7 +18,7 @@ const sizes = [1, 2, 3, 4, 6, 8, 12, 16, 24, 32, 48]
 
 const pointsOf = (model: ScalabilityModel, at = sizes) => at.map(n => ({ n, throughput: throughputOf(model, n) }))
 
-/** The measurements with errors of up to this part, equally likely up and down. */
+/** Adds uniform relative noise of up to `part`. */
 function noisy(points: readonly ScalabilityPoint[], part: number, from: number): ScalabilityPoint[] {
   let random: Random = randomFrom(from)
   return points.map(({ n, throughput }) => {
@@ -78,7 +78,7 @@ describe('a fit', () => {
     expect(other.model.gamma / fit.model.gamma).toBeCloseTo(1000, 6)
   })
 
-  test('of whatever was measured is a model that can be', () => {
+  test('of any measurements has valid coefficients', () => {
     const wild = fc.array(
       fc.record({ n: fc.integer({ min: 1, max: 1000 }), throughput: fc.double({ min: 0.01, max: 1e6, noNaN: true }) }),
     )
@@ -94,7 +94,7 @@ describe('a fit', () => {
     )
   })
 
-  test('of a straight line is one, and no rounding is called a finding', () => {
+  test('of linear measurements is linear, and does not report rounding errors as clamped', () => {
     for (const gamma of [1, 3, 0.7, 1e6 / 3]) {
       const fit = fitScalability(pointsOf({ gamma, alpha: 0, beta: 0 }))
       expect(fit.clamped).toEqual([])
@@ -132,7 +132,7 @@ describe('a fit', () => {
   })
 })
 
-describe('what the measurements cannot say', () => {
+describe('the limits of a fit', () => {
   test('a beta below 0 is set to 0 and named; there is no peak then', () => {
     const fit = fitScalability(pointsOf({ gamma: 100, alpha: 0.1, beta: -0.001 }, [1, 2, 4, 8]))
     expect(fit.clamped).toContain('beta')
@@ -172,7 +172,7 @@ describe('what the measurements cannot say', () => {
   })
 })
 
-/** The fit as the book has it: all divided by the one measurement of X(1). */
+/** Gunther's original fit, which divides all points by one measurement of X(1). */
 function bookFit(points: readonly ScalabilityPoint[]): { alpha: number; beta: number } {
   const one = points[0]?.throughput as number
   const rows = points.slice(1).map(({ n, throughput }) => ({ n, y: ((n * one) / throughput - 1) / (n - 1) }))
@@ -190,7 +190,7 @@ test('exact measurements fit as the book fits them', () => {
   expect(book.beta).toBeCloseTo(model.beta, 10)
 })
 
-test('noticed: dividing by a noisy X(1) puts its error into everything', () => {
+test('dividing by a noisy X(1), as the book does, is less accurate', () => {
   const model = { gamma: 1000, alpha: 0.03, beta: 0.001 }
   let [ours, book] = [0, 0]
   for (let i = 0; i < 100; i++) {

@@ -1,4 +1,4 @@
-// A node that serves, step by step: what a replica may tell when, and which operation an answer is for.
+// A `serve` node step by step: when its replica answers, and which operation receives an answer.
 
 import {
   failed,
@@ -18,7 +18,7 @@ type Ask = { readonly add: number }
 type Message = ServeMessage<Ask, number>
 type Effect = ProtocolEffect<Message, number, number>
 
-// An operation that adds at one replica and tells the sum, and gives up when it is refused or a timer runs out.
+// An operation that adds at one replica and returns the sum. It gives up on a refusal or a timeout.
 const adding = (id: ReturnType<typeof operationId>, to: string, add: number): Operation<null, Ask, number, number> => ({
   id,
   initial: null,
@@ -104,19 +104,19 @@ test('a replica answers when what it stored is on disk, not before', () => {
   expect(effects[2]).toEqual([{ kind: 'send', to: 'n2', message }])
 })
 
-test('an answer that stores nothing waits for the write that it tells of', () => {
+test('an answer that stores nothing waits for the earlier write that it reveals', () => {
   const { effects } = play(node(), start, ask(3), ask(0, 2), { kind: 'persisted', token: 1 }, ask(0, 3))
   expect(effects[2]).toEqual([{ kind: 'note', note: 'answer waits for another write' }])
   expect(effects[3]?.map(effect => effect.kind === 'send' && effect.message.call)).toEqual([1, 2])
   expect(effects[4]).toHaveLength(1)
 })
 
-test('a replica goes on from its record', () => {
+test('a replica resumes from its record', () => {
   const { effects } = play(node(), { ...start, records: new Map([['replica', 40]]) }, ask(0))
   expect(effects[1]).toMatchObject([{ kind: 'send', message: { answer: 40 } }])
 })
 
-test('a replica whose disk lags too far refuses, which the operation hears as a certain failure', () => {
+test('a replica whose disk lags too far refuses, which the operation receives as a certain failure', () => {
   const { effects } = play(node({ answersMax: 1 }), start, ask(3), ask(4, 2))
   expect(effects[2]).toMatchObject([
     { kind: 'note', note: 'ask refused' },
@@ -144,7 +144,7 @@ test('an operation runs until it is done, and its client is answered', () => {
   expect(state.running).toEqual([])
 })
 
-test('the answer to an earlier life of the node is dropped', () => {
+test('an answer from before a restart is dropped', () => {
   const attempt = attemptOf(play(node(), start, request).effects[1] ?? [])
   const message = { kind: 'answer', operation: first, attempt, call: 1, answer: 7 } as const
   const { effects } = play(node(), start, request, start, request, { kind: 'message', from: 'n2', message })
@@ -158,13 +158,13 @@ test('the timer of an earlier run of an operation does not end the later one', (
   expect(play(node(), start, request, timer, request, timer).effects[4]).toEqual([])
 })
 
-test('a request that is under way starts nothing', () => {
+test('a repeated request does not start a second operation', () => {
   const { effects, state } = play(node(), start, request, request)
   expect(effects[2]).toEqual([])
   expect(state.running).toHaveLength(1)
 })
 
-test('too many operations at a time: a further one is not begun and, as it may be a retry, unknown', () => {
+test('a request beyond `operationsMax` does not start, and is `unknown` because it may be a retry', () => {
   const second = operationId('alice', 2)
   const { effects } = play(node({ operationsMax: 1 }), start, request, { ...request, operation: second } as Told)
   expect(effects[2]).toMatchObject([{ kind: 'reply', operation: second, outcome: { kind: 'unknown' } }])
@@ -175,7 +175,7 @@ test('members that change reach operations that begin later', () => {
   expect(state).toMatchObject({ members: ['n1', 'n2', 'n3'], epoch: 2 })
 })
 
-test('what is asked for again while it runs has not failed: another node may have tried it in between', () => {
+test('a retried request is never `failed`, because another node may have attempted it', () => {
   const failing = serve({
     replica: { initial: 0, answer: (sum: number, _: Ask) => ({ state: sum, answer: sum }) },
     operation: (_: Request, id): Operation<null, Ask, number, number> => ({

@@ -1,5 +1,5 @@
-// How stale reads are: the closed form beside counting all sets, the Monte Carlo beside published vectors and the
-// definition.
+// Compares the closed form of staleness with enumeration, and the Monte Carlo model with published values and a naive
+// reference.
 
 import {
   checkLatency,
@@ -68,7 +68,7 @@ describe('in closed form', () => {
     }
   })
 
-  test('a read is older than the one before it the less, the more is written between', () => {
+  test('non-monotonic reads become rarer with more writes between reads', () => {
     const counts = { n: 3, r: 1, w: 1 }
     const at = (writesPerRead: number) => nonMonotonicReadProbability({ ...counts, writesPerRead })
     expect(at(0)).toBeCloseTo(2 / 3, 14)
@@ -163,7 +163,7 @@ describe('by Monte Carlo', () => {
     }
   })
 
-  test('quorums that meet are fresh always, to the last trial', () => {
+  test('overlapping quorums are fresh in every trial', () => {
     const heavy: Latency = { kind: 'pareto', scaleMs: 0.1, shape: 0.3 }
     for (const [n, r, w] of [
       [3, 2, 2],
@@ -184,7 +184,7 @@ describe('by Monte Carlo', () => {
     }
   })
 
-  test('the same seed gives the same, another seed something else', () => {
+  test('the result depends only on the seed', () => {
     const run = (from: number) =>
       staleness({ n: 3, r: 1, w: 2, latencies: ways(exponential(3)), trials: 50, seed: from })
     expect(run(7)).toEqual(run(7))
@@ -271,7 +271,7 @@ describe('by Monte Carlo', () => {
 const slowWrites = { ...ways(exponential(4)), request: exponential(4) }
 const naiveTrials = 4000
 
-/** Draws of their own for the definition, three replicas for each trial. */
+/** Independent draws for the naive reference, with three replicas per trial. */
 function naiveWays(): readonly (readonly NaiveWays[])[] {
   const kinds = ['write', 'ack', 'request', 'response'] as const
   const lists = kinds.map((kind, i) => {
@@ -297,7 +297,7 @@ const compared = [
 }))
 const allWays = naiveWays()
 
-/** By how much the definition, with this mistake, is off the estimate at most. */
+/** Returns the largest difference between the estimate and the reference, or its mutant. */
 function offBy(mistake?: WarsMistake): number {
   const offs = compared.flatMap(({ r, w, estimate }) => {
     return [0, 3].map(afterMs => {
@@ -312,12 +312,12 @@ test('the definition agrees, within four standard errors of both', () => {
   expect(offBy()).toBeLessThan(4 * Math.sqrt((0.25 * 2) / naiveTrials))
 })
 
-test.each(Object.keys(warsMistakes) as WarsMistake[])('noticed: %s', mistake => {
+test.each(Object.keys(warsMistakes) as WarsMistake[])('catches the mutant: %s', mistake => {
   expect(offBy(mistake)).toBeGreaterThan(0.06)
 })
 
-test('noticed: the power of k where a replica is always behind; versions missed are then not independent', () => {
-  // Replica 2 gets writes 50 ms late, a write every 10 ms: whoever asks it first misses five versions at once.
+test('the formula for k versions fails if a replica is always behind, because misses are then correlated', () => {
+  // Replica 2 gets writes 50 ms late. With a write every 10 ms, reading it misses five versions at once.
   const late = ways({ kind: 'samples', samplesMs: [50] })
   const known = staleness({
     n: 3,
@@ -328,7 +328,7 @@ test('noticed: the power of k where a replica is always behind; versions missed 
     seed,
   })
   const byPower = freshProbability(known, { afterMs: 0, versions: 3 })
-  // A read three versions after: it sees one of them if it would see the first, 20 ms older, alone.
+  // A read sees one of the last three versions if it sees the oldest, which was written 20 ms earlier.
   const really = freshProbability(known, { afterMs: 20 })
   expect(byPower).toBeGreaterThan(0.9)
   expect(really).toBeLessThan(0.75)

@@ -1,4 +1,4 @@
-// Broken registers: each of the known mistakes, made around the library's own operations and replica.
+// Mutants of the ABD register, as wrappers around the library's operations and replica.
 
 import {
   type AbdAnswer,
@@ -33,7 +33,7 @@ type Effect = OperationEffect<AbdAsk<Value>, Value>
 export interface AbdMutant {
   readonly name: string
   readonly story: string
-  /** Schedules until it is seen, on average, by protocols.md. */
+  /** The mean number of schedules until detection, according to protocols.md. */
   readonly known: number
   readonly options: AbdScenarioOptions
   /** In how many schedules it must be found. */
@@ -42,10 +42,7 @@ export interface AbdMutant {
   readonly isLong?: true
 }
 
-/**
- * An operation that hears other things than were said, or asks for other things than it should. `memory` lasts for one
- * attempt.
- */
+/** Alters the events or effects of an operation. `memory` lasts for one attempt. */
 interface Bend<Memory> {
   readonly start: Memory
   readonly hear?: (memory: Memory, event: Event, phase: 'new' | 'query' | 'store' | 'done') => readonly [Memory, Event]
@@ -117,7 +114,7 @@ export const abdMutants: readonly AbdMutant[] = [
     options: {
       operate: operateOn(members => {
         const needed = majorityOf(members.length) - 1
-        // `counts` refuses nothing here: whether quorums meet is told by `levelOf`, not by the constructor.
+        // `counts` allows quorums that do not overlap. Only `levelOf` reports that.
         return counts(members, { read: needed, write: needed })
       }),
     },

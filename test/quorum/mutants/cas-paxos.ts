@@ -1,5 +1,5 @@
-// Mistakes that people make with CASPaxos, each in one part of the cluster, with the mean number of schedules that
-// showed it elsewhere (`known`, if anybody counted) and how many schedules must suffice here.
+// Mutants of CASPaxos. `within` is the budget of schedules, and `known` is the mean that an independent simulation
+// needed.
 
 import { ok } from 'meldkit'
 import { usualFaults } from 'meldkit/simulate'
@@ -19,7 +19,7 @@ import { counted } from '../support/systems'
 export interface CasMutant extends CasClusterOptions {
   readonly name: string
   readonly known?: number
-  /** Schedules that must suffice to see it. */
+  /** The number of schedules within which it must be caught. */
   readonly within: number
   /** Needs so many that it is left to `check:protocols` and long runs. */
   readonly isRare?: true
@@ -51,7 +51,7 @@ function altered(
   }
 }
 
-/** Answers instead of asking for acceptance, where `isEnough`. */
+/** Skips phase 2 if `isEnough` accepts the result. */
 function answering(operation: AnyCasOperation, isEnough: (result: unknown) => boolean): AnyCasOperation {
   return altered(operation, {
     effects: (effects, { state: { phase, result, version, value, counter } }) => {
@@ -73,7 +73,7 @@ const eager: CasReplica = {
   },
 }
 
-/** Promises a ballot that it has promised once more. */
+/** Promises the same ballot twice. */
 const obliging: CasReplica = {
   initial,
   answer(state, ask) {
@@ -86,7 +86,7 @@ const obliging: CasReplica = {
   },
 }
 
-/** The node without what makes a run unlike all others. */
+/** Returns the node's name without the run's unique suffix. */
 const nodeOf = (run: string) => run.slice(0, run.indexOf('#'))
 
 const crashing = ['lost-write', 'crash', 'isolation', 'delay', 'reordering'] as const
@@ -213,7 +213,7 @@ export const casMutants: readonly CasMutant[] = [
   },
 ]
 
-/** Half of the mistake: a strict acceptor promises no ballot to two, so nothing comes of it but more conflicts. */
+/** Harmless variants: a strict acceptor never promises a ballot twice, so they only cause more conflicts. */
 export const casSafe: readonly Omit<CasMutant, 'within'>[] = [
   {
     name: 'proposers count from 0',

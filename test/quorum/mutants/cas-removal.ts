@@ -1,4 +1,4 @@
-// Mistakes in removing deleted CASPaxos registers, each in one part, and how many schedules must suffice to see it.
+// Mutants of the removal of CASPaxos registers. The floor is an acceptor's summary of its erased registers.
 
 import { champGet } from '../../../src/core/collections/champ'
 import {
@@ -15,7 +15,7 @@ import { counted } from '../support/systems'
 
 export interface RemovalMutant extends RemovalClusterOptions {
   readonly name: string
-  /** Schedules that must suffice to see it. */
+  /** The number of schedules within which it must be caught. */
   readonly within: number
   /** Needs so many that it is left to `check:protocols` and long runs. */
   readonly isRare?: true
@@ -25,7 +25,7 @@ type State = AcceptorsState<number>
 
 const { initial, answer } = acceptors<number>()
 
-/** What becomes of the floor when a register is erased. */
+/** Alters the floor whenever a register is erased. */
 function flooring(
   change: (floor: AcceptorFloor, before: State, key: string) => Partial<AcceptorFloor>,
 ): RemovalReplica {
@@ -60,7 +60,7 @@ const traceless: RemovalReplica = {
   },
 }
 
-/** Promises as ever, but no floor under what is late. */
+/** Applies the floor to prepares, but not to late accepts. */
 const lenient: RemovalReplica = {
   initial,
   answer(state, asked) {
@@ -80,7 +80,7 @@ export const removalMutants: readonly RemovalMutant[] = [
     within: 2000,
     keys: ['x'],
     parts: {
-      // Of three it knows two.
+      // It contacts only two of the three members.
       removal: ({ id }, options) => {
         const some = options.system.members.slice(0, 2)
         return casRemove<number>(id, { ...options, system: counted(some) })
@@ -148,7 +148,7 @@ export const removalMutants: readonly RemovalMutant[] = [
   },
 ]
 
-/** What the floor makes harmless, though others must see to it. */
+/** Variants that the floor makes harmless, although other designs must prevent them. */
 export const removalSafe: readonly Omit<RemovalMutant, 'within'>[] = [
   {
     name: 'a late copy of the tombstone brings it back',

@@ -1,9 +1,9 @@
-// Operations that count wrongly. Each is the right operation that hears or says something else.
+// Mutants that miscount answers, by altering the events or effects of a correct operation.
 
 import { failed } from 'meldkit'
 import type { Change } from '../support/told'
 
-/** A second answer of a replica is taken for another's: the network doubles. */
+/** Counts a duplicate answer as that of another replica. */
 export const countsTwice: Change = operation => ({
   ...operation,
   step(state, event) {
@@ -17,7 +17,7 @@ export const countsTwice: Change = operation => ({
   },
 })
 
-/** Whatever a replica answers, it is taken for the answer to the ask that is open. */
+/** Matches any answer to the open request. */
 const takesOtherCalls: Change = operation => ({
   ...operation,
   step(state, event) {
@@ -35,7 +35,7 @@ const mixesEpochs: Change = operation => ({
   },
 })
 
-/** What is only in memory is counted as if it were on disk. */
+/** Counts a write in memory as durable. */
 const countsApplied: Change = operation => ({
   ...operation,
   step(state, event) {
@@ -62,7 +62,7 @@ const givesUpEarly: Change = operation => ({
   },
 })
 
-/** A timeout is called a failure; the write comes to light a minute later. */
+/** Reports a timeout as `failed`, although the write can still appear later. */
 const callsTimeoutFailure: Change = operation => ({
   ...operation,
   step(state, event) {
@@ -76,7 +76,7 @@ const callsTimeoutFailure: Change = operation => ({
   },
 })
 
-/** A lost ask is taken for one that had no effect. */
+/** Assumes that a lost request had no effect. */
 const takesLostForRefused: Change = operation => ({
   ...operation,
   step(state, event) {

@@ -1,19 +1,19 @@
-// Hedging with the mistakes that people make in it, each as a way to ask the policy wrongly or to keep its books badly.
+// Mutants of hedging, which call the policy wrongly or mishandle its state.
 
 import { type Hedge, type HedgePolicy, type Hedging, hedge, type WaitingRead } from 'meldkit'
 
 export interface HedgeRules {
-  /** Nothing is ever too much. */
+  /** Ignores the budget. */
   readonly budgetless?: boolean
-  /** What is spent is not written down. */
+  /** Never deducts from the budget. */
   readonly unspent?: boolean
-  /** A slow day is a day like others. */
+  /** Keeps hedging during a general slowdown. */
   readonly tireless?: boolean
   /** Only the answer that came first is counted. */
   readonly winnersOnly?: boolean
-  /** The replica that is late is asked again. */
+  /** Sends the extra request to the late replica. */
   readonly sameReplica?: boolean
-  /** The delay is what almost all answers keep, the slow ones among them. */
+  /** Uses a quantile so high that slow answers are not late. */
   readonly lateDelay?: boolean
 }
 

@@ -1,4 +1,4 @@
-// Mistakes with reads of values that only grow, with the mean number of schedules that showed them elsewhere.
+// Mutants of lattice reads, with the mean number of schedules that an independent simulation needed to catch them.
 
 import { ok } from 'meldkit'
 import type { LatticeAnswer, LatticeAsk } from '../../../src/quorum/protocols/lattice-replica'
@@ -13,7 +13,7 @@ export interface LatticeMutant extends LatticeClusterOptions {
   readonly anomaly: string
 }
 
-/** Answers with what `told` finds to be enough. */
+/** Ends a read as soon as the callback returns a value. */
 function telling(
   operation: AnyLatticeOperation,
   told: (before: AnyLatticeOperation['initial'], after: AnyLatticeOperation['initial']) => Bits | undefined,
@@ -33,7 +33,7 @@ function telling(
 const plain = (operation: AnyLatticeOperation) =>
   telling(operation, (_, after) => (after.round.call === 2 ? after.found : undefined))
 
-/** Says of everything that it holds just this. */
+/** Always claims to hold exactly the value sent. */
 const flattering: ReplicaFunction<Bits, LatticeAsk<Bits>, LatticeAnswer<Bits>> = {
   initial: 0,
   answer: (state, ask) =>

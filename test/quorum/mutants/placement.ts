@@ -1,17 +1,16 @@
-// Rendezvous hashing with zones as its definition says, sorting everything; and with the mistakes that people make in
-// it.
+// A naive reference for rendezvous hashing with zones, and its mutants.
 
 import { ln, type PlacementMember } from 'meldkit'
 import { keyHash, pairHash } from '../../../src/quorum/systems/key-hash'
 
 export interface PlacementRules {
-  /** Members are found by their place in the list. */
+  /** Hashes a member's index instead of its id. */
   readonly byPlace?: boolean
   /** The draw is multiplied by the weight, without the logarithm. */
   readonly linear?: boolean
   /** The best draws win, of whatever zone. */
   readonly zonesIgnored?: boolean
-  /** The hash modulo the number of members says where to begin. */
+  /** Starts at the hash modulo the number of members. */
   readonly modulo?: boolean
 }
 

@@ -1,5 +1,4 @@
-// Mistakes with plain quorum reads and writes, and promises that they do not keep; with the mean number of schedules
-// that showed them elsewhere.
+// Mutants of plain quorum reads and writes, and guarantees that plain quorums lack.
 
 import { isDeep } from '../../support/depth'
 import { isLinearizable, isMonotonic } from '../support/plain-checks'
@@ -7,7 +6,7 @@ import type { PlainOptions } from '../support/plain-register'
 
 export interface PlainMutant {
   readonly name: string
-  /** By protocols.md. */
+  /** The mean number of schedules until detection, according to protocols.md. */
   readonly known?: number
   /** In how many schedules it must be found. */
   readonly within: number

@@ -1,5 +1,4 @@
-// The model of writes, acknowledgements, requests and responses as its paper tells it: one t at a time, every reply
-// looked at. And the mistakes that people make in it.
+// A naive reference for the WARS staleness model, which evaluates one delay at a time as in the paper, and its mutants.
 
 export interface NaiveWays {
   readonly write: number
@@ -19,7 +18,7 @@ export const warsMistakes = {
 
 export type WarsMistake = keyof typeof warsMistakes
 
-/** Whether the read that is sent t after the commit is stale. */
+/** Returns true if a read that starts `t` after the commit is stale. */
 export function isStale(ways: readonly NaiveWays[], r: number, w: number, t: number, mistake?: WarsMistake): boolean {
   const acks = ways.map(({ write, ack }) => write + ack).sort((a, b) => a - b)
   const committed = acks[(mistake === 'all acknowledged' ? ways.length : w) - 1] as number

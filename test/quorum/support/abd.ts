@@ -40,7 +40,7 @@ export type AbdScenario = Scenario<
   AbdReplicaState<Value>
 >
 
-/** Reads and writes as they should be; a retry looks for the tag of its first attempt. */
+/** Correct reads and writes. A retry searches for the tag of its first attempt. */
 export const operateOn =
   (systemOf: (members: readonly string[]) => QuorumSystem = majorities): Operate =>
   (request, id, coordinator) => {
@@ -49,7 +49,7 @@ export const operateOn =
     return abdWrite<Value>({ ...about, value: request.write, ...(coordinator.isRetry ? { resume: 'find' } : {}) })
   }
 
-/** Reads and writes that are asked once more when they end unknown, a write under the tag that it had. */
+/** Retries operations that end as `unknown`. A write keeps its tag. */
 export const persistent: Operate = (request, id, coordinator) => {
   const going = goingOn<AbdState<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value>({
     id,

@@ -1,4 +1,4 @@
-// One operation and some replicas, with every message delivered by hand: for stories in which the order matters.
+// Runs one operation against some replicas with manual delivery, for tests in which the order of messages matters.
 
 import type { Outcome } from 'meldkit'
 import type {
@@ -13,7 +13,6 @@ export interface Table<Replica, Ask, Answer> {
   readonly ask: (to: string, ask: Ask) => Answer
 }
 
-/** Replicas on a table. */
 export function table<Replica, Ask, Answer>(
   replica: ReplicaFunction<Replica, Ask, Answer>,
   names: readonly string[],
@@ -38,20 +37,20 @@ type Said<Answer> =
     : never
 
 export interface Played<Ask, Answer, Value> {
-  /** Asks that nobody has delivered. */
+  /** The undelivered requests. */
   readonly asks: Asked<Ask>[]
   readonly notes: string[]
-  /** After how many milliseconds each timer was to ring. */
+  /** The delay of each timer, in milliseconds. */
   readonly waits: number[]
-  /** How many asks were made in all. */
+  /** Returns the total number of requests. */
   readonly count: () => number
   readonly hear: (event: Said<Answer>) => void
-  /** Delivers the asks to these and their answers; asks to others are lost. */
+  /** Delivers the requests to these replicas, and their answers. All other requests are lost. */
   readonly reach: (replicas: Pick<Table<never, Ask, Answer>, 'ask'>, ...names: readonly string[]) => void
   readonly outcome: () => Outcome<Value> | undefined
 }
 
-/** An operation that has begun. */
+/** Begins an operation. */
 export function play<State, Ask, Answer, Value>(
   operation: Operation<State, Ask, Answer, Value>,
 ): Played<Ask, Answer, Value> {

@@ -1,4 +1,4 @@
-// CASPaxos under the simulator: registers and counters, with every mistake as a change of a part.
+// CASPaxos registers and counters in the simulator. A mutant replaces one part.
 
 import { type OperationId, type Outcome, operationId, operationIdParts, randomInt } from 'meldkit'
 import { casRegisterModel, checkLinearizable, illegal, type Model } from 'meldkit/check'
@@ -21,7 +21,7 @@ export type Cas = CasState<number>
 export type CasReplica = ReplicaFunction<AcceptorState<Cas>, AcceptorAsk<Cas>, AcceptorAnswer<Cas>>
 export type AnyCasOperation = CasOperation<number, unknown>
 
-/** What a mutant changes. */
+/** The parts that a mutant can replace. */
 export interface CasParts {
   readonly replica?: CasReplica
   readonly options?: (options: CasOptions<number>) => CasOptions<number>
@@ -38,7 +38,7 @@ export interface CasClusterOptions {
   readonly sizes?: readonly [number, number]
   readonly isCounter?: boolean
   readonly isPromising?: boolean
-  /** Whether clients ask again under the same id. */
+  /** True if clients retry under the same id. */
   readonly isRetried?: boolean
   readonly faults?: Scenario<unknown>['faults']
   readonly parts?: CasParts
@@ -76,7 +76,7 @@ export function casCluster(name: string, about: CasClusterOptions = {}): CasScen
     nodes,
     durationMs: about.durationMs ?? 4000,
     faults: about.faults ?? (isRetried ? usualFaults : usualFaults.filter(kind => kind !== 'retry')),
-    // Flexible quorums need all of the larger kind.
+    // Flexible quorums need as many live nodes as the larger quorum has.
     coreNodes: sizes === undefined ? Math.floor(nodes / 2) + 1 : Math.max(...sizes),
     protocol: ({ id: self }) =>
       host(self, {
@@ -116,7 +116,7 @@ export function casCluster(name: string, about: CasClusterOptions = {}): CasScen
         if (kind === 0) return ['read', next]
         if (isCounter) return ['add', next]
         if (kind === 1) return [{ write: number + 1 }, next]
-        // What another may have written, so that some succeed.
+        // Expects a value that may have been written, so that some comparisons succeed.
         const [from, last] = randomInt(next, number + 1)
         return [{ cas: [from === 0 ? null : from, number + 1] }, last]
       },
@@ -131,7 +131,7 @@ export function casCluster(name: string, about: CasClusterOptions = {}): CasScen
   }
 }
 
-/** A counter: `add` answers what it is then. */
+/** A counter whose `add` returns the new value. */
 export const counterModel: Model<number> = {
   name: 'counter',
   initial: 0,

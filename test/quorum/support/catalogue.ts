@@ -1,4 +1,4 @@
-// Every protocol of quorum/ as it should be, every known mistake with it, and the rare states that runs must reach.
+// The scenarios of all protocols of quorum/, their mutants, and the rare states that runs must reach.
 
 import { abdReplica, counts, grid } from 'meldkit'
 import type { AnyScenario, Schedule } from 'meldkit/simulate'
@@ -20,9 +20,9 @@ import { removalCluster } from './removal-cluster'
 export interface Correct {
   readonly name: string
   readonly scenario: AnyScenario
-  /** Its part of all schedules. */
+  /** Its share of all schedules. */
   readonly share: number
-  /** What is done to a schedule besides what was drawn. */
+  /** Adds targeted faults to a random schedule. */
   readonly aim?: (schedule: Schedule) => Schedule
 }
 
@@ -30,9 +30,9 @@ export interface Mistake {
   readonly protocol: string
   readonly name: string
   readonly scenario: AnyScenario
-  /** In how many schedules it must be seen for the first time. */
+  /** The number of schedules within which it must first be caught. */
   readonly within: number
-  /** Mean number of schedules elsewhere. */
+  /** The mean number of schedules that an independent simulation needed. */
   readonly known?: number
   readonly isRare?: boolean
 }
@@ -100,7 +100,7 @@ export const correct: readonly Correct[] = [
     scenario: casCluster('CASPaxos, 2 and 4 of 5', { nodes: 5, sizes: [2, 4] }),
     share: 1,
   },
-  // One row, so that retries come too late for it. Clients here know no place to give as `since`.
+  // With one row, retries find theirs dropped. These clients have no position to pass as `since`.
   {
     name: 'CASPaxos, one row',
     scenario: {
@@ -147,15 +147,18 @@ export const mistakes: readonly Mistake[] = [
   }),
 ]
 
-/** How often each must have been reached at least, or the run has shown little. */
+/** The minimum number of times that each rare state must be reached. */
 export const reachedMin = 20
 
 /**
- * What protocols of quorum/ note and what can be watched from outside (`watched.ts`), but for what cannot be reached in
- * these scenarios: 'other epoch' and 'replica in a later epoch', as operations here begin anew in the later one; 'not
- * durable yet', as all replicas are durable; 'stand-in asked', as only sloppy reads do, which promise nothing;
- * 'impossible early', as only refusals lead to it; those of hedging, which is no protocol. Tests with messages by hand
- * reach them.
+ * The notes of the protocols, and the states that `watched.ts` observes. Tests with manual delivery cover those that
+ * these scenarios cannot reach:
+ *
+ * - 'other epoch' and 'replica in a later epoch': operations here restart in the later epoch.
+ * - 'not durable yet': all replicas are durable.
+ * - 'stand-in asked': only sloppy reads do that, and they guarantee nothing.
+ * - 'impossible early': only refusals cause it.
+ * - The notes of hedging, which is not a protocol.
  */
 export const rareStates: readonly string[] = [
   'answer arrived twice',

@@ -1,4 +1,4 @@
-// How many schedules it takes until a mistake shows.
+// Measures how many schedules it takes to catch a mutant.
 
 import { type AnyScenario, runSchedule, scheduleOf } from 'meldkit/simulate'
 
@@ -7,7 +7,7 @@ export interface Gaps {
   readonly found: number
 }
 
-/** Runs seeds until a checker has complained so many times, or there are no more. Only what clients saw counts. */
+/** Runs seeds until a checker has failed `times` times, or the budget ends. Only failures visible to clients count. */
 export function gapsOf(scenario: AnyScenario, times: number, schedulesMax: number, from = 1): Gaps {
   let found = 0
   let schedules = 0

@@ -1,31 +1,31 @@
-// An operation that goes on under its id, as applications let it: in a later epoch as soon as a replica tells of one,
-// and once more when it ended without an answer. So it ends well when the faults have ended.
+// Resumes an operation under its id, as an application would: when a replica reports a later epoch, and after
+// `unknown`. So it succeeds once the faults end.
 
 import type { Operation, OperationEffect, OperationEvent, OperationId, Outcome } from 'meldkit'
 
 export interface GoingOn<State, Ask, Answer, Value> {
   readonly id: OperationId
-  /** Where it begins. */
+  /** The first epoch. */
   readonly epoch: number
   /**
-   * The operation in an epoch. `before` is where it stood when it was left: what it may have stored must be stored
-   * again, not something else. `unlike` differs each time.
+   * Creates the operation for an epoch. `before` is its previous state, so that it stores the same value again.
+   * `unlike` is unique to each run.
    */
   readonly make: (epoch: number, before: State | undefined, unlike: number) => Operation<State, Ask, Answer, Value>
-  /** The epoch that an answer tells of; 0 if none. */
+  /** Returns the epoch that an answer reports, or 0. */
   readonly laterOf: (answer: Answer) => number
-  /** In which epoch it goes on when it has succeeded in one; none if left out. */
+  /** Returns the epoch in which to run again after a success, if any. */
   readonly following?: (epoch: number) => number | undefined
-  /** What is told, with the epoch in which it ended. */
+  /** Computes the result from the value and the final epoch. */
   readonly told?: (value: Value, epoch: number) => Value
-  /** How often it is begun again after `unknown`; never if left out. */
+  /** The number of retries after `unknown`. Default: none. */
   readonly triesMax?: number
 }
 
 interface GoingOnState<State, Ask, Answer, Value> {
   readonly epoch: number
   readonly tries: number
-  /** Calls up to this were made by what was left. */
+  /** Call numbers up to this one belong to earlier runs. */
   readonly base: number
   readonly calls: number
   readonly operation: Operation<State, Ask, Answer, Value>

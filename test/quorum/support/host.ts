@@ -1,4 +1,4 @@
-// A node that holds one replica and runs operations for its clients: the least that simulates both. For tests only.
+// A minimal simulated node with one replica, which runs operations for its clients. Mutants can replace its parts.
 
 import type { Machine, OperationId, Outcome, ProtocolEffect, ProtocolEvent } from 'meldkit'
 import type { Operation, OperationEvent, ReplicaFunction } from '../../../src/quorum/protocols/operation'
@@ -6,10 +6,9 @@ import type { Operation, OperationEvent, ReplicaFunction } from '../../../src/qu
 // biome-ignore lint/suspicious/noExplicitAny: the states of operations are their own.
 type AnyOperation<Ask, Answer, Value> = Operation<any, Ask, Answer, Value>
 
-/** What a node does with requests, and what it keeps. */
 export interface HostParts<Replica, Ask, Answer, Request, Reply, Value, Carried> {
   readonly replica: ReplicaFunction<Replica, Ask, Answer>
-  /** `run` is a name that no other run of any operation has, `carried` what the last operation of the node left. */
+  /** `run` is a unique name for this run, and `carried` is the hint from the node's last operation. */
   readonly operation: (
     id: OperationId,
     request: Request,
@@ -18,13 +17,13 @@ export interface HostParts<Replica, Ask, Answer, Request, Reply, Value, Carried>
     members: readonly string[],
   ) => AnyOperation<Ask, Answer, Value>
   readonly reply: (value: Value, request: Request) => Reply
-  /** What is taken over from an operation that is done. */
+  /** Returns the hint that a finished operation leaves for the next. */
   readonly carry?: (outcome: Outcome<Value>) => Carried | undefined
-  /** Whether what was carried stays for others: a mistake. */
+  /** A bug: the hint is used more than once. */
   readonly keepsCarried?: boolean
-  /** What of a replica is written to disk; all if left out. */
+  /** Selects the part of a replica that is saved. Default: all of it. */
   readonly stored?: (replica: Replica) => Replica | undefined
-  /** Whether answers are given before they are on disk. */
+  /** A bug: answers are sent before they are on disk. */
   readonly isHasty?: boolean
 }
 

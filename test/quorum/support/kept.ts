@@ -1,9 +1,9 @@
-// Whether a history keeps a level, in the words of `QuorumLevel`: by versions for registers, by inclusion for sets.
+// Checks a history against a `QuorumLevel`: by version for registers, and by inclusion for sets.
 
 import type { QuorumLevel } from 'meldkit'
 import { checkRegister, endOf, type History, type Operation } from 'meldkit/check'
 
-/** Whether what `later` returned has all that `earlier` wrote or returned, or is newer. */
+/** Returns true if the result of `later` includes, or is newer than, what `earlier` wrote or returned. */
 function covers(later: Operation, earlier: Operation): boolean {
   if (later.version !== undefined) {
     const [seq, writer] = earlier.version as readonly [number, string]
@@ -14,7 +14,7 @@ function covers(later: Operation, earlier: Operation): boolean {
   return wanted.every(value => values.has(value))
 }
 
-/** Whether a history of `read`s, and of `write`s with versions or `add`s of a set, keeps the level. */
+/** The history has `read`s, and either versioned `write`s or `add`s to a set. */
 export function isKept(level: QuorumLevel, history: History): boolean {
   if (level === 'stale') return true
   const answered = history.filter(({ outcome }) => outcome === 'ok')
@@ -27,6 +27,6 @@ export function isKept(level: QuorumLevel, history: History): boolean {
   }
   if (level !== 'linearizable') return true
   if (history.some(({ name }) => name === 'write')) return checkRegister(history).kind === 'ok'
-  // Adds commute, so a set is linearizable when its reads stand in one order besides (protocols of lattices are).
+  // Adds commute, so a set is linearizable if its reads are also totally ordered by inclusion.
   return reads.every(one => reads.every(other => covers(one, other) || covers(other, one)))
 }

@@ -1,4 +1,4 @@
-// What every backend of `quorumKv` must do, in memory and on real servers.
+// The contract of every `quorumKv` backend, in memory and on real servers.
 
 import { type KvBackend, quorumKv } from 'meldkit/quorum'
 import { expect } from 'vitest'

@@ -1,4 +1,4 @@
-// Sets that only grow, as bits of a number, under the simulator; and what must hold of their reads.
+// Grow-only sets as bit masks in the simulator, and the checks of their reads.
 
 import { type Outcome, randomInt } from 'meldkit'
 import { type History, illegal, type Model, type Operation, type Verdict } from 'meldkit/check'
@@ -38,7 +38,7 @@ export function latticeCluster(name: string, about: LatticeClusterOptions = {}):
   return {
     name,
     nodes,
-    // Crowded, so that reads meet updates.
+    // Short, so that reads overlap updates.
     durationMs: about.durationMs ?? 200,
     coreNodes: sizes === undefined ? Math.floor(nodes / 2) + 1 : Math.max(...sizes),
     protocol: ({ id: self }) =>

@@ -18,7 +18,7 @@ import { type Scenario, usualFaults } from 'meldkit/simulate'
 
 export type LeveledRequest = { readonly write: number } | 'read'
 
-/** A register's value with its version, or a set whose version says nothing. */
+/** A register's value with its version, or a set, whose version is unused. */
 export interface Held {
   readonly seq: number
   readonly writer: string
@@ -36,7 +36,7 @@ interface Pending {
   readonly request: LeveledRequest
   readonly phase: 'query' | 'store'
   readonly answers: ReadonlyMap<string, Held>
-  /** What is stored, or the newest of what was found. */
+  /** The value to store, or the newest one found. */
   readonly held: Held
 }
 
@@ -69,7 +69,6 @@ function together(versioning: Leveled['versioning'], a: Held, b: Held): Held {
 
 const isSame = (a: Held, b: Held) => a.writer === b.writer && a.seq === b.seq && a.values.join() === b.values.join()
 
-/** The machine of one node. */
 export function leveled({ system, versioning, repair, counting }: Leveled): Machine<LeveledState, Event, Effect> {
   const merged = (a: Held, b: Held) => together(versioning, a, b)
   const fewest = system.writes.members.length - failThreshold(system.writes) + 1

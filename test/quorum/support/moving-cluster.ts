@@ -1,4 +1,4 @@
-// CASPaxos whose members change while it is used: from three nodes to three others of five, through a joint epoch.
+// CASPaxos during a change of members, from three of five nodes to another three.
 
 import { type OperationId, type Outcome, randomInt } from 'meldkit'
 import { casRegisterModel, checkLinearizable } from 'meldkit/check'
@@ -81,7 +81,7 @@ export function movingCluster(
   return {
     name: bug === undefined ? 'members that change' : `a change of members that ${bug}`,
     nodes: 5,
-    // Any four hold quorums of each epoch.
+    // Any four nodes contain a quorum of each epoch.
     coreNodes: 4,
     durationMs: 3000,
     protocol: ({ id: self }) =>

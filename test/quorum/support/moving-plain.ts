@@ -1,5 +1,4 @@
-// What plain replicas and their operations need in order to go from members to others: epochs, and the mistakes about
-// them.
+// Adds epochs to plain replicas and operations, with bugs behind switches.
 
 import {
   type Configuration,
@@ -18,7 +17,7 @@ import {
 import type { Action, Schedule } from 'meldkit/simulate'
 import type { PlainBug, Tagged } from './plain-register'
 
-/** A plain replica's state with the latest epoch that it has heard of. */
+/** A plain replica's state with the latest epoch that it has seen. */
 export interface MovingReplicaState extends QuorumReplicaState<Tagged> {
   readonly epoch: number
 }
@@ -33,7 +32,7 @@ export function movingAt(epoch: number, bug: PlainBug | undefined): Configuratio
   return [first, joint, last][epoch - 1] as Configuration
 }
 
-/** A replica that enters the epoch of an ask that is later than its own. */
+/** A replica that adopts the later epoch of a request. */
 export function movingReplica(
   id: string,
   join: Versioning<Tagged>,
@@ -44,7 +43,7 @@ export function movingReplica(
   return {
     initial: { ...one.initial, epoch: 1 },
     answer(held, ask) {
-      // Whoever lets answers of all epochs add up does not refuse any either.
+      // This mutant also accepts requests from all epochs.
       const epoch = bug === 'answers of all epochs add up' ? ask.epoch : Math.max(held.epoch, ask.epoch)
       const { state, answer } = (replicas[epoch - 1] as typeof one).answer(held, ask)
       if (state === held && epoch <= held.epoch) return { state: held, answer }
@@ -53,7 +52,7 @@ export function movingReplica(
   }
 }
 
-/** Takes an answer of any epoch for one of its own. */
+/** A mutant that counts answers from any epoch. */
 export function addingUp<Value>(
   operation: QuorumOperation<Tagged, Value>,
   epoch: number,
@@ -65,10 +64,7 @@ export function addingUp<Value>(
   }
 }
 
-/**
- * The schedule in which `n1` cannot be reached for long besides, and the stand-in stops with the hints that it keeps
- * for it.
- */
+/** Makes `n1` unreachable for a long time, and stops the stand-in while it holds hints for `n1`. */
 export function hinting(schedule: Schedule): Schedule {
   const { atUs = 0 } = schedule.actions.find(({ kind }) => kind === 'request') ?? {}
   const leftUs = schedule.durationUs - atUs

@@ -1,5 +1,5 @@
-// The register whose members change while it is used: from three nodes to three others of five, or to a successor of
-// one that was lost.
+// The ABD register during a change of members: from three of five nodes to another three, or to a lost node's
+// replacement.
 
 import {
   type AbdAnswer,
@@ -30,7 +30,7 @@ const replacing = replacedConfiguration(first, 'n2', 'n4')
 
 export interface MovingRegisterOptions {
   readonly hasJoint?: boolean
-  /** `n2` loses its records; `n4` takes its place. */
+  /** `n2` loses its records, and `n4` replaces it. */
   readonly isLost?: boolean
 }
 
@@ -50,7 +50,7 @@ export function movingRegister({ hasJoint = true, isLost = false }: MovingRegist
     id: OperationId,
     { stored, isRetry }: { readonly stored: AbdReplicaState<Value>; readonly isRetry: boolean },
   ) => {
-    // A coordinator goes by the epoch of its own replica until it hears of a later one.
+    // A coordinator uses its own replica's epoch until it learns of a later one.
     const now = Math.max(1, stored.epoch)
     const isMove = request === 'move'
     return goingOn<AbdState<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value>({
@@ -70,7 +70,7 @@ export function movingRegister({ hasJoint = true, isLost = false }: MovingRegist
   return {
     name: isLost ? 'register, a member is lost' : 'register that moves',
     nodes: isLost ? 3 : 5,
-    // Any so many hold quorums of each epoch.
+    // Any set of this many nodes contains a quorum of each epoch.
     coreNodes: isLost ? 3 : 4,
     protocol: serve({ replica: abdReplica<Value>(null), operation }),
     workload: {
@@ -87,10 +87,7 @@ export function movingRegister({ hasJoint = true, isLost = false }: MovingRegist
   }
 }
 
-/**
- * The schedule in which `n2` loses its records besides, once, amid the requests, and its successor starts a little
- * later.
- */
+/** Makes `n2` lose its records once, amid the requests. Its replacement starts a little later. */
 export function losing(schedule: Schedule): Schedule {
   const requests = schedule.actions.filter(({ kind }) => kind === 'request')
   const { atUs } = requests[schedule.seed % Math.max(1, requests.length - 2)] as Action

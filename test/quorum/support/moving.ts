@@ -25,10 +25,7 @@ interface Replica {
   isUp: boolean
 }
 
-/**
- * Whether a read of the last epoch saw the write that had been acknowledged before; undefined when none was or nothing
- * was read.
- */
+/** Returns true if a read in the last epoch saw the acknowledged write, or undefined if either did not finish. */
 export function moved(dice: Dice, before: QuorumSystem, after: QuorumSystem, bug?: MovingBug): boolean | undefined {
   const first = configuration(before)
   const moving = jointConfiguration(first, after)
@@ -75,7 +72,7 @@ export function moved(dice: Dice, before: QuorumSystem, after: QuorumSystem, bug
       sees ||= replica.has
     },
     (name, replica) => {
-      // One of the first members loses what it has. By the rules it is nobody from then on.
+      // One of the first members loses its data. The rules exclude it from then on.
       if (name !== before.members[0] || dice(8) > 0) return
       replica.has = false
       replica.isUp = bug === 'counts one that forgot, under its old name'

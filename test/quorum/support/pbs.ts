@@ -30,10 +30,10 @@ type Effect = ProtocolEffect<Message, null, null>
 
 const members = ['n1', 'n2', 'n3']
 const newer = (held: Tagged, offered: Tagged) => (offered.version > held.version ? offered : held)
-/** How long each message takes, from and to. */
+/** The range of message latencies. */
 export const networkMs = [0.2, 20] as const
 
-/** Three replicas, and a fourth node that writes, waits so long after the commit, reads, and notes what it read. */
+/** Three replicas, and a fourth node that writes, waits `afterMs` after the commit, and notes what it then reads. */
 const trial = (r: number, w: number, afterMs: number): Protocol<unknown, Message, null, null, null> => {
   const plan = quorumPlan({
     configuration: configuration(counts(members, { read: r, write: w })),
@@ -117,7 +117,7 @@ const schedule = (seed: number): Schedule => ({
   },
 })
 
-/** How many of so many reads, each `afterMs` after the commit of a write, saw it. */
+/** Counts the reads that see a write `afterMs` after its commit. */
 export function freshReads(r: number, w: number, afterMs: number, runs: number): number {
   const scenario: Scenario<unknown, Message, null, null, null> = { name: 'pbs', protocol: trial(r, w, afterMs) }
   let fresh = 0

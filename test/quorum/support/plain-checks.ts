@@ -1,11 +1,10 @@
-// What plain quorums promise beyond being regular.
+// Checks for the levels above regular.
 
 import { checkRegister, type History, operationText, type Verdict } from 'meldkit/check'
 
-/** Whether the history is linearizable. */
 export const isLinearizable = (history: History): Verdict => checkRegister(history)
 
-/** Whether what was acknowledged or read before a read was called is never newer than what it gave. */
+/** Checks that no read returns an older value than one acknowledged or read before it began. */
 export const isMonotonic = (history: History): Verdict => {
   const told = history.filter(({ outcome, version }) => outcome === 'ok' && version !== undefined)
   const base = { guarantee: 'monotonic quorum reads', steps: told.length } as const

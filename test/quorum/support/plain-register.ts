@@ -69,12 +69,12 @@ export interface PlainOptions {
   readonly w?: number
   readonly standIns?: number
   readonly policy?: Partial<QuorumPolicy>
-  /** Whether clients know who is down, which may be wrong. */
+  /** True if clients guess which members are down, sometimes wrongly. */
   readonly guesses?: boolean
-  /** Versions by stamps of clients that are in no order, so that a retry has the version of the first attempt. */
+  /** True if versions are arbitrary client stamps, so that a retry has the version of the first attempt. */
   readonly stamps?: boolean
   readonly check?: (history: History) => Verdict
-  /** Whether the members change while they are used, from three to three others of five. */
+  /** True if the members change during the run, from three of five nodes to another three. */
   readonly moves?: boolean
 }
 
@@ -88,7 +88,7 @@ type Effect = ProtocolEffect<Message, Reply, Stored>
 type Served = ServeState<Stored, Ask, Answer, Reply>
 export interface PlainState {
   readonly served: Served
-  /** Hints replayed in this life, by call. */
+  /** The hints replayed since the node started, by call. */
   readonly replayed: readonly Hint<Tagged>[]
   readonly life: number
 }
@@ -129,7 +129,7 @@ const plainOperation = (
     return quorumWrite({ ...common, write: { version: [stamp % 3, id], value } })
   }
   if (stamps === true) return quorumWrite({ ...common, write: { version: [stamp, ''], value } })
-  // What may be stored somewhere is stored again; another version would be another write.
+  // A retry reuses its version, because another version would be a second write.
   if (before?.versioned?.version[1] === id) return quorumWrite({ ...common, write: before.versioned })
   return quorumWrite({ ...common, write: found => ({ version: [(found?.version[0] ?? 0) + 1, id], value }) })
 }
@@ -149,7 +149,7 @@ const countsTwice = <Value>(operation: QuorumOperation<Tagged, Value>): QuorumOp
 const joinOf = (bug: PlainBug | undefined) =>
   bug === 'a repair overwrites' ? (_: Tagged, offered: Tagged) => offered : newerTagged
 
-/** A replica and an operation that go on from epoch to epoch, or stay in the first. */
+/** A replica that adopts later epochs. */
 const replicaOf = (id: string, bug: PlainBug | undefined) => movingReplica(id, joinOf(bug), bug)
 
 const operationOf = (options: PlainOptions, request: PlainRequest, id: OperationId, epoch: number) =>
@@ -195,7 +195,7 @@ const node = (id: string, options: PlainOptions): Machine<PlainState, Event, Eff
   const replay = (state: PlainState, wallMs: number): { state: PlainState; effects: readonly Effect[] } => {
     const { stored } = state.served.replica
     const kept = expireHints(stored.hints, wallMs)
-    // Who has left for good gets nothing any more, nor does whoever came in its place.
+    // Hints for removed members are dropped, and do not go to their replacements.
     const left = options.moves === true && stored.epoch > 2 ? gone.reduce(forgetTarget, kept) : kept
     const due = [...members, 'n4', 'n5'].flatMap(target => hintsFor(left, target, wallMs, 4))
     const expired: Effect[] = kept === stored.hints ? [] : [{ kind: 'note', note: 'hint expired' }]
@@ -223,7 +223,7 @@ const node = (id: string, options: PlainOptions): Machine<PlainState, Event, Eff
         const { attempt, call, answer } = event.message
         const hint = state.replayed[call]
         if (attempt !== state.life || hint === undefined) return { state, effects: [] }
-        // Refused by who has gone on: so does the stand-in, and may find that the target is a member no more.
+        // The target is in a later epoch. The stand-in adopts it, and may find that the target was removed.
         if (answer.kind !== 'stored') return entered(state, answer.epoch)
         const { stored } = state.served.replica
         const left = dropHint(stored.hints, hint, newerTagged)
@@ -243,7 +243,7 @@ const node = (id: string, options: PlainOptions): Machine<PlainState, Event, Eff
       const notes: Effect[] = []
       if (event.kind === 'start') notes.push({ kind: 'timer', timer: 'hints', afterMs: 90 })
       else if (before !== served.replica.stored.hints) notes.push({ kind: 'note', note: 'hint stored' })
-      // A coordinator's replica goes on with it.
+      // The coordinator's replica adopts the epoch too.
       const on = entered(
         next,
         event.kind === 'message' && event.message.kind === 'answer' ? event.message.answer.epoch : 0,
@@ -253,7 +253,7 @@ const node = (id: string, options: PlainOptions): Machine<PlainState, Event, Eff
   }
 }
 
-/** Forgets what is held, so that what is replayed takes its place. */
+/** Forgets the stored value, so that the replayed hint overwrites it. */
 function replayOver(state: PlainState, message: Message): PlainState {
   if (message.kind !== 'ask' || message.ask.kind !== 'write') return state
   const { served } = state
@@ -261,7 +261,7 @@ function replayOver(state: PlainState, message: Message): PlainState {
   return { ...state, served: { ...served, replica: { ...served.replica, stored } } }
 }
 
-/** The register with reads and writes of unique values. Regular where R + W > N, unless `check` says otherwise. */
+/** Reads and writes of unique values. The default check is for a regular register, which needs R + W > N. */
 export function plainScenario(options: PlainOptions = {}): Scenario<PlainState, Message, PlainRequest, Reply, Stored> {
   const { bug, standIns = 0, guesses = false, stamps = false, moves = false } = options
   const protocol: Protocol<PlainState, Message, PlainRequest, Reply, Stored> = ({ id }) => node(id, options)
@@ -270,7 +270,7 @@ export function plainScenario(options: PlainOptions = {}): Scenario<PlainState, 
     name: bug === undefined ? 'plain quorums' : `plain quorums where ${bug}`,
     protocol,
     nodes: (moves ? 5 : 3) + standIns,
-    // Of any so many nodes, enough are members.
+    // Any set of this many nodes contains enough members.
     coreNodes: (moves ? 4 : Math.max(options.r ?? 2, options.w ?? 2)) + standIns,
     faults: usualFaults.filter(kind => canRetry || kind !== 'retry'),
     workload: {

@@ -1,4 +1,4 @@
-// One operation, told event by event, and what it asks for in short words.
+// Feeds events to one operation, and summarizes its requests.
 
 import {
   configuration,
@@ -27,7 +27,7 @@ export const found = (counter?: number): QuorumAnswer<Tagged> => {
 export const stored = { kind: 'stored', epoch: 1, durability: 'durable' } as const
 export const refused = { kind: 'refused', epoch: 1, reason: 'It is full.' } as const
 
-/** What operations on `x` have in common: three members and R = W = 2 unless the policy says otherwise. */
+/** The options of operations on `x`. The default is three members with R = W = 2. */
 export const common = (policy: Partial<QuorumPolicy> = {}, { r = 2, w = 2 } = {}) => ({
   id: operationId('app', 1),
   key: 'x',
@@ -39,7 +39,7 @@ export const common = (policy: Partial<QuorumPolicy> = {}, { r = 2, w = 2 } = {}
   }),
 })
 
-/** Tells it all this. `asks` as `read a` or `write d for a`, with numbers; and the outcome. */
+/** Delivers the events. Returns the outcome, and the numbered requests in the form `read a` or `write d for a`. */
 export function play<State, Value>(
   operation: Operation<State, QuorumAsk<Tagged>, QuorumAnswer<Tagged>, Value>,
   ...told: readonly Told[]

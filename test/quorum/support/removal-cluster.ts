@@ -1,5 +1,4 @@
-// Registers that are written, deleted, removed and made again under the simulator, with every mistake as a change of a
-// part.
+// Registers that are written, deleted, removed and recreated in the simulator. A mutant replaces one part.
 
 import { type Outcome, randomInt } from 'meldkit'
 import { checkLinearizable, illegal, type Model } from 'meldkit/check'
@@ -26,7 +25,7 @@ type Answer = RegisterAnswer<number>
 type Stored = AcceptorsState<number>
 export type RemovalReplica = ReplicaFunction<Stored, Ask, Answer>
 
-/** What an operation leaves: the reply of its client, and what the next one on this key may use. */
+/** An operation's reply, and the hint for the next one on its key. */
 interface Left {
   readonly reply: unknown
   readonly carried?: Carried
@@ -36,7 +35,7 @@ interface Carried {
   readonly hint: CasHint<number>
 }
 
-/** What a mutant changes. */
+/** The parts that a mutant can replace. */
 export interface RemovalParts {
   readonly replica?: RemovalReplica
   readonly erasedRowsMax?: number
@@ -156,13 +155,10 @@ function changeOf(kind: Exclude<Kind, 'read' | 'remove'>, put: number) {
   return (value = 0) => ({ value: value + 1, result: value + 1 })
 }
 
-/** A value, null when there is none, and a version that it has at least. */
+/** A value or null, and a lower bound of its version. */
 type Register = readonly [value: number | null, version: number]
 
-/**
- * A register whose version grows with each change, and may leap when it has no value. A removal does nothing that is
- * seen.
- */
+/** A register whose version grows with each change, and may jump while it is empty. A removal is invisible. */
 export const registerModel: Model<Register> = {
   name: 'register with versions',
   initial: [null, 0],

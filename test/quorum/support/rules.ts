@@ -1,4 +1,4 @@
-// Random rules of few members, and what a quorum system is in the plainest words: its table of all subsets.
+// Small random quorum rules, and brute-force checks over all subsets.
 
 import { type QuorumRule, type QuorumSystem, type Quorums, quorumsOf } from 'meldkit'
 import type { Dice } from '../../check/support/dice'
@@ -9,7 +9,7 @@ const names: readonly string[] = ['__proto__', 'constructor', 'a', 'b', 'c', 'd'
 export function randomRule(dice: Dice, count: number, depth = 2): QuorumRule {
   if (depth === 0 || dice(4) === 0) return names[dice(count)] as string
   const parts = Array.from({ length: 1 + dice(4) }, () => randomRule(dice, count, depth - 1))
-  // A name stands once in a threshold.
+  // A threshold must not repeat a name.
   const of = parts.filter((part, at) => typeof part !== 'string' || parts.indexOf(part) === at)
   const votes = of.map(() => (dice(2) === 0 ? 1 : 1 + dice(3)))
   const total = votes.reduce((sum, vote) => sum + vote, 0)
@@ -33,9 +33,7 @@ export function subsets(members: readonly string[]): readonly ReadonlySet<string
 export const without = (members: readonly string[], some: ReadonlySet<string>): ReadonlySet<string> =>
   new Set(members.filter(member => !some.has(member)))
 
-/**
- * Whether all sets that suffice for reading meet all that suffice for writing, by trying every one against the rest.
- */
+/** Returns true if all read quorums overlap all write quorums, by trying each against its complement. */
 export function meetByTrying(members: readonly string[], reads: Quorums, writes: Quorums): boolean {
   return !subsets(members).some(some => reads.suffices(some) && writes.suffices(without(members, some)))
 }

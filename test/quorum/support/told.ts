@@ -1,5 +1,4 @@
-// One operation and what it is told in a random order, beside a naive count of the same: what the outcome must be, and
-// when.
+// Feeds random responses to an operation, and compares its outcome and timing with a naive count.
 
 import {
   configuration,
@@ -20,14 +19,14 @@ import { newerTagged, type Tagged } from './plain-register'
 
 export type Change = (operation: QuorumOperation<Tagged, Tagged | undefined>) => typeof operation
 
-/** What one member does about its ask. */
+/** The possible responses of one member. */
 const tidings = ['yes', 'yes', 'applied', 'no', 'other epoch', 'lost', 'certain', 'other call', 'behind'] as const
 type Tiding = (typeof tidings)[number]
 
 const moment = { wallMs: 0, monotonicMs: 0, random: 0 }
 const tagged: Tagged = { version: [1, 'a'], value: 1 }
 
-/** What differs between an operation and the naive count in the run of this seed; undefined if nothing does. */
+/** Describes how an operation differs from the naive count for a seed, or returns undefined. */
 export function differenceAt(seed: number, change: Change = operation => operation): string | undefined {
   let random = randomFrom(seed)
   const draw = (below: number): number => {

@@ -1,4 +1,4 @@
-// What there is to see in the state of a node and in what it is asked, whichever of the test nodes it is.
+// Inspects the state and the requests of any kind of test node.
 
 import { champGet } from 'meldkit'
 
@@ -8,7 +8,7 @@ export type Body =
   | { readonly kind: 'answer'; readonly operation?: string; readonly run?: string; readonly answer?: unknown }
   | { readonly kind: 'refusal'; readonly operation?: string; readonly run?: string; readonly answer?: undefined }
 
-/** The parts of an ask of any protocol. */
+/** The properties of a request of any protocol. */
 interface Asked {
   readonly kind?: string
   readonly epoch?: number
@@ -17,16 +17,15 @@ interface Asked {
   readonly versioned?: { readonly version: readonly [number, string] }
 }
 
-/** An operation under way. */
 export interface Running {
   readonly id: string
-  /** Of this run of it. */
+  /** Identifies this run. */
   readonly name: string
   readonly phase: string
   readonly conflicts: number | undefined
 }
 
-/** What can be seen of a node. */
+/** The observable state of a node. */
 export interface Seen {
   readonly running: readonly Running[]
   readonly waiting: number
@@ -79,7 +78,7 @@ export function epochOf(state: unknown): number {
   return replicaOf((state as Anything).served ?? state)?.epoch ?? 0
 }
 
-/** What something to be stored met at the replica that it came to. */
+/** Classifies a store request by the state of the replica that receives it. */
 export function askMet(
   { stored, versioned, target, epoch }: Asked,
   { version, epoch: own }: Seen,

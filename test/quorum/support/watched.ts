@@ -1,12 +1,11 @@
-// Rare states that no part of a protocol can see by itself: of two nodes, of two lives, of what a message met. Watched
-// from outside, so that the library need not tell.
+// Observes rare states that span several nodes, restarts or messages, which no protocol can report by itself.
 
 import type { ProtocolEffect, ProtocolEvent } from 'meldkit'
 import type { History } from 'meldkit/check'
 import type { AnyScenario } from 'meldkit/simulate'
 import { askMet, type Body, epochOf, phaseOf, type Running, type Seen, seenOf } from './watched-parts'
 
-/** What is known of a run, over all its nodes. */
+/** The observations of one run, across all nodes. */
 interface Memory {
   /** The nodes at which each operation was begun. */
   readonly begun: Map<string, Set<string>>
@@ -22,7 +21,7 @@ type Note = (note: string) => void
 type Event = ProtocolEvent<Body, unknown, unknown>
 type Effect = ProtocolEffect<Body, unknown, unknown>
 
-/** The scenario with a look at every step; for one run. */
+/** Wraps a scenario to observe each step. Use the result for one run only. */
 export function watched(scenario: AnyScenario, note: Note): AnyScenario {
   const memory: Memory = {
     begun: new Map(),
@@ -156,13 +155,13 @@ function replied(
   if (first !== self) note('done at another node')
 }
 
-/** The phases in which operations stood that are over now. */
+/** Returns the last phases of the operations that have just ended. */
 function phasesEnded(before: readonly Running[], after: readonly Running[]): readonly string[] {
   if (before.length === after.length) return []
   return before.filter(({ name }) => !after.some(each => each.name === name)).map(phaseOf)
 }
 
-/** Whether a write of which nobody knew whether it happened was read. */
+/** Returns true if a read returned the value of an `unknown` write. */
 export function cameToLight(history: History): boolean {
   return history.some(({ name, input, outcome }) => {
     if (name !== 'write' || outcome !== 'unknown') return false

@@ -1,4 +1,4 @@
-// Many reads, one after another, with latencies from a seed: what hedging does to the tail and to the number of asks.
+// Sequential reads with seeded latencies, to measure the effect of hedging on the tail and on the number of requests.
 
 import {
   countAnswer,
@@ -13,7 +13,7 @@ import {
   type WaitingRead,
 } from 'meldkit'
 
-/** How long an answer takes, by the part of the run that is over. */
+/** Returns the latency for the fraction of the run that has passed. */
 export type Workload = (over: number) => { readonly latency: Latency; readonly factor: number }
 
 const latency: Latency = {
@@ -45,7 +45,7 @@ export interface WorkloadResult {
   /** In the first 500 reads of the second half. */
   readonly firstExtras: number
   readonly notes: ReadonlyMap<string, number>
-  /** Who was asked, by read. */
+  /** The queried replicas of each read. */
   readonly asks: readonly (readonly string[])[]
 }
 
