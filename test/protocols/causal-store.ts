@@ -153,7 +153,7 @@ export function causalStore(id: string, bug?: CausalBug): Machine<CausalState, E
       const version = held && { version: held.version }
       const reply: CausalReply = { value: held?.value ?? null, seen, ...version }
       const known = bug === 'forgets what its sessions read' ? token.seen : joined(token.seen, seen)
-      return told(state, operation, token, known, reply, [])
+      return withToken(state, operation, token, known, reply, [])
     }
     const newest = state.log.reduce((most, { version, dot }) => {
       return bug === 'counts writes by itself' && dot[0] !== id ? most : Math.max(most, version[0])
@@ -162,10 +162,10 @@ export function causalStore(id: string, bug?: CausalBug): Machine<CausalState, E
     const update: Update = { dot, seen, key, value: write, version: [newest + 1, id] }
     const known = bug === 'forgets what its sessions wrote' ? token.seen : withDot(token.seen, dot)
     const reply: CausalReply = { value: write, seen, dot, version: update.version }
-    return told(apply(state, update), operation, token, known, reply, others(state, { kind: 'update', update }))
+    return withToken(apply(state, update), operation, token, known, reply, others(state, { kind: 'update', update }))
   }
 
-  const told = (
+  const withToken = (
     state: CausalState,
     operation: OperationId,
     { session, next }: Token,

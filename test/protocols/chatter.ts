@@ -38,20 +38,21 @@ export function chatter(): Machine<Chatter, Event, Effect> {
         ...(event.kind === 'start' ? { records: event.records.get('said') ?? 0, damaged: event.damaged } : {}),
         ...('members' in event ? { members: event.members } : {}),
       }
-      const heard = [...state.heard, note]
+      const received = [...state.heard, note]
       const members = 'members' in event ? event.members : state.members
       if (event.kind === 'request') {
         return {
-          state: { ...state, heard },
+          state: { ...state, heard: received },
           effects: [{ kind: 'reply', operation: event.operation, outcome: ok('yes') }],
         }
       }
-      if (event.kind !== 'start' && event.kind !== 'timer') return { state: { ...state, members, heard }, effects: [] }
-      const said = (event.kind === 'start' ? (event.records.get('said') ?? 0) : state.said) + 1
-      const effects: Effect[] = members.map(to => ({ kind: 'send', to, message: said }))
+      if (event.kind !== 'start' && event.kind !== 'timer')
+        return { state: { ...state, members, heard: received }, effects: [] }
+      const sent = (event.kind === 'start' ? (event.records.get('said') ?? 0) : state.said) + 1
+      const effects: Effect[] = members.map(to => ({ kind: 'send', to, message: sent }))
       effects.push({ kind: 'timer', timer: 'talk', afterMs: everyMs })
-      effects.push({ kind: 'persist', token: said, key: 'said', value: said })
-      return { state: { said, members, heard }, effects }
+      effects.push({ kind: 'persist', token: sent, key: 'said', value: sent })
+      return { state: { said: sent, members, heard: received }, effects }
     },
   }
 }

@@ -22,7 +22,7 @@ import {
 import { describe, expect, test } from 'vitest'
 
 type Effect = OperationEffect<AbdAsk<string>, string>
-type Heard =
+type Input =
   OperationEvent<AbdAnswer<string>> extends infer E
     ? E extends unknown
       ? Omit<E, 'wallMs' | 'monotonicMs' | 'random'>
@@ -32,18 +32,18 @@ type Heard =
 const abc = configuration(majorities(['a', 'b', 'c']))
 const now = { wallMs: 0, monotonicMs: 0, random: 0 }
 const mine = operationId('alice', 1)
-const begin: Heard = { kind: 'begin' }
+const begin: Input = { kind: 'begin' }
 const versioned = (seq: number, writer: string, value: string) => ({ version: { seq, writer }, value })
-const found = (from: string, held: ReturnType<typeof versioned>, isTraced = false): Heard => {
+const found = (from: string, held: ReturnType<typeof versioned>, isTraced = false): Input => {
   return { kind: 'answer', from, call: 1, answer: { kind: 'found', held, isTraced } }
 }
-const stored = (from: string): Heard => ({ kind: 'answer', from, call: 2, answer: { kind: 'stored' } })
+const stored = (from: string): Input => ({ kind: 'answer', from, call: 2, answer: { kind: 'stored' } })
 const [old, open] = [versioned(1, 'bob/1', 'shut'), versioned(2, 'carol/1', 'open')]
 
-function play(operation: AbdOperation<string>, ...heard: Heard[]) {
+function play(operation: AbdOperation<string>, ...inputs: Input[]) {
   let state = operation.initial
   let last: readonly Effect[] = []
-  for (const event of heard) {
+  for (const event of inputs) {
     const step = operation.step(state, { ...event, ...now } as OperationEvent<AbdAnswer<string>>)
     state = step.state
     last = step.effects
@@ -72,8 +72,8 @@ describe('a read', () => {
     expect(play(read, begin, found('a', old), found('b', open), stored('c')).outcome).toMatchObject({ value: 'open' })
   })
   test('is `failed` whenever it ends early', () => {
-    const heard = [begin, found('a', old), found('b', open)]
-    expect(play(read, ...heard, { kind: 'timer', timer: 'deadline' }).outcome?.kind).toBe('failed')
+    const inputs = [begin, found('a', old), found('b', open)]
+    expect(play(read, ...inputs, { kind: 'timer', timer: 'deadline' }).outcome?.kind).toBe('failed')
     expect(play(read, begin, { kind: 'abort' }).outcome?.kind).toBe('failed')
   })
 })
@@ -85,13 +85,13 @@ describe('a write', () => {
     expect(asked).toEqual(['a', 'b', 'c'])
   })
   test('is done when a write quorum has stored it', () => {
-    const heard = [begin, found('a', old), found('b', open), stored('b')]
-    expect(play(write, ...heard).outcome).toBeUndefined()
-    expect(play(write, ...heard, stored('b')).outcome).toBeUndefined()
-    expect(play(write, ...heard, stored('c')).outcome).toMatchObject({ kind: 'ok', value: 'ajar', by: ['b', 'c'] })
+    const inputs = [begin, found('a', old), found('b', open), stored('b')]
+    expect(play(write, ...inputs).outcome).toBeUndefined()
+    expect(play(write, ...inputs, stored('b')).outcome).toBeUndefined()
+    expect(play(write, ...inputs, stored('c')).outcome).toMatchObject({ kind: 'ok', value: 'ajar', by: ['b', 'c'] })
   })
   test('has failed before it stored anything, and is unknown after that', () => {
-    const late: Heard = { kind: 'timer', timer: 'deadline' }
+    const late: Input = { kind: 'timer', timer: 'deadline' }
     expect(play(write, begin, found('a', old), late).outcome?.kind).toBe('failed')
     expect(play(write, begin, found('a', old), found('b', old), stored('a'), late).outcome).toMatchObject({
       kind: 'unknown',
@@ -100,7 +100,7 @@ describe('a write', () => {
     expect(play(write, begin, found('a', old), found('b', old), { kind: 'abort' }).outcome?.kind).toBe('unknown')
   })
   test('does not wait for the deadline when too many have failed', () => {
-    const failure = (from: string, call: number): Heard => ({ kind: 'failure', from, call, isCertain: true })
+    const failure = (from: string, call: number): Input => ({ kind: 'failure', from, call, isCertain: true })
     expect(play(write, begin, failure('a', 1)).outcome).toBeUndefined()
     expect(play(write, begin, failure('a', 1), failure('a', 1)).outcome).toBeUndefined()
     const ended = play(write, begin, failure('a', 1), failure('b', 1))
@@ -113,8 +113,8 @@ describe('a write', () => {
   test('ignores answers from the other phase, from non-members, and after it is done', () => {
     expect(play(write, begin, stored('a')).notes).toEqual(['answer of the other phase dropped'])
     expect(play(write, begin, found('mallory', open)).state.round.yes).toEqual([])
-    const heard = [begin, found('a', old), found('b', old), stored('a'), stored('c')]
-    expect(play(write, ...heard, stored('b')).last).toEqual([])
+    const inputs = [begin, found('a', old), found('b', old), stored('a'), stored('c')]
+    expect(play(write, ...inputs, stored('b')).last).toEqual([])
   })
 })
 
@@ -128,11 +128,11 @@ describe('a write that is resumed', () => {
   })
   test('stores the value that overwrote it, if a replica remembers it', () => {
     const later = versioned(4, 'carol/2', 'locked')
-    const heard = [begin, found('a', later, true), found('b', open)]
-    expect(play(again, ...heard).notes).toEqual(['resume found its tag overwritten'])
-    expect(play(again, ...heard).state.best).toBe(later)
+    const inputs = [begin, found('a', later, true), found('b', open)]
+    expect(play(again, ...inputs).notes).toEqual(['resume found its tag overwritten'])
+    expect(play(again, ...inputs).state.best).toBe(later)
     // The outcome has the resumed write's own value.
-    expect(play(again, ...heard, stored('b')).outcome).toMatchObject({ kind: 'ok', value: 'ajar' })
+    expect(play(again, ...inputs, stored('b')).outcome).toMatchObject({ kind: 'ok', value: 'ajar' })
   })
   test('waits for all when a quorum has no trace, and stays unknown when nobody has one', () => {
     expect(play(again, begin, found('a', open), found('b', open)).outcome).toBeUndefined()

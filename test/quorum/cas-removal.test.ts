@@ -52,7 +52,7 @@ function shop(erasedRowsMax?: number) {
   }
   const end = <Value>(played: Any<Value>, names: readonly string[] = three): Outcome<Value> => {
     for (let i = 0; i < 50 && played.outcome() === undefined; i++) {
-      if (played.asks.length === 0) played.hear({ kind: 'timer', timer: 'attempt' })
+      if (played.asks.length === 0) played.deliver({ kind: 'timer', timer: 'attempt' })
       played.reach(replicas, ...names)
     }
     return played.outcome()!
@@ -70,7 +70,7 @@ function deleted(erasedRowsMax?: number) {
   return made
 }
 
-const told = <Value>(outcome: Outcome<Value>) => (outcome.kind === 'ok' ? outcome.value : outcome.kind)
+const resultOf = <Value>(outcome: Outcome<Value>) => (outcome.kind === 'ok' ? outcome.value : outcome.kind)
 
 describe('a deleted register is removed', () => {
   test('in three round trips to all members, and leaves nothing but the floor', () => {
@@ -84,24 +84,24 @@ describe('a deleted register is removed', () => {
 
   test('idempotently', () => {
     const { begin, end, registers } = deleted()
-    for (let i = 0; i < 3; i++) expect(told(end(begin.remove()))).toBe(true)
+    for (let i = 0; i < 3; i++) expect(resultOf(end(begin.remove()))).toBe(true)
     expect(registers()).toEqual([0, 0, 0, 0, 0])
   })
 
   test('and continues its version when it is recreated', () => {
     const { begin, end } = deleted()
     end(begin.remove())
-    expect(told(end(begin.read()))).toMatchObject({ result: undefined, version: 3 })
-    expect(told(end(begin.change('carol', 1, casPut(7))))).toMatchObject({ result: null, version: 4, place: 4 })
+    expect(resultOf(end(begin.read()))).toMatchObject({ result: undefined, version: 3 })
+    expect(resultOf(end(begin.change('carol', 1, casPut(7))))).toMatchObject({ result: null, version: 4, place: 4 })
   })
 
   test('but not while it has a value', () => {
     const { begin, end } = shop()
     end(begin.change('alice', 1, add))
     const removal = begin.remove()
-    expect(told(end(removal))).toBe(false)
+    expect(resultOf(end(removal))).toBe(false)
     expect(removal.notes).toContain('removal met a value')
-    expect(told(end(begin.read()))).toMatchObject({ result: 1 })
+    expect(resultOf(end(begin.read()))).toMatchObject({ result: 1 })
   })
 
   test('nor when it got one meanwhile', () => {
@@ -113,9 +113,9 @@ describe('a deleted register is removed', () => {
     removal.reach(replicas, 'a')
     end(begin.change('carol', 1, casPut(7)))
     removal.asks.push(...rest)
-    expect(told(end(removal))).toBe(false)
+    expect(resultOf(end(removal))).toBe(false)
     expect(removal.notes).toContain('removal met a newer value')
-    expect(told(end(begin.read({}), ['a', 'b']))).toMatchObject({ result: 7 })
+    expect(resultOf(end(begin.read({}), ['a', 'b']))).toMatchObject({ result: 7 })
   })
 })
 
@@ -124,8 +124,8 @@ describe('an unfinished removal', () => {
     const { begin, end, registers } = deleted()
     expect(end(begin.remove(), ['a', 'b'])).toMatchObject({ kind: 'failed' })
     expect(registers()).toEqual([1, 1, 1, 0, 0])
-    expect(told(end(begin.read()))).toMatchObject({ result: undefined, version: 3 })
-    expect(told(end(begin.remove()))).toBe(true)
+    expect(resultOf(end(begin.read()))).toMatchObject({ result: undefined, version: 3 })
+    expect(resultOf(end(begin.remove()))).toBe(true)
   })
 
   test.each([['aborted'], ['cut off'], ['out of patience']])('is unknown once some were asked to erase: %s', how => {
@@ -133,8 +133,8 @@ describe('an unfinished removal', () => {
     const removal = begin.remove({ hint: { counter: 9 } })
     for (let i = 0; i < 2; i++) removal.reach(replicas, ...three)
     removal.reach(replicas, 'a')
-    if (how === 'aborted') removal.hear({ kind: 'abort' })
-    else if (how === 'cut off') removal.hear({ kind: 'failure', from: 'b', call: 3, isCertain: true })
+    if (how === 'aborted') removal.deliver({ kind: 'abort' })
+    else if (how === 'cut off') removal.deliver({ kind: 'failure', from: 'b', call: 3, isCertain: true })
     else end(removal, [])
     expect(removal.outcome()).toMatchObject({ kind: 'unknown', operation: 'cleaner/1', by: ['a'] })
     expect(registers()).toEqual([0, 1, 1, 0, 0])
@@ -144,9 +144,9 @@ describe('an unfinished removal', () => {
       ['b', 'c'],
       ['a', 'c'],
     ]) {
-      expect(told(end(begin.read(), names))).toMatchObject({ result: undefined, version: 3, place: 3 })
+      expect(resultOf(end(begin.read(), names))).toMatchObject({ result: undefined, version: 3, place: 3 })
     }
-    expect(told(end(begin.remove()))).toBe(true)
+    expect(resultOf(end(begin.remove()))).toBe(true)
     expect(registers()).toEqual([0, 0, 0, 0, 0])
   })
 
@@ -154,17 +154,17 @@ describe('an unfinished removal', () => {
     const { begin, replicas } = deleted()
     const removal = begin.remove({ hint: { counter: 9 } })
     const erased = { kind: 'answer', from: 'a', call: 1, answer: { kind: 'erased' } } as const
-    removal.hear(erased)
+    removal.deliver(erased)
     for (let i = 0; i < 2; i++) removal.reach(replicas, ...three)
-    removal.hear({ kind: 'begin' })
-    removal.hear({ kind: 'timer', timer: 'another' })
-    removal.hear({ kind: 'failure', from: 'a', call: 2, isCertain: false })
-    for (let i = 0; i < 3; i++) removal.hear({ ...erased, call: 3 })
+    removal.deliver({ kind: 'begin' })
+    removal.deliver({ kind: 'timer', timer: 'another' })
+    removal.deliver({ kind: 'failure', from: 'a', call: 2, isCertain: false })
+    for (let i = 0; i < 3; i++) removal.deliver({ ...erased, call: 3 })
     expect(removal.outcome()).toBeUndefined()
-    for (const from of ['b', 'c']) removal.hear({ ...erased, from, call: 3 })
+    for (const from of ['b', 'c']) removal.deliver({ ...erased, from, call: 3 })
     expect(removal.outcome()?.kind).toBe('ok')
     const before = removal.count()
-    removal.hear({ kind: 'timer', timer: 'attempt' })
+    removal.deliver({ kind: 'timer', timer: 'attempt' })
     expect(removal.count()).toBe(before)
   })
 })
@@ -174,13 +174,13 @@ describe('a proposal from before the removal', () => {
     const { begin, end, replicas } = shop()
     const late = begin.change('alice', 1, casPut(7))
     late.reach(replicas, ...three)
-    const { hint } = told(end(begin.change('bob', 1, add))) as CasAnswer<number, number>
+    const { hint } = resultOf(end(begin.change('bob', 1, add))) as CasAnswer<number, number>
     end(begin.change('bob', 2, casDelete()))
     end(begin.remove())
     late.reach(replicas, ...three)
-    expect(told(end(begin.read()))).toMatchObject({ result: undefined })
+    expect(resultOf(end(begin.read()))).toMatchObject({ result: undefined })
     const cached = begin.change('dave', 1, add, { hint })
-    expect(told(end(cached))).toMatchObject({ result: 1, version: 3 })
+    expect(resultOf(end(cached))).toMatchObject({ result: 1, version: 3 })
     expect(cached.notes).toContain('promise dropped')
   })
 
@@ -192,8 +192,8 @@ describe('a proposal from before the removal', () => {
     const slow = begin.change('carol', 1, add, { hint: { counter: 30 } })
     slow.reach(replicas, 'a', 'b')
     removal.reach(replicas, ...three)
-    expect(told(end(begin.change('dave', 1, add, { hint: { counter: 20 } })))).toMatchObject({ result: 1 })
-    expect(told(end(slow))).toMatchObject({ result: 2 })
+    expect(resultOf(end(begin.change('dave', 1, add, { hint: { counter: 20 } })))).toMatchObject({ result: 1 })
+    expect(resultOf(end(slow))).toMatchObject({ result: 2 })
   })
 })
 
@@ -203,11 +203,11 @@ describe('an operation is done once', () => {
     const { begin, end } = deleted()
     end(begin.remove())
     const resumed = begin.change('alice', 2, add, again)
-    expect(told(end(resumed))).toMatchObject({ result: 2, version: 2 })
+    expect(resultOf(end(resumed))).toMatchObject({ result: 2, version: 2 })
     expect(resumed.notes).toContain('resume recognised')
     expect(end(begin.change('alice', 1, add, again)).kind).toBe('unknown')
-    expect(told(end(begin.read()))).toMatchObject({ result: undefined, version: 3 })
-    expect(told(end(begin.change('erin', 1, add, again)))).toMatchObject({ result: 1 })
+    expect(resultOf(end(begin.read()))).toMatchObject({ result: undefined, version: 3 })
+    expect(resultOf(end(begin.change('erin', 1, add, again)))).toMatchObject({ result: 1 })
   })
 
   test.each([
@@ -223,15 +223,15 @@ describe('an operation is done once', () => {
       again.asks.sort((x, y) => order.indexOf(x.to) - order.indexOf(y.to))
       again.reach(replicas, ...order)
     }
-    expect(told(end(again))).toMatchObject({ result: true, version: 3 })
+    expect(resultOf(end(again))).toMatchObject({ result: true, version: 3 })
   })
 
   test('or is unknown, when too many have been erased since', () => {
     const { begin, end } = deleted(1)
     end(begin.remove())
     expect(end(begin.change('alice', 2, add, again)).kind).toBe('unknown')
-    const { place } = told(end(begin.read())) as CasAnswer<number, unknown>
-    expect(told(end(begin.change('erin', 1, add, { ...again, since: place })))).toMatchObject({ result: 1 })
+    const { place } = resultOf(end(begin.read())) as CasAnswer<number, unknown>
+    expect(resultOf(end(begin.change('erin', 1, add, { ...again, since: place })))).toMatchObject({ result: 1 })
   })
 
   test('and the rows of one key do not affect another', () => {
@@ -239,7 +239,7 @@ describe('an operation is done once', () => {
     end(begin.remove())
     const options = { system: counted(three), proposer: 'other', isResumed: true }
     const other = play(keyedOperation(casChange(operationId('alice', 1), add, options) as never, 'y')) as Any<unknown>
-    expect(told(end(other))).toMatchObject({ result: 1 })
+    expect(resultOf(end(other))).toMatchObject({ result: 1 })
     expect(replicas.states.get('a')!.floor.rows.map(({ key, writer }) => [key, writer])).toEqual([
       ['x', 'alice'],
       ['x', 'bob'],
@@ -254,8 +254,8 @@ test('a removal in the joint epoch transfers the floor to new members', () => {
   end(begin.remove({ system: joint(counted(three), counted(next)) }), [...three, 'd', 'e'])
   const system = counted(next)
   expect(replicas.states.get('d')!.floor).toMatchObject({ version: 3, places: 3 })
-  expect(told(end(begin.read({ system }), ['d', 'e']))).toMatchObject({ result: undefined, version: 3 })
-  expect(told(end(begin.change('alice', 2, add, { system, isResumed: true }), ['d', 'e']))).toMatchObject({
+  expect(resultOf(end(begin.read({ system }), ['d', 'e']))).toMatchObject({ result: undefined, version: 3 })
+  expect(resultOf(end(begin.change('alice', 2, add, { system, isResumed: true }), ['d', 'e']))).toMatchObject({
     result: 2,
   })
 })

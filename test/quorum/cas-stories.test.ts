@@ -45,7 +45,7 @@ function done<Result>(
     change === 'read' ? casRead<number>(named, options) : casChange<number, unknown>(named, change, options),
   )
   for (let i = 0; i < 9 && played.outcome() === undefined; i++) {
-    if (played.asks.length === 0) played.hear({ kind: 'timer', timer: 'attempt' })
+    if (played.asks.length === 0) played.deliver({ kind: 'timer', timer: 'attempt' })
     played.reach(replicas, ...names)
   }
   return played
@@ -83,28 +83,28 @@ describe('an operation without a quorum', () => {
     const replicas = acceptors()
     const early = play(casChange(operationId('alice', 1), add, runs('a')()))
     early.reach(replicas, 'a')
-    early.hear({ kind: 'abort' })
+    early.deliver({ kind: 'abort' })
     expect(early.outcome()).toMatchObject({ kind: 'failed', by: ['a'] })
     const late = play(casChange(operationId('alice', 1), add, runs('b')({ hint: { counter: 9 } })))
     late.reach(replicas, 'a', 'b')
-    late.hear({ kind: 'abort' })
+    late.deliver({ kind: 'abort' })
     expect(late.outcome()).toMatchObject({ kind: 'unknown', operation: 'alice/1' })
   })
 
   test('has not failed if it may have been tried elsewhere, unless it is a read', () => {
     const change = play(casChange(operationId('alice', 1), add, runs('a')({ isResumed: true })))
-    change.hear({ kind: 'abort' })
+    change.deliver({ kind: 'abort' })
     expect(change.outcome()?.kind).toBe('unknown')
     const read = play(casRead(operationId('alice', 2), runs('a')({ isResumed: true })))
-    read.hear({ kind: 'abort' })
+    read.deliver({ kind: 'abort' })
     expect(read.outcome()?.kind).toBe('failed')
   })
 
   test('ends at once when too few can be reached', () => {
     const change = play(casChange(operationId('alice', 1), add, runs('a')()))
-    change.hear({ kind: 'failure', from: 'a', call: 1, isCertain: true })
+    change.deliver({ kind: 'failure', from: 'a', call: 1, isCertain: true })
     expect(change.outcome()).toBeUndefined()
-    change.hear({ kind: 'failure', from: 'b', call: 1, isCertain: true })
+    change.deliver({ kind: 'failure', from: 'b', call: 1, isCertain: true })
     expect(change.outcome()).toMatchObject({ kind: 'failed', refused: ['a', 'b'] })
   })
 
@@ -112,21 +112,21 @@ describe('an operation without a quorum', () => {
     const replicas = acceptors()
     done(add, 'bob', 1, replicas, runs('z')())
     const change = play(casChange(operationId('alice', 1), add, runs('a')()))
-    const fail = () => change.hear({ kind: 'failure', from: 'c', call: 1, isCertain: true })
+    const fail = () => change.deliver({ kind: 'failure', from: 'c', call: 1, isCertain: true })
     if (order === 'failure first') fail()
     change.reach(replicas, 'a')
     if (order === 'failure last') fail()
     expect(change.outcome()).toBeUndefined()
     // It retries at once or after a short backoff, without waiting for the timeout.
     expect(change.asks.length > 0 || change.waits.at(-1)! <= 10).toBe(true)
-    change.hear({ kind: 'timer', timer: 'attempt' })
+    change.deliver({ kind: 'timer', timer: 'attempt' })
     for (let i = 0; i < 2; i++) change.reach(replicas, 'a', 'b')
     expect(answerOf(change.outcome()).result).toBe(2)
   })
 
   test('ends after `attemptsMax` attempts', () => {
     const change = play(casChange(operationId('alice', 1), add, runs('a')({ attemptsMax: 3 })))
-    for (let i = 0; i < 3; i++) change.hear({ kind: 'timer', timer: 'attempt' })
+    for (let i = 0; i < 3; i++) change.deliver({ kind: 'timer', timer: 'attempt' })
     expect(change.outcome()).toMatchObject({ kind: 'failed', reason: 'No agreement in 3 attempts.' })
     expect(change.asks.map(({ ask }) => ask.ballot.counter)).toEqual([1, 1, 1, 2, 2, 2, 3, 3, 3])
   })
@@ -136,7 +136,7 @@ describe('an operation without a quorum', () => {
     const change = play(casChange(operationId('alice', 1), add, runs('a')()))
     change.reach(replicas, 'a', 'b')
     change.reach(replicas, 'a')
-    change.hear({ kind: 'timer', timer: 'attempt' })
+    change.deliver({ kind: 'timer', timer: 'attempt' })
     expect(change.asks.map(({ to, ask }) => [to, ask.kind, ask.ballot.counter])).toEqual([
       ['b', 'accept', 1],
       ['c', 'accept', 1],
@@ -167,7 +167,7 @@ describe('an operation is done once', () => {
     const first = play(casChange(operationId('alice', 1), add, runs('a')()))
     first.reach(replicas, 'a', 'b')
     first.reach(replicas, 'a')
-    first.hear({ kind: 'abort' })
+    first.deliver({ kind: 'abort' })
     expect(first.outcome()?.kind).toBe('unknown')
     expect(answerOf(done(add, 'bob', 1, replicas, runs('b')(), ['a', 'b']).outcome()).result).toBe(2)
     const again = done(add, 'alice', 1, replicas, runs('c')({ isResumed: true }))
@@ -218,11 +218,11 @@ describe('an operation is done once', () => {
       const replicas = acceptors()
       const few = { rowsMax: 2 }
       const first = play(casChange(operationId('alice', 1), add, runs('a')(few)))
-      if (isEnded) first.hear({ kind: 'abort' })
+      if (isEnded) first.deliver({ kind: 'abort' })
       done(add, 'alice', 1, replicas, runs('b')({ ...few, isResumed: true }))
       for (const name of ['bob', 'carol', 'dave']) done(add, name, 1, replicas, runs(name)(few))
       for (let i = 0; i < 9 && first.outcome() === undefined; i++) {
-        first.hear({ kind: 'timer', timer: 'attempt' })
+        first.deliver({ kind: 'timer', timer: 'attempt' })
         first.reach(replicas, ...three)
       }
       return answerOf(done('read', 'erin', 1, replicas, runs('e')(few)).outcome()).result
@@ -252,7 +252,7 @@ describe('an operation is done once', () => {
     unlucky.reach(replicas, 'a')
     for (const name of ['dave', 'erin']) done(add, name, 1, replicas, runs(name)(few), ['a', 'b'])
     for (let i = 0; i < 6 && unlucky.outcome() === undefined; i++) {
-      unlucky.hear({ kind: 'timer', timer: 'attempt' })
+      unlucky.deliver({ kind: 'timer', timer: 'attempt' })
       unlucky.reach(replicas, 'a', 'b')
     }
     expect(unlucky.outcome()?.kind).toBe('unknown')
@@ -265,10 +265,10 @@ describe('duplicate and late messages', () => {
     const replicas = acceptors()
     const change = play(casChange(operationId('alice', 1), add, runs('a')()))
     const promised = { kind: 'promised', accepted: { counter: 0, proposer: '' }, value: undefined } as const
-    const heard = { kind: 'answer', from: 'a', call: 1, answer: promised } as const
-    for (let i = 0; i < 3; i++) change.hear(heard)
-    change.hear({ ...heard, from: 'nobody' })
-    change.hear({ ...heard, from: 'b', call: 2 })
+    const response = { kind: 'answer', from: 'a', call: 1, answer: promised } as const
+    for (let i = 0; i < 3; i++) change.deliver(response)
+    change.deliver({ ...response, from: 'nobody' })
+    change.deliver({ ...response, from: 'b', call: 2 })
     expect(change.count()).toBe(3)
     change.reach(replicas, 'b')
     expect(change.count()).toBe(6)
@@ -278,7 +278,7 @@ describe('duplicate and late messages', () => {
     const change = play(casChange(operationId('alice', 1), add, runs('a')()))
     const { ask } = change.asks[0]!
     for (const from of three)
-      change.hear({ kind: 'answer', from, call: 1, answer: { kind: 'refused', ballot: ask.ballot } })
+      change.deliver({ kind: 'answer', from, call: 1, answer: { kind: 'refused', ballot: ask.ballot } })
     expect(change.notes).toEqual([])
     expect(change.count()).toBe(3)
   })

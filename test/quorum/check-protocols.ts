@@ -8,7 +8,7 @@ import { scaledMin } from '../support/depth'
 import { share } from '../support/workers'
 import { correct, mistakes, rareStates, reachedMin } from './support/catalogue'
 import { type Gaps, gapsOf, gapText } from './support/gaps'
-import { cameToLight, watched } from './support/watched'
+import { wasUnknownWriteRead, watched } from './support/watched'
 
 /** A unit of work for one worker. */
 type Job =
@@ -44,7 +44,7 @@ function ranOf({ of, from, count }: Extract<Job, { kind: 'run' }>): Ran {
     const isWatched = i % watchedEach === 0
     const run = runSchedule(isWatched ? watched(scenario, note) : scenario, aim(scheduleOf(scenario, from + i)))
     add(notes, run.notes)
-    if (isWatched && cameToLight(run.history)) note('unknown write came to light')
+    if (isWatched && wasUnknownWriteRead(run.history)) note('unknown write came to light')
     if (run.problem !== undefined) return { schedules: i + 1, notes, ms: performance.now() - start, wrong: from + i }
   }
   return { schedules: count, notes, ms: performance.now() - start }

@@ -45,7 +45,7 @@ test('discarding removes exactly the values whose dots were seen', () => {
   expect(discardSeen(both, versionVector({ a: 1, b: 7 }))).toBe(both)
 })
 
-test('siblings do not multiply: a client that writes over and over with one context leaves each of its values once', () => {
+test('siblings do not multiply: repeated writes with one context leave each value once', () => {
   let held = v1
   for (let i = 0; i < 10; i++) held = joinDottedValues(writeDotted(held, versionVector({ a: 1 }), `w${i}`, a), held)
   expect(currentValues(held)).toHaveLength(10)

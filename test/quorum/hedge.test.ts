@@ -152,14 +152,14 @@ test('extra requests always stay within the budget and the limit per read, and g
           hedging = latencies.reduce(countAnswer, countRead(by, hedging))
           const sentAt = new Map(sent.map((time, i) => [replicas[i] as string, time]))
           const answered = new Set([...sentAt.keys()].slice(0, got))
-          const said = hedge(by, hedging, { now: 40, sentAt, got: answered, needed, spares: replicas })
-          hedging = said.hedging
-          extras += said.targets.length
-          expect(said.targets.some(id => sentAt.has(id))).toBe(false)
+          const decision = hedge(by, hedging, { now: 40, sentAt, got: answered, needed, spares: replicas })
+          hedging = decision.hedging
+          extras += decision.targets.length
+          expect(decision.targets.some(id => sentAt.has(id))).toBe(false)
           const room = Math.min(needed - answered.size, needed + extrasMax - sentAt.size)
-          expect(said.targets.length).toBeLessThanOrEqual(Math.max(0, room))
+          expect(decision.targets.length).toBeLessThanOrEqual(Math.max(0, room))
           expect(extras * 1000).toBeLessThanOrEqual(share * (at + 1))
-          if (said.wakeAt !== undefined) expect(said.wakeAt).toBeGreaterThan(40)
+          if (decision.wakeAt !== undefined) expect(decision.wakeAt).toBeGreaterThan(40)
         }
       },
     ),
@@ -189,7 +189,7 @@ const alone = (): Hedge => ({ hedging: startHedging, targets: [], wakeAt: undefi
 const run = (ask: (hedging: Hedging, read: WaitingRead) => Hedge) =>
   workload({ latencies: usual, count, policy, ask, seed })
 
-test('99 of 100 answers in 2 ms and one in up to a second: the 99.9th percentile is cut at least 5 times for 5 % more asks', () => {
+test('with 1 % slow answers, 5 % more requests cut the 99.9th percentile at least fivefold', () => {
   const before = run(alone)
   const after = run((hedging, read) => hedge(policy, hedging, read))
   if (isLong) console.log('p99.9 in µs', before.p999, after.p999, 'extra', after.extras / count, after.notes)
@@ -231,6 +231,9 @@ test('the policy keeps its promises', () => {
   expect(brokenPromises({})).toEqual([])
 })
 
-test.each(hedgeMutants.map(mutant => [mutant.name, mutant] as const))('catches the mutant: %s', (_, { rules, breaks }) => {
-  expect(brokenPromises(rules)).toContain(breaks)
-})
+test.each(hedgeMutants.map(mutant => [mutant.name, mutant] as const))(
+  'catches the mutant: %s',
+  (_, { rules, breaks }) => {
+    expect(brokenPromises(rules)).toContain(breaks)
+  },
+)

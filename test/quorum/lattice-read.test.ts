@@ -90,7 +90,7 @@ describe('step by step', () => {
     const update = () => play(latticeUpdate(operationId('alice', 1), 2, options))
     const first = update()
     first.reach(on, 'a')
-    first.hear({ kind: 'abort' })
+    first.deliver({ kind: 'abort' })
     expect(first.outcome()).toMatchObject({ kind: 'unknown', operation: 'alice/1' })
     const again = update()
     again.reach(on, 'a', 'b')
@@ -101,7 +101,7 @@ describe('step by step', () => {
     const read = play(latticeRead(operationId('alice', 1), options))
     const update = play(latticeUpdate(operationId('alice', 2), 2, options))
     for (const played of [read, update]) {
-      for (const from of ['a', 'b']) played.hear({ kind: 'failure', from, call: 1, isCertain: true })
+      for (const from of ['a', 'b']) played.deliver({ kind: 'failure', from, call: 1, isCertain: true })
     }
     expect([read.outcome()?.kind, update.outcome()?.kind]).toEqual(['failed', 'unknown'])
   })

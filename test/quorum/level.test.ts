@@ -89,20 +89,22 @@ test('a system of any rule keeps the level that is computed for it', () => {
 })
 
 test('the checkers of meldkit/check agree', () => {
-  const judged = (options: Leveled, check: (history: never) => Verdict, seeds: number) => {
+  const verdictsOf = (options: Leveled, check: (history: never) => Verdict, seeds: number) => {
     const scenario = leveledScenario(options)
     const verdicts = Array.from({ length: seeds }, (_, at) => runSchedule(scenario, scheduleOf(scenario, at + 1)))
     return verdicts.map(({ history }) => check(history as never).kind)
   }
   const system = majorities(three)
   const regular = (history: never) => checkRegular(history, 'write-order')
-  expect(judged({ system, versioning: 'query phase', repair: 'none' }, regular, 100)).not.toContain('violation')
+  expect(verdictsOf({ system, versioning: 'query phase', repair: 'none' }, regular, 100)).not.toContain('violation')
   // Clocks can order a write before an earlier one, so the register is regular by version but not by real time.
-  expect(judged({ system, versioning: 'client stamp', repair: 'none' }, regular, 100)).toContain('violation')
+  expect(verdictsOf({ system, versioning: 'client stamp', repair: 'none' }, regular, 100)).toContain('violation')
   const linearizable = (history: never) => checkLinearizable(setModel(), history)
-  expect(judged({ system, versioning: 'join', repair: 'until equal' }, linearizable, 100)).not.toContain('violation')
+  expect(verdictsOf({ system, versioning: 'join', repair: 'until equal' }, linearizable, 100)).not.toContain(
+    'violation',
+  )
   const few = counts(three, { read: 1, write: 3 })
-  expect(judged({ system: few, versioning: 'join', repair: 'awaited' }, linearizable, 1000)).toContain('violation')
+  expect(verdictsOf({ system: few, versioning: 'join', repair: 'awaited' }, linearizable, 1000)).toContain('violation')
 })
 
 describe('a common misconception is refuted', () => {

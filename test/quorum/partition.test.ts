@@ -34,7 +34,7 @@ const sides = { majority: ['a', 'b', 'c'], minority: ['d', 'e'], everyone: five 
 const standIns = ['f', 'g', 'h']
 const id = operationId('alice', 1)
 
-interface Told {
+interface RunResult {
   readonly kind: string | undefined
   /** The number of round trips. */
   readonly trips: number
@@ -42,13 +42,13 @@ interface Told {
 }
 
 /** Runs an operation against the reachable replicas, and fires its deadline once no answer is left. */
-function told<State, Ask, Answer, Value>(
+function runAgainst<State, Ask, Answer, Value>(
   operation: Operation<State, Ask, Answer, Value>,
   replicas: Pick<Table<never, Ask, Answer>, 'ask'>,
   reached: readonly string[],
   /** The replicas that are reachable after the first round trip. */
   later = reached,
-): Told {
+): RunResult {
   const played = play(operation)
   let trips = 0
   const now = () => (trips === 0 ? reached : later)
@@ -57,15 +57,15 @@ function told<State, Ask, Answer, Value>(
     trips++
     played.reach(replicas, ...names)
   }
-  if (played.outcome() === undefined) played.hear({ kind: 'abort' })
+  if (played.outcome() === undefined) played.deliver({ kind: 'abort' })
   return { kind: played.outcome()?.kind, trips, asks: played.count() }
 }
 
 type Side = keyof typeof sides
 interface Pair {
   /** `later`: where the client is after the first round trip. */
-  readonly write: (side: Side, later?: Side) => Told
-  readonly read: (side: Side) => Told
+  readonly write: (side: Side, later?: Side) => RunResult
+  readonly read: (side: Side) => RunResult
 }
 
 /** A write and a read of one protocol, each on replicas that hold nothing. */
@@ -75,8 +75,8 @@ function pairOf<Replica, Ask, Answer, Writing, Written, Reading, Read>(
   read: () => Operation<Reading, Ask, Answer, Read>,
 ): Pair {
   return {
-    write: (side, later = side) => told(write(), table(replica, five), sides[side], sides[later]),
-    read: side => told(read(), table(replica, five), sides[side]),
+    write: (side, later = side) => runAgainst(write(), table(replica, five), sides[side], sides[later]),
+    read: side => runAgainst(read(), table(replica, five), sides[side]),
   }
 }
 
@@ -108,8 +108,8 @@ function plain({ versioning, one = false, counting = 'strict', repair = 'awaited
   return {
     level: levelOf({ system, versioning, repair, counting }).level,
     write: (side: Side, later = side) =>
-      told(quorumWrite({ ...about(side), write }), doors(all), reached(side), reached(later)),
-    read: (side: Side) => told(quorumRead(about(side)), doors(all), reached(side)),
+      runAgainst(quorumWrite({ ...about(side), write }), doors(all), reached(side), reached(later)),
+    read: (side: Side) => runAgainst(quorumRead(about(side)), doors(all), reached(side)),
   }
 }
 

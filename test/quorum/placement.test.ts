@@ -290,6 +290,6 @@ test('the definition keeps the laws', () => {
   expect(brokenLaws({})).toEqual([])
 })
 
-test.each(placementMutants.map(mutant => [mutant.name, mutant] as const))('catches the mutant: %s', (_, { rules, breaks }) => {
+test.each(placementMutants.map(mutant => [mutant.name, mutant] as const))('catches: %s', (_, { rules, breaks }) => {
   expect(brokenLaws(rules)).toContain(breaks)
 })

@@ -57,7 +57,7 @@ describe('guarantees', () => {
     reports.push(report)
   })
 
-  test('a stand-in whose replay is refused adopts the later epoch, and does not keep the hint forever: seed 2742', () => {
+  test('a stand-in whose replay is refused adopts the later epoch, and drops the hint: seed 2742', () => {
     const scenario = plainScenario({ moves: true, guesses: true, standIns: 1 })
     expect(runSchedule(scenario, hinting(scheduleOf(scenario, 2742))).problem).toBeUndefined()
   })

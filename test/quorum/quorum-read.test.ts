@@ -24,11 +24,17 @@ describe('a quorum read', () => {
       join: (held, offered) => (offered.version > held.version ? offered : held),
     })
     const moment = { wallMs: 0, monotonicMs: 0, random: 0 }
-    const said = (version: number, value: string | null) =>
+    const foundAnswer = (version: number, value: string | null) =>
       ({ kind: 'found', epoch: 1, found: { version, value } }) as const
     const first = read.step(read.initial, { ...moment, kind: 'begin' }).state
-    const second = read.step(first, { ...moment, kind: 'answer', from: 'a', call: 1, answer: said(2, null) }).state
-    const last = read.step(second, { ...moment, kind: 'answer', from: 'b', call: 2, answer: said(1, 'old') })
+    const second = read.step(first, {
+      ...moment,
+      kind: 'answer',
+      from: 'a',
+      call: 1,
+      answer: foundAnswer(2, null),
+    }).state
+    const last = read.step(second, { ...moment, kind: 'answer', from: 'b', call: 2, answer: foundAnswer(1, 'old') })
     expect(last.effects).toMatchObject([{ kind: 'done', outcome: { kind: 'ok', value: { version: 2, value: null } } }])
   })
 
@@ -102,17 +108,17 @@ describe('a quorum read', () => {
 })
 
 describe('read repair', () => {
-  const heard = [
+  const responses = [
     ['a', 1, found(1)],
     ['b', 2, found(2)],
   ] as const
 
   test('awaited: sends the stale one what it lacks and answers when a write quorum has it', () => {
     const read = quorumRead(common())
-    const waiting = play(read, ...heard)
+    const waiting = play(read, ...responses)
     expect(waiting.asks.slice(3)).toEqual(['write a #4'])
     expect(waiting.outcome).toBeUndefined()
-    expect(play(read, ...heard, ['a', 4, stored]).outcome).toMatchObject({
+    expect(play(read, ...responses, ['a', 4, stored]).outcome).toMatchObject({
       kind: 'ok',
       value: tagged(2),
       by: ['a', 'b'],
@@ -120,13 +126,13 @@ describe('read repair', () => {
   })
 
   test('awaited: asks another when the stale one fails', () => {
-    const { asks, outcome } = play(quorumRead(common()), ...heard, ['a', 4, 'lost'], ['c', 5, stored])
+    const { asks, outcome } = play(quorumRead(common()), ...responses, ['a', 4, 'lost'], ['c', 5, stored])
     expect(asks.slice(3)).toEqual(['write a #4', 'write c #5'])
     expect(outcome).toMatchObject({ kind: 'ok', by: ['b', 'c'] })
   })
 
   test('awaited: fails when what was found cannot be brought to a write quorum in time', () => {
-    expect(play(quorumRead(common()), ...heard, 'deadline').outcome?.kind).toBe('failed')
+    expect(play(quorumRead(common()), ...responses, 'deadline').outcome?.kind).toBe('failed')
   })
 
   test('awaited: needs no second round trip when those that hold the newest are a write quorum', () => {
@@ -147,18 +153,18 @@ describe('read repair', () => {
   })
 
   test('background: sends it and answers at once', () => {
-    const { asks, outcome, notes } = play(quorumRead(common({ repair: 'background' })), ...heard)
+    const { asks, outcome, notes } = play(quorumRead(common({ repair: 'background' })), ...responses)
     expect(asks.slice(3)).toEqual(['write a #4'])
     expect(notes).toEqual(['repair sent'])
     expect(outcome).toMatchObject({ kind: 'ok', value: tagged(2), by: ['a', 'b'] })
   })
 
   test('none: sends nothing', () => {
-    expect(play(quorumRead(common({ repair: 'none' })), ...heard).asks).toHaveLength(3)
+    expect(play(quorumRead(common({ repair: 'none' })), ...responses).asks).toHaveLength(3)
   })
 
   test('a late answer to the read is not taken for one to the repair', () => {
-    const { outcome, notes } = play(quorumRead(common()), ...heard, ['c', 3, found(2)])
+    const { outcome, notes } = play(quorumRead(common()), ...responses, ['c', 3, found(2)])
     expect(outcome).toBeUndefined()
     expect(notes).toContain('late answer')
   })

@@ -15,13 +15,13 @@ describe('a quorum write', () => {
 
   test('waits for durable acknowledgements unless the plan allows `applied`', () => {
     const applied = { ...stored, durability: 'applied' } as const
-    const told = [
+    const responses = [
       ['a', 1, applied],
       ['b', 2, applied],
     ] as const
-    expect(play(write(), ...told).outcome).toBeUndefined()
-    expect(play(write(), ...told, ['a', 1, stored], ['b', 2, stored]).outcome?.kind).toBe('ok')
-    expect(play(write({ durability: 'applied' }), ...told).outcome?.kind).toBe('ok')
+    expect(play(write(), ...responses).outcome).toBeUndefined()
+    expect(play(write(), ...responses, ['a', 1, stored], ['b', 2, stored]).outcome?.kind).toBe('ok')
+    expect(play(write({ durability: 'applied' }), ...responses).outcome?.kind).toBe('ok')
   })
 
   test('is unknown at the deadline, with its id, and goes on under the same version', () => {
@@ -48,14 +48,14 @@ describe('a quorum write', () => {
   })
 
   test('stays in doubt if only a resent request is refused', () => {
-    const told = ['a', 'b', 'c'].map((name, i) => [name, i + 1, refused] as const)
-    expect(play(write({ againMs: 10 }, { w: 1 }), 'again', ...told).outcome?.kind).toBe('unknown')
+    const responses = ['a', 'b', 'c'].map((name, i) => [name, i + 1, refused] as const)
+    expect(play(write({ againMs: 10 }, { w: 1 }), 'again', ...responses).outcome?.kind).toBe('unknown')
   })
 
   test('stays in doubt if a replica of an earlier epoch refuses, since it may catch up and apply a duplicate', () => {
     const behind = { ...refused, epoch: 0 }
-    const told = ['a', 'b', 'c'].map((name, i) => [name, i + 1, behind] as const)
-    expect(play(write({}, { w: 1 }), ...told).outcome?.kind).toBe('unknown')
+    const responses = ['a', 'b', 'c'].map((name, i) => [name, i + 1, behind] as const)
+    expect(play(write({}, { w: 1 }), ...responses).outcome?.kind).toBe('unknown')
   })
 
   test('fails without sending if too few members are up', () => {
@@ -108,8 +108,8 @@ describe('stand-ins', () => {
   })
 
   test('make a write unknown that all members have refused, since the hint will be replayed', () => {
-    const told = ['b', 'c'].map((name, i) => [name, i + 2, refused] as const)
-    expect(play(write({ down: ['a'], standIns: ['d'] }), ...told).outcome?.kind).toBe('unknown')
+    const responses = ['b', 'c'].map((name, i) => [name, i + 2, refused] as const)
+    expect(play(write({ down: ['a'], standIns: ['d'] }), ...responses).outcome?.kind).toBe('unknown')
   })
 
   test('count for one member each with sloppy counting', () => {

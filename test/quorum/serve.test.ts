@@ -61,7 +61,7 @@ const protocol = (limits: { operationsMax?: number; answersMax?: number } = {}) 
   })
 
 type Request = { readonly at: string; readonly add: number }
-type Told =
+type Input =
   ProtocolEvent<Message, Request, number> extends infer E
     ? E extends unknown
       ? Omit<E, 'wallMs' | 'monotonicMs' | 'random'>
@@ -71,10 +71,10 @@ type Told =
 /** All effects of each event. */
 function play<State>(
   machine: Machine<State, ProtocolEvent<Message, Request, number>, Effect>,
-  ...told: Told[]
+  ...inputs: Input[]
 ): { effects: Effect[][]; state: State } {
   let state = machine.initial
-  const effects = told.map((event, at) => {
+  const effects = inputs.map((event, at) => {
     const moment = { wallMs: 0, monotonicMs: at, random: 10 + at }
     const step = runMachine(machine, [{ ...event, ...moment } as ProtocolEvent<Message, Request, number>], state)
     state = step.state
@@ -86,12 +86,12 @@ function play<State>(
 const node = (limits?: { operationsMax?: number; answersMax?: number }) => protocol(limits)({ id: 'n1' })
 const first = operationId('alice', 1)
 const start = { kind: 'start', members: ['n1', 'n2'], epoch: 1, records: new Map(), damaged: [] } as const
-const ask = (add: number, call = 1): Told => ({
+const ask = (add: number, call = 1): Input => ({
   kind: 'message',
   from: 'n2',
   message: { kind: 'ask', operation: first, attempt: 5, call, ask: { add } },
 })
-const request: Told = { kind: 'request', operation: first, request: { at: 'n2', add: 3 } }
+const request: Input = { kind: 'request', operation: first, request: { at: 'n2', add: 3 } }
 const attemptOf = (effects: readonly Effect[]) => {
   const [sent] = effects
   return sent?.kind === 'send' ? sent.message.attempt : -1
@@ -166,7 +166,7 @@ test('a repeated request does not start a second operation', () => {
 
 test('a request beyond `operationsMax` does not start, and is `unknown` because it may be a retry', () => {
   const second = operationId('alice', 2)
-  const { effects } = play(node({ operationsMax: 1 }), start, request, { ...request, operation: second } as Told)
+  const { effects } = play(node({ operationsMax: 1 }), start, request, { ...request, operation: second } as Input)
   expect(effects[2]).toMatchObject([{ kind: 'reply', operation: second, outcome: { kind: 'unknown' } }])
 })
 
@@ -191,14 +191,14 @@ test('a retried request is never `failed`, because another node may have attempt
       }),
     }),
   })({ id: 'n1' })
-  const outcomeAfter = (...requests: Told[]) => {
+  const outcomeAfter = (...requests: Input[]) => {
     const begun = play(failing, start, ...requests).effects.flat()
     const timer = begun.find(effect => effect.kind === 'timer')?.timer as string
     return play(failing, start, ...requests, { kind: 'timer', timer }).effects.at(-1)
   }
   expect(outcomeAfter(request)).toMatchObject([{ outcome: { kind: 'failed' } }])
   expect(outcomeAfter(request, request)).toMatchObject([{ outcome: { kind: 'failed' } }])
-  expect(outcomeAfter(request, { ...request, isRetry: true } as Told)).toMatchObject([
+  expect(outcomeAfter(request, { ...request, isRetry: true } as Input)).toMatchObject([
     { outcome: { kind: 'unknown', operation: first } },
   ])
 })

@@ -38,7 +38,7 @@ function receiveLater(
   later: Members,
 ): void {
   if (!areAble(later)) return
-  if (isBelieved(context, changeFilter, from)) adopt(context, later, from)
+  if (isTrusted(context, changeFilter, from)) adopt(context, later, from)
   else {
     note(context, 'members not believed')
     for (const name of votersOf(context.members)) if (name !== context.self) askFor(context, name)
@@ -51,7 +51,7 @@ function receiveLater(
  * With a change filter, it must be a member, one of the members passed to `open`, or allowed to change the members. The
  * last two can update a member whose whole list is outdated. A client trusts any peer while no member is connected.
  */
-function isBelieved(
+function isTrusted(
   { self, members, eventual, voting }: StepContext,
   changeFilter: ChangeFilter | undefined,
   from: string,
@@ -79,8 +79,8 @@ function look(context: StepContext): void {
  * list itself: two removed members would answer each other forever.
  */
 function refusesRemoved(context: StepContext, from: string, message: NodeMessage): boolean {
-  const told = message as MembersMessage
-  if (told.to === 'members' && 'members' in told) return told.members.epoch <= context.members.epoch
+  const received = message as MembersMessage
+  if (received.to === 'members' && 'members' in received) return received.members.epoch <= context.members.epoch
   note(context, 'removed member refused')
   if (!context.isRemoved) sendMembers(context, from)
   return true

@@ -25,7 +25,10 @@ export function hasRecords(type: AnyCrdt): boolean {
 
 /** Returns the error message for a field whose type differs from its data. `found` describes the data. */
 export function typeConflict({ name, type }: TypedField, found: string): string {
-  return `Schema: ${show(name)} is declared as ${outlineText(outlineOf(type))}, but ${found}. Use the schema that wrote it, or give the changed field a new name.`
+  return (
+    `Schema: ${show(name)} is declared as ${outlineText(outlineOf(type))}, but ${found}. ` +
+    'Use the schema that wrote it, or give the changed field a new name.'
+  )
 }
 
 /** Returns the layout that a connected peer declares for a field. */

@@ -24,7 +24,8 @@ export async function changeMembers(
   checkNames(add)
   checkNames(remove)
   const request: MembersRequest = { kind: 'members', add, remove }
-  const missing = (): string | undefined => (options.operation === undefined ? whoIsAway(context, add) : undefined)
+  const missing = (): string | undefined =>
+    options.operation === undefined ? disconnectedProblem(context, add) : undefined
   const outcome = await askMembers(
     context,
     { request, isRead: add.length + remove.length === 0, otherwise: 'fail', missing },
@@ -37,7 +38,7 @@ export async function changeMembers(
 }
 
 /** Strong fields would wait for a new member that is not connected, and forever if its name is misspelled. */
-function whoIsAway(context: StoreContext, added: readonly string[]): string | undefined {
+function disconnectedProblem(context: StoreContext, added: readonly string[]): string | undefined {
   const { name: self, peers } = context.currentNode()
   const { members, removed } = context.state().members
   const away = added.find(name => ![self, ...members, ...removed, ...peers.names].includes(name))

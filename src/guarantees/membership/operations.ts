@@ -135,7 +135,7 @@ export function answeredRun<R extends Run>(
 }
 
 /** Turns `failed` into `unknown`, for a change that an earlier attempt may have made. */
-export function doubted<Value>(id: OperationId, outcome: Outcome<Value>): Outcome<Value> {
+export function asUnknown<Value>(id: OperationId, outcome: Outcome<Value>): Outcome<Value> {
   if (outcome.kind !== 'failed') return outcome
   const { kind: _, reason, ...answers } = outcome
   return unknown(id, reason, answers)
@@ -185,7 +185,7 @@ const namesIn = (groups: Groups, key: string): string => fieldsIn(groups, key).j
  * Returns true if a request is from another epoch, and so must not be answered. The outdated node then receives the
  * later member list, and the sender retries.
  */
-export function isOfOtherEpoch(context: StepContext, from: string, epoch: number): boolean {
+export function rejectsOtherEpoch(context: StepContext, from: string, epoch: number): boolean {
   const { members } = context
   if (epoch === members.epoch) return false
   note(context, epoch < members.epoch ? 'ask of an earlier epoch' : 'ask of a later epoch')
@@ -229,7 +229,8 @@ export function dropDamaged(context: StepContext, prefix: string, keys: readonly
 export const removed = 'This store is no longer a member. Open it with a new replica name.'
 
 const noMembers = (self: string): string =>
-  `No members are known. Open the store with members: [${JSON.stringify(self)}] if it is the only member, or with the names of all members.`
+  `No members are known. Open the store with members: [${JSON.stringify(self)}] ` +
+  'if it is the only member, or with the names of all members.'
 
 /** Returns the reason for a rejected change, cut to the length that a message allows. */
 export function rejectedBy(self: string, data: readonly string[], why: string): string {
@@ -261,7 +262,7 @@ export function changeBy(
 type FilteredChange = Parameters<ChangeFilter>[0]
 
 /** Replaces the reason of a failure if this node was removed from the members. */
-export function ofRemoved<T>({ isRemoved }: StepContext, outcome: Outcome<T>): Outcome<T> {
+export function withRemovalReason<T>({ isRemoved }: StepContext, outcome: Outcome<T>): Outcome<T> {
   return isRemoved && outcome.kind !== 'ok' ? { ...outcome, reason: removed } : outcome
 }
 

@@ -20,7 +20,7 @@ export interface Epochs {
 }
 
 /** The interval for polling peers for a later epoch, and for resuming an unfinished change of members. */
-const lookMs = 2000
+const pollMs = 2000
 
 /** `isReliable` is that of `SyncOptions`. `epochs` throws until its code is loaded. */
 export function membershipPart(
@@ -29,13 +29,13 @@ export function membershipPart(
   epochs: () => Epochs,
 ): Part<unknown, MembersMessage, MembersRequest> {
   // On reliable connections, peers push later epochs. So only an unfinished change of members needs a timer.
-  const keepLooking = (context: StepContext): void => {
-    if (!isReliable || context.members.next !== undefined) setTimer(context, ['members'], lookMs)
+  const schedulePoll = (context: StepContext): void => {
+    if (!isReliable || context.members.next !== undefined) setTimer(context, ['members'], pollMs)
   }
   return {
     name: 'members',
     requests: ['members'],
-    start: keepLooking,
+    start: schedulePoll,
     request: (context, event) => partFor(context, 'strong')?.request?.(context, event),
     refuses: (context, from, message) =>
       context.members.removed.includes(from) && epochs().refusesRemoved(context, from, message),
@@ -48,7 +48,7 @@ export function membershipPart(
     },
     timer(context) {
       epochs().look(context)
-      keepLooking(context)
+      schedulePoll(context)
     },
     connected(context, { peer, role }) {
       // Answers queued for an earlier connection may contain fields that the peer may no longer read.
@@ -63,7 +63,7 @@ export function membershipPart(
       context.membersFrom = undefined
       if (isReliable) {
         for (const name of peersOf(context, 'eventual').keys()) if (name !== membersFrom) sendMembers(context, name)
-        keepLooking(context)
+        schedulePoll(context)
       }
       for (const part of context.parts) part.membersChanged?.(context)
       return true

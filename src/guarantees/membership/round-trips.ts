@@ -58,7 +58,7 @@ export function recordDisconnected(context: StepContext, peer: string): void {
 }
 
 /** Records that a request is sent or resent now. */
-export function recordAsk(context: StepContext, peer: string, { attempt, call }: AskName): void {
+export function recordRequest(context: StepContext, peer: string, { attempt, call }: AskName): void {
   const nowMs = timeOf(context)
   const { samplesMs, asks: before } = timingOf(context, peer)
   const asks = before.map(ask => ({ ...ask, mostMs: 2 * ask.mostMs }))
@@ -109,8 +109,8 @@ export function majorityTripMs(node: Node): number {
 /**
  * Returns the retry timeout for these peers: twice the median or latest round trip of the slowest.
  *
- * @param misses how often in a row the wait was in vain. From the second time on it doubles, since a connection loses
- * nothing. Without a connection, asks may well be lost, and it doubles every twelfth time.
+ * @param misses the number of consecutive timeouts. The wait doubles from the second on, since connections are
+ * reliable. Without a connection, requests may well be lost, so it doubles only every twelfth time.
  */
 export function answerWaitMs(node: Node, peers: readonly string[], misses = 0, leastMs = answerMsMin): number {
   let waitMs = leastMs
@@ -126,13 +126,19 @@ export function answerWaitMs(node: Node, peers: readonly string[], misses = 0, l
 /**
  * Returns the monotonic time at which an operation gives up on silent peers. It is never before the caller's deadline.
  *
- * @param heardMs the time of its start, or of its last answer.
+ * @param answeredMs the time of its start, or of its last answer.
  * @param needed how many of the peers must answer.
  */
-export function giveUpAtMs(node: Node, peers: readonly string[], needed: number, heardMs: number, work: Timed): number {
+export function giveUpAtMs(
+  node: Node,
+  peers: readonly string[],
+  needed: number,
+  answeredMs: number,
+  work: Timed,
+): number {
   const areReached = reachedAmong(node, peers).length >= needed
   const silenceMs = Math.max(areReached ? connectedSilenceMs : absentSilenceMs, 4 * answerWaitMs(node, peers))
-  return Math.max(heardMs + silenceMs, work.deadlineAtMs ?? 0)
+  return Math.max(answeredMs + silenceMs, work.deadlineAtMs ?? 0)
 }
 
 export function reachedAmong(node: Node, peers: readonly string[]): readonly string[] {

@@ -10,7 +10,7 @@ import type { CopyAsk, QuorumMessage } from './codec'
 import type { Copies, Copy } from './copy'
 import { changesAfter, noVersion, type Rows } from './history'
 import type { Held } from './records'
-import { type QuorumContext, type QuorumDatum, setQuorum } from './state'
+import { type QuorumContext, type QuorumField, setQuorum } from './state'
 
 type Read = Pick<Extract<CopyAsk, { kind: 'read' }>, 'key' | 'name' | 'known'>
 
@@ -25,7 +25,7 @@ export function answerTo(
   context: QuorumContext,
   from: string,
   { key, name, known }: Read,
-  { declared, copies }: QuorumDatum,
+  { declared, copies }: QuorumField,
   { copy, history }: Held,
 ): QuorumMessage {
   if (known === undefined || !declared.type.isKeyed)

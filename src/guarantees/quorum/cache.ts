@@ -26,7 +26,7 @@ import {
 } from './history'
 import { heldInEntries } from './last-value'
 import { heldBy } from './records'
-import { type Answered, type Cache, cacheAt, type QuorumContext, type QuorumDatum, setQuorum } from './state'
+import { type Answered, type Cache, cacheAt, type QuorumContext, type QuorumField, setQuorum } from './state'
 
 /** The answer of a member, as a round counts it. */
 export interface Finding {
@@ -65,15 +65,15 @@ function putMember(
  * Returns the cache of a field. It starts from a member's own copy, or else from the last value that was saved for
  * subscribers.
  */
-function cacheOf(context: QuorumContext, key: string, datum: QuorumDatum): Cache {
+function cacheOf(context: QuorumContext, key: string, field: QuorumField): Cache {
   const known = cacheAt(context, key)
   if (known !== undefined) return known
   const own = heldBy(context, key).history
   const saved = lastValueOf(context as Partial<WithLastValues>, key)
   const history =
     own ??
-    (saved && ifReadable(() => heldInEntries(datum, saved, schemasOf(context)))?.history) ??
-    historyOf(datum.declared.type)
+    (saved && ifReadable(() => heldInEntries(field, saved, schemasOf(context)))?.history) ??
+    historyOf(field.declared.type)
   const assumed = { seen: history.seen, hash: history.hash }
   // A saved value counts as every member's last answer, so it is dropped if one of them lacks it.
   const members = new Map((own ? [context.self] : saved ? votersOf(context.members) : []).map(name => [name, assumed]))
@@ -90,8 +90,8 @@ function basesOf({ members, assumed }: Cache, member: string): readonly Version[
 }
 
 /** Returns the hashes of the versions that a read names to this member. */
-export const knownFor = (context: QuorumContext, key: string, datum: QuorumDatum, member: string): readonly number[] =>
-  basesOf(cacheOf(context, key, datum), member).map(({ hash }) => hash)
+export const knownFor = (context: QuorumContext, key: string, field: QuorumField, member: string): readonly number[] =>
+  basesOf(cacheOf(context, key, field), member).map(({ hash }) => hash)
 
 /** Adds an acknowledged change to the cache, if the field has one, so that members need not send it back. */
 export function addWritten(
@@ -127,12 +127,12 @@ export interface Answer {
 export function receiveAnswer(
   context: QuorumContext,
   key: string,
-  datum: QuorumDatum,
+  field: QuorumField,
   member: string,
   { hash, isWhole, isLate, rows }: Answer,
 ): Finding | 'outdated' | 'reset' {
-  const { type } = datum.declared
-  const cache = cacheOf(context, key, datum)
+  const { type } = field.declared
+  const cache = cacheOf(context, key, field)
   const last = cache.members.get(member)
   const bases = basesOf(cache, member)
   const known = [cache.history, ...bases].find(version => version.hash === hash)

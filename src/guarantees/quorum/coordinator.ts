@@ -25,32 +25,32 @@ import type { AnyCrdt } from '../../types/contract'
 import { conflictWithMembers } from '../membership/field-types'
 import {
   admissionProblem,
+  asUnknown,
   capSize,
   carryOutRun,
-  doubted,
   newAttempt,
-  ofRemoved,
   operationsIn,
   ownId,
   removed,
   setVoting,
   timeOf,
   withoutRun,
+  withRemovalReason,
   withRun,
 } from '../membership/operations'
-import { answerWaitMs, giveUpAtMs, recordAsk } from '../membership/round-trips'
+import { answerWaitMs, giveUpAtMs, recordRequest } from '../membership/round-trips'
 import { addWritten } from './cache'
 import type { CopyAsk } from './codec'
-import type { Copies, Copy, Made, QuorumRecipe } from './copy'
+import type { Copies, Copy, PreparedWrite, QuorumRecipe } from './copy'
 import type { Rows } from './history'
-import { datumOf } from './hosted'
+import { fieldOf } from './hosted'
 import { answerFound } from './proxy'
 import type { QuorumSettings } from './replica'
-import { askFor, heldIn, joinFor } from './rounds'
+import { heldIn, joinFor, requestMessage } from './rounds'
 import {
-  type QuorumAsked,
+  type QueuedOperation,
   type QuorumContext,
-  type QuorumData,
+  type QuorumFields,
   type QuorumRequest,
   type QuorumRun,
   type QuorumWork,
@@ -60,10 +60,10 @@ import {
 /** The longest pause between the rounds of an operation that retries indefinitely. */
 const pauseMsMax = 2000
 /** The number of recent writes that are remembered for retries. */
-const madeMax = 1000
+const writesMax = 1000
 
 /** An operation between two rounds. */
-type Between = Omit<QuorumRun, 'attempt' | 'epoch' | 'round' | 'state'>
+type PendingRun = Omit<QuorumRun, 'attempt' | 'epoch' | 'round' | 'state'>
 
 /** Queues a request. The operations on one key run one at a time, in order. */
 export function requestQuorum(
@@ -80,12 +80,12 @@ export function requestQuorum(
   if (problem !== undefined) reply(context, id, outcomeOf({ id, work: request, mayHold: isRetry }, failed(problem)))
   else {
     setQuorum(context, { waiting: [...context.quorum.waiting, { id, key, work: request, isRetry }] })
-    pump(context, data, key)
+    startNext(context, data, key)
   }
 }
 
 /** Begins the next operation of a key, if none runs. */
-function pump(context: QuorumContext, data: QuorumData, key: string): void {
+function startNext(context: QuorumContext, data: QuorumFields, key: string): void {
   const { running, waiting } = context.quorum
   if (running.some(each => each.key === key && each.work.kind === 'quorum')) return
   const next = waiting.find(each => each.key === key)
@@ -100,54 +100,59 @@ function pump(context: QuorumContext, data: QuorumData, key: string): void {
 }
 
 /** Begins internal work immediately, without queueing behind the application's operations. */
-export function beginBeside(context: QuorumContext, data: QuorumData, key: string, work: QuorumWork): void {
+export function beginInternal(context: QuorumContext, data: QuorumFields, key: string, work: QuorumWork): void {
   begin(context, data, { id: ownId(context), key, work, isRetry: false, made: undefined, mayHold: false, misses: 0 })
 }
 
 /** Begins the next round: a read, or the write once the recipe has run. */
-export function begin(context: QuorumContext, data: QuorumData, between: Between): void {
+export function begin(context: QuorumContext, data: QuorumFields, pending: PendingRun): void {
   const { members, moment, quorum } = context
-  const { id, key, work, made } = between
-  const datum = datumOf(context, data, key)
-  const { declared } = datum
+  const { id, key, work, made } = pending
+  const field = fieldOf(context, data, key)
+  const { declared } = field
   const problem = context.isRemoved ? removed : work.kind === 'transfer' ? undefined : problemAmong(declared, members)
   if (problem !== undefined) {
-    finish(context, data, between, failed(problem))
+    finish(context, data, pending, failed(problem))
     return
   }
-  const about = { id, key, plan: planAmong(context, declared, work), join: joinFor(datum, made) }
+  const about = { id, key, plan: planAmong(context, declared, work), join: joinFor(field, made) }
   const round = made === undefined ? quorumRead(about) : quorumWrite({ ...about, write: made.copy })
   const attempt = newAttempt(context, quorum.rounds)
-  const run: QuorumRun = { ...between, attempt, epoch: members.epoch, round, state: round.initial }
+  const run: QuorumRun = { ...pending, attempt, epoch: members.epoch, round, state: round.initial }
   setQuorum(context, { rounds: quorum.rounds + 1, running: [...quorum.running, run] })
   step(context, data, run, { kind: 'begin', ...moment })
 }
 
 /** Passes an event to a round, and carries out its effects. */
-export function step(context: QuorumContext, data: QuorumData, run: QuorumRun, event: QuorumEvent<Copy>): void {
-  const datum = datumOf(context, data, run.key)
+export function step(context: QuorumContext, data: QuorumFields, run: QuorumRun, event: QuorumEvent<Copy>): void {
+  const field = fieldOf(context, data, run.key)
   const { state, effects } = run.round.step(run.state, event)
   const next = { ...run, state }
   update(context, next)
   carryOutRun(context, run, effects, {
     part: 'quorum',
     ask(to, name, ask) {
-      recordAsk(context, to, name)
-      const message = askFor(context, datum, run, to, name, ask)
+      recordRequest(context, to, name)
+      const message = requestMessage(context, field, run, to, name, ask)
       if (message !== undefined) send<CopyAsk>(context, to, message)
     },
-    done: outcome => ended(context, data, next, outcome),
+    done: outcome => roundEnded(context, data, next, outcome),
   })
 }
 
 /** Completes, continues or abandons an operation whose round has ended. */
-function ended(context: QuorumContext, data: QuorumData, run: QuorumRun, outcome: Outcome<Copy | undefined>): void {
+function roundEnded(
+  context: QuorumContext,
+  data: QuorumFields,
+  run: QuorumRun,
+  outcome: Outcome<Copy | undefined>,
+): void {
   const { members, isRemoved } = context
   const next = { ...run, mayHold: run.mayHold || outcome.kind === 'unknown' }
   const conflict = conflictOf(context, data, run, outcome)
   const canRetry = conflict === undefined && outcome.kind !== 'ok' && !isRemoved
   const isOutdated = run.epoch < members.epoch
-  if (canRetry && !isOutdated && isPatient(data, run)) {
+  if (canRetry && !isOutdated && retriesForever(data, run)) {
     // It stays in `running`, so that later operations on the key cannot overtake it.
     const misses = run.misses + 1
     update(context, { ...next, misses })
@@ -156,10 +161,10 @@ function ended(context: QuorumContext, data: QuorumData, run: QuorumRun, outcome
     return
   }
 
-  take(context, run)
+  removeRun(context, run)
   if (conflict !== undefined) finish(context, data, next, failed(conflict))
-  else if (outcome.kind === 'ok') found(context, data, run, outcome)
-  else if (!canRetry || !isOutdated) finish(context, data, next, ofRemoved(context, outcome))
+  else if (outcome.kind === 'ok') roundSucceeded(context, data, run, outcome)
+  else if (!canRetry || !isOutdated) finish(context, data, next, withRemovalReason(context, outcome))
   else if (run.work.kind === 'quorum') {
     // The round was aborted because the members changed. A write continues among the new ones, with the same value.
     note(context, 'operation goes on in a new epoch')
@@ -173,15 +178,15 @@ function ended(context: QuorumContext, data: QuorumData, run: QuorumRun, outcome
  */
 function conflictOf(
   context: QuorumContext,
-  data: QuorumData,
+  data: QuorumFields,
   { key, work, made, conflict }: QuorumRun,
   outcome: Outcome<Copy | undefined>,
 ): string | undefined {
   if (work.kind !== 'quorum' || (outcome.kind === 'ok' && (made ?? outcome.value) !== undefined)) return undefined
-  return conflictWithMembers(context, { name: key, type: datumOf(context, data, key).declared.type }) ?? conflict
+  return conflictWithMembers(context, { name: key, type: fieldOf(context, data, key).declared.type }) ?? conflict
 }
 
-function isPatient(data: QuorumData, { key, work }: QuorumRun): boolean {
+function retriesForever(data: QuorumFields, { key, work }: QuorumRun): boolean {
   return work.kind === 'transfer' || (work.kind === 'quorum' && data.get(key)?.declared.otherwise === 'queue')
 }
 
@@ -189,34 +194,34 @@ function update(context: QuorumContext, run: QuorumRun): void {
   setQuorum(context, { running: withRun(context.quorum.running, run) })
 }
 
-export function take(context: QuorumContext, run: QuorumRun): void {
+export function removeRun(context: QuorumContext, run: QuorumRun): void {
   setQuorum(context, { running: withoutRun(context.quorum.running, run) })
 }
 
 /** Continues after a quorum has answered a read or stored a write. */
-function found(
+function roundSucceeded(
   context: QuorumContext,
-  data: QuorumData,
+  data: QuorumFields,
   run: QuorumRun,
   outcome: Extract<Outcome<Copy | undefined>, { kind: 'ok' }>,
 ): void {
   const { key, work, made } = run
-  const datum = datumOf(context, data, key)
-  const { copies } = datum
+  const field = fieldOf(context, data, key)
+  const { copies } = field
   const { kind: _, value, ...answers } = outcome
-  const held = heldIn(datum, made, value)
+  const held = heldIn(field, made, value)
   const { copy } = held
   if (work.kind === 'transfer') {
     setVoting(context, { transferred: [...context.voting.transferred, key] })
     return
   }
   if (work.kind === 'proxy') {
-    answerFound(context, key, datum, work, held)
+    answerFound(context, key, field, work, held)
     return
   }
   const succeed = (shown: unknown) => finish(context, data, run, ok({ kind: 'shown', value: shown }, answers))
   if (made !== undefined) {
-    addWritten(context, key, datum.declared.type, made.copy as Rows, outcome.by ?? [])
+    addWritten(context, key, field.declared.type, made.copy as Rows, outcome.by ?? [])
     succeed(made.shown)
     return
   }
@@ -225,9 +230,9 @@ function found(
     return
   }
 
-  let next: Made | 'nothing' | 'forgotten'
+  let next: PreparedWrite | 'nothing' | 'forgotten'
   try {
-    next = makeOf(context, copies, run, copy, work.recipe)
+    next = prepareWrite(context, copies, run, copy, work.recipe)
   } catch (error) {
     finish(context, data, run, failed(`The change threw: ${String(error)}`))
     return
@@ -246,13 +251,13 @@ function found(
 }
 
 /** Runs the recipe. A retry reuses the earlier write, because a second run would apply the change twice. */
-function makeOf(
+function prepareWrite(
   context: QuorumContext,
   copies: Copies,
   { id, key, isRetry }: QuorumRun,
   copy: Copy | undefined,
   recipe: QuorumRecipe,
-): Made | 'nothing' | 'forgotten' {
+): PreparedWrite | 'nothing' | 'forgotten' {
   const { quorum, moment, self } = context
 
   const before = quorum.made.get(id) ?? copies.writtenBy(copy, id)
@@ -268,42 +273,47 @@ function makeOf(
   if (made === undefined) return 'nothing'
   const { length: bytes } = copies.encode(made.copy)
   invariant(bytes <= messageBytesDefault, 'value', () => tooLarge(show(key), bytes))
-  const latest = capSize(new Map(quorum.made).set(id, made.copy), madeMax)
+  const latest = capSize(new Map(quorum.made).set(id, made.copy), writesMax)
   const last = made.last === undefined ? quorum.last : new Map(quorum.last).set(key, made.last)
   setQuorum(context, { made: latest, last })
   return made
 }
 
 /** Replies to the caller, and begins the next operation on the key. */
-export function finish(context: QuorumContext, data: QuorumData, between: Between, outcome: Outcome<NodeReply>): void {
+export function finish(
+  context: QuorumContext,
+  data: QuorumFields,
+  pending: PendingRun,
+  outcome: Outcome<NodeReply>,
+): void {
   // A client that gets no answer retries.
-  if (between.work.kind === 'proxy') return
-  const told = outcomeOf(between, outcome)
-  if (told.kind === 'failed' && context.quorum.made.has(between.id)) {
+  if (pending.work.kind === 'proxy') return
+  const final = outcomeOf(pending, outcome)
+  if (final.kind === 'failed' && context.quorum.made.has(pending.id)) {
     // A caller that missed this reply may retry, which must not store a write that was reported as failed.
     const made = new Map(context.quorum.made)
-    made.delete(between.id)
+    made.delete(pending.id)
     setQuorum(context, { made })
   }
-  reply(context, between.id, told)
-  pump(context, data, between.key)
+  reply(context, pending.id, final)
+  startNext(context, data, pending.key)
 }
 
 /** A change that a member may hold is `unknown`, never `failed`. */
 function outcomeOf(
-  { id, work, mayHold }: Pick<Between, 'id' | 'work' | 'mayHold'>,
+  { id, work, mayHold }: Pick<PendingRun, 'id' | 'work' | 'mayHold'>,
   outcome: Outcome<NodeReply>,
 ): Outcome<NodeReply> {
-  return mayHold && isChange(work) ? doubted(id, outcome) : outcome
+  return mayHold && isChange(work) ? asUnknown(id, outcome) : outcome
 }
 
 const isChange = (work: QuorumWork): boolean => work.kind === 'quorum' && work.recipe !== undefined
 
 /** Cancels an operation. Returns undefined if it is neither running nor waiting. */
-export function endQuorum(
+export function cancelQuorum(
   context: QuorumContext,
   { data }: QuorumSettings,
-  id: QuorumAsked['id'],
+  id: QueuedOperation['id'],
 ): Outcome<NodeReply> | undefined {
   const { running, waiting } = context.quorum
   const asked = waiting.find(each => each.id === id)
@@ -315,7 +325,7 @@ export function endQuorum(
   const mayHold = run === undefined ? given.isRetry : run.mayHold || run.made !== undefined
   const outcome = outcomeOf({ ...given, mayHold }, failed('No quorum was reached in time.'))
   reply(context, id, outcome)
-  pump(context, data, given.key)
+  startNext(context, data, given.key)
   return outcome
 }
 

@@ -48,7 +48,7 @@ export interface Author {
 }
 
 /** The result of a recipe. */
-export interface Made {
+export interface PreparedWrite {
   /** The versioned value or the delta to store. */
   readonly copy: Copy
   /** The field's value after the change. */
@@ -60,12 +60,12 @@ export interface Made {
 export interface Copies<C extends Copy = Copy> {
   readonly join: Versioning<C>
   /** Returns true if a version is implausibly far ahead. A forged maximum version would block all later writes. */
-  readonly isMadeUp: (held: C | undefined, offered: C) => boolean
+  readonly isForged: (held: C | undefined, offered: C) => boolean
   readonly shown: (copy: C | undefined) => unknown
   /** Returns the value to report for a retried change, given the copy that the retry has read. */
   readonly shownAfter: (found: C | undefined, made: C) => unknown
   /** Returns undefined if the recipe changes nothing. Its errors propagate. */
-  readonly change: (found: C | undefined, recipe: QuorumRecipe, author: Author) => Made | undefined
+  readonly change: (found: C | undefined, recipe: QuorumRecipe, author: Author) => PreparedWrite | undefined
   /** Finds the write of an operation that began before a restart or on another node, if the copy identifies it. */
   readonly writtenBy: (found: C | undefined, operation: OperationId) => C | undefined
   /** Equal copies have equal bytes. */
@@ -91,7 +91,7 @@ function taggedCopies(type: AnyCrdt): Copies<Tagged> {
   const shown = (copy: Tagged | undefined): unknown => plainView(type, copy?.value)
   return {
     join: (held, offered) => (isSameTag(held.version, offered.version) ? held : largerTag(held, offered)),
-    isMadeUp: (held, { version }) => version.seq > (held?.version.seq ?? 0) + aheadMax,
+    isForged: (held, { version }) => version.seq > (held?.version.seq ?? 0) + aheadMax,
     shown,
     shownAfter: (_, made) => shown(made),
     change(found, recipe, { operation }) {
@@ -155,7 +155,7 @@ function joinedCopies<T extends AnyCrdt>(type: T, isHosted: boolean): Copies<Del
   const shown = (copy: Delta<T> = empty) => view(type, copy)
   return {
     join: (held, offered) => merge(type, held, offered),
-    isMadeUp: () => false,
+    isForged: () => false,
     shown,
     shownAfter: (found = empty, made) => shown(merge(type, found, made)),
     change(found = empty, recipe, { last, fresh, nowMs }) {

@@ -20,7 +20,7 @@ import { livePart } from '../live/part'
 import { operationsMaxDefault } from '../membership/operations'
 import { isPlainDatum } from '../strong/register-value'
 import { copiesOf, type QuorumRecipe } from './copy'
-import { entriesFor, heldInEntries, standingFor } from './last-value'
+import { entriesFor, heldInEntries, rememberDecoded } from './last-value'
 import { quorumPart } from './part'
 import type { Held } from './records'
 
@@ -99,16 +99,19 @@ export interface QuorumHandle<T extends AnyCrdt> extends LiveHandle<Value<T>> {
   ) => Promise<Outcome<Value<T>>>
 }
 
-type QuorumField = Field<Quorum<AnyCrdt>>
+type SchemaField = Field<Quorum<AnyCrdt>>
 
 /** The code that `open` loads for quorum fields. */
 export const runtime: Runtime<Quorum<AnyCrdt>> = {
   check(fields, _, members) {
-    for (const { label: name, type, datum } of fields) {
+    for (const { label: name, type, datum: declared } of fields) {
       invariant(!containsType(type, 'boundedCounter'), 'argument', () => {
-        return `Schema: the quorum field ${show(name)} cannot contain a boundedCounter(), because no writer keeps its quota. Use strong(register(0)).`
+        return (
+          `Schema: the quorum field ${show(name)} cannot contain a boundedCounter(), ` +
+          'because no writer keeps its quota. Use strong(register(0)).'
+        )
       })
-      const problem = members.length === 0 ? undefined : quorumProblem(datum, members)
+      const problem = members.length === 0 ? undefined : quorumProblem(declared, members)
       invariant(
         problem === undefined,
         'argument',
@@ -117,14 +120,14 @@ export const runtime: Runtime<Quorum<AnyCrdt>> = {
     }
   },
   part: (fields, options) =>
-    quorumPart(Object.fromEntries(fields.map(({ name, datum }) => [name, datum])), options, operationsMaxDefault),
+    quorumPart(Object.fromEntries(fields.map(field => [field.name, field.datum])), options, operationsMaxDefault),
   livePart,
   handle: (context, field) => withLive(context, field, methodsOf(context, field), saveable(context, field)),
 }
 
-function saveable(context: StoreContext, field: QuorumField): Saveable<unknown> {
+function saveable(context: StoreContext, field: SchemaField): Saveable<unknown> {
   const { name: key, datum: declared } = field
-  const datum = { declared, copies: copiesOf(declared.type) }
+  const stored = { declared, copies: copiesOf(declared.type) }
   const request = { kind: 'quorum', key, wantsCopy: true } as const
   const needed = (members: readonly string[]) => sizeAmong(declared.read, members)
   return {
@@ -136,17 +139,17 @@ function saveable(context: StoreContext, field: QuorumField): Saveable<unknown> 
       )
       return mapOutcome(outcome, reply => {
         const held = (reply as Extract<NodeReply, { kind: 'shown' }>).value as Held
-        if (!isSaved(context, field)) return standingFor({}, datum, held)
-        return entriesFor(datum, held, lastValueOf(context.state<WithLastValues>(), key))
+        if (!isSaved(context, field)) return rememberDecoded({}, stored, held)
+        return entriesFor(stored, held, lastValueOf(context.state<WithLastValues>(), key))
       })
     },
-    show: entries => datum.copies.shown(heldInEntries(datum, entries, schemasOf(context.state())).copy),
+    show: entries => stored.copies.shown(heldInEntries(stored, entries, schemasOf(context.state())).copy),
   }
 }
 
 function methodsOf(
   context: StoreContext,
-  field: QuorumField,
+  field: SchemaField,
 ): Methods<QuorumRegisterHandle<unknown>> | Methods<QuorumHandle<AnyCrdt>> {
   const read = (options?: AskOptions) => ask(context, field, undefined, options)
   if (isPlainDatum(shownType(field.type)))
@@ -166,7 +169,7 @@ function methodsOf(
 /** Rethrows an error of the recipe, in which case nothing was changed. */
 async function ask(
   context: StoreContext,
-  { name: key, label, datum: { otherwise, read, write } }: QuorumField,
+  { name: key, label, datum: { otherwise, read, write } }: SchemaField,
   recipe: QuorumRecipe | undefined,
   options: AskOptions = {},
 ): Promise<Outcome<unknown>> {

@@ -15,13 +15,13 @@ import { hasVote, isVoter } from '../membership/operations'
 import { type CopyAsk, decodeRecord, type FieldTerms, recordPrefix } from './codec'
 import { copiesOf, ifReadable } from './copy'
 import { loadCopy, logMark } from './records'
-import { copyAt, type FieldRecords, type QuorumContext, type QuorumData, type QuorumDatum, setQuorum } from './state'
+import { copyAt, type FieldRecords, type QuorumContext, type QuorumField, type QuorumFields, setQuorum } from './state'
 
 const hostedMax = 1024
 
 /** Returns a field that is declared or hosted. */
-export function datumOf({ quorum }: QuorumContext, data: QuorumData, key: string): QuorumDatum {
-  return (data.get(key) ?? quorum.hosted.get(key)) as QuorumDatum
+export function fieldOf({ quorum }: QuorumContext, data: QuorumFields, key: string): QuorumField {
+  return (data.get(key) ?? quorum.hosted.get(key)) as QuorumField
 }
 
 /** Returns the terms to send with a member's request, unless the receiver is known to declare the field. */
@@ -29,7 +29,7 @@ export function termsFor(
   context: QuorumContext,
   to: string,
   key: string,
-  { declared }: QuorumDatum,
+  { declared }: QuorumField,
 ): FieldTerms | undefined {
   if (context.schema === undefined || layoutAt(context, to, key) !== undefined) return undefined
   const { type, read, write } = declared
@@ -37,7 +37,7 @@ export function termsFor(
 }
 
 /** Returns the field for a request that the schema does not cover, or undefined to refuse it. */
-export function hostedFor(context: QuorumContext, from: string, { key, terms }: CopyAsk): QuorumDatum | undefined {
+export function hostedFor(context: QuorumContext, from: string, { key, terms }: CopyAsk): QuorumField | undefined {
   const { members } = context.members
   // No rules exist here for what a client may do to the field.
   if (terms === undefined || !isVoter(context, from)) return undefined
@@ -57,7 +57,7 @@ export function loadUndeclared(context: QuorumContext, key: string, records: Fie
   if (terms !== undefined) host(context, key, terms)
 }
 
-function host(context: QuorumContext, key: string, { outline, read, write }: FieldTerms): QuorumDatum | undefined {
+function host(context: QuorumContext, key: string, { outline, read, write }: FieldTerms): QuorumField | undefined {
   const { quorum } = context
   const known = quorum.hosted.get(key)
   const type = context.schema?.translator().carrierOf(outline)
@@ -66,13 +66,13 @@ function host(context: QuorumContext, key: string, { outline, read, write }: Fie
   if (isSameType && known.declared.read === read && known.declared.write === write) return known
   if (!isSameType && copyAt(context, key) !== undefined) return undefined
   const declared = { guarantee: 'quorum', type, read, write, repair: 'background', otherwise: 'fail' } as const
-  const datum = { declared, copies: copiesOf(type, true) }
+  const field = { declared, copies: copiesOf(type, true) }
   const records = quorum.unread.get(key)
-  if (records !== undefined && loadCopy(context, key, datum, records) !== undefined) return undefined
+  if (records !== undefined && loadCopy(context, key, field, records) !== undefined) return undefined
   setQuorum(context, {
-    hosted: new Map(quorum.hosted).set(key, datum),
+    hosted: new Map(quorum.hosted).set(key, field),
     unread: new Map([...quorum.unread].filter(([other]) => other !== key)),
     caches: isSameType ? quorum.caches : champDelete(quorum.caches, key),
   })
-  return datum
+  return field
 }

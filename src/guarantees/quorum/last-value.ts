@@ -12,7 +12,7 @@ import { isBytesOrLog, type RegisterValue } from '../strong/register-value'
 import type { Copy } from './copy'
 import { changesAfter } from './history'
 import { type Held, heldWith } from './records'
-import type { QuorumDatum } from './state'
+import type { QuorumField } from './state'
 
 /** No strong field has these names. */
 const copyEntry = '\u0001copy'
@@ -22,32 +22,32 @@ const hashEntry = '\u0001hash'
 const decoded = /* @__PURE__ */ memoByIdentity((_: RegisterValue) => new Map<AnyCrdt, Held>())
 
 /** Returns the entries for a copy that was read. They extend those that were saved before, where that is possible. */
-export function entriesFor(datum: QuorumDatum, held: Held, before: RegisterValue = {}): RegisterValue {
+export function entriesFor(field: QuorumField, held: Held, before: RegisterValue = {}): RegisterValue {
   const { copy, history } = held
-  const { encode } = datum.copies
+  const { encode } = field.copies
   const [log, hash] = [before[copyEntry], before[hashEntry]]
   const changes = history && typeof hash === 'number' ? changesAfter(history, hash) : undefined
   const longer = changes && log instanceof RowLog ? appended(log, changes.map(encode)) : undefined
   const whole = () => (copy === undefined ? null : history ? logOf(encode(copy)) : encode(copy))
   const entries = { [copyEntry]: longer && !isOvergrown(longer) ? longer : whole(), [hashEntry]: history?.hash ?? null }
-  return standingFor(entries, datum, held)
+  return rememberDecoded(entries, field, held)
 }
 
 /** Records the copy that some entries encode, so that they need not be decoded. */
-export function standingFor(entries: RegisterValue, { declared }: QuorumDatum, held: Held): RegisterValue {
+export function rememberDecoded(entries: RegisterValue, { declared }: QuorumField, held: Held): RegisterValue {
   decoded(entries).set(declared.type, held)
   return entries
 }
 
 /** Returns the copy that some entries encode. Throws `DecodeError`. */
-export function heldInEntries(datum: QuorumDatum, entries: RegisterValue, schemas: Schemas | undefined): Held {
-  const known = decoded(entries).get(datum.declared.type)
+export function heldInEntries(field: QuorumField, entries: RegisterValue, schemas: Schemas | undefined): Held {
+  const known = decoded(entries).get(field.declared.type)
   if (known !== undefined) return known
   const saved = entries[copyEntry]
   if (saved !== null && !isBytesOrLog(saved)) throw new DecodeError('type', 0, 'a quorum field', 'a strong field')
   const encoded = saved instanceof RowLog ? [saved.snapshot, ...ownTail(saved).patches] : saved ? [saved] : []
-  const copies = encoded.map((bytes): Copy => datum.copies.decode(bytes, {}, schemas))
-  const held = heldWith(datum, { copy: undefined }, copies)
-  standingFor(entries, datum, held)
+  const copies = encoded.map((bytes): Copy => field.copies.decode(bytes, {}, schemas))
+  const held = heldWith(field, { copy: undefined }, copies)
+  rememberDecoded(entries, field, held)
   return held
 }

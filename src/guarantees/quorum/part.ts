@@ -18,12 +18,12 @@ import { forgetTiming, recordAnswer, recordDisconnected } from '../membership/ro
 import { forgetAnswers, isAnswered } from './answers'
 import { dropFormerMembers } from './cache'
 import { type QuorumMessage, quorumCodec } from './codec'
-import { begin, beginBeside, endQuorum, finish, requestQuorum, step, take } from './coordinator'
+import { begin, beginInternal, cancelQuorum, finish, removeRun, requestQuorum, step } from './coordinator'
 import { copiesOf } from './copy'
-import { datumOf } from './hosted'
+import { fieldOf } from './hosted'
 import { proxyWorkFor } from './proxy'
 import { logMark } from './records'
-import { askedForCopy, dropDamagedCopies, isOtherType, loadCopies, type QuorumSettings, understood } from './replica'
+import { answerRequest, dropDamagedCopies, isOtherType, loadCopies, type QuorumSettings, tryPeerCopy } from './replica'
 import { answerOf, receiveChanges } from './rounds'
 import {
   copyAt,
@@ -48,7 +48,10 @@ export function quorumPart(
   const keys = Object.keys(fields)
   const twice = keys.find(key => key === membersKey || Object.hasOwn(groups, key))
   invariant(twice === undefined, 'argument', () => {
-    return `Node: the key ${show(twice)} of a quorum field is already used by the members or a strong field. Rename the field.`
+    return (
+      `Node: the key ${show(twice)} of a quorum field is already used by the members or a strong field. ` +
+      'Rename the field.'
+    )
   })
   invariant(!keys.some(key => key.startsWith(logMark)), 'argument', () => {
     return `Node: the key of a quorum field cannot start with ${show(logMark)}. Rename the field.`
@@ -67,7 +70,7 @@ export function quorumPart(
     request(context, event) {
       if (!isHiddenRequest(context, groups, event.request.key, event)) requestQuorum(context, settings, event)
     },
-    cancel: (context, id) => endQuorum(context, settings, id),
+    cancel: (context, id) => cancelQuorum(context, settings, id),
     message(context, from, message) {
       if (!isHiddenAsk(context, groups, from, message)) receiveQuorum(context, settings, from, message)
     },
@@ -100,7 +103,7 @@ export function quorumPart(
       start(context, key) {
         if (context.quorum.running.some(each => each.key === key && each.work.kind === 'transfer')) return
         // It bypasses the queue, because running operations may be waiting for the new members.
-        beginBeside(context, data, key, { kind: 'transfer' })
+        beginInternal(context, data, key, { kind: 'transfer' })
       },
     },
     changedKeys({ quorum }, after) {
@@ -119,8 +122,8 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
   if (kind === 'read' && isAnswered(context, from, message)) return
   if (kind === 'read' || kind === 'write' || kind === 'repair') {
     const work = proxyWorkFor(context, settings, from, message)
-    if (work === undefined) askedForCopy(context, settings, from, message)
-    else if (work !== 'answered') look(context, settings, message.key, work)
+    if (work === undefined) answerRequest(context, settings, from, message)
+    else if (work !== 'answered') readForClient(context, settings, message.key, work)
     return
   }
   if (isVoter(context, from)) recordAnswer(context, from, name)
@@ -129,12 +132,12 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
     // A member that is always the last to answer would otherwise send more each time.
     if (
       kind === 'changes' &&
-      understood(context, from, () => receiveChanges(context, settings, from, message, true)) === 'reset'
+      tryPeerCopy(context, from, () => receiveChanges(context, settings, from, message, true)) === 'reset'
     )
       readFieldAgain(context, settings, message.key)
     return
   }
-  const came = { from, call: name.call, ...context.moment }
+  const response = { from, call: name.call, ...context.moment }
   // A denied read repair does not end the read, because members verify such values themselves (`proxy.ts`).
   const isRepair = run.made === undefined && run.state.phase === 'store'
   const isDecided = run.work.kind === 'quorum' && !isRepair && isVoter(context, from)
@@ -143,33 +146,33 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
     return
   }
   let next = run
-  const answer = understood(context, from, () => {
+  const answer = tryPeerCopy(context, from, () => {
     try {
       return answerOf(context, settings, from, run, message)
     } catch (error) {
-      const field = { name: run.key, type: datumOf(context, data, run.key).declared.type }
+      const field = { name: run.key, type: fieldOf(context, data, run.key).declared.type }
       if (isOtherType(error)) next = { ...run, conflict: typeConflict(field, `it has another type on ${from}`) }
       throw error
     }
   })
   if (answer === 'outdated') note(context, 'outdated changes dropped')
   else if (answer === 'reset') readFieldAgain(context, settings, run.key)
-  else if (answer === undefined) step(context, data, next, { kind: 'failure', isCertain: true, ...came })
-  else understood(context, from, () => step(context, data, run, { kind: 'answer', answer, ...came }))
+  else if (answer === undefined) step(context, data, next, { kind: 'failure', isCertain: true, ...response })
+  else tryPeerCopy(context, from, () => step(context, data, run, { kind: 'answer', answer, ...response }))
 }
 
 /** Reads on behalf of a client. A client runs one operation per field, so a new request replaces its earlier one. */
-function look(
+function readForClient(
   context: QuorumContext,
   { data, operationsMax }: QuorumSettings,
   key: string,
   work: QuorumProxyWork,
 ): void {
   const { running } = context.quorum
-  const itsOwn = running.find(each => each.key === key && each.work.kind === 'proxy' && each.work.from === work.from)
-  if (itsOwn !== undefined && isSameAsk((itsOwn.work as QuorumProxyWork).name, work.name)) return
-  if (itsOwn !== undefined) take(context, itsOwn)
-  if (running.length < operationsMax) beginBeside(context, data, key, work)
+  const previous = running.find(each => each.key === key && each.work.kind === 'proxy' && each.work.from === work.from)
+  if (previous !== undefined && isSameAsk((previous.work as QuorumProxyWork).name, work.name)) return
+  if (previous !== undefined) removeRun(context, previous)
+  if (running.length < operationsMax) beginInternal(context, data, key, work)
 }
 
 /**
@@ -177,7 +180,7 @@ function look(
  */
 function denied(context: QuorumContext, { data }: QuorumSettings, run: QuorumRun, reason: string): void {
   const mayHold = run.mayHold || run.state.slots.some(({ state }) => state === 'yes')
-  take(context, run)
+  removeRun(context, run)
   finish(context, data, { ...run, mayHold }, failed(reason))
 }
 
@@ -201,7 +204,7 @@ function quorumTimer(context: QuorumContext, { data }: QuorumSettings, [, , atte
     step(context, data, run, { kind: 'timer', timer, ...context.moment })
     return
   }
-  take(context, run)
+  removeRun(context, run)
   // If the epoch has ended, another member has completed the transfer.
   if (run.work.kind !== 'transfer' || run.epoch === context.members.epoch) begin(context, data, run)
 }

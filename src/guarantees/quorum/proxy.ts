@@ -13,8 +13,8 @@ import { answerTo } from './answers'
 import type { CopyAsk, QuorumMessage } from './codec'
 import type { Copies, Copy } from './copy'
 import { type Held, heldBy, heldWith } from './records'
-import { hasBase, offeredIn, type QuorumSettings, understood } from './replica'
-import type { QuorumContext, QuorumDatum, QuorumProxyWork } from './state'
+import { hasBase, offeredIn, type QuorumSettings, tryPeerCopy } from './replica'
+import type { QuorumContext, QuorumField, QuorumProxyWork } from './state'
 
 /**
  * Returns the quorum read that must precede the answer. Returns undefined if the local replica should answer, and
@@ -28,15 +28,15 @@ export function proxyWorkFor(
 ): QuorumProxyWork | 'answered' | undefined {
   const { members, self, quorum } = context
   const { name, key, epoch } = ask
-  const datum = data.get(key)
-  if (changeFilter === undefined || isVoter(context, from) || datum === undefined) return undefined
+  const field = data.get(key)
+  if (changeFilter === undefined || isVoter(context, from) || field === undefined) return undefined
   // The replica refuses these requests, or makes the client retry.
   if (epoch !== members.epoch || !hasVote(context) || quorum.lost.includes(key)) return undefined
-  const { copies, declared } = datum
+  const { copies, declared } = field
   const isAwaited = declared.repair === 'awaited'
   const work = { kind: 'proxy', from, name, known: 'known' in ask ? ask.known : undefined, offered: undefined } as const
   if (ask.kind === 'read') return isAwaited ? work : undefined
-  const offered = understood(context, from, () => offeredIn(context, limits, from, copies, ask))
+  const offered = tryPeerCopy(context, from, () => offeredIn(context, limits, from, copies, ask))
   if (offered === undefined) return undefined
   const held = heldBy(context, key)
   const verify = (why: string) => ({ ...work, offered: { copies: offered, reason: rejectedBy(self, [key], why) } })
@@ -44,11 +44,11 @@ export function proxyWorkFor(
   // them.
   if (isAwaited && !hasBase(held, ask)) return verify('No quorum holds it.')
   if (holds(copies, held.copy, offered)) return undefined
-  if (offered.some(copy => copies.isMadeUp(held.copy, copy))) {
+  if (offered.some(copy => copies.isForged(held.copy, copy))) {
     sendRefusal(context, from, 'quorum', name)
     return 'answered'
   }
-  const value = shownBy([key], () => copies.shown(heldWith(datum, held, offered).copy))
+  const value = shownBy([key], () => copies.shown(heldWith(field, held, offered).copy))
   const why = changeFilter({
     ...changeBy(from, 'quorum', [key], value),
     before: () => copies.shown(held.copy),
@@ -64,13 +64,13 @@ export function proxyWorkFor(
 export function answerFound(
   context: QuorumContext,
   key: string,
-  datum: QuorumDatum,
+  field: QuorumField,
   { from, name, known, offered }: QuorumProxyWork,
   found: Held,
 ): void {
   if (offered === undefined)
-    send<QuorumMessage>(context, from, answerTo(context, from, { key, name, known }, datum, found))
-  else if (!holds(datum.copies, found.copy, offered.copies)) deny(context, from, 'quorum', name, offered.reason)
+    send<QuorumMessage>(context, from, answerTo(context, from, { key, name, known }, field, found))
+  else if (!holds(field.copies, found.copy, offered.copies)) deny(context, from, 'quorum', name, offered.reason)
   else send<QuorumMessage>(context, from, { to: 'quorum', kind: 'stored', name })
 }
 

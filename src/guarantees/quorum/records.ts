@@ -13,7 +13,7 @@ import type { Schemas } from '../../types/contract'
 import { decodeLog, decodeRecord, encodeLog, encodeRecord, type FieldTerms, recordPrefix } from './codec'
 import type { Copies, Copy } from './copy'
 import { changesAfter, extended, type History, historyOf, type Rows } from './history'
-import { copyAt, type FieldRecords, type Kept, type QuorumContext, type QuorumDatum, setQuorum } from './state'
+import { copyAt, type FieldRecords, type Kept, type QuorumContext, type QuorumField, setQuorum } from './state'
 
 /** No field has a name that starts like this. */
 export const logMark = '\u0001'
@@ -45,7 +45,7 @@ export function heldBy(context: QuorumContext, key: string): Held {
 }
 
 /** Merges copies into one that is held. Throws `ForkedReplicaError`. */
-export function heldWith({ declared: { type }, copies }: QuorumDatum, held: Held, offered: readonly Copy[]): Held {
+export function heldWith({ declared: { type }, copies }: QuorumField, held: Held, offered: readonly Copy[]): Held {
   if (!type.isKeyed)
     return { copy: offered.reduce<Copy | undefined>((sum, each) => (sum ? copies.join(sum, each) : each), held.copy) }
   const start = held.history ?? historyOf(type)
@@ -95,7 +95,7 @@ const costOf = ({ length }: Uint8Array): number => Math.max(length, recordBytesM
 export function loadCopy(
   context: QuorumContext,
   key: string,
-  datum: QuorumDatum,
+  field: QuorumField,
   records: FieldRecords,
 ): DecodeError | ForkedReplicaError | undefined {
   let held: Held = { copy: undefined }
@@ -105,7 +105,7 @@ export function loadCopy(
     const bytes = records.get(name)
     if (bytes === undefined) return new DecodeError('truncated', 0, `the record ${name}`, 'a later one')
     try {
-      held = heldWith(datum, held, copiesIn(datum.copies, name, bytes, schemasOf(context)))
+      held = heldWith(field, held, copiesIn(field.copies, name, bytes, schemasOf(context)))
     } catch (error) {
       if (error instanceof DecodeError || error instanceof ForkedReplicaError) return error
       throw error

@@ -20,8 +20,8 @@ import {
   dropDamaged,
   hasVote,
   isDeferred,
-  isOfOtherEpoch,
   noteDamaged,
+  rejectsOtherEpoch,
   sendRefusal,
 } from '../membership/operations'
 import { answerTo } from './answers'
@@ -30,10 +30,10 @@ import type { Copies, Copy } from './copy'
 import { changesAfter } from './history'
 import { hostedFor, loadUndeclared } from './hosted'
 import { fieldOfRecord, type Held, heldBy, heldWith, loadCopy, saveCopy } from './records'
-import { type QuorumContext, type QuorumData, type QuorumDatum, setQuorum } from './state'
+import { type QuorumContext, type QuorumField, type QuorumFields, setQuorum } from './state'
 
 export interface QuorumSettings {
-  readonly data: QuorumData
+  readonly data: QuorumFields
   readonly operationsMax: number
   readonly limits: Limits
   /** The memory limit of one copy. */
@@ -43,10 +43,10 @@ export interface QuorumSettings {
 }
 
 /** Answers a read or write from a peer, or from this node itself. */
-export function askedForCopy(context: QuorumContext, settings: QuorumSettings, from: string, ask: CopyAsk): void {
+export function answerRequest(context: QuorumContext, settings: QuorumSettings, from: string, ask: CopyAsk): void {
   const { key, name, epoch } = ask
-  if (isOfOtherEpoch(context, from, epoch) || isDeferred(context, from, ask)) return
-  const datum = settings.data.get(key) ?? hostedFor(context, from, ask)
+  if (rejectsOtherEpoch(context, from, epoch) || isDeferred(context, from, ask)) return
+  const field = settings.data.get(key) ?? hostedFor(context, from, ask)
   const { members, quorum, voting } = context
   const isServed = !quorum.lost.includes(key) && hasVote(context)
   // Dropped, so that the sender retries. A refusal would promise that no duplicate of the request is ever applied.
@@ -55,11 +55,11 @@ export function askedForCopy(context: QuorumContext, settings: QuorumSettings, f
     return
   }
   // A member that lost data still stores writes: that is how it catches up.
-  const isWithheld = datum && ask.kind === 'read' && abstains(context, sizeAmong(datum.declared.read, members.members))
+  const isWithheld = field && ask.kind === 'read' && abstains(context, sizeAmong(field.declared.read, members.members))
   const held = heldBy(context, key)
-  if (datum === undefined || !isServed || isWithheld || !hasBase(held, ask)) sendRefusal(context, from, 'quorum', name)
-  else if (ask.kind === 'read') answerWhenSaved<QuorumMessage>(context, from, answerTo(context, from, ask, datum, held))
-  else if (store(context, settings, from, datum, ask))
+  if (field === undefined || !isServed || isWithheld || !hasBase(held, ask)) sendRefusal(context, from, 'quorum', name)
+  else if (ask.kind === 'read') answerWhenSaved<QuorumMessage>(context, from, answerTo(context, from, ask, field, held))
+  else if (store(context, settings, from, field, ask))
     answerWhenSaved<QuorumMessage>(context, from, { to: 'quorum', kind: 'stored', name })
   else sendRefusal(context, from, 'quorum', name)
 }
@@ -90,20 +90,20 @@ function store(
   context: QuorumContext,
   { data, limits, fieldBytesMax }: QuorumSettings,
   from: string,
-  datum: QuorumDatum,
+  field: QuorumField,
   ask: WriteAsk,
 ): boolean {
   const { key, terms } = ask
   const held = heldBy(context, key)
-  const next = understood(context, from, () =>
-    heldWith(datum, held, offeredIn(context, limits, from, datum.copies, ask)),
+  const next = tryPeerCopy(context, from, () =>
+    heldWith(field, held, offeredIn(context, limits, from, field.copies, ask)),
   )
   if (next === undefined) return false
   if (exceeds(fieldBytesMax, next.copy, held.copy)) {
     note(context, 'copy too large')
     return false
   }
-  if (next.copy !== held.copy) saveCopy(context, key, datum.copies, next, data.has(key) ? undefined : terms)
+  if (next.copy !== held.copy) saveCopy(context, key, field.copies, next, data.has(key) ? undefined : terms)
   return true
 }
 
@@ -118,7 +118,7 @@ function exceeds(bytesMax: number, copy: Copy | undefined, before: Copy | undefi
  * Runs code that decodes or merges a peer's copy, and returns undefined if that fails. A malformed or forked copy also
  * closes the connection, but one from another schema does not.
  */
-export function understood<Whole>(context: QuorumContext, from: string, make: () => Whole): Whole | undefined {
+export function tryPeerCopy<Whole>(context: QuorumContext, from: string, make: () => Whole): Whole | undefined {
   try {
     return make()
   } catch (error) {
@@ -154,13 +154,13 @@ export function loadCopies(context: QuorumContext, { data }: QuorumSettings, { r
     if (key !== undefined) fields.set(key, (fields.get(key) ?? new Map()).set(name, bytes))
   }
   for (const [key, own] of fields) {
-    const datum = data.get(key)
-    if (datum === undefined) loadUndeclared(context, key, own)
-    const error = datum && loadCopy(context, key, datum, own)
-    if (datum === undefined || error === undefined) continue
+    const field = data.get(key)
+    if (field === undefined) loadUndeclared(context, key, own)
+    const error = field && loadCopy(context, key, field, own)
+    if (field === undefined || error === undefined) continue
     invariant(!isOtherType(error), 'schema', () => {
       const found = `the record ${recordPrefix}${key} on disk is of another type`
-      return `${typeConflict({ name: key, type: datum.declared.type }, found)} ${error.message}`
+      return `${typeConflict({ name: key, type: field.declared.type }, found)} ${error.message}`
     })
     const { unread, lost } = context.quorum
     const status = isNewer(error) ? 'kept' : 'damaged'

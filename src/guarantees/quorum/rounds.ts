@@ -8,47 +8,47 @@ import { isVoter } from '../membership/operations'
 import { encodeChanges } from './answers'
 import { type Finding, joinFindings, knownFor, noteRefusal, receiveAnswer, repairFor, startsRepair } from './cache'
 import type { ChangesMessage, CopyAsk, QuorumMessage } from './codec'
-import type { Copy, Made } from './copy'
+import type { Copy, PreparedWrite } from './copy'
 import { noVersion, type Rows } from './history'
-import { datumOf, termsFor } from './hosted'
+import { fieldOf, termsFor } from './hosted'
 import type { Held } from './records'
 import type { QuorumSettings } from './replica'
-import { cacheAt, type QuorumContext, type QuorumDatum, type QuorumRun } from './state'
+import { cacheAt, type QuorumContext, type QuorumField, type QuorumRun } from './state'
 
-const countsFindings = ({ declared }: QuorumDatum, made: Made | undefined): boolean =>
+const countsFindings = ({ declared }: QuorumField, made: PreparedWrite | undefined): boolean =>
   declared.type.isKeyed === true && made === undefined
 
 /** Returns the join of a round that writes `made`, or that reads. */
-export function joinFor(datum: QuorumDatum, made: Made | undefined): Versioning<Copy> {
-  return countsFindings(datum, made) ? (joinFindings as unknown as Versioning<Copy>) : datum.copies.join
+export function joinFor(field: QuorumField, made: PreparedWrite | undefined): Versioning<Copy> {
+  return countsFindings(field, made) ? (joinFindings as unknown as Versioning<Copy>) : field.copies.join
 }
 
 /** Returns the copy in the result of such a round. */
-export function heldIn(datum: QuorumDatum, made: Made | undefined, result: Copy | undefined): Held {
-  if (result === undefined || !countsFindings(datum, made)) return { copy: result }
+export function heldIn(field: QuorumField, made: PreparedWrite | undefined, result: Copy | undefined): Held {
+  if (result === undefined || !countsFindings(field, made)) return { copy: result }
   const { history } = result as Finding
   return { copy: history.copy, history }
 }
 
 /** Returns the message for a request, or undefined for a background repair that is skipped. */
-export function askFor(
+export function requestMessage(
   context: QuorumContext,
-  datum: QuorumDatum,
+  field: QuorumField,
   { key, epoch, work, made }: QuorumRun,
   to: string,
   name: AskName,
   ask: QuorumAsk<Copy>,
 ): CopyAsk | undefined {
-  const { declared, copies } = datum
-  const terms = termsFor(context, to, key, datum)
+  const { declared, copies } = field
+  const terms = termsFor(context, to, key, field)
   const about = { to: 'quorum', name, epoch, key, ...(terms && { terms }) } as const
   if (ask.kind === 'read')
     return {
       ...about,
       kind: 'read',
-      ...(declared.type.isKeyed && { known: knownFor(context, key, datum, to) }),
+      ...(declared.type.isKeyed && { known: knownFor(context, key, field, to) }),
     }
-  const { copy, history } = heldIn(datum, made, ask.versioned)
+  const { copy, history } = heldIn(field, made, ask.versioned)
   // A transfer also reaches members that have lost the version that they last answered with.
   if (history !== undefined && work.kind !== 'transfer') {
     if (declared.repair === 'background' && !startsRepair(context, key, to, history)) return undefined
@@ -73,9 +73,9 @@ export function receiveChanges(
   isLate: boolean,
 ): Received {
   if (!cacheAt(context, key) || !isVoter(context, from)) return 'outdated'
-  const datum = datumOf(context, data, key)
-  const rows = () => encoded.map(bytes => datum.copies.decode(bytes, limits, schemasOf(context, from)) as Rows)
-  return receiveAnswer(context, key, datum, from, { hash, isWhole, isLate, rows })
+  const field = fieldOf(context, data, key)
+  const rows = () => encoded.map(bytes => field.copies.decode(bytes, limits, schemasOf(context, from)) as Rows)
+  return receiveAnswer(context, key, field, from, { hash, isWhole, isLate, rows })
 }
 
 /** Returns undefined for a refusal. Throws if a copy does not decode or merge. */
@@ -90,11 +90,11 @@ export function answerOf(
   if (kind === 'refusal') noteRefusal(context, key, from)
   if (kind === 'refusal' || kind === 'denied') return undefined
   if (kind === 'stored') return { kind, epoch, durability: 'durable' }
-  const datum = datumOf(context, settings.data, key)
+  const field = fieldOf(context, settings.data, key)
   const copy = kind === 'found' ? message.copy : undefined
-  if (!countsFindings(datum, made)) {
+  if (!countsFindings(field, made)) {
     if (kind === 'changes') return undefined
-    return { kind: 'found', epoch, found: copy && datum.copies.decode(copy, settings.limits, schemasOf(context, from)) }
+    return { kind: 'found', epoch, found: copy && field.copies.decode(copy, settings.limits, schemasOf(context, from)) }
   }
   const answer = kind === 'changes' ? message : { isWhole: true, copies: copy ? [copy] : [] }
   const finding = receiveChanges(context, settings, from, { ...answer, key }, false)

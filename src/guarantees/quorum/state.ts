@@ -10,17 +10,17 @@ import type { QuorumOperation } from '../../quorum/protocols/quorum-state'
 import type { Quorum } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
 import type { Timed } from '../membership/round-trips'
-import type { Copies, Copy, Made, QuorumRecipe } from './copy'
+import type { Copies, Copy, PreparedWrite, QuorumRecipe } from './copy'
 import type { History, Version } from './history'
 
 /** A quorum field of a node. */
-export interface QuorumDatum {
+export interface QuorumField {
   readonly declared: Quorum<AnyCrdt>
   readonly copies: Copies
 }
 
 /** Fields by key. */
-export type QuorumData = ReadonlyMap<string, QuorumDatum>
+export type QuorumFields = ReadonlyMap<string, QuorumField>
 
 /** A map or set that a member keeps. */
 export interface Kept {
@@ -68,12 +68,12 @@ export interface QuorumDataState {
   /** Keys whose record is damaged, or of a newer schema: this node does not answer for them. */
   readonly lost: readonly string[]
   /** The fields that it keeps for members with another schema. */
-  readonly hosted: QuorumData
+  readonly hosted: QuorumFields
   /** The records of fields that are lost, or neither declared nor hosted. */
   readonly unread: ReadonlyMap<string, FieldRecords>
   /** At most one operation per key, apart from transfers and reads on behalf of clients. */
   readonly running: readonly QuorumRun[]
-  readonly waiting: readonly QuorumAsked[]
+  readonly waiting: readonly QueuedOperation[]
   /** The latest writes since the node started, so that a retry stores the same value. */
   readonly made: ReadonlyMap<OperationId, Copy>
   /** The id of this node's last change, by key. */
@@ -100,7 +100,7 @@ export interface QuorumProxyWork {
 export type QuorumWork = QuorumRequest | { readonly kind: 'transfer' } | QuorumProxyWork
 
 /** An operation that waits for its turn. */
-export interface QuorumAsked {
+export interface QueuedOperation {
   readonly id: OperationId
   readonly key: string
   readonly work: QuorumWork
@@ -109,7 +109,7 @@ export interface QuorumAsked {
 }
 
 /** A running operation. */
-export interface QuorumRun extends QuorumAsked {
+export interface QuorumRun extends QueuedOperation {
   /** Identifies the current round. */
   readonly attempt: number
   /** The epoch of its requests. */
@@ -118,7 +118,7 @@ export interface QuorumRun extends QuorumAsked {
   readonly round: QuorumOperation<Copy, Copy | undefined>
   readonly state: QuorumOperation<Copy, Copy | undefined>['initial']
   /** The write to store, once the recipe has run. */
-  readonly made: Made | undefined
+  readonly made: PreparedWrite | undefined
   /** True if an earlier round may have stored the write on a member. */
   readonly mayHold: boolean
   /** How many rounds in a row have found no quorum. */

@@ -38,15 +38,15 @@ const kinds = ['ask', 'handshake', 'update'] as const
  */
 const provenFlag = 64
 
-function writeMark({ head }: BlobWriter, { life, count, proof = 0 }: Mark, hasProofs: boolean): void {
-  head.uint(life)
+function writeMark({ head }: BlobWriter, { life: instanceId, count, proof = 0 }: Mark, hasProofs: boolean): void {
+  head.uint(instanceId)
   head.uint(count)
   if (hasProofs) head.uint(proof)
 }
 
 function readMark({ head }: BlobReader, hasProofs: boolean): Mark {
-  const [life, count, proof] = [head.uint(), head.uint(), hasProofs ? head.uint() : 0]
-  return proof === 0 ? { life, count } : { life, count, proof }
+  const [instanceId, count, proof] = [head.uint(), head.uint(), hasProofs ? head.uint() : 0]
+  return proof === 0 ? { life: instanceId, count } : { life: instanceId, count, proof }
 }
 
 function writeReport(to: BlobWriter, { history, marks, loss }: Report): void {
@@ -66,10 +66,10 @@ function readReport(from: BlobReader): Report {
   const hasProofs = first >= provenFlag
   const number = hasProofs ? first - provenFlag : first
   if (number >= losses.length) head.refuse('a kind of loss', number, 'upgrade')
-  const lives = head.list(() => readMark(from, hasProofs))
-  if (lives.length > livesMax) head.refuse(`at most ${livesMax} starts`, lives.length)
+  const instances = head.list(() => readMark(from, hasProofs))
+  if (instances.length > livesMax) head.refuse(`at most ${livesMax} starts`, instances.length)
   const marks = new Map(head.list(() => [readText(from), readMark(from, hasProofs)] as const))
-  return { history: { floor, lives }, marks, loss: losses[number] }
+  return { history: { floor, lives: instances }, marks, loss: losses[number] }
 }
 
 export const recoveryCodec: MessageCodec<RecoveryMessage> = {

@@ -32,8 +32,8 @@ export const noWrites: WriteHistory = { floor: 0, lives: [] }
 export const livesMax = 8
 
 /** Returns true if a history includes a write. */
-export function includes({ floor, lives }: WriteHistory, { life, count }: Mark): boolean {
-  return count <= floor || lives.some(last => last.life === life && count <= last.count)
+export function includes({ floor, lives: instances }: WriteHistory, { life: instanceId, count }: Mark): boolean {
+  return count <= floor || instances.some(last => last.life === instanceId && count <= last.count)
 }
 
 /** Returns the number of the last write. */
@@ -44,15 +44,18 @@ export const lastMark = (history: WriteHistory): Mark | undefined => history.liv
 export const isSameWrite = (a: Mark | undefined, b: Mark): boolean => a?.life === b.life && a.count === b.count
 
 /** Returns a history with one more write. */
-export function withWrite(history: WriteHistory, life: number): WriteHistory {
-  const lives = [...history.lives.filter(last => last.life !== life), { life, count: countOf(history) + 1 }]
-  const dropped = lives.length > livesMax ? lives.shift() : undefined
-  return { floor: dropped?.count ?? history.floor, lives }
+export function withWrite(history: WriteHistory, instanceId: number): WriteHistory {
+  const instances = [
+    ...history.lives.filter(last => last.life !== instanceId),
+    { life: instanceId, count: countOf(history) + 1 },
+  ]
+  const dropped = instances.length > livesMax ? instances.shift() : undefined
+  return { floor: dropped?.count ?? history.floor, lives: instances }
 }
 
 /** Returns a history in which every write up to a number counts as held. */
-export function withFloor({ floor, lives }: WriteHistory, count: number): WriteHistory {
-  return { floor: Math.max(floor, count), lives: lives.filter(last => last.count > count) }
+export function withFloor({ floor, lives: instances }: WriteHistory, count: number): WriteHistory {
+  return { floor: Math.max(floor, count), lives: instances.filter(last => last.count > count) }
 }
 
 /**

@@ -36,8 +36,11 @@ export function setLoss(context: RecoveryContext, name: string, loss: Loss | und
     const remedy =
       votersOf(context.members).length === 1
         ? 'Its strong and quorum fields have stopped. Restore its latest data. To go on without that,'
-        : 'It does not vote until it has caught up from a majority of the members. Connect them. If too few of them still have their data,'
-    const text = `The member ${show(name)} has lost data: ${causes[loss]}.${proof} ${remedy} call members.acceptLoss() on ${show(name)}.`
+        : 'It does not vote until it has caught up from a majority of the members. ' +
+          'Connect them. If too few of them still have their data,'
+    const text =
+      `The member ${show(name)} has lost data: ${causes[loss]}.${proof} ` +
+      `${remedy} call members.acceptLoss() on ${show(name)}.`
     lost.set(name, text)
     // Another process may have replaced a sole member. Only a write that succeeds shows that it has not.
     if (!isAlone(context)) warn(context, text)

@@ -83,7 +83,7 @@ export function recoveryPart(
     start: (context, event) => load(context, event, keys.length > 0),
     request(context, { operation, request }) {
       if (request.kind === 'save') return saveMarks(context)
-      if (request.kind === 'inMemory') forgive(context, request.sinceMs)
+      if (request.kind === 'inMemory') ignoreLossBefore(context, request.sinceMs)
       else if (request.kind === 'witnessed') {
         const { member, mark } = request
         if (mark.count > (context.recovery.witnessed.get(member)?.count ?? 0)) keepMark(context, member, mark)
@@ -102,7 +102,7 @@ export function recoveryPart(
     refuses(context, from, message) {
       const { to } = message
       // The handshake would have come first, so this is an earlier release, which sends none.
-      if (isReliable && (to === 'strong' || to === 'quorum')) countHeard(context, from)
+      if (isReliable && (to === 'strong' || to === 'quorum')) countHandshake(context, from)
       return refusesAsk(context, from, message)
     },
     message(context, from, report) {
@@ -193,11 +193,11 @@ function begin(context: RecoveryContext, isVolatile: boolean): void {
 function acceptLoss(context: RecoveryContext): void {
   dropVotes(context)
   // Clients may return any lost write later, also if none has done so yet.
-  if (isAlone(context)) forgive(context, context.moment.wallMs)
+  if (isAlone(context)) ignoreLossBefore(context, context.moment.wallMs)
   if (isAlone(context) || context.recovery.loss !== undefined) voteAgain(context)
 }
 
-function forgive(context: RecoveryContext, beforeMs: number): void {
+function ignoreLossBefore(context: RecoveryContext, beforeMs: number): void {
   update(context, { history: withAllBefore(context.recovery.history, beforeMs) })
 }
 
@@ -215,7 +215,7 @@ function prolongCheck(context: RecoveryContext, roundTripMs: number): void {
   setTimer(context, checkTimer(0), checkTurns * roundTripMs)
 }
 
-function countHeard(context: RecoveryContext, from: string): void {
+function countHandshake(context: RecoveryContext, from: string): void {
   const { heard, needed } = context.recovery
   if (!isChecking(context) || heard.includes(from) || !otherMembers(context).includes(from)) return
   update(context, { heard: [...heard, from] })
@@ -232,7 +232,7 @@ function endCheck(context: RecoveryContext): void {
 function receiveReport(context: RecoveryContext, from: string, { kind, history, marks, loss }: RecoveryMessage): void {
   for (const [name, mark] of marks) {
     if (name === context.self) check(context, mark)
-    else if (name !== from && isVoter(context, name)) passOn(context, name, mark)
+    else if (name !== from && isVoter(context, name)) forwardMark(context, name, mark)
   }
   const [known, last] = [context.recovery.marks.get(from), lastMark(history)]
   // The mark of a write that the member lacks is kept until it has saved that it lost data.
@@ -249,7 +249,7 @@ function receiveReport(context: RecoveryContext, from: string, { kind, history, 
       new Map([[from, last]]),
     )
   if (kind === 'update') return
-  countHeard(context, from)
+  countHandshake(context, from)
   if (context.recovery.loss !== undefined) setTimer(context, catchUpTimer, 0)
 }
 
@@ -263,7 +263,7 @@ function check(context: RecoveryContext, mark: Mark): void {
 }
 
 /** Forwards a mark to the member that made it. Only that member knows whether its history includes it. */
-function passOn(context: RecoveryContext, name: string, mark: Mark): void {
+function forwardMark(context: RecoveryContext, name: string, mark: Mark): void {
   const known = context.recovery.marks.get(name)
   if (mark.life !== known?.life) sendReport(context, [name], 'update', new Map([[name, mark]]))
   if (mark.count > (known?.count ?? 0)) remember(context, name, mark)

@@ -25,10 +25,10 @@ const encodeSecret = (secret: Uint8Array): Uint8Array => checked(secretMark, to 
  * Adds the secret and `prove` to a part.
  *
  * @param fresh 16 random bytes. They become the secret unless the storage has one.
- * @param place names the member, its store and its room. A copy of a room has the same secret, but its proofs must not
+ * @param scope names the member, its store and its room. A copy of a room has the same secret, but its proofs must not
  * stop the original.
  */
-export function withProofs(part: Part, fresh: Uint8Array, place: string): Part<WithSecret> & Prover<WithSecret> {
+export function withProofs(part: Part, fresh: Uint8Array, scope: string): Part<WithSecret> & Prover<WithSecret> {
   return {
     ...part,
     initial: { ...(part.initial as object), secret: fresh },
@@ -41,7 +41,7 @@ export function withProofs(part: Part, fresh: Uint8Array, place: string): Part<W
     },
     backup: state => [...(part.backup?.(state) ?? []), { key: secretRecord, value: encodeSecret(state.secret) }],
     prove({ secret }, { life, count }) {
-      const message = withBlobs(({ head }) => head.value([place, life, count]))
+      const message = withBlobs(({ head }) => head.value([scope, life, count]))
       // 52 bits fit a number, and 0 stands for no proof.
       return Number(sipHash(secret, message) >> 12n) + 1
     },

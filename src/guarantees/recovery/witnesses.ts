@@ -61,10 +61,10 @@ export function numberChanges(context: RecoveryContext, before: NodeState, keys:
 export function informClients(context: RecoveryContext, { recovery: before }: Partial<WithRecovery>): void {
   const { saved, savedLoss: loss, informed: all } = context.recovery
   // A client keeps the mark that has stopped this member.
-  const lives = (loss ?? context.recovery.loss) === undefined ? saved.lives.slice(-1) : []
+  const latest = (loss ?? context.recovery.loss) === undefined ? saved.lives.slice(-1) : []
   const isLossNew = loss !== before?.savedLoss
   const peers = isLossNew ? Array.from(champEntries(all), ([peer]) => peer) : []
-  if (lives.length === 0 && loss === undefined && !isLossNew) return
+  if (latest.length === 0 && loss === undefined && !isLossNew) return
   let informed = saved === before?.saved || loss !== undefined ? all : emptyChamp<string, true>()
   for (const effect of context.effects) {
     if (!needsMark(context, effect) || champGet(informed, effect.to)) continue
@@ -73,7 +73,7 @@ export function informClients(context: RecoveryContext, { recovery: before }: Pa
   }
   if (informed !== all) update(context, { informed })
   if (peers.length === 0) return
-  const history = { floor: 0, lives: lives.map(mark => withProof(context, mark)) }
+  const history = { floor: 0, lives: latest.map(mark => withProof(context, mark)) }
   sendFirst(context, peers, { history, marks: noMarks, loss })
 }
 

@@ -13,7 +13,7 @@ import { unlessDamaged } from '../../node/wire/members-codec'
 import { acceptor } from '../../quorum/protocols/acceptor'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import { majorityOf } from '../../quorum/systems/counts'
-import { abstains, dropDamaged, hasVote, isDeferred, isOfOtherEpoch, noteDamaged } from '../membership/operations'
+import { abstains, dropDamaged, hasVote, isDeferred, noteDamaged, rejectsOtherEpoch } from '../membership/operations'
 import { conflictIn, versionsKnownTo } from './field-data'
 import { answerMessage, type StrongMessage, signal } from './messages'
 import type { RegisterValue } from './register-value'
@@ -40,7 +40,7 @@ import {
 const { initial: emptyAcceptor, answer: answerOf } = /* @__PURE__ */ acceptor<CasState<RegisterValue>>()
 
 /** Answers a prepare or accept from another member, or from this node itself. */
-export function askedForVote(
+export function answerVoteRequest(
   context: StrongContext,
   { keys, operationsMax }: StrongSettings,
   from: string,
@@ -48,7 +48,7 @@ export function askedForVote(
 ): void {
   const { members, strong } = context
   const { epoch, key, name, ask } = message
-  if (isOfOtherEpoch(context, from, epoch) || isDeferred(context, from, message)) return
+  if (rejectsOtherEpoch(context, from, epoch) || isDeferred(context, from, message)) return
   const mayVote =
     isKept(strong, keys, key) && hasVote(context) && !abstains(context, majorityOf(members.members.length))
   if (!mayVote || context.voting.held.length >= operationsMax) {
@@ -79,13 +79,13 @@ export function storeVote(context: StrongContext, key: string, state: StrongAcce
 export const isValidKey = (key: string): boolean => key.length <= 256 && key[0] !== '\u0001' && isWellFormed(key)
 
 /** How many registers a node keeps for members with another schema. */
-const strangersMax = 1024
+const undeclaredMax = 1024
 
 /** Returns true if this node votes on a register. The content is opaque, so its schema need not declare it. */
 function isKept({ acceptors, lost }: StrongState, keys: readonly string[], key: string): boolean {
   if (lost.includes(key)) return false
   if (key === membersKey || keys.includes(key) || acceptors.has(key)) return true
-  return acceptors.size < keys.length + strangersMax && isValidKey(key)
+  return acceptors.size < keys.length + undeclaredMax && isValidKey(key)
 }
 
 /**

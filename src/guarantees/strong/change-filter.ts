@@ -32,7 +32,7 @@ export type Decider = Pick<StrongContext, 'self' | 'members' | 'schema'>
  * - `next`: it is a change of exactly that state.
  * - `outdated`: another operation came in between.
  */
-export function standingOf(asked: State, name: AskName, found: State): 'same' | 'made' | 'next' | 'outdated' {
+export function classifyProposal(asked: State, name: AskName, found: State): 'same' | 'made' | 'next' | 'outdated' {
   const [proposed, recorded] = [rowOf(asked, name), rowOf(found, name)]
   if (proposed && recorded) return valuesEqual(recorded.result, proposed.result) ? 'made' : 'outdated'
   if (asked.places !== found.places + (proposed ? 1 : 0) || !comesFrom(asked, found, proposed?.writer))
@@ -53,7 +53,7 @@ function comesFrom({ rows }: State, before: State, writer: string | undefined): 
 }
 
 /** The entries that a client proposes (`asked`), and those that they are based on (`found`). */
-export interface Wanted {
+export interface ProposedChange {
   readonly key: string
   readonly from: string
   readonly found: RegisterValue | undefined
@@ -64,7 +64,7 @@ export interface Wanted {
 export function filteredChange(
   { self, members }: Decider,
   changeFilter: ChangeFilter | undefined,
-  { key, from, found, asked }: Wanted,
+  { key, from, found, asked }: ProposedChange,
 ): { readonly data: readonly string[]; readonly reason: string | undefined } {
   const data = changedData(found, asked)
   if (key === membersKey) {
@@ -88,7 +88,7 @@ export function checkChange(
   context: Decider,
   { fields }: StrongSettings,
   changeFilter: ChangeFilter | undefined,
-  wanted: Wanted,
+  wanted: ProposedChange,
 ): ReturnType<typeof filteredChange> {
   const { key, found = {}, asked = {} } = wanted
   const data = changedData(found, asked)

@@ -15,7 +15,7 @@ import { ballotOf } from '../../quorum/protocols/ballot'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import { capSize, timeOf } from '../membership/operations'
 import { roundTripMs } from '../membership/round-trips'
-import { askedForVote } from './acceptor'
+import { answerVoteRequest } from './acceptor'
 import { dropRelays } from './forward'
 import { deniesHidden } from './hidden-entries'
 import { leaderAfterRound, leadMs, restMs, slowTurnMsMax } from './leader'
@@ -32,7 +32,7 @@ import {
   writerOf,
 } from './messages'
 import { queuedNoticeMs } from './patience'
-import { enqueueOwn, isOwnChange, pump, receiveStrong } from './proposer'
+import { enqueueOwn, isOwnChange, receiveStrong, startNext } from './proposer'
 import type { RegisterValue } from './register-value'
 import { isSameState } from './round'
 import {
@@ -57,14 +57,14 @@ import {
 } from './state'
 
 /** How often a busy queue is checked. */
-const lookMs = 50
+const checkMs = 50
 
 /** The minimum time for which a client that missed its turn goes last. */
 const silentMs = 1000
 /** A client that contacts all members has this long to choose one. Otherwise they would all start competing rounds. */
 const offerMs = 5
 /** The limit of changes per round, well below the 128 that a register remembers. */
-const madeMax = 64
+const changesMax = 64
 /** The limit of clients that are remembered as slow, or as having to redo a change. */
 const clientsMax = 1000
 
@@ -102,7 +102,7 @@ function removeClients(context: StrongContext, key: string, isGone: (client: Que
   return true
 }
 
-function scheduleCheck(context: StrongContext, key: string, afterMs = lookMs): void {
+function scheduleCheck(context: StrongContext, key: string, afterMs = checkMs): void {
   setQueue(context, key, { isTimed: true })
   setTimer(context, ['strong', 'queue', key], afterMs)
 }
@@ -116,7 +116,7 @@ export function enter(context: StrongContext, key: string, client: QueuedClient,
   // The cached state is stale if this member has accepted another since. It can be dropped while no client builds on
   // it.
   const held = acceptorOf(context, key)?.value
-  if (newest && isIdle(context, key) && !(held && isSameState(held, newest))) beginWith(context, key, undefined)
+  if (newest && isIdle(context, key) && !(held && isSameState(held, newest))) resetQueueState(context, key, undefined)
   // A client runs one operation per register, so a new request replaces its earlier one.
   const isOther = (each: QueuedClient) => each.from !== from
   const others = { early: early.filter(isOther), readers: readers.filter(isOther), waiting: waiting.filter(isOther) }
@@ -147,7 +147,7 @@ export function receiveFromMember(
   }
   const { key, name } = message
   const before = acceptorOf(context, key)
-  askedForVote(context, settings, from, message)
+  answerVoteRequest(context, settings, from, message)
   if (from === context.self || acceptorOf(context, key) === before) return
   // A round for clients has an id from `ownId`, which starts with the member's name.
   followLeader(context, key, from, stateIn(message), name.operation.startsWith(`${from} `))
@@ -169,7 +169,7 @@ function followLeader(
   const { other, newest, base } = queueOf(context, key)
   const isKnown = state === undefined || [newest, base].some(each => each !== undefined && isSameState(each, state))
   // A running round detects the new state by itself.
-  if (!isKnown && !pendingRound(context, key)) beginWith(context, key, undefined)
+  if (!isKnown && !pendingRound(context, key)) resetQueueState(context, key, undefined)
   if (!isRound) return
   const isSame = other?.name === from && lastMs - other.lastMs < restMs(context)
   setQueue(context, key, { other: { name: from, sinceMs: isSame ? other.sinceMs : lastMs, lastMs } })
@@ -188,10 +188,10 @@ function waitMs(context: StrongContext, { other, waiting, readers, early, made }
 }
 
 /** Another member has taken the lead during a round. Instead of outbidding it, this one waits until it leads again. */
-function giveWay(context: StrongContext, key: string, { made, readers }: RoundWork, leader: string): void {
+function yieldToLeader(context: StrongContext, key: string, { made, readers }: RoundWork, leader: string): void {
   const now = timeOf(context)
   note(context, 'another member leads')
-  beginWith(context, key, undefined)
+  resetQueueState(context, key, undefined)
   setQueue(context, key, {
     // The other member may have adopted these changes. The next round shows whether it did.
     made,
@@ -247,27 +247,27 @@ export function advance(context: StrongContext, key: string, isDue = false): voi
   let queue = queueOf(context, key)
   const first = nextOf(context, queue)
   // This member's own changes run between rounds, and would invalidate a turn that starts before them.
-  if (first !== undefined && queue.newest && !queue.holder && (isDue || !isOwn) && queue.made.length < madeMax) {
+  if (first !== undefined && queue.newest && !queue.holder && (isDue || !isOwn) && queue.made.length < changesMax) {
     setQueue(context, key, {
       waiting: queue.waiting.filter(each => each !== first),
       holder: { ...first, sinceMs: timeOf(context) },
     })
-    giveState(context, key, first, queue.newest)
+    sendState(context, key, first, queue.newest)
     queue = queueOf(context, key)
   }
   const { base, newest, made, early, readers, waiting } = queue
-  const mustLook = newest === undefined && waiting.length + early.length > 0
-  const needsRound = mustLook || made.length + readers.length > 0
+  const mustRead = newest === undefined && waiting.length + early.length > 0
+  const needsRound = mustRead || made.length + readers.length > 0
   const isWanted = needsRound && !pendingRound(context, key)
   const laterMs = isWanted ? waitMs(context, queue) : 0
   if (laterMs > 0) {
-    scheduleCheck(context, key, Math.min(lookMs, Math.ceil(laterMs)))
+    scheduleCheck(context, key, Math.min(checkMs, Math.ceil(laterMs)))
     return
   }
   if (isWanted) {
     setQueue(context, key, { base: newest, made: [], readers: [], leader: undefined })
     enqueueOwn(context, key, { kind: 'round', base, next: newest, made, readers })
-  } else if (isOwn) pump(context, key)
+  } else if (isOwn) startNext(context, key)
   const isBusy = needsRound || queue.holder !== undefined || waiting.length > 0
   if (isBusy && !queue.isTimed) scheduleCheck(context, key)
 }
@@ -276,7 +276,7 @@ export function advance(context: StrongContext, key: string, isDue = false): voi
 export function roundEnded(context: StrongContext, { run, outcome, leader }: Ended): Members | undefined {
   const { key } = run
   if (leader !== undefined) {
-    giveWay(context, key, run.work as RoundWork, leader)
+    yieldToLeader(context, key, run.work as RoundWork, leader)
     return undefined
   }
   const { next, made, readers } = run.work as RoundWork
@@ -288,17 +288,17 @@ export function roundEnded(context: StrongContext, { run, outcome, leader }: End
     else refuse(context, key, each)
   }
   // A client that gets no answer tries another member.
-  if (agreed !== undefined) for (const each of readers) giveState(context, key, each, agreed)
+  if (agreed !== undefined) for (const each of readers) sendState(context, key, each, agreed)
   if (!isKept) {
     if (made.length > 0) note(context, 'changes of clients made again')
-    beginWith(context, key, agreed)
+    resetQueueState(context, key, agreed)
     if (agreed === undefined) setQueue(context, key, { waiting: [], early: [] })
   }
   return key === membersKey && made.length > 0 ? membersIn(agreed?.value) : undefined
 }
 
 /** Replaces the newest state. Clients that built on the old one must redo their changes. */
-export function beginWith(context: StrongContext, key: string, state: CasState<RegisterValue> | undefined): void {
+export function resetQueueState(context: StrongContext, key: string, state: CasState<RegisterValue> | undefined): void {
   const { made, holder } = queueOf(context, key)
   setQueue(context, key, { base: state, newest: state, made: [], holder: undefined })
   for (const each of holder === undefined ? made : [...made, holder]) refuse(context, key, each)
@@ -312,16 +312,16 @@ export function followOwn(context: StrongContext, { run, outcome }: Ended): void
   // A state from a leader omits most recorded operations, so clients cannot build on it.
   const agreed = run.proxies === undefined ? agreedState(outcome) : undefined
   // Changes sent without a turn wait for a round, which starts only while no state is known.
-  if (isIdle(context, key) && queueOf(context, key).early.length === 0) beginWith(context, key, agreed)
+  if (isIdle(context, key) && queueOf(context, key).early.length === 0) resetQueueState(context, key, agreed)
   advance(context, key, run.work.kind === 'update' && !runningOn(context, key))
 }
 
 /** Ends an overdue turn, and sends heartbeats to the waiting clients. */
-export function lookAtQueue(context: StrongContext, key: string): void {
+export function checkQueue(context: StrongContext, key: string): void {
   const now = timeOf(context)
   const queue = queueOf(context, key)
-  const { holder, seen, lookedMs } = queue
-  setQueue(context, key, { isTimed: false, seen: holder, lookedMs: now })
+  const { holder, seen, tickMs } = queue
+  setQueue(context, key, { isTimed: false, seen: holder, tickMs: now })
   // A turn survives one check. If this process was stalled, the client's answer may already be waiting.
   if (holder !== undefined && holder === seen) {
     const isAwaited = queue.waiting.length > 0 || hasOwnChange(context, key)
@@ -333,7 +333,7 @@ export function lookAtQueue(context: StrongContext, key: string): void {
   for (const { from, via, name, sinceMs } of hasMajority(context, key) ? all : []) {
     // The first heartbeat goes out at the next check, and later ones at intervals.
     const noticesAt = (ms: number) => (ms <= sinceMs ? -1 : Math.floor((ms - sinceMs) / queuedNoticeMs))
-    if (noticesAt(now) > noticesAt(lookedMs)) signal(context, via ?? from, 'queued', name)
+    if (noticesAt(now) > noticesAt(tickMs)) signal(context, via ?? from, 'queued', name)
   }
   if (all.length > 0 && !queueOf(context, key).isTimed) scheduleCheck(context, key)
 }
@@ -343,14 +343,14 @@ export function lookAtQueue(context: StrongContext, key: string): void {
  * stop, so that clients try another member.
  */
 function hasMajority({ strong, voting, saved }: StrongContext, key: string): boolean {
-  return voting.token > saved || !strong.running.some(run => run.key === key && run.patience.misses > 1)
+  return voting.token > saved || !strong.running.some(run => run.key === key && run.retries.misses > 1)
 }
 
 /**
  * Withdraws a request, because its client chose another member or the forwarding member cancelled it. Returns false if
  * it is not queued.
  */
-export function dropAsk(context: StrongContext, from: string, name: AskName): boolean {
+export function withdrawRequest(context: StrongContext, from: string, name: AskName): boolean {
   for (const key of context.strong.queues.keys()) {
     if (!removeClients(context, key, each => senderOf(each) === from && isSameAsk(each.name, name))) continue
     advance(context, key)
@@ -390,7 +390,7 @@ function answer(context: StrongContext, client: QueuedClient, response: StrongAn
 }
 
 /** Sends a state with only two recorded operations: the client's own, and the newest, which identifies the state. */
-function giveState(context: StrongContext, key: string, client: QueuedClient, state: CasState<RegisterValue>): void {
+function sendState(context: StrongContext, key: string, client: QueuedClient, state: CasState<RegisterValue>): void {
   const { name } = client
   if (deniesHidden(context, senderOf(client), { key, name }, state.value)) return
   const writer = writerOf(name)

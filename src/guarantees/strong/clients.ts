@@ -9,10 +9,10 @@
 import type { ChangeFilter } from '../../node/change-filter'
 import { membersKey } from '../../node/members'
 import { applyOnce, type CasRow, type CasState } from '../../quorum/protocols/cas-state'
-import { hasVote, isOfOtherEpoch, isVoter, timeOf } from '../membership/operations'
-import { checkChange, isReadOnly, standingOf } from './change-filter'
-import { advance, dropAsk, enter, refuse, turnTaken } from './client-queue'
-import { passesBack, passesOn } from './forward'
+import { hasVote, isVoter, rejectsOtherEpoch, timeOf } from '../membership/operations'
+import { checkChange, classifyProposal, isReadOnly } from './change-filter'
+import { advance, enter, refuse, turnTaken, withdrawRequest } from './client-queue'
+import { forwardsAnswer, forwardsRequest } from './forward'
 import { rejectChange, type StrongMessage, signal, writerOf } from './messages'
 import type { RegisterValue } from './register-value'
 import { trimRows } from './results'
@@ -27,13 +27,13 @@ export function servesClient(
 ): boolean {
   const { running, waiting } = context.strong
   const isFromMember = isVoter(context, from)
-  if (message.kind === 'refusal' && (dropAsk(context, from, message.name) || !isFromMember)) return true
-  if (passesBack(context, from, message) || passesOn(context, settings, from, message)) return true
+  if (message.kind === 'refusal' && (withdrawRequest(context, from, message.name) || !isFromMember)) return true
+  if (forwardsAnswer(context, from, message) || forwardsRequest(context, settings, from, message)) return true
   // Earlier releases send `ask` to all members. They could use only one member's turn, so they get none.
   const asksAll = message.kind === 'ask'
   if (!('ask' in message) || (asksAll && isFromMember)) return false
   const { epoch, key, name, ask } = message
-  if (isOfOtherEpoch(context, from, epoch)) return true
+  if (rejectsOtherEpoch(context, from, epoch)) return true
   const isKnown = key === membersKey || settings.keys.includes(key)
   if (!isKnown || !hasVote(context) || running.length + waiting.length >= settings.operationsMax) {
     signal(context, from, 'refusal', name)
@@ -44,13 +44,13 @@ export function servesClient(
   const changeFilter = via === undefined ? settings.changeFilter : undefined
   const isRead = asksAll || ask.ballot.counter === 0 || getsNoTurn(context, changeFilter, from, message)
   // A forwarded client is known only by its writer id.
-  const who = via === undefined ? from : `${via} ${writerOf(name)}`
-  const client: QueuedClient = { from: who, via, name, isRead, asksAll, sinceMs: timeOf(context) }
+  const clientId = via === undefined ? from : `${via} ${writerOf(name)}`
+  const client: QueuedClient = { from: clientId, via, name, isRead, asksAll, sinceMs: timeOf(context) }
   if (!enter(context, key, client, ask.kind)) return true
   if (ask.kind === 'accept') {
     // A client that skips `prepare` builds on its last change, which was agreed on.
     const isAgreed = asksAll || name.call === 1
-    make(context, settings, key, client, ask.value, isAgreed)
+    addProposal(context, settings, key, client, ask.value, isAgreed)
   }
   advance(context, key)
   return true
@@ -71,18 +71,18 @@ function getsNoTurn(
 }
 
 /** Applies the changes that were sent without a turn, once a round has read the current state. */
-export function takeEarly(context: StrongContext, settings: StrongSettings, key: string): void {
+export function applyEarlyChanges(context: StrongContext, settings: StrongSettings, key: string): void {
   const { early, newest } = queueOf(context, key)
   if (early.length === 0 || newest === undefined) return
   setQueue(context, key, { early: [] })
-  for (const { asked, ...client } of early) make(context, settings, key, client, asked, true)
+  for (const { asked, ...client } of early) addProposal(context, settings, key, client, asked, true)
 }
 
 /**
  * Checks a client's proposed state, and adds it to the next round. `isAgreed` is true if the state that it is based on
  * was certainly agreed on.
  */
-function make(
+function addProposal(
   context: StrongContext,
   settings: StrongSettings,
   key: string,
@@ -101,7 +101,7 @@ function make(
     else refuse(context, key, client)
     return
   }
-  const standing = standingOf(asked, name, found)
+  const standing = classifyProposal(asked, name, found)
   // A change without a turn must not overtake waiting clients. One from an expired turn or another member's turn may
   // build on a state that was never agreed on, which cannot be detected.
   const isFree = isTurn || (isAgreed && holder === undefined && queue.waiting.length === 0)

@@ -8,8 +8,8 @@
 import { ballotOf } from '../../quorum/protocols/ballot'
 import { type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { storeVote } from './acceptor'
-import { advance, beginWith, refuse } from './client-queue'
-import { enqueueOwn, isHeldClaim, pump } from './proposer'
+import { advance, refuse, resetQueueState } from './client-queue'
+import { enqueueOwn, isHeldClaim, startNext } from './proposer'
 import { setHint } from './proxies'
 import type { RegisterValue } from './register-value'
 import { hasQueue, removeWaiting, type StrongContext, setStrong, type WaitingOperation, workOn } from './state'
@@ -48,7 +48,7 @@ function release(context: StrongContext, key: string): void {
   if (claim === undefined) return
   removeWaiting(context, claim)
   if (hasQueue(context, key)) advance(context, key)
-  pump(context, key)
+  startNext(context, key)
 }
 
 /** The only acceptor is this member, so what it has accepted is agreed on, and it can promise itself any ballot. */
@@ -73,5 +73,5 @@ function moveQueue(context: StrongContext, key: string, state: CasState<Register
     return { ...each, work: { ...work, base: state, next: state, made: [] } }
   })
   setStrong(context, { waiting })
-  beginWith(context, key, state)
+  resetQueueState(context, key, state)
 }

@@ -74,13 +74,13 @@ export async function runUpdate(
   let isFresh = false
   let mayBeDone = run.isRetry
   let sent: readonly Register[] | undefined
-  for (let troubles = 0; !run.isOver; ) {
+  for (let setbacks = 0; !run.isOver; ) {
     if (found === undefined && registers.update !== undefined) {
       const locked = await runLocked(run, make, registers, sent)
       if (locked.outcome !== undefined) return locked.outcome
       sent = locked.sent
       mayBeDone = true
-      await pause(backOffMs(failureMs, ++troubles, random()))
+      await pause(backOffMs(failureMs, ++setbacks, random()))
       continue
     }
     if (found === undefined) {
@@ -88,10 +88,10 @@ export async function runUpdate(
       isFresh = true
     }
     if (found === undefined) {
-      await pause(backOffMs(failureMs, ++troubles, random()))
+      await pause(backOffMs(failureMs, ++setbacks, random()))
       continue
     }
-    if (sent !== undefined && isAnother(found, sent)) run.isOpen = run.isRetry
+    if (sent !== undefined && hasOtherRevision(found, sent)) run.isOpen = run.isRetry
     const next = nextOf(run, make, found, registers)
     if (next.writes === undefined && (isFresh || next.outcome.kind !== 'ok')) return next.outcome
     sent = found
@@ -108,7 +108,7 @@ export async function runUpdate(
     // No attempt has taken effect, so rows that were dropped meanwhile are not its own.
     if (!mayBeDone) run.since = undefined
     // The backoff shrinks again after many conflicts, so that a starved writer gets priority.
-    if (++troubles > 1) await pause(backOffMs(conflictMs, Math.max(1, Math.min(troubles - 1, 10 - troubles)), random()))
+    if (++setbacks > 1) await pause(backOffMs(conflictMs, Math.max(1, Math.min(setbacks - 1, 10 - setbacks)), random()))
   }
   return ended(run, run.problem)
 }
@@ -128,7 +128,7 @@ async function runLocked(
   let found = sent
   let wasOpen = run.isOpen
   const swap = await registers.update?.(now => {
-    if (sent !== undefined && isAnother(now, sent)) wasOpen = run.isRetry
+    if (sent !== undefined && hasOtherRevision(now, sent)) wasOpen = run.isRetry
     run.isOpen = wasOpen
     if (run.isOver) return undefined
     found = now
@@ -153,7 +153,7 @@ export function ended(run: Running, reason: string): Outcome<NodeReply> {
   return run.id !== undefined && run.isOpen ? unknown(run.id, reason) : failed(reason)
 }
 
-function isAnother(found: readonly Register[], sent: readonly Register[]): boolean {
+function hasOtherRevision(found: readonly Register[], sent: readonly Register[]): boolean {
   return found.some(({ entry }, at) => entry.revision !== sent[at]?.entry.revision)
 }
 

@@ -89,7 +89,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     return {
       random,
       bytesMax: () => engine.valueBytesMax,
-      placeOf: name => keys.indexOf(plan.agreed.find(place => place.name === name)?.key ?? ''),
+      placeOf: name => keys.indexOf(plan.agreed.find(field => field.name === name)?.key ?? ''),
       pause: ms => new Promise<void>(resolve => void clock.after(ms, resolve, false)),
       remembered() {
         const all = keys.flatMap(key => known.get(key) ?? [])
@@ -97,13 +97,13 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
       },
       async read() {
         const outcome = await timing.call(deadline => engine.read(keys.map(nameOf), deadline), endMs)
-        heard(run, outcome)
+        recordOutcome(run, outcome)
         return outcome.kind === 'ok' ? outcome.value.map(registerOf) : undefined
       },
       async write(writes) {
         for (const key of keys) known.delete(key)
         const swap = await timing.call(deadline => engine.compareAndSet(writes, deadline), endMs)
-        heard(run, swap)
+        recordOutcome(run, swap)
         if (swap.kind !== 'ok') return swap
         run.problem = 'Every attempt conflicted with another write.'
         if (swap.value.kind === 'swapped')
@@ -127,7 +127,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
       return make(entries.map(registerOf))
     }
     const outcome = await (engine.update as NonNullable<StrongEngine['update']>)(keys.map(nameOf), look, deadline)
-    heard(run, outcome)
+    recordOutcome(run, outcome)
     if (outcome.kind !== 'ok') return outcome
     const isAlone = found.every(({ revision }, at) => left.get(keys[at] as string) === revision)
     for (const [at, entry] of outcome.value.entries()) {
@@ -138,7 +138,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     return outcome
   }
 
-  function heard<T>(run: Running, outcome: EngineOutcome<T>): void {
+  function recordOutcome<T>(run: Running, outcome: EngineOutcome<T>): void {
     problem = outcome.kind === 'ok' ? undefined : outcome.reason
     run.problem = problem ?? run.problem
   }
@@ -166,7 +166,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     const endMs = deadline === undefined ? Infinity : clock.monotonicMs() + duration(deadline)
     const registers = registersOf(run, keys, endMs)
     let outcome: Outcome<NodeReply> | undefined
-    async function go(): Promise<void> {
+    async function execute(): Promise<void> {
       try {
         outcome = await (change === undefined ? runRead(run, registers) : runUpdate(named(run), change, registers))
       } catch (error) {
@@ -190,7 +190,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     let cancel = deadline === undefined && !isQueued ? clock.after(timing.triedMs(), expire, false) : undefined
     const leave = enqueue(change === undefined ? [] : keys, () => {
       turnMs = Math.max(startMs, doneMs)
-      void go()
+      void execute()
     })
     const reply = await waiters.wait({ check: () => outcome, over, deadline, signal })
     cancel?.()

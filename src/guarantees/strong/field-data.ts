@@ -78,15 +78,15 @@ function recordedLayout(data: RegisterValue, name: string): Layout | undefined {
 
 const isSealed = /* @__PURE__ */ memoByIdentity(isWhole)
 
-const looksEncoded = (datum: StrongDatum): boolean =>
-  datum instanceof RowLog || (datum instanceof Uint8Array && isSealed(datum))
+const looksEncoded = (content: StrongDatum): boolean =>
+  content instanceof RowLog || (content instanceof Uint8Array && isSealed(content))
 
 /** Returns the entry of a field. Throws if it was written as another kind of type. */
-function checkedDatum(field: TypedField, data: RegisterValue): StrongDatum | undefined {
-  const datum = datumIn(data, field.name)
-  if (datum === undefined || (datum instanceof RowLog && hasOwnLayout(field, data))) return datum
-  const outline = looksEncoded(datum) ? recordedLayout(data, field.name)?.[0] : registerOutline
-  if (outline === undefined ? !isPlainDatum(field.type) : outline === outlineOf(field.type)) return datum
+function checkedEntry(field: TypedField, data: RegisterValue): StrongDatum | undefined {
+  const content = datumIn(data, field.name)
+  if (content === undefined || (content instanceof RowLog && hasOwnLayout(field, data))) return content
+  const outline = looksEncoded(content) ? recordedLayout(data, field.name)?.[0] : registerOutline
+  if (outline === undefined ? !isPlainDatum(field.type) : outline === outlineOf(field.type)) return content
   const stored = outlineText(outline?.slice(0, 200) ?? 'another type')
   throw new InvariantError('schema', typeConflict(field, `it is stored as ${stored}`))
 }
@@ -128,11 +128,11 @@ const unseeded = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): AnyCrdt => ({ .
  */
 export function decoded(field: TypedField, data: RegisterValue, versions: OtherVersions | undefined): Delta<AnyCrdt> {
   const { type } = field
-  const datum = checkedDatum(field, data) as Uint8Array | RowLog | undefined
-  if (datum === undefined) return hasRows(type) ? firstRows(type) : emptyDelta(type)
+  const content = checkedEntry(field, data) as Uint8Array | RowLog | undefined
+  if (content === undefined) return hasRows(type) ? firstRows(type) : emptyDelta(type)
   const rowType = rowTypeOf(field, data, versions)
   // A migrated type has no rows of its own, but reads the log of the type that it replaces.
-  return hasRows(type) || datum instanceof RowLog ? rowsOfLog(rowType, logOf(datum)) : rowType.decode(datum)
+  return hasRows(type) || content instanceof RowLog ? rowsOfLog(rowType, logOf(content)) : rowType.decode(content)
 }
 
 /**
@@ -143,7 +143,7 @@ export function decoded(field: TypedField, data: RegisterValue, versions: OtherV
 export function valueIn(field: TypedField, data: RegisterValue, versions?: OtherVersions): unknown {
   const { type } = field
   if (!isPlainDatum(type)) return view(editedType(type), decoded(field, data, versions))
-  return plainView(type, checkedDatum(field, data) as Json | undefined)
+  return plainView(type, checkedEntry(field, data) as Json | undefined)
 }
 
 /** Returns true for the error that data of another type causes. */
@@ -164,9 +164,9 @@ export function conflictIn(
   for (const field of fields) {
     try {
       const { type } = field
-      const datum = checkedDatum(field, data)
-      if (datum === undefined || isPlainDatum(type)) continue
-      const bytes = datum instanceof RowLog ? datum.snapshot : (datum as Uint8Array)
+      const content = checkedEntry(field, data)
+      if (content === undefined || isPlainDatum(type)) continue
+      const bytes = content instanceof RowLog ? content.snapshot : (content as Uint8Array)
       if (hasRecords(type) || uint32At(bytes, 2) !== fingerprintOf(type)) decoded(field, data, versions)
     } catch (error) {
       if (isTypeConflict(error)) return error
@@ -188,19 +188,19 @@ export function isReadable(field: TypedField, data: RegisterValue, versions: Oth
 }
 
 /** Replaces the entry of a field. A plain value needs a layout only if it could be mistaken for an encoded replica. */
-export function withDatum({ name, type }: TypedField, data: RegisterValue, datum: StrongDatum): RegisterValue {
-  if (datumIn(data, name) === datum) return data
-  return withEntry(data, name, datum, looksEncoded(datum) ? layoutText(type) : undefined)
+export function withDatum({ name, type }: TypedField, data: RegisterValue, content: StrongDatum): RegisterValue {
+  if (datumIn(data, name) === content) return data
+  return withEntry(data, name, content, looksEncoded(content) ? layoutText(type) : undefined)
 }
 
 /** Replaces the entry and layout of a field whose type need not be known. */
 export function withEntry(
   data: RegisterValue,
   name: string,
-  datum: StrongDatum,
+  content: StrongDatum,
   layout: StrongDatum | undefined,
 ): RegisterValue {
-  const next = { ...data, [name]: datum }
+  const next = { ...data, [name]: content }
   if (layout !== undefined) next[layoutEntry(name)] = layout
   else delete next[layoutEntry(name)]
   // In a full group, layouts make room for data. The fingerprint of an encoded replica still identifies its type.
@@ -238,7 +238,7 @@ export function withChange(
 ): RegisterValue {
   const { type } = field
   if (isPlainDatum(type)) {
-    const next = plainChange(type, checkedDatum(field, data) as Json | undefined, edit =>
+    const next = plainChange(type, checkedEntry(field, data) as Json | undefined, edit =>
       recipe(edit, valueIn(field, data) as never),
     )
     return next === undefined ? data : withDatum(field, data, next)
@@ -285,8 +285,8 @@ export function withPatch(
   versions: OtherVersions | undefined,
 ): RegisterValue {
   // A snapshot and its patches have one layout.
-  const datum = hasOwnLayout(field, data) ? datumIn(data, field.name) : undefined
-  const log = appended(logOf((datum as RowLog | undefined) ?? encodedField(field, data, versions)), [patch])
+  const content = hasOwnLayout(field, data) ? datumIn(data, field.name) : undefined
+  const log = appended(logOf((content as RowLog | undefined) ?? encodedField(field, data, versions)), [patch])
   const next = withDatum(field, data, log)
   const isFull = bytesOfAll(next) > messageBytesDefault
   return isFull || isOvergrown(log) ? withDatum(field, next, compacted(rowTypeOf(field, next, versions), log)) : next

@@ -14,7 +14,7 @@ import { noBallot } from '../../quorum/protocols/ballot'
 import { emptyCasState } from '../../quorum/protocols/cas-state'
 import { capSize, timeOf } from '../membership/operations'
 import { answerWaitMs } from '../membership/round-trips'
-import { filteredChange, isReadOnly, standingOf } from './change-filter'
+import { classifyProposal, filteredChange, isReadOnly } from './change-filter'
 import { deniesHidden } from './hidden-entries'
 import { rejectChange, requestReread, type StrongMessage, sendRequest, signal } from './messages'
 import { queuedNoticeMs } from './patience'
@@ -26,15 +26,15 @@ const silentMs = 400
 const avoidMs = (context: StrongContext, member: string) => Math.max(2000, 2 * answerWaitMs(context, [member]))
 const relaysMax = 10_000
 /** The interval of the check for silent members. */
-const lookMs = 200
-const looksMax = 1
+const checkMs = 200
+const checksMax = 1
 
-type Asked = Extract<StrongMessage, { readonly kind: 'proxy ask' }>
+type ProxyRequest = Extract<StrongMessage, { readonly kind: 'proxy ask' }>
 
-const relayOf = ({ operation, attempt }: Asked['name']) => `${operation} ${attempt}`
+const relayOf = ({ operation, attempt }: ProxyRequest['name']) => `${operation} ${attempt}`
 
 /** Returns true if a client's request was forwarded, or answered here instead. */
-export function passesOn(
+export function forwardsRequest(
   context: StrongContext,
   { changeFilter, keys }: StrongSettings,
   from: string,
@@ -76,19 +76,19 @@ export function passesOn(
   setStrong(context, { relays, avoided })
   if (typeof passed === 'object') {
     sendRequest(context, to, passed)
-    lookLater(context)
-  } else if (before !== undefined) giveUp(context, before)
+    scheduleCheck(context)
+  } else if (before !== undefined) withdraw(context, before)
   return true
 }
 
-function lookLater(context: StrongContext): void {
+function scheduleCheck(context: StrongContext): void {
   if (context.strong.isRelayTimed) return
   setStrong(context, { isRelayTimed: true })
-  setTimer(context, ['strong', 'relays'], lookMs)
+  setTimer(context, ['strong', 'relays'], checkMs)
 }
 
 /** Makes clients retry if the member that has their request is silent. */
-export function lookAtRelays(context: StrongContext): void {
+export function checkRelays(context: StrongContext): void {
   const { strong } = context
   const relays = new Map(strong.relays)
   const avoided = new Map(strong.avoided)
@@ -96,9 +96,9 @@ export function lookAtRelays(context: StrongContext): void {
     const { from, to, name, isAnswered, sinceMs, looks } = relay
     if (isAnswered) continue
     // A relay survives one check. If this process was stalled, the answer may already be waiting.
-    if (looks < looksMax || timeOf(context) - sinceMs < answerWaitMs(context, [to])) {
+    if (looks < checksMax || timeOf(context) - sinceMs < answerWaitMs(context, [to])) {
       // The client does not know the latency to the other member, so it needs a heartbeat.
-      if (looks % (queuedNoticeMs / lookMs) === looksMax) signal(context, from, 'queued', name)
+      if (looks % (queuedNoticeMs / checkMs) === checksMax) signal(context, from, 'queued', name)
       relays.set(id, { ...relay, looks: looks + 1 })
       continue
     }
@@ -107,7 +107,7 @@ export function lookAtRelays(context: StrongContext): void {
     requestReread(context, from, name)
   }
   setStrong(context, { relays, avoided, isRelayTimed: false })
-  if ([...relays.values()].some(({ isAnswered }) => !isAnswered)) lookLater(context)
+  if ([...relays.values()].some(({ isAnswered }) => !isAnswered)) scheduleCheck(context)
 }
 
 /**
@@ -118,9 +118,9 @@ function permitted(
   context: StrongContext,
   changeFilter: ChangeFilter,
   from: string,
-  message: Asked,
+  message: ProxyRequest,
   before: Relay | undefined,
-): Asked | 'outdated' | undefined {
+): ProxyRequest | 'outdated' | undefined {
   const { key, name, ask } = message
   const held = acceptorOf(context, key)?.value
   if (ask.kind === 'prepare') {
@@ -129,7 +129,7 @@ function permitted(
   }
   // A client that skips `prepare` builds on its last change, which this member usually has too.
   const found = name.call === 1 ? held : before?.given?.call === name.call - 1 ? before.given.state : undefined
-  const standing = found && standingOf(ask.value, name, found)
+  const standing = found && classifyProposal(ask.value, name, found)
   if (found === undefined || standing === 'outdated') {
     requestReread(context, from, name)
     return 'outdated'
@@ -149,12 +149,12 @@ function permitted(
 }
 
 /** Withdraws a forwarded request. */
-function giveUp(context: StrongContext, { to, name }: Relay): void {
+function withdraw(context: StrongContext, { to, name }: Relay): void {
   signal(context, to, 'refusal', name)
 }
 
 /** Relays the answer to a forwarded request. Returns false for any other message. */
-export function passesBack(context: StrongContext, from: string, message: StrongMessage): boolean {
+export function forwardsAnswer(context: StrongContext, from: string, message: StrongMessage): boolean {
   if ('ask' in message) return false
   const id = relayOf(message.name)
   const relay = context.strong.relays.get(id)
@@ -166,7 +166,7 @@ export function passesBack(context: StrongContext, from: string, message: Strong
   if (answer?.kind === 'accepted' || (isGiven && relay.isRead)) relays.delete(id)
   else relays.set(id, { ...relay, given, isAnswered: true })
   setStrong(context, { relays })
-  if (isGiven && deniesHidden(context, relay.from, message, answer.value?.value)) giveUp(context, relay)
+  if (isGiven && deniesHidden(context, relay.from, message, answer.value?.value)) withdraw(context, relay)
   else send<StrongMessage>(context, relay.from, message)
   return true
 }
@@ -176,6 +176,6 @@ export function dropRelays(context: StrongContext, peer: string): void {
   const { relays } = context.strong
   const left = [...relays].filter(([, { from, to }]) => from !== peer && to !== peer)
   if (left.length === relays.size) return
-  for (const relay of relays.values()) if (relay.from === peer) giveUp(context, relay)
+  for (const relay of relays.values()) if (relay.from === peer) withdraw(context, relay)
   setStrong(context, { relays: new Map(left) })
 }

@@ -50,8 +50,10 @@ function warnOnce(caller: string, field: string, guarantee: string): void {
   const read = /^[\p{L}_$][\p{L}\p{N}_$]*$/u.test(field) ? `store.${field}.value` : `store[${show(field)}].value`
   logWarning(
     [
-      `Meldkit: ${caller} reads "${field}" (${guarantee}), which may be out of date, and may differ when the function runs again. ` +
-        `Read it before the change, or wrap it: assume(() => ${read}). If it must be up to date, make "${field}" strong, too.`,
+      `Meldkit: ${caller} reads "${field}" (${guarantee}), ` +
+        'which may be out of date, and may differ when the function runs again. ' +
+        `Read it before the change, or wrap it: assume(() => ${read}). ` +
+        `If it must be up to date, make "${field}" strong, too.`,
       ...lines.slice(-1),
     ].join('\n'),
   )

@@ -183,7 +183,10 @@ const runtime: Runtime<Strong<AnyCrdt>> = {
   check(fields, plan) {
     for (const { name, key, type, datum } of fields) {
       invariant(!containsType(type, 'presence'), 'argument', () => {
-        return `Schema: the strong field ${show(name)} cannot contain presence(), because all stores would share one entry. Use weak(presence()), or strong(lwwMap()) with a key per store.`
+        return (
+          `Schema: the strong field ${show(name)} cannot contain presence(), because all stores ` +
+          'would share one entry. Use weak(presence()), or strong(lwwMap()) with a key per store.'
+        )
       })
       if (key === name) continue
       invariant(!plan.fields.some(other => other.name === key), 'argument', () => {
@@ -193,7 +196,10 @@ const runtime: Runtime<Strong<AnyCrdt>> = {
         fields.every(other => other.key !== key || other.datum.otherwise === datum.otherwise),
         'argument',
         () => {
-          return `Schema: the fields of the group ${show(key)} differ in "otherwise". ${show(name)} has ${show(datum.otherwise)}. Use the same value for all.`
+          return (
+            `Schema: the fields of the group ${show(key)} differ in "otherwise". ` +
+            `${show(name)} has ${show(datum.otherwise)}. Use the same value for all.`
+          )
         },
       )
     }
@@ -210,9 +216,9 @@ const runtime: Runtime<Strong<AnyCrdt>> = {
   livePart,
   handle(context, field) {
     const type = shownType(field.type)
-    const saveable = (place: StrongField): Saveable<unknown> => ({
-      read: options => readEntries(context, place, options),
-      show: data => shown(context, place, data),
+    const saveable = (field: StrongField): Saveable<unknown> => ({
+      read: options => readEntries(context, field, options),
+      show: data => shown(context, field, data),
     })
     const methods = isPlainDatum(type) ? registerHandle(context, field) : strongHandle(context, field)
     const rows = (filter: unknown) => rowsIn(context, { field, whole, saveable }, filter)
@@ -257,34 +263,34 @@ function rowsIn(context: StoreContext, source: RowSource<StrongField>, filter: u
   return real() || late
 }
 
-export function registerHandle<V>(context: StoreContext, place: StrongField): Methods<StrongRegisterHandle<V>> {
+export function registerHandle<V>(context: StoreContext, field: StrongField): Methods<StrongRegisterHandle<V>> {
   return {
-    ...readMethods<V>(context, place),
+    ...readMethods<V>(context, field),
     async update(f, options) {
-      checkFunction(`${place.label}.update`, f)
-      const run = watched(`${place.label}.update`, f)
+      checkFunction(`${field.label}.update`, f)
+      const run = watched(`${field.label}.update`, f)
       const change = (data: RegisterValue) => {
-        const versions = isPlainDatum(place.type) ? undefined : versionsOf(context)
-        const value = checkedFor(place.label, atOnce(run(valueIn(place, data, versions) as V)))
-        const next = withValue(place, data, value as Json, versions)
-        return { data: next, result: valueIn(place, next, versions) }
+        const versions = isPlainDatum(field.type) ? undefined : versionsOf(context)
+        const value = checkedFor(field.label, synchronous(run(valueIn(field, data, versions) as V)))
+        const next = withValue(field, data, value as Json, versions)
+        return { data: next, result: valueIn(field, next, versions) }
       }
-      return update(context, [place], options, change, data => shown(context, place, data)) as Promise<Outcome<V>>
+      return update(context, [field], options, change, data => shown(context, field, data)) as Promise<Outcome<V>>
     },
   }
 }
 
-function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongField): Methods<StrongHandle<T>> {
-  const name = place.label
+function strongHandle<T extends AnyCrdt>(context: StoreContext, field: StrongField): Methods<StrongHandle<T>> {
+  const name = field.label
   return {
-    ...readMethods<Value<T>>(context, place),
+    ...readMethods<Value<T>>(context, field),
     async change<R extends RecipeResult | Storable>(
       recipe: (edit: Edit<T>, value: Value<T>) => R,
       options?: AskOptions,
     ): Promise<Outcome<R>> {
       checkFunction(`${name}.change`, recipe)
       const watching = watched(`${name}.change`, recipe)
-      return update(context, [place], options, (data, used) => {
+      return update(context, [field], options, (data, used) => {
         let result: R | undefined
         const run = (edit: Edit<T>, value: Value<T>) => {
           result = unheard(used ? watching(recording(edit, used), recording(value, used)) : watching(edit, value))
@@ -292,7 +298,7 @@ function strongHandle<T extends AnyCrdt>(context: StoreContext, place: StrongFie
         }
         const next = named(
           () => name,
-          () => withChange(place, data, run, versionsOf(context)),
+          () => withChange(field, data, run, versionsOf(context)),
         )
         return {
           data: next,
@@ -310,22 +316,22 @@ async function updateGroup(
   f: (values: { readonly [name: string]: unknown }) => { readonly [name: string]: unknown },
   options?: AskOptions,
 ): Promise<Outcome<unknown>> {
-  const places = groupOf(context, names)
-  const run = watched(`store.update([${places.map(({ label }) => show(label)).join(', ')}], …)`, f)
+  const fields = groupOf(context, names)
+  const run = watched(`store.update([${fields.map(({ label }) => show(label)).join(', ')}], …)`, f)
 
   const valuesIn = (data: RegisterValue) =>
-    Object.fromEntries(places.map(place => [place.label, valueIn(place, data, versionsOf(context))]))
+    Object.fromEntries(fields.map(field => [field.label, valueIn(field, data, versionsOf(context))]))
   const change = (data: RegisterValue) => {
-    const changed = atOnce(run(valuesIn(data)))
+    const changed = synchronous(run(valuesIn(data)))
     let next = data
-    for (const place of places) {
-      const name = place.label
+    for (const field of fields) {
+      const name = field.label
       if (Object.hasOwn(changed, name))
-        next = withValue(place, next, checkedFor(name, changed[name]) as Json, versionsOf(context))
+        next = withValue(field, next, checkedFor(name, changed[name]) as Json, versionsOf(context))
     }
     return { data: next, result: valuesIn(next) }
   }
-  return update(context, places, options, change, valuesIn)
+  return update(context, fields, options, change, valuesIn)
 }
 
 const versionsOf = (context: StoreContext) => versionsKnownTo(context.state())
@@ -338,7 +344,7 @@ function checkedFor<V>(name: string, value: V): V {
 }
 
 /** Rejects a promise, which would never be awaited and so would change nothing. */
-function atOnce<T>(given: T): T {
+function synchronous<T>(given: T): T {
   refusePromise(
     given,
     'The function of an update must be synchronous, but it returned a promise. Await first, then update.',
@@ -347,9 +353,9 @@ function atOnce<T>(given: T): T {
 }
 
 /** A field without data has the type that the members declare. */
-function checkUnwritten(context: StoreContext, place: StrongField, data: RegisterValue): void {
-  if (context.strong !== undefined || datumIn(data, place.name) !== undefined) return
-  const conflict = hiddenProblem(context.state(), place) ?? conflictWithMembers(context.state(), place)
+function checkUnwritten(context: StoreContext, field: StrongField, data: RegisterValue): void {
+  if (context.strong !== undefined || datumIn(data, field.name) !== undefined) return
+  const conflict = hiddenProblem(context.state(), field) ?? conflictWithMembers(context.state(), field)
   if (conflict !== undefined) throw new InvariantError('schema', conflict)
 }
 
@@ -359,16 +365,16 @@ function failureOf(error: unknown): Outcome<never> {
   throw error
 }
 
-function shown(context: StoreContext, place: StrongField, data: RegisterValue): unknown {
-  checkUnwritten(context, place, data)
-  return valueIn(place, data, versionsOf(context))
+function shown(context: StoreContext, field: StrongField, data: RegisterValue): unknown {
+  checkUnwritten(context, field, data)
+  return valueIn(field, data, versionsOf(context))
 }
 
-function readMethods<V>(context: StoreContext, place: StrongField): Pick<StrongRegisterHandle<V>, 'read' | 'readCopy'> {
-  const decode = (data: RegisterValue) => shown(context, place, data) as V
+function readMethods<V>(context: StoreContext, field: StrongField): Pick<StrongRegisterHandle<V>, 'read' | 'readCopy'> {
+  const decode = (data: RegisterValue) => shown(context, field, data) as V
   return {
     read: (options = {}) =>
-      readEntries(context, place, options)
+      readEntries(context, field, options)
         .then(outcome => mapOutcome(outcome, decode))
         .catch(failureOf),
     async readCopy(options = {}) {
@@ -376,9 +382,12 @@ function readMethods<V>(context: StoreContext, place: StrongField): Pick<StrongR
       checkDeadline(options.deadline)
       const copies = context.strong?.copies
       invariant(copies !== undefined, 'argument', () => {
-        return `${place.label}.readCopy needs an engine with copies, such as postgresStrong(primary, { copies: [standby] }). Without one, use read().`
+        return (
+          `${field.label}.readCopy needs an engine with copies, ` +
+          'such as postgresStrong(primary, { copies: [standby] }). Without one, use read().'
+        )
       })
-      return copies(place.key, options)
+      return copies(field.key, options)
         .then(outcome => mapOutcome(outcome, ({ value, token }) => ({ value: decode(value), token })))
         .catch(failureOf)
     },
@@ -387,12 +396,12 @@ function readMethods<V>(context: StoreContext, place: StrongField): Pick<StrongR
 
 async function readEntries(
   context: StoreContext,
-  place: StrongField,
+  field: StrongField,
   options: AskOptions,
 ): Promise<Outcome<RegisterValue>> {
-  const outcome = await ask(context, [place], undefined, place.datum.otherwise, options)
+  const outcome = await ask(context, [field], undefined, field.datum.otherwise, options)
   return mapOutcome(outcome, reply =>
-    entriesOf(reply.kind === 'data' ? (reply.data as RegisterValue) : {}, name => name === place.name),
+    entriesOf(reply.kind === 'data' ? (reply.data as RegisterValue) : {}, name => name === field.name),
   )
 }
 
@@ -402,7 +411,7 @@ async function readEntries(
  */
 async function update(
   context: StoreContext,
-  places: readonly StrongField[],
+  fields: readonly StrongField[],
   options: AskOptions = {},
   change: (data: RegisterValue, used?: UsedKeys) => { readonly data: RegisterValue; readonly result: unknown },
   resultIn?: (data: RegisterValue) => unknown,
@@ -413,10 +422,10 @@ async function update(
   const guarded: RegisterChange = (data, _, used) => {
     thrown = undefined
     try {
-      for (const place of places) checkUnwritten(context, place, data)
+      for (const field of fields) checkUnwritten(context, field, data)
       const { data: next, result } = change(data, used)
       // Engines keep whole values, which earlier releases read too.
-      const stored = context.strong && hasLogs(next) ? withoutLogs(places, next, versionsOf(context)) : next
+      const stored = context.strong && hasLogs(next) ? withoutLogs(fields, next, versionsOf(context)) : next
       const checked = next === data ? data : checkData(stored)
       // An engine enforces its own limits.
       if (context.strong === undefined) checkSize(data, checked)
@@ -429,8 +438,8 @@ async function update(
       return { data, result: null }
     }
   }
-  const otherwise = places.some(place => place.datum.otherwise === 'queue') ? 'queue' : 'fail'
-  const outcome = await ask(context, places, guarded, otherwise, options)
+  const otherwise = fields.some(field => field.datum.otherwise === 'queue') ? 'queue' : 'fail'
+  const outcome = await ask(context, fields, guarded, otherwise, options)
   if (outcome.kind === 'unknown') keepRuns(context, outcome.operation, runs)
   if (outcome.kind !== 'ok') return outcome
   // The wrapped result of the run that took effect, or null if that run threw.
@@ -442,7 +451,7 @@ async function update(
       const { deadline, signal } = options
       const leftMs = deadline && Math.max(0, duration(deadline) - (context.clock.monotonicMs() - startMs))
       const rest = { ...(signal && { signal }), ...(leftMs !== undefined && { deadline: leftMs }) }
-      const now = await ask(context, places, undefined, 'fail', rest)
+      const now = await ask(context, fields, undefined, 'fail', rest)
       if (now.kind !== 'ok') return unknown(options.operation as OperationId, now.reason)
       if (now.value.kind === 'data') result = withDigest(digest, [[resultIn(now.value.data as RegisterValue)]])
     }
@@ -456,17 +465,21 @@ async function update(
 }
 
 const resultDropped =
-  'The operation was applied, but its result is no longer stored. Do not repeat it. Read the field for its current value.'
+  'The operation was applied, but its result is no longer stored. ' +
+  'Do not repeat it. Read the field for its current value.'
 
 function groupOf({ plan, strong }: StoreContext, names: readonly string[]): readonly StrongField[] {
-  const fields = shownFields(fieldsWith(plan, 'strong'))
-  const places = names.map(name => fields.find(place => place.label === name && isPlainDatum(shownType(place.type))))
-  const keys = new Set(places.map(place => place?.key))
+  const declared = shownFields(fieldsWith(plan, 'strong'))
+  const fields = names.map(name => declared.find(field => field.label === name && isPlainDatum(shownType(field.type))))
+  const keys = new Set(fields.map(field => field?.key))
   const canBeMany = strong?.engine.isTransactional === true
   invariant(keys.size >= 1 && (keys.size === 1 || canBeMany) && !keys.has(undefined), 'argument', () => {
-    return `Update: expected the names of strong registers of one group, got ${show(names)}. Updating several groups needs an engine with transactions, such as etcd or PostgreSQL.`
+    return (
+      `Update: expected the names of strong registers of one group, got ${show(names)}. ` +
+      'Updating several groups needs an engine with transactions, such as etcd or PostgreSQL.'
+    )
   })
-  return places as readonly StrongField[]
+  return fields as readonly StrongField[]
 }
 
 /** The registers that hold a map or set. All their fields are used one by one, so that none has to carry that map. */
@@ -477,17 +490,17 @@ const keysWithRows = /* @__PURE__ */ memoByIdentity(
 /** Reads or changes registers, in the engine if there is one. Only an engine can change several at once. */
 function ask(
   context: StoreContext,
-  places: readonly StrongField[],
+  fields: readonly StrongField[],
   change: RegisterChange | undefined,
   otherwise: Unreachable,
   options: AskOptions,
 ): Promise<Outcome<NodeReply>> {
   const { strong } = context
-  const keys = [...new Set(places.map(({ key }) => key))] as [string, ...string[]]
+  const keys = [...new Set(fields.map(({ key }) => key))] as [string, ...string[]]
   const [key] = keys
   const rows =
     strong === undefined && keysWithRows(context.plan).has(key)
-      ? { fields: places, known: lastValueOf(context.state<WithLastValues>(), (places[0] as StrongField).name) }
+      ? { fields, known: lastValueOf(context.state<WithLastValues>(), (fields[0] as StrongField).name) }
       : undefined
   const request: StrongRequest =
     change === undefined ? { kind: 'read', key, otherwise, rows } : { kind: 'update', key, change, otherwise, rows }

@@ -14,7 +14,7 @@ import type { CasRow, CasState } from '../../quorum/protocols/cas-state'
 import type { Unreachable } from '../../schema/facts'
 import type { TypedField } from '../membership/field-types'
 import { deny } from '../membership/operations'
-import { recordAsk, type Timed } from '../membership/round-trips'
+import { recordRequest, type Timed } from '../membership/round-trips'
 import type { UsedKeys } from '../rows/used-keys'
 import type { RegisterValue, StrongDatum } from './register-value'
 import type { Entries, StateDiff } from './state-diff'
@@ -212,6 +212,6 @@ export function repeats(
 
 /** Sends a request, and starts to measure its round trip. */
 export function sendRequest(context: StepContext, peer: string, message: StrongMessage): void {
-  recordAsk(context, peer, message.name)
+  recordRequest(context, peer, message.name)
   send<StrongMessage>(context, peer, message)
 }

@@ -10,15 +10,14 @@ import { type Groups, hiddenFor } from '../../node/replicated/partial-state'
 import { isHiddenAsk, isHiddenRequest, type RunTimer, setVoting } from '../membership/operations'
 import { forgetTiming, recordAnswer, recordDisconnected } from '../membership/round-trips'
 import { dropLostVotes, isValidKey, loadAcceptors } from './acceptor'
-import { leaveQueues, lookAtQueue, receiveFromMember } from './client-queue'
+import { checkQueue, leaveQueues, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
-import { lookAtRelays } from './forward'
+import { checkRelays } from './forward'
 import { deniesHidden, isRepeatedChange } from './hidden-entries'
 import { strongCodec } from './message-codec'
 import type { StrongMessage, StrongRequest } from './messages'
 import {
-  emptyStrong,
-  endStrong,
+  cancelStrong,
   memberConnected,
   proxyLost,
   requestStrong,
@@ -26,7 +25,7 @@ import {
   strongInNewEpoch,
   strongTimer,
 } from './proposer'
-import { carried, endMove, isTooEarly, renew, settleEnded, startMove } from './reconfigure'
+import { carried, endReconfiguration, isTooEarly, renew, settleEnded, startTransfers } from './reconfigure'
 import { memoryOf, selectionsPart } from './register-value'
 import { changedData } from './round'
 import { callTimer, cancelCall, dropCopies, findMembers, receivesForCall, requestsRows } from './row-client'
@@ -35,6 +34,7 @@ import { completeMessage, shortenSent } from './short-votes'
 import {
   acceptedValue,
   type Ended,
+  emptyStrong,
   type StrongAcceptor,
   type StrongContext,
   type StrongSettings,
@@ -63,7 +63,8 @@ export function agreedPart(
     wrong === undefined,
     'argument',
     () =>
-      `Node: a strong field name must be well-formed, at most 256 characters, and not "${membersKey}", got ${show(wrong)}.`,
+      'Node: a strong field name must be well-formed, ' +
+      `at most 256 characters, and not "${membersKey}", got ${show(wrong)}.`,
   )
   return {
     name: 'strong',
@@ -75,15 +76,15 @@ export function agreedPart(
       if (event.request.kind !== 'members' && isHiddenRequest(context, groups, event.request.key, event)) return
       if (!requestsRows(context, settings, event)) requestStrong(context, settings, event)
     },
-    cancel: (context, id) => cancelCall(context, settings, id) ?? endStrong(context, id),
-    message(context, from, came) {
-      if (receivesForCall(context, settings, from, came)) return
-      if (came.kind === 'refusal') leaveRows(context, settings, from, came.name.attempt)
-      if (came.kind === 'rows ask') {
-        settings.rowServer().receiveRowsAsk(context, settings, from, came)
+    cancel: (context, id) => cancelCall(context, settings, id) ?? cancelStrong(context, id),
+    message(context, from, received) {
+      if (receivesForCall(context, settings, from, received)) return
+      if (received.kind === 'refusal') leaveRows(context, settings, from, received.name.attempt)
+      if (received.kind === 'rows ask') {
+        settings.rowServer().receiveRowsAsk(context, settings, from, received)
         return
       }
-      const message = from === context.self ? came : completeMessage(context, settings, from, came)
+      const message = from === context.self ? received : completeMessage(context, settings, from, received)
       if (message === undefined) return
       if (!('key' in message)) recordAnswer(context, from, message.name)
       if ('key' in message && hiddenFor(context, from).length > 0 && !isRepeatedChange(context, message)) {
@@ -95,12 +96,12 @@ export function agreedPart(
     },
     timer(context, [, kind, target]) {
       if (kind === 'run') strongTimer(context, target)
-      else if (kind === 'queue') lookAtQueue(context, target)
-      else if (kind === 'rows') settings.rowServer().lookAtRows(context, settings, target)
+      else if (kind === 'queue') checkQueue(context, target)
+      else if (kind === 'rows') settings.rowServer().checkRows(context, settings, target)
       else if (kind === 'call') callTimer(context, settings, target)
-      else if (kind === 'relays') lookAtRelays(context)
+      else if (kind === 'relays') checkRelays(context)
       else if (kind === 'renew' && context.members.next === undefined) renew(context)
-      else startMove(context, settings, [])
+      else startTransfers(context, settings, [])
     },
     connected(context, event) {
       const { peer } = event
@@ -128,7 +129,7 @@ export function agreedPart(
     epochChanged: strongInNewEpoch,
     epochEntered(context) {
       findMembers(context)
-      endMove(context)
+      endReconfiguration(context)
     },
     followUp: context => followUp(context, settings),
     afterEvent: (context, before) => shortenSent(context, settings, before as Partial<WithStrong>),

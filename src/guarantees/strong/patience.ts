@@ -11,7 +11,7 @@ import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from 
 import {
   acceptorOf,
   isFieldRequest,
-  type Patience,
+  type RetryState,
   type RunningOperation,
   type StrongContext,
   type StrongWork,
@@ -26,12 +26,12 @@ const conflictsMax = 50
 /** One timeout may be chance, as after a long time in a queue. So each proxy is asked this often. */
 const missesMin = 2
 
-export function newPatience(context: StrongContext, proxy: string | undefined): Patience {
-  return { proxy, misses: 0, heardMs: timeOf(context) }
+export function newRetryState(context: StrongContext, proxy: string | undefined): RetryState {
+  return { proxy, misses: 0, aliveMs: timeOf(context) }
 }
 
 /** Returns true if an operation is retried until it is answered. */
-export function isPatient(work: StrongWork): boolean {
+export function retriesForever(work: StrongWork): boolean {
   return isFieldRequest(work) && work.otherwise === 'queue'
 }
 
@@ -45,27 +45,27 @@ function timedOf({ strong }: StrongContext, work: StrongWork): Timed {
   return { deadlineAtMs: Math.max(0, ...deadlinesMs) }
 }
 
-function endMs(context: StrongContext, { work, proxies, patience }: RunningOperation): number {
-  if (isPatient(work)) return Infinity
+function endMs(context: StrongContext, { work, proxies, retries }: RunningOperation): number {
+  if (retriesForever(work)) return Infinity
   const peers = proxies ?? votersOf(context.members)
   const needed = proxies === undefined ? majorityOf(peers.length) : 1
-  return giveUpAtMs(context, peers, needed, patience.heardMs, timedOf(context, work))
+  return giveUpAtMs(context, peers, needed, retries.aliveMs, timedOf(context, work))
 }
 
-const missedLaps = ({ patience, proxies }: RunningOperation): number =>
-  Math.floor(patience.misses / (proxies?.length ?? 1))
+const missedLaps = ({ retries, proxies }: RunningOperation): number =>
+  Math.floor(retries.misses / (proxies?.length ?? 1))
 
 /** Returns why an operation gives up now that its timer has fired; undefined if it goes on. */
 export function reasonToGiveUp(context: StrongContext, run: RunningOperation): string | undefined {
   const nowMs = timeOf(context)
   if (missedLaps(run) >= missesMin && nowMs >= endMs(context, run)) return 'No majority of the members answered.'
-  if (isPatient(run.work) || nowMs < (timedOf(context, run.work).deadlineAtMs ?? 0)) return undefined
+  if (retriesForever(run.work) || nowMs < (timedOf(context, run.work).deadlineAtMs ?? 0)) return undefined
   return run.state.conflicts < conflictsMax ? undefined : `Other changes came first ${conflictsMax} times.`
 }
 
 /** Returns how long an operation waits for the answers to its latest request. */
 export function attemptMs(context: StrongContext, run: RunningOperation): number {
-  const { proxy, misses } = run.patience
+  const { proxy, misses } = run.retries
   const waitMs =
     proxy === undefined
       ? answerWaitMs(context, votersOf(context.members), misses)
@@ -81,18 +81,18 @@ export function queuedMs(context: StrongContext, member: string): number {
 }
 
 /** Returns the operation after a sign that its peers are alive: a finished round, a refusal or a late answer. */
-export function heard(context: StrongContext, run: RunningOperation): RunningOperation {
-  const { proxy, misses, heardMs } = run.patience
-  return misses === 0 && heardMs === timeOf(context) ? run : { ...run, patience: newPatience(context, proxy) }
+export function afterProgress(context: StrongContext, run: RunningOperation): RunningOperation {
+  const { proxy, misses, aliveMs } = run.retries
+  return misses === 0 && aliveMs === timeOf(context) ? run : { ...run, retries: newRetryState(context, proxy) }
 }
 
 /** Counts a timeout, and moves on to the next connected proxy. */
-export function missed(context: StrongContext, run: RunningOperation): RunningOperation {
-  const { proxies = [], patience } = run
-  const at = proxies.indexOf(patience.proxy as string) + 1
+export function afterTimeout(context: StrongContext, run: RunningOperation): RunningOperation {
+  const { proxies = [], retries } = run
+  const at = proxies.indexOf(retries.proxy as string) + 1
   const inTurn = [...proxies.slice(at), ...proxies.slice(0, at)]
   const proxy = inTurn.find(name => isReached(context, name)) ?? inTurn[0]
-  return { ...run, patience: { proxy, misses: patience.misses + 1, heardMs: patience.heardMs } }
+  return { ...run, retries: { proxy, misses: retries.misses + 1, aliveMs: retries.aliveMs } }
 }
 
 /** Returns true if the current round was refused, so that its timer is a back-off and no timeout. */
@@ -115,7 +115,7 @@ function isRivalMidway(context: StrongContext, { key, proxies, state }: RunningO
  */
 export function holdBackMs(context: StrongContext, run: RunningOperation): number {
   const tripMs = majorityTripMs(context)
-  const leftMs = run.patience.heardMs + 2 * tripMs - timeOf(context)
+  const leftMs = run.retries.aliveMs + 2 * tripMs - timeOf(context)
   return leftMs > 0 && isRivalMidway(context, run) ? Math.ceil(Math.min(leftMs, tripMs / 8)) : 0
 }
 

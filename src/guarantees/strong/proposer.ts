@@ -4,7 +4,6 @@
  * A member proposes directly. A client has no vote, so it uses a member as its proxy (`clients.ts`).
  */
 
-import { once } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, mapOutcome, type Outcome, ok, unknown } from '../../core/base/outcome'
 import { orderedMap } from '../../core/collections/ordered-map'
@@ -21,18 +20,18 @@ import { counts } from '../../quorum/systems/counts'
 import {
   admissionProblem,
   answeredRun,
+  asUnknown,
   carryOutRun,
   countRun,
-  doubted,
   isVoter,
   newAttempt,
-  ofRemoved,
   operationsIn,
   ownId,
   type RunTimer,
   removed,
   runOf,
   withoutRun,
+  withRemovalReason,
   withRun,
 } from '../membership/operations'
 import { isReached } from '../membership/round-trips'
@@ -47,18 +46,18 @@ import {
   signal,
 } from './messages'
 import {
+  afterProgress,
+  afterTimeout,
   attemptMs,
   backOffMs,
   beforeRefusal,
-  heard,
   holdBackMs,
   isBackingOff,
-  isPatient,
-  missed,
-  newPatience,
+  newRetryState,
   outbidding,
   queuedMs,
   reasonToGiveUp,
+  retriesForever,
 } from './patience'
 import { chooseProxy, proxiesOf, setHint, setProxy, setServedHint } from './proxies'
 import { checkData, checkResult, type RegisterValue } from './register-value'
@@ -75,30 +74,11 @@ import {
   runningOn,
   type StrongContext,
   type StrongSettings,
-  type StrongState,
   type StrongWork,
   setQueue,
   setStrong,
   type WaitingOperation,
 } from './state'
-
-export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => {
-  return {
-    acceptors: orderedMap(),
-    lost: [],
-    ended: [],
-    running: [],
-    waiting: [],
-    hints: orderedMap(),
-    proxy: undefined,
-    move: undefined,
-    queues: orderedMap(),
-    relays: new Map(),
-    isRelayTimed: false,
-    avoided: new Map(),
-    rows: { saved: orderedMap(), caughtUp: orderedMap(), queues: orderedMap(), calls: [], copies: orderedMap() },
-  }
-})
 
 /** Queues a request. One operation per key runs at a time, and repeated requests get a single reply. */
 export function requestStrong(
@@ -127,7 +107,7 @@ function enqueue(context: StrongContext, operation: WaitingOperation): void {
   const { waiting } = context.strong
   const isRound = operation.work.kind === 'round'
   setStrong(context, { waiting: isRound ? [operation, ...waiting] : [...waiting, operation] })
-  pump(context, operation.key)
+  startNext(context, operation.key)
 }
 
 /** Queues work that the node starts by itself. */
@@ -141,7 +121,7 @@ export function isOwnChange({ kind }: StrongWork): boolean {
 }
 
 /** Begins the next operation of a key, if none runs. */
-export function pump(context: StrongContext, key: string): void {
+export function startNext(context: StrongContext, key: string): void {
   if (runningOn(context, key)) return
   const { waiting, ended } = context.strong
   const next = waiting.find(each => each.key === key)
@@ -190,10 +170,10 @@ function begin(
   const attempt = newAttempt(context, runs)
 
   const { epoch } = members
-  const patience = newPatience(context, proxies?.[0])
+  const retries = newRetryState(context, proxies?.[0])
   const { initial } = operation
   const state = tried ? casStateWith(initial, { since: tried.since, isSent: tried.isSent }) : initial
-  const run = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, patience }
+  const run = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, retries }
   setStrong(context, { hints: kept, running: [...context.strong.running, run] })
   step(context, run, { kind: 'begin', ...moment })
 }
@@ -234,10 +214,10 @@ function step(context: StrongContext, run: RunningOperation, event: CasEvent<Reg
   const { id, key, work, isRetry, attempt, operation, epoch, proxies } = run
   // A minority that answers is no progress, unless it completes the round.
   const isAnswered = event.kind === 'answer' && state.round.call !== run.state.round.call
-  const { patience } = isAnswered ? heard(context, run) : run
-  const next = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, patience }
+  const { retries } = isAnswered ? afterProgress(context, run) : run
+  const next = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, retries }
   update(context, next)
-  const { proxy } = patience
+  const { proxy } = retries
   carryOutRun(context, run, effects, {
     part: 'strong',
     timerMs: drawnMs => (isBackingOff(next) ? backOffMs(context, next, drawnMs) : attemptMs(context, next)),
@@ -263,7 +243,7 @@ function ended(
   outcome: Outcome<CasAnswer<RegisterValue, unknown>>,
 ): void {
   const { members } = context
-  take(context, run)
+  removeRun(context, run)
   if (run.epoch < members.epoch && outcome.kind !== 'ok' && !context.isRemoved) {
     // It was aborted because the members changed, and continues among the new ones.
     note(context, 'operation goes on in a new epoch')
@@ -272,8 +252,8 @@ function ended(
   }
   if (run.proxies !== undefined && !isLed(context, run))
     setProxy(context, outcome.kind === 'ok' ? outcome.by?.[0] : undefined)
-  const isSameWay = (run.proxies === undefined) === (proxiesOf(context) === undefined)
-  if (outcome.kind === 'ok' && run.epoch === members.epoch && isSameWay) {
+  const isSameRoute = (run.proxies === undefined) === (proxiesOf(context) === undefined)
+  if (outcome.kind === 'ok' && run.epoch === members.epoch && isSameRoute) {
     const { hint, place } = outcome.value
     if (run.proxies === undefined) setHint(context, run.key, hint)
     else setServedHint(context, run, place, hint.promised?.state)
@@ -289,7 +269,7 @@ function found(
   state = emptyCasState<RegisterValue>(),
 ): void {
   const { value: result, version, places: place } = state
-  take(context, run)
+  removeRun(context, run)
   if (!isLed(context, run)) {
     setProxy(context, from)
     setServedHint(context, run, place, state)
@@ -301,7 +281,7 @@ function update(context: StrongContext, run: RunningOperation): void {
   setStrong(context, { running: withRun(context.strong.running, run) })
 }
 
-function take(context: StrongContext, run: RunningOperation): void {
+function removeRun(context: StrongContext, run: RunningOperation): void {
   setStrong(context, { running: withoutRun(context.strong.running, run) })
 }
 
@@ -314,17 +294,17 @@ function conclude(
   run: RunningOperation,
   outcome: Outcome<CasAnswer<RegisterValue, unknown>>,
 ): void {
-  report(context, { run, outcome: ofRemoved(context, outcome) })
+  report(context, { run, outcome: withRemovalReason(context, outcome) })
 }
 
 /** Leaves the outcome to `settleEnded`, and begins the next operation of its key. */
 function report(context: StrongContext, over: Ended): void {
   setStrong(context, { ended: [...context.strong.ended, over] })
-  pump(context, over.run.key)
+  startNext(context, over.run.key)
 }
 
 /** Cancels an operation. Returns undefined if it is neither running nor waiting. */
-export function endStrong(context: StrongContext, id: WaitingOperation['id']): Outcome<NodeReply> | undefined {
+export function cancelStrong(context: StrongContext, id: WaitingOperation['id']): Outcome<NodeReply> | undefined {
   const { running, waiting } = context.strong
   const asked = waiting.find(each => each.id === id)
   if (asked !== undefined) {
@@ -344,18 +324,19 @@ export function receiveStrong(context: StrongContext, from: string, message: Str
   const { call } = name
   if (kind === 'proxy ask' || !isVoter(context, from)) return
   if (kind === 'proxy offer') {
-    offered(context, from, name)
+    receiveOffer(context, from, name)
     return
   }
   const run = answeredRun(context, context.strong.running, name)
   if (run === undefined) return
   if (kind === 'denied') denied(context, run, message.reason)
-  else if (kind === 'answer') answered(context, run, from, call, message.answer)
+  else if (kind === 'answer') receiveAnswer(context, run, from, call, message.answer)
   else if (kind === 'queued') {
     if (call === run.state.round.call && !isBackingOff(run)) waitFor(context, run, queuedMs(context, from))
   } else if (isLed(context, run)) proposeItself(context, run)
   // An operation that retries indefinitely ignores refusals, because an overloaded member may accept it later.
-  else if (!isPatient(run.work)) step(context, run, { kind: 'failure', from, call, isCertain: true, ...context.moment })
+  else if (!retriesForever(run.work))
+    step(context, run, { kind: 'failure', from, call, isCertain: true, ...context.moment })
 }
 
 /** Ends a round for clients and returns true if `rival` is the ballot of a member that leads the register. */
@@ -367,14 +348,14 @@ function yieldsTo(context: StrongContext, run: RunningOperation, rival: Ballot):
   const isContested = state.isHinted || state.conflicts > (isBackingOff(run) ? 1 : 0)
   const leader = rival.proposer.split(' ').slice(0, -2).join(' ')
   if (!isContested || isSameBallot(rival, state.ballot) || !isLeading(context, key, leader)) return false
-  take(context, run)
+  removeRun(context, run)
   cancelTimer(context, timerOf(run))
   setHint(context, key, { counter: rival.counter })
   report(context, { run, outcome: failed('Another member leads.'), leader })
   return true
 }
 
-function answered(
+function receiveAnswer(
   context: StrongContext,
   before: RunningOperation,
   from: string,
@@ -389,7 +370,7 @@ function answered(
   const isRefusal = answer.kind === 'refused'
   if (isRefusal && !isLate && yieldsTo(context, before, answer.ballot)) return
   const event = { kind: 'answer', from, call, answer, ...context.moment } as const
-  const run = isLate || isRefusal ? heard(context, before) : before
+  const run = isLate || isRefusal ? afterProgress(context, before) : before
   // The peer is slow but alive, and the current attempt will take as long.
   if (isLate && !isBackingOff(run) && run.state.attempts > run.state.conflicts + 1)
     waitFor(context, run, attemptMs(context, run))
@@ -408,9 +389,9 @@ export function retry(context: StrongContext, run: RunningOperation): void {
 /** Moves the operations of a disconnected proxy to another member. */
 export function proxyLost(context: StrongContext, peer: string): void {
   for (const run of context.strong.running) {
-    if (run.patience.proxy !== peer) continue
+    if (run.retries.proxy !== peer) continue
     if (isLed(context, run)) proposeItself(context, run)
-    else if (run.proxies?.length !== 1) retry(context, missed(context, run))
+    else if (run.proxies?.length !== 1) retry(context, afterTimeout(context, run))
   }
 }
 
@@ -418,7 +399,7 @@ export function proxyLost(context: StrongContext, peer: string): void {
 function proposeItself(context: StrongContext, run: RunningOperation): void {
   note(context, 'member proposes without its leader')
   cancelTimer(context, timerOf(run))
-  take(context, run)
+  removeRun(context, run)
   if (hasQueue(context, run.key)) setQueue(context, run.key, { leader: undefined })
   begin(context, run, run.state)
 }
@@ -427,16 +408,16 @@ function proposeItself(context: StrongContext, run: RunningOperation): void {
 export function memberConnected(context: StrongContext, peer: string): void {
   if (!isVoter(context, peer)) return
   for (const run of context.strong.running) {
-    const { proxy, misses } = run.patience
+    const { proxy, misses } = run.retries
     if (proxy === undefined ? misses === 0 : proxy !== peer && isReached(context, proxy)) continue
-    update(context, heard(context, run))
+    update(context, afterProgress(context, run))
     // Not in this step: the connection takes messages only after it.
     waitFor(context, run, 0)
   }
 }
 
 /** Handles a member's offer to act as this client's proxy. */
-function offered(context: StrongContext, from: string, name: AskName): void {
+function receiveOffer(context: StrongContext, from: string, name: AskName): void {
   const voters = votersOf(context.members)
   if (voters.includes(context.self)) return
   // All clients prefer the same member, so that they share one queue.
@@ -445,14 +426,14 @@ function offered(context: StrongContext, from: string, name: AskName): void {
   if (from !== context.strong.proxy) signal(context, from, 'refusal', name)
   const run = context.strong.running.find(each => each.attempt === name.attempt && each.id === name.operation)
   if (run === undefined || run.proxies !== undefined || run.state.phase !== 'prepare') return
-  take(context, run)
+  removeRun(context, run)
   begin(context, { ...run, isRetry: run.isRetry || run.state.isSent })
 }
 
 /** All members have the same rules, so one rejection ends the change. It is `unknown` if it may have been accepted. */
 function denied(context: StrongContext, run: RunningOperation, reason: string): void {
   const { isSent, round, phase } = run.state
-  take(context, run)
+  removeRun(context, run)
   // A denied retry has not seen whether the earlier attempt was made.
   conclude(
     context,
@@ -471,7 +452,7 @@ export function strongTimer(context: StrongContext, attempt: number): void {
     waitFor(context, before, laterMs)
     return
   }
-  const run = isRefused ? outbidding(context, before) : missed(context, before)
+  const run = isRefused ? outbidding(context, before) : afterTimeout(context, before)
   const reason = reasonToGiveUp(context, run)
   if (!isRefused && isLed(context, run)) proposeItself(context, run)
   else if (reason === undefined) retry(context, run)
@@ -483,8 +464,8 @@ export function strongInNewEpoch(context: StrongContext): void {
   const { waiting } = context.strong
   // A removed member gets no answers, so its queued operations would wait forever.
   setStrong(context, { hints: orderedMap(), waiting: context.isRemoved ? [] : waiting })
-  const told = context.isRemoved ? waiting.filter(({ work }) => work.kind !== 'round' && work.kind !== 'batch') : []
-  for (const each of told) reply(context, each.id, replyTo(each, failed(removed)))
+  const requests = context.isRemoved ? waiting.filter(({ work }) => work.kind !== 'round' && work.kind !== 'batch') : []
+  for (const each of requests) reply(context, each.id, replyTo(each, failed(removed)))
   for (const run of context.strong.running) if (run.epoch < context.members.epoch) abort(context, run)
 }
 
@@ -493,7 +474,7 @@ export function replyTo(
   { id, work, isRetry }: WaitingOperation,
   outcome: Outcome<CasAnswer<RegisterValue, unknown>>,
 ): Outcome<NodeReply> {
-  if (outcome.kind !== 'ok') return isRetry && work.kind !== 'read' ? doubted<never>(id, outcome) : outcome
+  if (outcome.kind !== 'ok') return isRetry && work.kind !== 'read' ? asUnknown<never>(id, outcome) : outcome
   return mapOutcome(
     outcome,
     ({ result, version }): NodeReply =>

@@ -34,8 +34,8 @@ export function chooseProxy(context: StrongContext): void {
  */
 export function setProxy(context: StrongContext, proxy: string | undefined): void {
   const { strong } = context
-  const isSameWay = (proxy === undefined) === (strong.proxy === undefined)
-  setStrong(context, { proxy, hints: isSameWay ? strong.hints : orderedMap() })
+  const isSameRoute = (proxy === undefined) === (strong.proxy === undefined)
+  setStrong(context, { proxy, hints: isSameRoute ? strong.hints : orderedMap() })
 }
 
 export function setHint(context: StrongContext, key: string, hint: CasHint<RegisterValue>): void {

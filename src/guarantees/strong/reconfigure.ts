@@ -13,7 +13,7 @@ import { adopt } from '../membership/epochs'
 import { setVoting } from '../membership/operations'
 import { sendMembers } from '../membership/part'
 import { advance, followOwn, roundEnded } from './client-queue'
-import { takeEarly } from './clients'
+import { applyEarlyChanges } from './clients'
 import { carriedBefore, isRenewed, membersFromJson } from './members-register'
 import { type StrongMessage, stateIn } from './messages'
 import { enqueueOwn, replyTo } from './proposer'
@@ -21,7 +21,7 @@ import {
   acceptorOf,
   type Ended,
   isFieldRequest,
-  type Move,
+  type Reconfiguration,
   type StrongContext,
   type StrongSettings,
   setStrong,
@@ -43,9 +43,9 @@ export function settleEnded(context: StrongContext, settings: StrongSettings, en
     const members = roundEnded(context, ended)
     if (members !== undefined && adopt(context, members)) {
       announce(context)
-      if (members.next !== undefined) startMove(context, settings, [])
+      if (members.next !== undefined) startTransfers(context, settings, [])
     }
-    takeEarly(context, settings, key)
+    applyEarlyChanges(context, settings, key)
     advance(context, key)
     return
   }
@@ -73,7 +73,7 @@ export function settleEnded(context: StrongContext, settings: StrongSettings, en
   if (adopt(context, decided)) announce(context)
   if (kind === 'settle') return
   const clients = kind === 'members' ? [run] : []
-  if (context.members.next !== undefined) startMove(context, settings, clients)
+  if (context.members.next !== undefined) startTransfers(context, settings, clients)
   else for (const client of clients) replyMembers(context, client)
 }
 
@@ -105,7 +105,7 @@ function announce(context: StrongContext): void {
 }
 
 /** Transfers all strong and quorum fields to the new members. */
-export function startMove(
+export function startTransfers(
   context: StrongContext,
   settings: StrongSettings,
   clients: readonly WaitingOperation[],
@@ -139,17 +139,17 @@ export function isTooEarly(context: StrongContext, settings: StrongSettings, mes
   const isLeft = (key: string) => !carried.includes(key) && !strong.move?.carried.includes(key)
   if (!heldIn(context).some(isLeft)) return false
   note(context, 'more to carry over')
-  startMove(context, settings, [])
+  startTransfers(context, settings, [])
   return true
 }
 
 /** Ends the joint epoch, once all keys are transferred. */
-function settle(context: StrongContext, { epoch, carried }: Move): void {
+function settle(context: StrongContext, { epoch, carried }: Reconfiguration): void {
   if (workOn(context, membersKey).some(work => work.kind === 'settle' && work.epoch === epoch)) return
   enqueueOwn(context, membersKey, { kind: 'settle', epoch, carried })
 }
 
-function setMove(context: StrongContext, move: Move): void {
+function setMove(context: StrongContext, move: Reconfiguration): void {
   setStrong(context, { move })
   if (move.left.length === 0) settle(context, move)
 }
@@ -163,7 +163,7 @@ export function carried(context: StrongContext, key: string): void {
 }
 
 /** Replies to the waiting callers once a later epoch has begun, on any member. */
-export function endMove(context: StrongContext): void {
+export function endReconfiguration(context: StrongContext): void {
   const { move } = context.strong
   if (move === undefined || move.epoch >= context.members.epoch) return
   setStrong(context, { move: undefined })

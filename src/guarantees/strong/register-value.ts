@@ -42,8 +42,8 @@ export function checkSize(before: RegisterValue, after: RegisterValue): void {
 /** Returns an operation's result in the form that a register stores. */
 export const checkResult = (result: unknown): unknown => (isBytesOrLog(result) ? result : checkValue(result ?? null))
 
-export const isBytesOrLog = (datum: unknown): datum is Uint8Array | RowLog =>
-  datum instanceof Uint8Array || datum instanceof RowLog
+export const isBytesOrLog = (entry: unknown): entry is Uint8Array | RowLog =>
+  entry instanceof Uint8Array || entry instanceof RowLog
 
 /** Logs are equal if they have the same history. */
 export function isSameDatum(a: StrongDatum | undefined, b: StrongDatum | undefined): boolean {
@@ -54,13 +54,13 @@ export function isSameDatum(a: StrongDatum | undefined, b: StrongDatum | undefin
 }
 
 /** Returns the size of an entry in a message. */
-function bytesOf(datum: StrongDatum): number {
-  if (datum instanceof RowLog) return datum.snapshot.length + datum.patchBytes + 4 * datum.count
-  return datum instanceof Uint8Array ? datum.length : sizeOfValue(datum)
+function bytesOf(entry: StrongDatum): number {
+  if (entry instanceof RowLog) return entry.snapshot.length + entry.patchBytes + 4 * entry.count
+  return entry instanceof Uint8Array ? entry.length : sizeOfValue(entry)
 }
 
 export function bytesOfAll(value: RegisterValue = {}): number {
-  return Object.values(value).reduce((sum: number, datum) => sum + bytesOf(datum), 0)
+  return Object.values(value).reduce((sum: number, entry) => sum + bytesOf(entry), 0)
 }
 
 /** Returns true if a value holds the log of a map or set. */
@@ -76,9 +76,9 @@ const decodedTimes = 6
 export const memoryOf = (value: RegisterValue | undefined): number => (value === undefined ? 0 : memoryOfEntries(value))
 
 const memoryOfEntries = /* @__PURE__ */ memoByIdentity((value: RegisterValue): number => {
-  const sizeOf = (datum: StrongDatum): number =>
-    datum instanceof RowLog ? decodedTimes * bytesOf(datum) : heapSize(datum)
-  return Object.values(value).reduce((sum: number, datum) => sum + sizeOf(datum), 0)
+  const sizeOf = (entry: StrongDatum): number =>
+    entry instanceof RowLog ? decodedTimes * bytesOf(entry) : heapSize(entry)
+  return Object.values(value).reduce((sum: number, entry) => sum + sizeOf(entry), 0)
 })
 
 /** Returns true if a field of this type is stored as a plain value. */

@@ -108,10 +108,10 @@ function attemptOf(
 ): Attempt {
   const entries: Record<string, Entries[string]> = {}
   for (const { name, layout } of uses) {
-    const [datum, recorded] = [datumIn(after, name), datumIn(after, layoutEntry(name))]
-    if (datum === undefined || datum === datumIn(before, name)) continue
-    const isPatch = layout !== 0 && datum instanceof RowLog
-    entries[name] = isPatch ? new LogTail(0, [datum.last.bytes]) : datum
+    const [entry, recorded] = [datumIn(after, name), datumIn(after, layoutEntry(name))]
+    if (entry === undefined || entry === datumIn(before, name)) continue
+    const isPatch = layout !== 0 && entry instanceof RowLog
+    entries[name] = isPatch ? new LogTail(0, [entry.last.bytes]) : entry
     if (!isPatch && recorded !== undefined) entries[layoutEntry(name)] = recorded
   }
   return { uses, entries, result: checkValue(result ?? null), data: after }

@@ -171,8 +171,8 @@ function written(
       next = withPatch(field, next, patch, versions)
     } else if (name === use.name) {
       const layout = entries[layoutEntry(name)]
-      const datum = entry instanceof RowLog ? withOwnIds(entry) : (entry as StrongDatum)
-      next = withEntry(next, name, datum, typeof layout === 'string' ? layout : undefined)
+      const content = entry instanceof RowLog ? withOwnIds(entry) : (entry as StrongDatum)
+      next = withEntry(next, name, content, typeof layout === 'string' ? layout : undefined)
     }
   }
   if (Object.keys(next).length > namesMax)
@@ -191,17 +191,17 @@ export function dataFor(served: Served, uses: readonly FieldUse[], data: Registe
   for (const use of uses) {
     const { name, keys, digest } = use
     const field = sharedField(served, use, data)
-    const datum = datumIn(data, name)
+    const content = datumIn(data, name)
     canPatch &&= field !== undefined || use.layout === 0
     if (field !== undefined && keys !== undefined) {
       const rows = decoded(field, data, versionsKnownTo(served.context))
       entries.set(name, encodeQuickly(field.type, someRows(rows, keys))).set(layoutEntry(name), layoutText(field.type))
       partial.push(name)
-    } else if (datum !== undefined) {
-      const isKnown = keys === undefined && datum instanceof Uint8Array && digest === digestOfWhole(datum)
+    } else if (content !== undefined) {
+      const isKnown = keys === undefined && content instanceof Uint8Array && digest === digestOfWhole(content)
       const entry = isKnown
         ? new LogTail(digest, [])
-        : shortened(datum, keys === undefined && digest > 0 ? [digest] : [])
+        : shortened(content, keys === undefined && digest > 0 ? [digest] : [])
       const layout = datumIn(data, layoutEntry(name))
       entries.set(name, entry)
       if (layout !== undefined && !(entry instanceof LogTail)) entries.set(layoutEntry(name), layout)

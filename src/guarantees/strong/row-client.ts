@@ -114,7 +114,7 @@ export function requestsRows(
     to: undefined,
     refusedBy: [],
     reason: undefined,
-    heardMs: nowMs,
+    aliveMs: nowMs,
     misses: 0,
   }
   const problem = admissionProblem(context, calls.length, settings.operationsMax)
@@ -133,16 +133,16 @@ const failureOf = ({ id, open }: RowCall, reason: string): Outcome<never> =>
 
 function begin(context: StrongContext, settings: StrongSettings, call: RowCall): void {
   const { key, rows } = call.request
-  const { whole, recent, place, heardMs } = copyOf(context, key)
+  const { whole, recent, place, aliveMs } = copyOf(context, key)
   const nowMs = timeOf(context)
   const hasCopy = rows.fields.some(({ name }) => datumIn(whole, name) !== undefined)
   askNext(context, settings, {
     ...call,
     whole: hasCopy ? whole : (rows.known ?? nothing),
     partial: hasCopy ? undefined : recent.get((rows.fields[0] as TypedField).name),
-    since: call.since ?? (nowMs - heardMs < placeMs ? place : undefined),
+    since: call.since ?? (nowMs - aliveMs < placeMs ? place : undefined),
     startMs: nowMs,
-    heardMs: nowMs,
+    aliveMs: nowMs,
   })
 }
 
@@ -246,12 +246,12 @@ export function receivesForCall(
     if (kind === 'rows answer' && isMember) keepLateAnswer(context, settings, message)
     return true
   }
-  const call = { ...known, heardMs: timeOf(context), misses: 0 }
+  const call = { ...known, aliveMs: timeOf(context), misses: 0 }
   // The member has made sure that this copy of the write will never be applied.
   const answered = { ...call, open: known.ask.write === undefined ? call.open : Math.max(0, call.open - 1) }
   // A refusal is no progress, so it does not postpone giving up.
   const refuse = (next: RowCall, reason?: string) =>
-    refused(context, settings, { ...next, heardMs: known.heardMs }, from, reason)
+    refused(context, settings, { ...next, aliveMs: known.aliveMs }, from, reason)
   if (kind === 'queued' && from === call.to) wait(context, settings, update(context, call, {}))
   else if (kind === 'denied') finish(context, settings, call, failureOf(answered, message.reason))
   else if (kind === 'refusal') refuse(answered)
@@ -300,7 +300,7 @@ function receiveAnswer(
   const { request } = call
   const { fields } = request.rows
   const by = { got: 1, by: [from], refused: [] }
-  setCopy(context, key, { place, heardMs: call.heardMs })
+  setCopy(context, key, { place, aliveMs: call.aliveMs })
   if (verdict.is === 'done') {
     if (call.scope === 'rows') keepRecent(context, call)
     finish(context, settings, call, ok({ kind: 'updated', result: verdict.result, version }, by))
@@ -363,7 +363,7 @@ export function callTimer(context: StrongContext, settings: StrongSettings, atte
   const call = update(context, before, { misses: before.misses + 1 })
   const { request, to } = call
   const voters = votersOf(context.members)
-  if (request.otherwise !== 'queue' && timeOf(context) >= giveUpAtMs(context, voters, 1, call.heardMs, request)) {
+  if (request.otherwise !== 'queue' && timeOf(context) >= giveUpAtMs(context, voters, 1, call.aliveMs, request)) {
     finish(context, settings, call, cancelled(context, call))
     return
   }
@@ -388,9 +388,9 @@ export function findMembers(context: StrongContext, peer?: string): void {
     const { to, ask } = call
     const keepsMember = to !== undefined && to !== peer && isVoter(context, to) && !needsProposer(context)
     if (ask === undefined || keepsMember) continue
-    const heardMs = hasNewMember ? timeOf(context) : call.heardMs
+    const aliveMs = hasNewMember ? timeOf(context) : call.aliveMs
     // Not in this step: a new connection takes messages only after it.
-    setTimer(context, timerOf(update(context, call, { to: undefined, misses: 0, heardMs })), 0)
+    setTimer(context, timerOf(update(context, call, { to: undefined, misses: 0, aliveMs })), 0)
   }
 }
 

@@ -19,7 +19,7 @@ import {
 import type { RowCopy } from './row-state'
 import { completed, type Entries } from './state-diff'
 
-export const noCopy = (): RowCopy => ({ whole: {}, recent: orderedMap(), place: 0, heardMs: -Infinity })
+export const noCopy = (): RowCopy => ({ whole: {}, recent: orderedMap(), place: 0, aliveMs: -Infinity })
 
 /** Returns the data with other entries for some fields. */
 export function replacing(data: RegisterValue, fields: readonly TypedField[], entries: RegisterValue): RegisterValue {
@@ -30,7 +30,7 @@ export function replacing(data: RegisterValue, fields: readonly TypedField[], en
 /**
  * Returns these fields as a member's answer has them. Returns undefined if it extends a version that is no longer here.
  *
- * @param asked the fields at the time of the ask.
+ * @param asked the fields at the time of the request.
  */
 export function answeredFields(
   fields: readonly TypedField[],
@@ -43,12 +43,12 @@ export function answeredFields(
     const { name } = field
     const [entry, own] = [datumIn(entries, name), datumIn(asked, name)]
     if (entry === undefined) continue
-    const datum = completed(entry, own)
-    if (datum === undefined) return undefined
+    const content = completed(entry, own)
+    if (content === undefined) return undefined
     const layout = (entry instanceof LogTail ? asked : entries)[layoutEntry(name)] as StrongDatum | undefined
     // An unchanged field keeps its identity.
-    const isSame = isSameDatum(own, datum)
-    data = withEntry(data, name, isSame ? (own as StrongDatum) : datum, layout)
+    const isSame = isSameDatum(own, content)
+    data = withEntry(data, name, isSame ? (own as StrongDatum) : content, layout)
     if (!(isSame || entry instanceof LogTail || own === undefined)) keepRows(field, asked, data, versions)
   }
   return data
@@ -61,10 +61,10 @@ function keepRows(
   after: RegisterValue,
   versions: OtherVersions | undefined,
 ): void {
-  const datum = datumIn(after, field.name)
-  if (!hasRows(field.type) || !isBytesOrLog(datum)) return
+  const content = datumIn(after, field.name)
+  if (!hasRows(field.type) || !isBytesOrLog(content)) return
   try {
-    shareRows(rowTypeOf(field, after, versions), logOf(datum), decoded(field, before, versions))
+    shareRows(rowTypeOf(field, after, versions), logOf(content), decoded(field, before, versions))
   } catch (error) {
     // The caller reports that when it reads the field.
     if (!(isTypeConflict(error) || error instanceof DecodeError)) throw error

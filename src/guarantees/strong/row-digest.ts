@@ -24,9 +24,9 @@ export const layoutHash: (type: AnyCrdt) => number = /* @__PURE__ */ memoByIdent
 )
 
 /** Returns the id of a whole field's version, or 0 if it has no data. */
-export function digestOfWhole(datum: StrongDatum | undefined): number {
-  if (datum === undefined) return 0
-  return isBytesOrLog(datum) ? logOf(datum).last.id : hashOfValue(datum)
+export function digestOfWhole(entry: StrongDatum | undefined): number {
+  if (entry === undefined) return 0
+  return isBytesOrLog(entry) ? logOf(entry).last.id : hashOfValue(entry)
 }
 
 /** Returns a hash of some rows. With a random salt, nobody can prepare a row that passes for another. */

@@ -61,7 +61,7 @@ const emptyQueue: RowQueue = { waiting: [], batch: [], turns: [], isTimed: false
 /** A round applies at most this many writes, so that one step stays short. */
 const writesMax = 128
 /** The interval for expiring turns and for heartbeats to waiting clients. */
-const lookMs = 500
+const checkMs = 500
 
 const queueOf = ({ strong }: StrongContext, key: string): RowQueue => strong.rows.queues.get(key) ?? emptyQueue
 
@@ -123,7 +123,7 @@ const mustWait = ({ write, uses }: RowRequest, turns: readonly Turn[]): boolean 
 function startBatch(context: StrongContext & WithRowGuard, settings: StrongSettings, key: string): void {
   const queue = queueOf(context, key)
   if (queue.waiting.length === 0) return
-  lookLater(context, key)
+  scheduleCheck(context, key)
   if (queue.batch.length > 0) return
   const hasTurn = ({ from }: RowRequest): boolean => queue.turns.some(turn => turn.from === from)
   const first = queue.waiting.filter(hasTurn)
@@ -203,29 +203,29 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
   startBatch(context, settings, key)
 }
 
-function lookLater(context: StrongContext, key: string): void {
+function scheduleCheck(context: StrongContext, key: string): void {
   if (queueOf(context, key).isTimed) return
   setQueue(context, key, { isTimed: true })
-  setTimer(context, ['strong', 'rows', key], lookMs)
+  setTimer(context, ['strong', 'rows', key], checkMs)
 }
 
 /**
  * Ends the turns that have lasted too long, and keeps waiting clients from asking another member while this one has a
  * majority.
  */
-function lookAtRows(context: StrongContext, settings: StrongSettings, key: string): void {
+function checkRows(context: StrongContext, settings: StrongSettings, key: string): void {
   setQueue(context, key, { isTimed: false })
   // Its clients ask another member.
   if (context.isRemoved) return
   startBatch(context, settings, key)
   const { waiting, batch } = queueOf(context, key)
-  if (batch.length > 0) lookLater(context, key)
+  if (batch.length > 0) scheduleCheck(context, key)
   const voters = votersOf(context.members)
   const isStuck = context.strong.running.some(run => run.key === key && run.state.attempts - run.state.conflicts > 2)
   const lacksMajority = settings.isReliable && reachedAmong(context, voters).length < majorityOf(voters.length)
   if (isStuck || lacksMajority) return
   for (const { from, name, sinceMs } of [...waiting, ...batch])
-    if (timeOf(context) - sinceMs >= lookMs / 2) signal(context, from, 'queued', name)
+    if (timeOf(context) - sinceMs >= checkMs / 2) signal(context, from, 'queued', name)
 }
 
 /**
@@ -245,4 +245,4 @@ function leaveRows(context: StrongContext, settings: StrongSettings, peer: strin
   }
 }
 
-export const rowServer: RowServer = { receiveRowsAsk, batchEnded, lookAtRows, leaveRows }
+export const rowServer: RowServer = { receiveRowsAsk, batchEnded, checkRows, leaveRows }

@@ -61,7 +61,7 @@ export interface RowCall {
   readonly to: string | undefined
   readonly refusedBy: readonly string[]
   readonly reason: string | undefined
-  readonly heardMs: number
+  readonly aliveMs: number
   readonly misses: number
 }
 
@@ -73,5 +73,5 @@ export interface RowCopy {
   readonly recent: OrderedMap<RegisterValue>
   /** The register's position in the last answer, and the time of that answer. */
   readonly place: number
-  readonly heardMs: number
+  readonly aliveMs: number
 }

@@ -24,7 +24,7 @@ import {
   type SelectionContext,
   type SelectionMessage,
   selectionKinds,
-  tell,
+  sendSelection,
   type WithSelections,
 } from './selection-state'
 import { acceptedValue, type StrongSettings } from './state'
@@ -131,7 +131,7 @@ function connected(context: SelectionContext, fields: Fields, peer: string): voi
   const isRenewed = context.renewing.includes(peer)
   if (isRenewed) context.renewing = context.renewing.filter(name => name !== peer)
   const names = ruled.map(({ name }) => name)
-  if (names.length > 0) tell(context, peer, isRenewed ? 'renewed' : 'ruled', names)
+  if (names.length > 0) sendSelection(context, peer, isRenewed ? 'renewed' : 'ruled', names)
   for (const { key } of ruled) if (context.live.get(key)?.peers.includes(peer)) watchRuled(context, key, peer, true)
   for (const key of context.selected.keys()) notifyOfAll(context, key, peer)
   if (isVoter(context, peer)) sweepLater(context)
@@ -147,9 +147,9 @@ const hasRuledEntry = (context: SelectionContext, peer: string, data: RegisterVa
   Object.keys(data).some(entry => readersOf(context, peer)?.has(fieldOfEntry(entry)))
 
 /** Handles the messages for other parts that a read rule affects. Returns true if those parts must not receive one. */
-function takesOver(context: SelectionContext, fields: Fields, from: string, came: NodeMessage): boolean {
-  if ((came.to !== 'live' && came.to !== 'strong') || !('key' in came)) return false
-  const message = came as LiveMessage | Extract<StrongMessage, { readonly key: string }>
+function takesOver(context: SelectionContext, fields: Fields, from: string, received: NodeMessage): boolean {
+  if ((received.to !== 'live' && received.to !== 'strong') || !('key' in received)) return false
+  const message = received as LiveMessage | Extract<StrongMessage, { readonly key: string }>
   const { key, kind } = message
   if (kind === 'changed' && isVoter(context, from)) readAgain(context, key)
   const readers = readersOf(context, from)

@@ -34,7 +34,7 @@ import {
   type SelectedRegister,
   type SelectionContext,
   type Selector,
-  tell,
+  sendSelection,
 } from './selection-state'
 import { acceptedValue, acceptorOf, type StrongSettings } from './state'
 
@@ -111,7 +111,7 @@ export function watchFilter(
   if (!isOn) for (const map of [filters, selections]) map.delete(name)
   else if (filters.size < filtersMax) filters.set(name, filter)
   setSelector(context, key, peer, { filters, selections })
-  if (isOn) tell(context, peer, 'changed', [name])
+  if (isOn) sendSelection(context, peer, 'changed', [name])
 }
 
 /** Sends the notices for some selections or fields. */
@@ -123,7 +123,7 @@ function notify(
   names: readonly string[],
 ): void {
   const filters = names.filter(name => client.filters.has(name))
-  if (filters.length > 0) tell(context, peer, 'changed', filters)
+  if (filters.length > 0) sendSelection(context, peer, 'changed', filters)
   if (client.isWatching && filters.length < names.length)
     send<LiveMessage>(context, peer, { to: 'live', kind: 'changed', key })
 }

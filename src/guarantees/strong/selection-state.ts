@@ -76,7 +76,7 @@ export interface WithSelections extends WithRowGuard {
 
 export type SelectionContext = StepContext & WithStrong & WithLive & WithSelections
 
-export function tell(
+export function sendSelection(
   context: StepContext,
   peer: string,
   kind: SelectionMessage['kind'],
@@ -85,9 +85,9 @@ export function tell(
   send<SelectionMessage>(context, peer, { to: selectionsPart, kind, names })
 }
 
-type Knower = Pick<NodeState, 'members' | 'outbox'>
+type PeerView = Pick<NodeState, 'members' | 'outbox'>
 
 /** Returns the read rules of a peer. Members hold all rows. */
-export function readersOf(node: Knower, peer: string): RowReaders | undefined {
+export function readersOf(node: PeerView, peer: string): RowReaders | undefined {
   return isVoter(node, peer) ? undefined : connectionOf(node, peer)?.readers
 }

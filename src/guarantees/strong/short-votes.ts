@@ -12,7 +12,7 @@ import type { NodeEffect } from '../../node/node-event'
 import type { NodeState } from '../../node/node-state'
 import { ballotOf, isBelow, isSameBallot, noBallot } from '../../quorum/protocols/ballot'
 import { type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
-import { connectionOf, hasVote, isOfOtherEpoch, isVoter, runOf } from '../membership/operations'
+import { connectionOf, hasVote, isVoter, rejectsOtherEpoch, runOf } from '../membership/operations'
 import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
 import { encodedField, isReadable, versionsKnownTo, withEntry, withoutLogs, withShortLogs } from './field-data'
 import { answerMessage, type Holdings, type StrongAnswer, type StrongMessage, stateIn } from './messages'
@@ -119,7 +119,7 @@ export function completeMessage(
   switch (message.kind) {
     case 'short prepare':
     case 'short accept':
-      if (isOfOtherEpoch(context, from, message.epoch) || !isMember) return undefined
+      if (rejectsOtherEpoch(context, from, message.epoch) || !isMember) return undefined
       return completeAsk(context, settings, from, message)
     case 'short promise': {
       const { name, accepted } = message
@@ -216,18 +216,18 @@ function withKnownLogs(
   const stored = (key === undefined ? undefined : acceptedValue(context, key)) ?? {}
   const isTrusted = isVoter(context, from)
   let known = value
-  for (const [name, datum] of Object.entries(value)) {
+  for (const [name, entry] of Object.entries(value)) {
     const own = datumIn(stored, name)
     const field = own instanceof RowLog ? fields.find(each => each.name === name) : undefined
     const isSame =
-      datum instanceof RowLog
-        ? own instanceof RowLog && own.last.id === datum.last.id
+      entry instanceof RowLog
+        ? own instanceof RowLog && own.last.id === entry.last.id
         : field !== undefined &&
-          datum instanceof Uint8Array &&
+          entry instanceof Uint8Array &&
           isReadable(field, stored, versionsKnownTo(context)) &&
-          sameBytes(datum, encodedField(field, stored, versionsKnownTo(context)))
+          sameBytes(entry, encodedField(field, stored, versionsKnownTo(context)))
     if (isSame) known = withEntry(known, name, own as RowLog, stored[layoutEntry(name)])
-    else if (datum instanceof RowLog && !isTrusted) known = { ...known, [name]: withOwnIds(datum) }
+    else if (entry instanceof RowLog && !isTrusted) known = { ...known, [name]: withOwnIds(entry) }
   }
   return withValue(message, known)
 }

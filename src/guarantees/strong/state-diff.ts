@@ -27,12 +27,12 @@ export interface StateDiff extends CasState<Entries> {
 
 /** Returns the versions of its logs that a store can extend. */
 export function idsIn(value: RegisterValue = {}): readonly number[] {
-  return Object.values(value).flatMap(datum => (datum instanceof RowLog ? recentIds(datum) : []))
+  return Object.values(value).flatMap(content => (content instanceof RowLog ? recentIds(content) : []))
 }
 
 /** Returns the shortest form of an entry for a store that has these versions. */
-export function shortened(datum: StrongDatum, ids: readonly number[]): StrongDatum | LogTail {
-  return (datum instanceof RowLog && tailSince(datum, ids)) || datum
+export function shortened(content: StrongDatum, ids: readonly number[]): StrongDatum | LogTail {
+  return (content instanceof RowLog && tailSince(content, ids)) || content
 }
 
 /** Returns the entry that a short form stands for; undefined if `own` is not the log that it extends. */
@@ -105,9 +105,9 @@ export function withDiffs(
   for (const diff of diffs) {
     for (const name of diff.removed) isChanged = entries.delete(name) || isChanged
     for (const [name, entry] of Object.entries(diff.value ?? {})) {
-      const datum = completed(entry, entries.get(name) ?? datumIn(logs, name))
-      if (datum === undefined) return undefined
-      entries.set(name, datum)
+      const content = completed(entry, entries.get(name) ?? datumIn(logs, name))
+      if (content === undefined) return undefined
+      entries.set(name, content)
       isChanged = true
     }
     if (diff.hasAllRows) {

@@ -3,9 +3,10 @@
  * vote).
  */
 
+import { once } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
 import type { Outcome } from '../../core/base/outcome'
-import type { OrderedMap } from '../../core/collections/ordered-map'
+import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { ChangeFilter } from '../../node/change-filter'
 import type { AskName } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
@@ -35,7 +36,7 @@ export interface StrongSettings {
 export interface RowServer {
   receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: string, ask: RowsAsk): void
   batchEnded(context: StrongContext, settings: StrongSettings, ended: Ended): void
-  lookAtRows(context: StrongContext, settings: StrongSettings, key: string): void
+  checkRows(context: StrongContext, settings: StrongSettings, key: string): void
   leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void
 }
 
@@ -57,7 +58,7 @@ export interface StrongState {
   /** On a client: the member that runs its operations, once one is chosen. */
   readonly proxy: string | undefined
   /** A change of members that this node carries out. */
-  readonly move: Move | undefined
+  readonly move: Reconfiguration | undefined
   /** The clients that use a register through this member, by key. */
   readonly queues: OrderedMap<ClientQueue>
   /** The requests that were forwarded to other members, by operation and attempt. */
@@ -67,6 +68,22 @@ export interface StrongState {
   readonly avoided: ReadonlyMap<string, number>
   readonly rows: RowsState
 }
+
+export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => ({
+  acceptors: orderedMap(),
+  lost: [],
+  ended: [],
+  running: [],
+  waiting: [],
+  hints: orderedMap(),
+  proxy: undefined,
+  move: undefined,
+  queues: orderedMap(),
+  relays: new Map(),
+  isRelayTimed: false,
+  avoided: new Map(),
+  rows: { saved: orderedMap(), caughtUp: orderedMap(), queues: orderedMap(), calls: [], copies: orderedMap() },
+}))
 
 /** The state that lets an operation on a map or set cost only as much as the keys that it uses. */
 export interface RowsState {
@@ -241,7 +258,7 @@ export interface ClientQueue {
   /** The member whose queue the operations of this one join, and until when (`leader.ts`). */
   readonly leader: { readonly name: string; readonly untilMs: number } | undefined
   /** When the timer fired last. */
-  readonly lookedMs: number
+  readonly tickMs: number
   /** True while the queue's timer is set. */
   readonly isTimed: boolean
 }
@@ -265,7 +282,7 @@ const emptyQueue: ClientQueue = {
   slow: new Map(),
   other: undefined,
   leader: undefined,
-  lookedMs: 0,
+  tickMs: 0,
   isTimed: false,
 }
 
@@ -297,21 +314,21 @@ export interface RunningOperation extends WaitingOperation {
   readonly epoch: number
   /** The members to try in turn as its proxy. Undefined if this node proposes directly. */
   readonly proxies: readonly string[] | undefined
-  readonly patience: Patience
+  readonly retries: RetryState
 }
 
 /** The retry state of a running operation (`retries.ts`). */
-export interface Patience {
+export interface RetryState {
   /** The one of its `proxies` that it asks now. */
   readonly proxy: string | undefined
   /** Counts the timeouts since its last answer. */
   readonly misses: number
   /** The time of its start, or of its last answer. */
-  readonly heardMs: number
+  readonly aliveMs: number
 }
 
 /** The progress of a change of members. */
-export interface Move {
+export interface Reconfiguration {
   /** The joint epoch, in which both the old and the new members vote. */
   readonly epoch: number
   /** The keys that remain to be transferred. */

@@ -147,25 +147,25 @@ export function countAnswer({ latencies, budget }: Hedging, latency: number): He
  */
 export function hedge(policy: HedgePolicy, hedging: Hedging, read: WaitingRead): Hedge {
   const usual = usualQuantile(hedging.latencies, policy.quantile)
-  const short = read.needed - read.got.size
+  const missing = read.needed - read.got.size
   const open = [...read.sentAt].filter(([id]) => !read.got.has(id)).map(([, at]) => at)
   const spares = [...new Set(read.spares)].filter(id => !read.sentAt.has(id) && !read.got.has(id))
   const room = Math.min(spares.length, read.needed + policy.extrasMax - read.sentAt.size)
-  if (usual === undefined || short <= 0 || room <= 0) {
+  if (usual === undefined || missing <= 0 || room <= 0) {
     return { hedging, targets: [], wakeAt: undefined, note: undefined }
   }
   // With a coarse clock the usual latency can be 0, which would query all replicas at once.
   const delay = Math.max(1, usual)
-  const young = open.filter(at => read.now - at < delay)
-  const wanted = Math.min(open.length - young.length, short - young.length, room)
+  const onTime = open.filter(at => read.now - at < delay)
+  const wanted = Math.min(open.length - onTime.length, missing - onTime.length, room)
   const isHeld = wanted > 0 && hasRisen(hedging.latencies, policy.riseFactor)
   const extras = wanted <= 0 || isHeld ? 0 : Math.min(wanted, Math.floor(hedging.budget / 1000))
   // An extra request can become late too, if there is room for another.
-  if (extras > 0 && extras < room) young.push(read.now)
+  if (extras > 0 && extras < room) onTime.push(read.now)
   return {
     hedging: extras === 0 ? hedging : { ...hedging, budget: hedging.budget - extras * 1000 },
     targets: spares.slice(0, extras),
-    wakeAt: young.length === 0 ? undefined : Math.min(...young) + delay,
+    wakeAt: onTime.length === 0 ? undefined : Math.min(...onTime) + delay,
     note: wanted <= 0 ? undefined : isHeld ? 'hedge held by slow day' : extras > 0 ? 'hedged' : 'hedge out of budget',
   }
 }

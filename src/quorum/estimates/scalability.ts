@@ -83,7 +83,7 @@ export function fitScalability(points: readonly ScalabilityPoint[]): Scalability
   const different = new Set(points.map(({ n }) => n)).size
   checkThat(different >= 3, 'Scalability: expected measurements of at least three different n', different)
   const free = fitted(points, both)
-  const model = believable(points)
+  const model = bestValidFit(points)
   const measuredMax = points.reduce((max, { n }) => Math.max(max, n), 1)
   const peak = peakOf(model)
   return {
@@ -123,17 +123,17 @@ function peakOf({ alpha, beta }: ScalabilityModel): number {
 }
 
 /** Returns true if a coefficient is larger than a rounding error, which even exactly linear measurements produce. */
-function matters(model: ScalabilityModel, name: Bend, n: number): boolean {
+function matters(model: ScalabilityModel, name: Coefficient, n: number): boolean {
   return Math.abs(model[name]) * (name === 'alpha' ? n : n * n) > 1e-9
 }
 
-type Bend = 'alpha' | 'beta'
+type Coefficient = 'alpha' | 'beta'
 
-const both: readonly Bend[] = ['alpha', 'beta']
+const both: readonly Coefficient[] = ['alpha', 'beta']
 
 /** Solves non-negative least squares by trying every subset of the coefficients, with the rest set to 0. */
-function believable(points: readonly ScalabilityPoint[]): ScalabilityModel {
-  const models = [both, ['alpha'], ['beta'], []].map(free => fitted(points, free as readonly Bend[]))
+function bestValidFit(points: readonly ScalabilityPoint[]): ScalabilityModel {
+  const models = [both, ['alpha'], ['beta'], []].map(free => fitted(points, free as readonly Coefficient[]))
   const allowed = models.filter(({ gamma, alpha, beta }) => gamma > 0 && alpha >= 0 && beta >= 0)
   return allowed.reduce((a, b) => (errorOf(points, b) < errorOf(points, a) ? b : a))
 }
@@ -142,7 +142,7 @@ function believable(points: readonly ScalabilityPoint[]): ScalabilityModel {
  * Fits the `free` coefficients, with the rest set to 0. N / X(N) is linear in 1 / gamma, alpha / gamma and beta /
  * gamma. Each row is divided by the measured N / X, so that errors are relative.
  */
-function fitted(points: readonly ScalabilityPoint[], free: readonly Bend[]): ScalabilityModel {
+function fitted(points: readonly ScalabilityPoint[], free: readonly Coefficient[]): ScalabilityModel {
   const columns = {
     alpha: points.map(({ n, throughput }) => (throughput / n) * (n - 1)),
     beta: points.map(({ n, throughput }) => throughput * (n - 1)),
@@ -150,7 +150,7 @@ function fitted(points: readonly ScalabilityPoint[], free: readonly Bend[]): Sca
   const one = points.map(({ n, throughput }) => throughput / n)
   const target = points.map(() => 1)
   const [inverse, ...bends] = leastSquares([one, ...free.map(name => columns[name])], target) as [number, ...number[]]
-  const of = (name: Bend) => (free.includes(name) ? (bends[free.indexOf(name)] as number) / inverse : 0)
+  const of = (name: Coefficient) => (free.includes(name) ? (bends[free.indexOf(name)] as number) / inverse : 0)
   return { gamma: 1 / inverse, alpha: of('alpha'), beta: of('beta') }
 }
 

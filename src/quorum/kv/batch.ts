@@ -71,8 +71,8 @@ export function propose<Call extends BatchCall>(
 
   // 3. Store the proposal's number. It is new, so `applyOnce` never declines it.
   if (inDoubt.size === 0) return found
-  const coming = { id: operationId(writer, number), since: Infinity, rowsMax: writersMax }
-  const applied = applyOnce(found, () => ({ value, result: null }), coming)
+  const options = { id: operationId(writer, number), since: Infinity, rowsMax: writersMax }
+  const applied = applyOnce(found, () => ({ value, result: null }), options)
   if (applied.kind === 'lost') throw new Error('quorumKv: two clients have the same id. `newId` must never repeat.')
   return applied.state
 }

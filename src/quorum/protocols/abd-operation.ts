@@ -9,7 +9,7 @@ import type { Configuration } from '../systems/configuration'
 import type { AbdAnswer, AbdAsk } from './abd-replica'
 import { failureOf, type Operation } from './operation'
 import { type Round, roundOf, setOf } from './round'
-import { broadcast, giveUp, type RoundRun, type Rounds, roundStep, succeed, type Turn } from './rounds'
+import { broadcast, giveUp, type RoundRun, type Rounds, roundStep, succeed, type Transition } from './rounds'
 import { isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
 
 /** Options of `abdRead` and `abdWrite`. */
@@ -64,7 +64,7 @@ export function abdOperation<Value>(
     ask,
     quorums,
     begin,
-    hear,
+    count,
     enough,
     again,
     isCertain,
@@ -93,15 +93,15 @@ function emptyState<Value>(phase: 'new' | 'query', call: number): State<Value> {
   return { phase, round: roundOf(call), best: undefined, holders: [], isTraced: false }
 }
 
-function begin<Value>(run: Run<Value>): Turn<State<Value>, Value> {
+function begin<Value>(run: Run<Value>): Transition<State<Value>, Value> {
   return run.known === undefined ? broadcast(emptyState<Value>('query', 1)) : storing(run, run.known, [])
 }
 
-function again<Value>(_: unknown, state: State<Value>): Turn<State<Value>, Value> {
+function again<Value>(_: unknown, state: State<Value>): Transition<State<Value>, Value> {
   return broadcast(state)
 }
 
-function hear<Value>(
+function count<Value>(
   _: unknown,
   { phase, best, holders, isTraced }: State<Value>,
   round: Round,
@@ -119,7 +119,7 @@ function hear<Value>(
   return { phase, round, best, holders, isTraced }
 }
 
-function enough<Value>(run: Run<Value>, state: State<Value>): Turn<State<Value>, Value> {
+function enough<Value>(run: Run<Value>, state: State<Value>): Transition<State<Value>, Value> {
   const { phase, round, holders } = state
   const best = state.best as Versioned<Tag, Value>
   const { id, write, resumed, system } = run
@@ -144,7 +144,7 @@ function storing<Value>(
   best: Versioned<Tag, Value>,
   holders: readonly string[],
   note?: string,
-): Turn<State<Value>, Value> {
+): Transition<State<Value>, Value> {
   const state: State<Value> = { phase: 'store', round: roundOf(2, holders), best, holders, isTraced: true }
   return system.writes.suffices(setOf(holders)) ? succeed(state, (resumed ?? best).value, note) : broadcast(state, note)
 }

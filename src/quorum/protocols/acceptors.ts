@@ -88,7 +88,7 @@ export function acceptors<Value>({
       if (ask.kind !== 'erase') {
         // An acceptor that has erased nothing must answer without a value. The floor may have been loaded from disk, so
         // its ballot is compared by value.
-        const from = held ?? (isSameBallot(floor.promised, noBallot) ? initial : begun<Value>(floor, key))
+        const from = held ?? (isSameBallot(floor.promised, noBallot) ? initial : fromFloor<Value>(floor, key))
         const replied = answer(from, ask)
         if (replied.state === from) return { state, answer: replied.answer }
         return { state: { floor, registers: champSet(registers, key, replied.state) }, answer: replied.answer }
@@ -97,7 +97,7 @@ export function acceptors<Value>({
       if (!isSameBallot(held.accepted, ask.ballot)) return { state, answer: { kind: 'refused', ballot: held.accepted } }
       return {
         state: {
-          floor: sunk(floor, key, held.promised, held.value, erasedRowsMax),
+          floor: withErased(floor, key, held.promised, held.value, erasedRowsMax),
           registers: champDelete(registers, key),
         },
         answer: { kind: 'erased' },
@@ -107,7 +107,7 @@ export function acceptors<Value>({
 }
 
 /** Returns the state of a missing register, which inherits the floor's promise, counters and rows. */
-function begun<Value>(
+function fromFloor<Value>(
   { promised, version, places, dropped, rows }: AcceptorFloor,
   key: string,
 ): AcceptorState<CasState<Value>> {
@@ -116,7 +116,7 @@ function begun<Value>(
 }
 
 /** Adds an erased register to the floor. A promise made after the tombstone remains binding. */
-function sunk(
+function withErased(
   floor: AcceptorFloor,
   key: string,
   promised: Ballot,

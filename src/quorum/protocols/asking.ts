@@ -6,14 +6,14 @@ import { note, type Work } from './quorum-state'
 import { countStanding, membersFrom, type Slot, slotAs, slotOf } from './slots'
 
 /** Queries idle members in order, until at least `least` are pending or have agreed, and they could form a quorum. */
-export function openEnough<V>(work: Work<V>, least: number): void {
+export function requestEnough<V>(work: Work<V>, least: number): void {
   const { suffices } = quorumsOfPhase(work)
   let standing = countStanding(work.slots)
   for (let i = 0; i < work.slots.length; i++) {
     if (work.slots[i]!.state !== 'idle') continue
     if (standing >= least && suffices(membersFrom(work.slots, 'open'))) return
     standing++
-    openAt(work, i)
+    requestAt(work, i)
   }
 }
 
@@ -23,7 +23,7 @@ export function quorumsOfPhase<V>({ phase, plan }: Work<V>): Quorums {
 }
 
 /** Sends the request of slot `i` to the replica `at`, which is the slot's member or a stand-in. */
-export function openAt<V>(work: Work<V>, i: number, at?: string): void {
+export function requestAt<V>(work: Work<V>, i: number, at?: string): void {
   const { member } = work.slots[i]!
   const slot = slotOf<V>(member, at ?? member, ++work.calls, 'open')
   work.slots[i] = slot
@@ -43,7 +43,7 @@ export function standIn<V>(work: Work<V>, i: number): void {
   if (isStoring && state === 'lost') work.mayHold = true
   work.spare = spare
   note(work, isStoring ? 'hint sent' : 'stand-in asked')
-  if (isSloppy) openAt(work, i, at)
+  if (isSloppy) requestAt(work, i, at)
   else {
     // The hint will be replayed, so the write can no longer be `failed`.
     work.mayHold = true
@@ -55,16 +55,16 @@ export function standIn<V>(work: Work<V>, i: number): void {
  * Queries one more member. If none is left, resends unanswered requests under their numbers, and also tries the members
  * that were believed to be down.
  */
-export function askAgain<V>(work: Work<V>): void {
+export function retryRequests<V>(work: Work<V>): void {
   setRetryTimer(work)
   const next = work.slots.findIndex(slot => slot.state === 'idle')
   if (next >= 0) {
     note(work, 'one more asked')
-    openAt(work, next)
+    requestAt(work, next)
     return
   }
   work.slots.forEach((slot, i) => {
-    if (slot.call === 0) return openAt(work, i)
+    if (slot.call === 0) return requestAt(work, i)
     if (!isAwaited(slot)) return
     work.slots[i] = slotAs(slot, 'open')
     // The first copy may be applied even if this one is refused.

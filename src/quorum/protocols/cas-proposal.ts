@@ -5,10 +5,10 @@ import { type Ballot, ballotOf, isBelow, isSameBallot, noBallot } from './ballot
 import { type CasAnswer, type CasOperationState, type CasRun, casStateWith } from './cas-operation'
 import { applyOnce, type CasState, emptyCasState } from './cas-state'
 import { backOffMs, counted, type Round, roundOf, setOf } from './round'
-import { broadcast, giveUp, type Rounds, succeed, type Turn } from './rounds'
+import { broadcast, giveUp, type Rounds, succeed, type Transition } from './rounds'
 
 type State<Value> = CasOperationState<Value>
-type Next<Value, Result> = Turn<State<Value>, CasAnswer<Value, Result>>
+type Next<Value, Result> = Transition<State<Value>, CasAnswer<Value, Result>>
 
 export function proposer<V, R>(): Rounds<
   CasRun<V, R>,
@@ -17,7 +17,7 @@ export function proposer<V, R>(): Rounds<
   AcceptorAnswer<CasState<V>>,
   CasAnswer<V, R>
 > {
-  return { ask, quorums, begin, hear, refused, enough, again, isCertain }
+  return { ask, quorums, begin, count, refused, enough, again, isCertain }
 }
 
 function ask<V, R>(run: CasRun<V, R>, { phase, ballot, value }: State<V>): AcceptorAsk<CasState<V>> {
@@ -63,7 +63,7 @@ function prepare<V, R>(run: CasRun<V, R>, state: State<V>, note?: string): Next<
   return broadcast(next, note)
 }
 
-function hear<V>(_: unknown, state: State<V>, round: Round, answer: AcceptorAnswer<CasState<V>>): State<V> {
+function count<V>(_: unknown, state: State<V>, round: Round, answer: AcceptorAnswer<CasState<V>>): State<V> {
   // An erased register has no accepted ballot, but still has a state with its counters and rows.
   const isNewer = answer.kind === 'promised' && (state.value === undefined || isBelow(state.accepted, answer.accepted))
   return isNewer

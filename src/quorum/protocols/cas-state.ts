@@ -61,7 +61,7 @@ export type Applied<Value, Result> =
     }
   | { readonly kind: 'lost'; readonly reason: string }
 
-export interface Coming {
+export interface ApplyOptions {
   readonly id: OperationId
   /** The operation cannot have been applied at or before this position. */
   readonly since: number
@@ -77,7 +77,7 @@ export function emptyCasState<Value>(): CasState<Value> {
 export function applyOnce<Value, Result>(
   state: CasState<Value>,
   change: CasChange<Value, Result>,
-  { id, since, rowsMax }: Coming,
+  { id, since, rowsMax }: ApplyOptions,
 ): Applied<Value, Result> {
   const { replica: writer, number } = operationIdParts(id)
   const known = state.rows.find(row => row.writer === writer)
@@ -87,7 +87,9 @@ export function applyOnce<Value, Result>(
   if (known !== undefined && known.number > number) {
     return {
       kind: 'lost',
-      reason: `This operation may have been applied, but ${writer} has made a later one since. Read the value to find out.`,
+      reason:
+        `This operation may have been applied, but ${writer} has made a later one since. ` +
+        'Read the value to find out.',
     }
   }
   // The operation may be among the dropped rows. Stores report this reason too, so it names no option. A later `since`

@@ -1,6 +1,6 @@
 /** Counts answers by member. An answer counts only if it has the plan's epoch and durability. */
 
-import { isAwaited, openEnough, standIn } from './asking'
+import { isAwaited, requestEnough, standIn } from './asking'
 import { note, type QuorumEvent, type Work } from './quorum-state'
 import { countStanding, slotAs } from './slots'
 
@@ -42,6 +42,6 @@ function countNo<V>(work: Work<V>, i: number, as: 'no' | 'lost'): true {
   work.slots[i] = slotAs(slot, as)
   if (slot.state === 'lost') return true
   standIn(work, i)
-  openEnough(work, before)
+  requestEnough(work, before)
   return true
 }

@@ -60,7 +60,8 @@ export function fencedReplica<State, Ask, Answer>(
  * import { operationId } from 'meldkit'
  * import { fencedOperation, latticeRead, majorities, runMachine } from 'meldkit/quorum'
  *
- * const read = latticeRead(operationId('alice', 1), { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } })
+ * const lattice = { bottom: 0, join: Math.max }
+ * const read = latticeRead(operationId('alice', 1), { system: majorities(['a']), lattice })
  * const begin = { kind: 'begin', wallMs: 0, monotonicMs: 0, random: 0 } as const
  * const [effect] = runMachine(fencedOperation(read, 4), [begin]).effects
  * effect?.kind === 'ask' && effect.ask // => { epoch: 4, ask: { kind: 'query' } }
@@ -70,12 +71,12 @@ export function fencedOperation<State, Ask, Answer, Value>(
   operation: Operation<State, Ask, Answer, Value>,
   epoch: number,
 ): Operation<State, FencedAsk<Ask>, FencedAnswer<Answer>, Value> {
-  const { step, ...rest } = askingWith(operation, ask => ({ epoch, ask }))
+  const { step, ...rest } = mapRequests(operation, ask => ({ epoch, ask }))
   return { ...rest, step: (state, event) => step(state, unfenced(event)) }
 }
 
 /** Wraps each request that an operation sends. */
-export function askingWith<State, Ask, Wrapped, Answer, Value>(
+export function mapRequests<State, Ask, Wrapped, Answer, Value>(
   { id, initial, step }: Operation<State, Ask, Answer, Value>,
   wrap: (ask: Ask) => Wrapped,
 ): Operation<State, Wrapped, Answer, Value> {

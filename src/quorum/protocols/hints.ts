@@ -144,7 +144,8 @@ export function forgetTarget<V>(hints: Hints<V>, target: string): Hints<V> {
  * import { hintsFor, keepHint, largerTag, noHints, replayOf } from 'meldkit/quorum'
  *
  * const versioned = { version: { seq: 1, writer: 'app/1' }, value: 'open' }
- * const hints = keepHint(noHints<typeof versioned>(), { target: 'c', key: 'door', versioned, expiresMs: 900 }, largerTag)
+ * const hint = { target: 'c', key: 'door', versioned, expiresMs: 900 }
+ * const hints = keepHint(noHints<typeof versioned>(), hint, largerTag)
  * hintsFor(hints, 'c', 899, 10).map(hint => replayOf(hint, 3).epoch) // => [3]
  * hintsFor(hints, 'c', 900, 10) // => []
  * ```

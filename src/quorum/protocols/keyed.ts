@@ -4,7 +4,7 @@
  * No operation spans several keys. The caller may persist only the entry of the requested key.
  */
 import { type Champ, champGet, champSet, emptyChamp } from '../../core/collections/champ'
-import { askingWith } from './fenced'
+import { mapRequests } from './fenced'
 import type { Operation, ReplicaFunction } from './operation'
 
 /** A request about one key. */
@@ -51,7 +51,8 @@ export function keyedReplica<State, Ask, Answer>(
  * import { operationId } from 'meldkit'
  * import { keyedOperation, latticeRead, majorities, runMachine } from 'meldkit/quorum'
  *
- * const read = latticeRead(operationId('alice', 1), { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } })
+ * const lattice = { bottom: 0, join: Math.max }
+ * const read = latticeRead(operationId('alice', 1), { system: majorities(['a']), lattice })
  * const begin = { kind: 'begin', wallMs: 0, monotonicMs: 0, random: 0 } as const
  * const [effect] = runMachine(keyedOperation(read, 'door'), [begin]).effects
  * effect?.kind === 'ask' && effect.ask // => { key: 'door', ask: { kind: 'query' } }
@@ -61,5 +62,5 @@ export function keyedOperation<State, Ask, Answer, Value>(
   operation: Operation<State, Ask, Answer, Value>,
   key: string,
 ): Operation<State, KeyedAsk<Ask>, Answer, Value> {
-  return askingWith(operation, ask => ({ key, ask }))
+  return mapRequests(operation, ask => ({ key, ask }))
 }

@@ -5,7 +5,7 @@ import type { QuorumSystem, Quorums } from '../systems/quorums'
 import type { JoinOf, LatticeAnswer, LatticeAsk } from './lattice-replica'
 import type { Operation } from './operation'
 import { type Round, roundOf, setOf } from './round'
-import { broadcast, giveUp, type Rounds, roundStep, succeed, type Turn } from './rounds'
+import { broadcast, giveUp, type Rounds, roundStep, succeed, type Transition } from './rounds'
 
 /** Options of `latticeRead` and `latticeUpdate`. */
 export interface LatticeOptions<Value> {
@@ -56,7 +56,7 @@ export function latticeOperation<Value, Answer>(
     ask,
     quorums,
     begin,
-    hear,
+    count,
     enough,
     again,
     isCertain,
@@ -82,22 +82,27 @@ function quorums<V>({ update, system: { reads, writes } }: LatticeRun<V>): Pick<
 }
 
 /** Starts a round that stores `asked` on all replicas, or queries them if it is undefined. */
-function asking<V, A>(state: State<V>, asked: V | undefined, attempts: number, note?: string): Turn<State<V>, A> {
+function nextRound<V, A>(
+  state: State<V>,
+  asked: V | undefined,
+  attempts: number,
+  note?: string,
+): Transition<State<V>, A> {
   const round = roundOf(state.round.call + 1)
   return broadcast({ ...state, phase: 'open', round, asked, same: [], attempts }, note)
 }
 
-function begin<V, A>({ update }: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
-  return asking(state, update, 1)
+function begin<V, A>({ update }: LatticeRun<V>, state: State<V>): Transition<State<V>, A> {
+  return nextRound(state, update, 1)
 }
 
-function again<V, A>({ attemptsMax }: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
+function again<V, A>({ attemptsMax }: LatticeRun<V>, state: State<V>): Transition<State<V>, A> {
   const { attempts } = state
   if (attempts >= attemptsMax) return giveUp(state, `Too few answers in ${attempts} attempts.`)
   return broadcast({ ...state, attempts: attempts + 1 })
 }
 
-function hear<V>(
+function count<V>(
   { update, lattice: { join } }: LatticeRun<V>,
   state: State<V>,
   round: Round,
@@ -113,13 +118,14 @@ function hear<V>(
   return { ...state, round, found: next, same: join(value, next) === value ? [...others, from] : others }
 }
 
-function enough<V, A>(run: LatticeRun<V>, state: State<V>): Turn<State<V>, A> {
+function enough<V, A>(run: LatticeRun<V>, state: State<V>): Transition<State<V>, A> {
   if (run.update !== undefined) return succeed(state, null as A)
   const { asked, found, round, same } = state
   if (quorums(run).suffices(setOf(same))) {
     return succeed(state, found as unknown as A, asked === undefined ? 'read at once' : undefined)
   }
-  if (round.call < run.roundsMax) return asking(state, found, 1, asked === undefined ? undefined : 'read looks again')
+  if (round.call < run.roundsMax)
+    return nextRound(state, found, 1, asked === undefined ? undefined : 'read looks again')
   return giveUp(state, `Concurrent writes interrupted all ${round.call} rounds. Try again.`, 'read contended')
 }
 

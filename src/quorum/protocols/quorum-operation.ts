@@ -6,7 +6,7 @@
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { type Answers, failed, type Outcome, unknown } from '../../core/base/outcome'
-import { askAgain, openEnough, quorumsOfPhase, setRetryTimer, standIn } from './asking'
+import { quorumsOfPhase, requestEnough, retryRequests, setRetryTimer, standIn } from './asking'
 import { countResponse } from './counting'
 import type { QuorumPlan } from './quorum-plan'
 import { enter, note, type QuorumEvent, type QuorumOperation, type QuorumState, type Work } from './quorum-state'
@@ -53,7 +53,7 @@ function stateOf<V>({ phase, slots, calls, spare, mayHold, versioned }: Work<V>)
 export function storeEverywhere<V>(work: Work<V>): void {
   enter(work, 'store')
   replaceDown(work)
-  openEnough(work, work.slots.length)
+  requestEnough(work, work.slots.length)
 }
 
 /** Returns true if the event changed the state. */
@@ -64,7 +64,7 @@ function receive<V>(work: Work<V>, parts: QuorumParts<V>, event: QuorumEvent<V>)
   else if ((kind === 'begin') !== (work.phase === 'new')) return false
   else if (kind === 'begin') begin(work, parts)
   else if (kind !== 'timer') return countResponse(work, event)
-  else if (event.timer === 'again') askAgain(work)
+  else if (event.timer === 'again') retryRequests(work)
   else if (event.timer === 'deadline') fail(work, parts, `No quorum answered within ${work.plan.deadlineMs} ms.`)
   return true
 }
@@ -85,7 +85,7 @@ function begin<V>(work: Work<V>, parts: QuorumParts<V>): void {
   setRetryTimer(work)
   if (given === undefined) {
     replaceDown(work)
-    openEnough(work, plan.atOnce)
+    requestEnough(work, plan.atOnce)
   } else {
     work.versioned = given
     storeEverywhere(work)

@@ -3,7 +3,7 @@
  * write. Replicas that answer after the quorum is reached are left to anti-entropy.
  */
 
-import { openAt, openEnough, standIn } from './asking'
+import { requestAt, requestEnough, standIn } from './asking'
 import { enter, note, type Work } from './quorum-state'
 import { membersFrom, type Slot } from './slots'
 import type { Versioning } from './versioning'
@@ -12,26 +12,26 @@ import type { Versioning } from './versioning'
 export function repairStale<V>(work: Work<V>, join: Versioning<V>): 'done' | 'store' {
   const { repair, configuration } = work.plan
   const { writes } = configuration.system
-  const { versioned, slots: heard } = work
+  const { versioned, slots: queried } = work
   if (repair === 'none' || versioned === undefined) return 'done'
   const isStale = ({ state, found }: Slot<V>) =>
     state === 'yes' && (found === undefined || join(found, versioned) !== found)
-  const hasStale = heard.some(isStale)
+  const hasStale = queried.some(isStale)
   const isWaiting =
     repair === 'awaited' &&
-    !writes.suffices(membersFrom(hasStale ? heard.filter(slot => !isStale(slot)) : heard, 'yes'))
+    !writes.suffices(membersFrom(hasStale ? queried.filter(slot => !isStale(slot)) : queried, 'yes'))
   if (!hasStale && !isWaiting) return 'done'
   enter(work, 'store')
-  work.spare = work.spare.filter(standIn => !heard.some(({ at }) => at === standIn))
+  work.spare = work.spare.filter(standIn => !queried.some(({ at }) => at === standIn))
   if (hasStale) note(work, 'repair sent')
-  heard.forEach((slot, i) => {
-    if (isStale(slot)) openAt(work, i, slot.at)
+  queried.forEach((slot, i) => {
+    if (isStale(slot)) requestAt(work, i, slot.at)
     else if (slot.state === 'yes') work.slots[i] = slot
   })
   if (!isWaiting) return 'done'
   // The replicas that answered may not form a write quorum. Add more members, and then stand-ins.
-  openEnough(work, 0)
-  for (let i = 0; i < heard.length; i++) {
+  requestEnough(work, 0)
+  for (let i = 0; i < queried.length; i++) {
     if (writes.suffices(membersFrom(work.slots, 'open'))) break
     if (work.slots[i]!.state === 'no') standIn(work, i)
   }

@@ -33,7 +33,7 @@ export interface RoundRun {
 }
 
 /** A protocol's next state, and the actions that the machine should take. */
-export interface Turn<State, Value> {
+export interface Transition<State, Value> {
   readonly state: State
   /** Sends the round's request to every member that has not agreed. */
   readonly isAsking?: true
@@ -50,9 +50,9 @@ export interface Rounds<Run, State, Ask, Answer, Value> {
   readonly ask: (run: Run, state: State) => Ask
   /** Returns the quorums that complete the current round. */
   readonly quorums: (run: Run, state: State) => Pick<Quorums, 'suffices' | 'isPossible'>
-  readonly begin: (run: Run, state: State) => Turn<State, Value>
+  readonly begin: (run: Run, state: State) => Transition<State, Value>
   /** Records a positive answer, which `round` already counts. */
-  readonly hear: (run: Run, state: State, round: Round, answer: Answer, from: string) => State
+  readonly count: (run: Run, state: State, round: Round, answer: Answer, from: string) => State
   /** Handles a refusal. Returns undefined for a positive answer. */
   readonly refused?: (
     run: Run,
@@ -60,21 +60,21 @@ export interface Rounds<Run, State, Ask, Answer, Value> {
     answer: Answer,
     from: string,
     random: number,
-  ) => Turn<State, Value> | undefined
+  ) => Transition<State, Value> | undefined
   /** Called when a quorum has agreed, and after each further response while the round continues. */
-  readonly enough: (run: Run, state: State) => Turn<State, Value>
+  readonly enough: (run: Run, state: State) => Transition<State, Value>
   /** Called when the attempt's timer expires. */
-  readonly again: (run: Run, state: State) => Turn<State, Value>
+  readonly again: (run: Run, state: State) => Transition<State, Value>
   /** Returns true if ending now is `failed` and not `unknown`, because the operation can never take effect. */
   readonly isCertain: (run: Run, state: State) => boolean
 }
 
-function turnOf<Run extends RoundRun, State extends RoundState, Ask, Answer, Value>(
+function transitionOf<Run extends RoundRun, State extends RoundState, Ask, Answer, Value>(
   rounds: Rounds<Run, State, Ask, Answer, Value>,
   run: Run,
   state: State,
   event: OperationEvent<Answer>,
-): Turn<State, Value> {
+): Transition<State, Value> {
   const { phase, round } = state
   if (phase === 'done') return { state }
   if (event.kind === 'abort') return giveUp(state, 'The operation was aborted or timed out.')
@@ -93,12 +93,12 @@ function turnOf<Run extends RoundRun, State extends RoundState, Ask, Answer, Val
   if (refusal) return refusal
 
   const next = counted(round, from, isAnswer ? 'yes' : 'failed')
-  const heard = isAnswer ? rounds.hear(run, state, next, event.answer, from) : { ...state, round: next }
-  const { suffices, isPossible } = rounds.quorums(run, heard)
-  if (suffices(setOf(next.yes))) return rounds.enough(run, heard)
+  const updated = isAnswer ? rounds.count(run, state, next, event.answer, from) : { ...state, round: next }
+  const { suffices, isPossible } = rounds.quorums(run, updated)
+  if (suffices(setOf(next.yes))) return rounds.enough(run, updated)
   // Only failures can rule out a quorum. A refusal may be temporary, and the protocol handles it.
-  if (isAnswer || isPossible(setOf(next.lost))) return { state: heard }
-  return giveUp(heard, 'Too few replicas can be reached.', 'quorum impossible')
+  if (isAnswer || isPossible(setOf(next.lost))) return { state: updated }
+  return giveUp(updated, 'Too few replicas can be reached.', 'quorum impossible')
 }
 
 /** Runs one step of an operation, and turns the protocol's transition into effects. */
@@ -108,7 +108,7 @@ export function roundStep<Run extends RoundRun, State extends RoundState, Ask, A
   before: State,
   event: OperationEvent<Answer>,
 ): Step<State, OperationEffect<Ask, Value>> {
-  const { state, isAsking, waitMs, end, note } = turnOf(rounds, run, before, event)
+  const { state, isAsking, waitMs, end, note } = transitionOf(rounds, run, before, event)
   const effects: OperationEffect<Ask, Value>[] = []
   const { call, yes, no } = state.round
   // Nothing follows `done`, so notes come first.
@@ -142,14 +142,14 @@ export function roundStep<Run extends RoundRun, State extends RoundState, Ask, A
 const attemptTimer = 'attempt'
 const deadlineTimer = 'deadline'
 
-export function broadcast<State>(state: State, note?: string): Turn<State, never> {
+export function broadcast<State>(state: State, note?: string): Transition<State, never> {
   return { state, isAsking: true, note }
 }
 
-export function succeed<State, Value>(state: State, value: Value, note?: string): Turn<State, Value> {
+export function succeed<State, Value>(state: State, value: Value, note?: string): Transition<State, Value> {
   return { state, end: { value }, note }
 }
 
-export function giveUp<State>(state: State, reason: string, note?: string): Turn<State, never> {
+export function giveUp<State>(state: State, reason: string, note?: string): Transition<State, never> {
   return { state, end: { reason }, note }
 }

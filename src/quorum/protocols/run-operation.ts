@@ -52,7 +52,8 @@ export type RunOutcome<Value> = Outcome<Value> & {
  * import { operationId } from 'meldkit'
  * import { latticeRead, majorities, runOperation } from 'meldkit/quorum'
  *
- * const read = latticeRead(operationId('app', 1), { system: majorities(['a', 'b', 'c']), lattice: { bottom: 0, join: Math.max } })
+ * const lattice = { bottom: 0, join: Math.max }
+ * const read = latticeRead(operationId('app', 1), { system: majorities(['a', 'b', 'c']), lattice })
  * const outcome = await runOperation(read, {
  *   ask: async () => ({ kind: 'holds', value: 3 }) as const,
  *   now: Date.now,

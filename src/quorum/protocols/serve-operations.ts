@@ -6,7 +6,7 @@ import type { ProtocolEffect } from '../../core/base/protocol'
 import type { Operation, OperationEvent } from './operation'
 
 /** An operation with any type of state. */
-// biome-ignore lint/suspicious/noExplicitAny: operations of all kinds run beside each other; each sees its own state only.
+// biome-ignore lint/suspicious/noExplicitAny: each operation sees only its own state.
 export type AnyOperation<Ask, Answer, Value> = Operation<any, Ask, Answer, Value>
 
 /** A message between nodes. An answer or refusal carries the operation, attempt and call of its request. */

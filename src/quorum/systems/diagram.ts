@@ -3,7 +3,7 @@
  * overlap are computed exactly from it.
  *
  * Deciding whether one member answers leaves a residual rule. Residuals are simplified and memoized: counts and
- * hierarchies of n members have O(n²), and weights have one per sum. Members are taken in the order of the rule.
+ * hierarchies of n members have O(n²), and weights have one per sum. It follows the order of the rule.
  *
  * Source: Bryant, "Graph-Based Algorithms for Boolean Function Manipulation" (IEEE Transactions on Computers, 1986). We
  * compare residuals by their JSON, which may miss equivalent ones but never confuses different ones.
@@ -11,10 +11,10 @@
 import { type QuorumRule, type QuorumThreshold, votesOf } from './quorums'
 
 /** The remainder of a rule, or its final result. */
-export type Rest = QuorumRule | boolean
+export type Residual = QuorumRule | boolean
 
 /** Returns the residual after a member answers or fails, or the same reference if the rule does not name the member. */
-export function decided(rule: Rest, member: string, answers: boolean): Rest {
+export function decided(rule: Residual, member: string, answers: boolean): Residual {
   if (typeof rule === 'boolean') return rule
   if (typeof rule === 'string') return rule === member ? answers : rule
   const parts = rule.of.map(part => decided(part, member, answers))
@@ -26,12 +26,12 @@ export function nextMember(rule: QuorumRule): string {
   return typeof rule === 'string' ? rule : nextMember(rule.of[0] as QuorumRule)
 }
 
-export function restKey(rule: Rest): string {
+export function residualKey(rule: Residual): string {
   return JSON.stringify(rule)
 }
 
 /** The threshold without the parts that are decided. */
-function simplified(rule: QuorumThreshold, parts: readonly Rest[]): Rest {
+function simplified(rule: QuorumThreshold, parts: readonly Residual[]): Residual {
   const of: QuorumRule[] = []
   const votes: number[] = []
   let [needed, total] = [rule.needed, 0]
@@ -56,15 +56,15 @@ export function foldRule<Value>(
   meet: (member: string, ifAnswers: Value, ifNot: Value) => Value,
 ): Value {
   const known = new Map<string, Value>()
-  const worth = (rest: Rest): Value => {
+  const evaluate = (rest: Residual): Value => {
     if (typeof rest === 'boolean') return ends(rest)
-    const key = restKey(rest)
+    const key = residualKey(rest)
     const before = known.get(key)
     if (before !== undefined) return before
     const member = nextMember(rest)
-    const value = meet(member, worth(decided(rest, member, true)), worth(decided(rest, member, false)))
+    const value = meet(member, evaluate(decided(rest, member, true)), evaluate(decided(rest, member, false)))
     known.set(key, value)
     return value
   }
-  return worth(rule)
+  return evaluate(rule)
 }

@@ -26,7 +26,7 @@ import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
  * ```
  */
 export function grid(rows: readonly (readonly string[])[]): QuorumSystem {
-  checkApart(rows)
+  checkDisjoint(rows)
   const all = (of: readonly QuorumRule[]): QuorumRule => ({ needed: of.length, of })
   const any = (of: readonly QuorumRule[]): QuorumRule => ({ needed: 1, of })
   const oneOfEach = all(rows.map(any))
@@ -34,7 +34,7 @@ export function grid(rows: readonly (readonly string[])[]): QuorumSystem {
 }
 
 /** Throws if a member is in two groups, where it would count twice. */
-export function checkApart(groups: readonly (readonly string[])[]): void {
+export function checkDisjoint(groups: readonly (readonly string[])[]): void {
   const seen = new Set<string>()
   for (const member of groups.flat()) {
     invariant(!seen.has(member), 'argument', () => {

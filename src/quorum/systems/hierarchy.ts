@@ -2,7 +2,7 @@
  * Quorums of quorums: a majority of groups, and in each of them a majority of members.
  */
 import { majorityOf } from './counts'
-import { checkApart } from './grid'
+import { checkDisjoint } from './grid'
 import { type QuorumRule, type QuorumSystem, systemOf } from './quorums'
 
 /** A member's name, or a group of members and groups. */
@@ -28,7 +28,7 @@ export type Hierarchy = string | readonly Hierarchy[]
  * ```
  */
 export function hierarchy(groups: readonly Hierarchy[]): QuorumSystem {
-  checkApart([leavesOf(groups)])
+  checkDisjoint([leavesOf(groups)])
   const rule = majorityRule(groups)
   return systemOf(rule, rule)
 }

@@ -1,7 +1,8 @@
 /** Lists minimal quorums, and checks exactly whether every read quorum overlaps every write quorum. */
+
 import { invariant } from '../../core/base/error'
-import { decided, nextMember, type Rest, restKey } from './diagram'
-import { withoutSpare } from './minimal'
+import { decided, nextMember, type Residual, residualKey } from './diagram'
+import { minimize } from './minimal'
 import { pairOf, type QuorumSystem, type Quorums } from './quorums'
 
 // Decided by assigning each member to one quorum or the other: O(n²) partial rules for counts, exponential only for
@@ -18,7 +19,7 @@ import { pairOf, type QuorumSystem, type Quorums } from './quorums'
  * ```
  */
 export function intersects({ reads, writes }: Pick<QuorumSystem, 'reads' | 'writes'>): boolean {
-  return apart(reads.rule, writes.rule, new Set()) === undefined
+  return findDisjoint(reads.rule, writes.rule, new Set()) === undefined
 }
 
 /**
@@ -35,9 +36,9 @@ export function disjointQuorums(
   system: Pick<QuorumSystem, 'reads' | 'writes'>,
 ): { readonly read: readonly string[]; readonly write: readonly string[] } | undefined {
   const { reads, writes } = system
-  const sides = apart(reads.rule, writes.rule, new Set())
+  const sides = findDisjoint(reads.rule, writes.rule, new Set())
   if (sides === undefined) return undefined
-  return { read: withoutSpare(reads, sides[0]), write: withoutSpare(writes, sides[1]) }
+  return { read: minimize(reads, sides[0]), write: minimize(writes, sides[1]) }
 }
 
 // Source: Howard, Malkhi, Spiegelman, "Flexible Paxos: Quorum Intersection Revisited" (OPODIS 2016).
@@ -61,22 +62,26 @@ export function disjointQuorums(
 export function flexible({ reads, writes }: { readonly reads: Quorums; readonly writes: Quorums }): QuorumSystem {
   const missed = disjointQuorums({ reads, writes })
   invariant(missed === undefined, 'argument', () => {
-    const [read, write] = [missed?.read.join(', '), missed?.write.join(', ')]
-    return `Quorums: expected every read (phase 1) to overlap every write (phase 2), but ${read} and ${write} do not. Use larger quorums.`
+    const found = `${missed?.read.join(', ')} and ${missed?.write.join(', ')} do not`
+    return `Quorums: expected every read (phase 1) to overlap every write (phase 2), but ${found}. Use larger quorums.`
   })
   return pairOf(reads, writes)
 }
 
 /** Searches for disjoint sets that satisfy the two rules. `hopeless` memoizes the failed searches. */
-function apart(read: Rest, write: Rest, hopeless: Set<string>): readonly [string[], string[]] | undefined {
+function findDisjoint(
+  read: Residual,
+  write: Residual,
+  hopeless: Set<string>,
+): readonly [string[], string[]] | undefined {
   if (read === false || write === false) return undefined
   if (read === true && write === true) return [[], []]
-  const key = `${restKey(read)} ${restKey(write)}`
+  const key = `${residualKey(read)} ${residualKey(write)}`
   if (hopeless.has(key)) return undefined
   const member = nextMember(typeof read === 'boolean' ? (write as string) : read)
-  const toReads = apart(decided(read, member, true), decided(write, member, false), hopeless)
+  const toReads = findDisjoint(decided(read, member, true), decided(write, member, false), hopeless)
   if (toReads !== undefined) return [[member, ...toReads[0]], toReads[1]]
-  const toWrites = apart(decided(read, member, false), decided(write, member, true), hopeless)
+  const toWrites = findDisjoint(decided(read, member, false), decided(write, member, true), hopeless)
   if (toWrites !== undefined) return [toWrites[0], [member, ...toWrites[1]]]
   hopeless.add(key)
   return undefined

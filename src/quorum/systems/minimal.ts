@@ -1,5 +1,5 @@
 /** Minimal quorums, from which no member can be removed. */
-import { decided, nextMember, type Rest } from './diagram'
+import { decided, nextMember, type Residual } from './diagram'
 import type { Quorums } from './quorums'
 
 // O(rule) for each member of each quorum found. With unequal votes or repeated members, it also finds and skips some
@@ -11,17 +11,17 @@ import type { Quorums } from './quorums'
  * ```ts
  * import { majorities, minimalQuorums } from 'meldkit/quorum'
  *
- * Array.from(minimalQuorums(majorities(['ann', 'bob', 'cy']).reads)) // => [['ann', 'bob'], ['ann', 'cy'], ['bob', 'cy']]
+ * Array.from(minimalQuorums(majorities(['a', 'b', 'c']).reads)) // => [['a', 'b'], ['a', 'c'], ['b', 'c']]
  * ```
  */
 export function* minimalQuorums(quorums: Quorums): IterableIterator<readonly string[]> {
-  for (const quorum of sufficing(quorums.rule, [])) {
-    if (withoutSpare(quorums, quorum).length === quorum.length) yield quorum
+  for (const quorum of satisfyingSets(quorums.rule, [])) {
+    if (minimize(quorums, quorum).length === quorum.length) yield quorum
   }
 }
 
 /** Reduces a quorum to a minimal one. O(members · rule). */
-export function withoutSpare(quorums: Quorums, members: readonly string[]): readonly string[] {
+export function minimize(quorums: Quorums, members: readonly string[]): readonly string[] {
   const left = new Set(members)
   for (const member of members) {
     left.delete(member)
@@ -31,11 +31,11 @@ export function withoutSpare(quorums: Quorums, members: readonly string[]): read
 }
 
 /** Yields sets that satisfy a rule, including all minimal ones. */
-function* sufficing(rest: Rest, chosen: readonly string[]): IterableIterator<readonly string[]> {
+function* satisfyingSets(rest: Residual, chosen: readonly string[]): IterableIterator<readonly string[]> {
   if (rest === true) yield chosen
   else if (rest !== false) {
     const member = nextMember(rest)
-    yield* sufficing(decided(rest, member, true), [...chosen, member])
-    yield* sufficing(decided(rest, member, false), chosen)
+    yield* satisfyingSets(decided(rest, member, true), [...chosen, member])
+    yield* satisfyingSets(decided(rest, member, false), chosen)
   }
 }

@@ -45,7 +45,11 @@ export interface AbdMutant {
 /** Alters the events or effects of an operation. `memory` lasts for one attempt. */
 interface Bend<Memory> {
   readonly start: Memory
-  readonly hear?: (memory: Memory, event: Event, phase: 'new' | 'query' | 'store' | 'done') => readonly [Memory, Event]
+  readonly receive?: (
+    memory: Memory,
+    event: Event,
+    phase: 'new' | 'query' | 'store' | 'done',
+  ) => readonly [Memory, Event]
   readonly ask?: (memory: Memory, effects: readonly Effect[], event: Event) => readonly Effect[]
 }
 
@@ -62,7 +66,7 @@ const bent =
       id,
       initial: { inner: operation.initial, memory: bend.start },
       step(state: { inner: typeof operation.initial; memory: Memory }, event: Event) {
-        const [memory, heard] = bend.hear?.(state.memory, event, state.inner.phase) ?? [state.memory, event]
+        const [memory, heard] = bend.receive?.(state.memory, event, state.inner.phase) ?? [state.memory, event]
         const step = operation.step(state.inner, heard)
         const effects = bend.ask?.(memory, step.effects, heard) ?? step.effects
         return { state: { inner: step.state, memory }, effects }
@@ -153,7 +157,7 @@ export const abdMutants: readonly AbdMutant[] = [
     options: {
       operate: bent(() => ({
         start: null,
-        hear: (memory, event, phase) => {
+        receive: (memory, event, phase) => {
           if (event.kind !== 'answer' || phase !== 'store') return [memory, event]
           return [memory, { ...event, call: 2, answer: { kind: 'stored' } }]
         },
@@ -169,10 +173,10 @@ export const abdMutants: readonly AbdMutant[] = [
     options: {
       operate: bent<readonly string[]>((_, members) => ({
         start: [],
-        hear: (seen, event) => {
+        receive: (seen, event) => {
           if (event.kind !== 'answer') return [seen, event]
-          const said = `${event.call} ${event.from}`
-          if (!seen.includes(said)) return [[...seen, said], event]
+          const answerKey = `${event.call} ${event.from}`
+          if (!seen.includes(answerKey)) return [[...seen, answerKey], event]
           const other = members.find(id => !seen.includes(`${event.call} ${id}`)) ?? event.from
           return [seen, { ...event, from: other }]
         },
@@ -239,7 +243,7 @@ export const abdMutants: readonly AbdMutant[] = [
           ? undefined
           : {
               start: [],
-              hear: (seen, event) => {
+              receive: (seen, event) => {
                 if (event.kind !== 'answer' || event.answer.kind !== 'found') return [seen, event]
                 return [[...seen, event.answer.held], event]
               },

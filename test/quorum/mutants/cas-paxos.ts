@@ -58,8 +58,8 @@ function answering(operation: AnyCasOperation, isEnough: (result: unknown) => bo
       const isAsking =
         phase === 'accept' && effects.some(effect => effect.kind === 'ask' && effect.ask.kind === 'accept')
       if (!isAsking || !isEnough(result)) return effects
-      const told: CasAnswer<number, unknown> = { result, version, place: value?.places ?? 0, hint: { counter } }
-      return [{ kind: 'done', outcome: ok(told) }]
+      const earlyAnswer: CasAnswer<number, unknown> = { result, version, place: value?.places ?? 0, hint: { counter } }
+      return [{ kind: 'done', outcome: ok(earlyAnswer) }]
     },
   })
 }

@@ -31,11 +31,13 @@ export function mutatedHedge(rules: HedgeRules): MutatedHedge {
         riseFactor: rules.tireless ? Infinity : policy.riseFactor,
         quantile: rules.lateDelay ? 0.9985 : policy.quantile,
       }
-      const said = hedge(by, rich, read)
+      const decision = hedge(by, rich, read)
       return {
-        ...said,
-        hedging: rules.unspent || rules.budgetless ? hedging : said.hedging,
-        targets: rules.sameReplica ? said.targets.map(() => [...read.sentAt.keys()][0] as string) : said.targets,
+        ...decision,
+        hedging: rules.unspent || rules.budgetless ? hedging : decision.hedging,
+        targets: rules.sameReplica
+          ? decision.targets.map(() => [...read.sentAt.keys()][0] as string)
+          : decision.targets,
       }
     },
     answered: latencies => (rules.winnersOnly ? [Math.min(...latencies)] : latencies),

@@ -14,15 +14,15 @@ export interface LatticeMutant extends LatticeClusterOptions {
 }
 
 /** Ends a read as soon as the callback returns a value. */
-function telling(
+function endingEarly(
   operation: AnyLatticeOperation,
-  told: (before: AnyLatticeOperation['initial'], after: AnyLatticeOperation['initial']) => Bits | undefined,
+  earlyResult: (before: AnyLatticeOperation['initial'], after: AnyLatticeOperation['initial']) => Bits | undefined,
 ): AnyLatticeOperation {
   return {
     ...operation,
     step(state, event) {
       const step = operation.step(state, event)
-      const value = told(state, step.state)
+      const value = earlyResult(state, step.state)
       return value === undefined || step.state.phase === 'done'
         ? step
         : { state: { ...step.state, phase: 'done' }, effects: [{ kind: 'done', outcome: ok(value) }] }
@@ -31,7 +31,7 @@ function telling(
 }
 
 const plain = (operation: AnyLatticeOperation) =>
-  telling(operation, (_, after) => (after.round.call === 2 ? after.found : undefined))
+  endingEarly(operation, (_, after) => (after.round.call === 2 ? after.found : undefined))
 
 /** Always claims to hold exactly the value sent. */
 const flattering: ReplicaFunction<Bits, LatticeAsk<Bits>, LatticeAnswer<Bits>> = {
@@ -51,7 +51,7 @@ export const latticeMutants: readonly LatticeMutant[] = [
     within: 6000,
     anomaly: 'incomparable reads',
     operation: operation =>
-      telling(operation, (before, { round: { call } }) => (call === 3 ? before.asked : undefined)),
+      endingEarly(operation, (before, { round: { call } }) => (call === 3 ? before.asked : undefined)),
   },
   { name: 'a replica tells what it was sent', within: 6000, anomaly: 'incomparable reads', replica: flattering },
   {

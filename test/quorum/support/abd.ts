@@ -22,7 +22,7 @@ import {
 } from 'meldkit'
 import { checkRegister } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import { goingOn } from './going-on'
+import { resuming } from './going-on'
 
 export type Value = number | null
 export type Request = { readonly write: number } | 'read'
@@ -49,9 +49,9 @@ export const operateOn =
     return abdWrite<Value>({ ...about, value: request.write, ...(coordinator.isRetry ? { resume: 'find' } : {}) })
   }
 
-/** Retries operations that end as `unknown`. A write keeps its tag. */
+/** Retries operations whose outcome is `unknown`. A write keeps its tag. */
 export const persistent: Operate = (request, id, coordinator) => {
-  const going = goingOn<AbdState<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value>({
+  const going = resuming<AbdState<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value>({
     id,
     epoch: 1,
     laterOf: () => 0,

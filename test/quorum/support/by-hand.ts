@@ -29,7 +29,7 @@ export function table<Replica, Ask, Answer>(
 }
 
 type Asked<Ask> = Extract<OperationEffect<Ask, never>, { kind: 'ask' }>
-type Said<Answer> =
+type Input<Answer> =
   OperationEvent<Answer> extends infer Event
     ? Event extends unknown
       ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'>
@@ -44,7 +44,7 @@ export interface Played<Ask, Answer, Value> {
   readonly waits: number[]
   /** Returns the total number of requests. */
   readonly count: () => number
-  readonly hear: (event: Said<Answer>) => void
+  readonly deliver: (event: Input<Answer>) => void
   /** Delivers the requests to these replicas, and their answers. All other requests are lost. */
   readonly reach: (replicas: Pick<Table<never, Ask, Answer>, 'ask'>, ...names: readonly string[]) => void
   readonly outcome: () => Outcome<Value> | undefined
@@ -60,7 +60,7 @@ export function play<State, Ask, Answer, Value>(
   const asks: Asked<Ask>[] = []
   const notes: string[] = []
   const waits: number[] = []
-  const hear = (event: Said<Answer>) => {
+  const deliver = (event: Input<Answer>) => {
     const step = operation.step(state, { ...event, wallMs: 0, monotonicMs: 0, random: 0 } as OperationEvent<Answer>)
     state = step.state
     for (const effect of step.effects) {
@@ -72,17 +72,17 @@ export function play<State, Ask, Answer, Value>(
       else if (effect.kind === 'done') outcome = effect.outcome
     }
   }
-  hear({ kind: 'begin' } as Said<Answer>)
+  deliver({ kind: 'begin' } as Input<Answer>)
   return {
     asks,
     notes,
     waits,
     count: () => count,
-    hear,
+    deliver,
     reach(replicas, ...names) {
       for (const { to, call, ask } of asks.splice(0)) {
         if (!names.includes(to)) continue
-        hear({ kind: 'answer', from: to, call, answer: replicas.ask(to, ask) } as Said<Answer>)
+        deliver({ kind: 'answer', from: to, call, answer: replicas.ask(to, ask) } as Input<Answer>)
       }
     },
     outcome: () => outcome,

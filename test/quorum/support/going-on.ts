@@ -3,7 +3,7 @@
 
 import type { Operation, OperationEffect, OperationEvent, OperationId, Outcome } from 'meldkit'
 
-export interface GoingOn<State, Ask, Answer, Value> {
+export interface ResumeOptions<State, Ask, Answer, Value> {
   readonly id: OperationId
   /** The first epoch. */
   readonly epoch: number
@@ -17,7 +17,7 @@ export interface GoingOn<State, Ask, Answer, Value> {
   /** Returns the epoch in which to run again after a success, if any. */
   readonly following?: (epoch: number) => number | undefined
   /** Computes the result from the value and the final epoch. */
-  readonly told?: (value: Value, epoch: number) => Value
+  readonly resultOf?: (value: Value, epoch: number) => Value
   /** The number of retries after `unknown`. Default: none. */
   readonly triesMax?: number
 }
@@ -34,8 +34,8 @@ interface GoingOnState<State, Ask, Answer, Value> {
 
 const backOffMs = 25
 
-export function goingOn<State extends { readonly phase: string }, Ask, Answer, Value>(
-  about: GoingOn<State, Ask, Answer, Value>,
+export function resuming<State extends { readonly phase: string }, Ask, Answer, Value>(
+  about: ResumeOptions<State, Ask, Answer, Value>,
 ): Operation<GoingOnState<State, Ask, Answer, Value>, Ask, Answer, Value> {
   type Held = GoingOnState<State, Ask, Answer, Value>
   type Effects = readonly OperationEffect<Ask, Value>[]
@@ -43,7 +43,7 @@ export function goingOn<State extends { readonly phase: string }, Ask, Answer, V
     readonly state: Held
     readonly effects: Effects
   }
-  const { id, make, laterOf, following = () => undefined, told = same => same, triesMax = 0 } = about
+  const { id, make, laterOf, following = () => undefined, resultOf = same => same, triesMax = 0 } = about
   const at = (epoch: number, calls: number, tries: number, before: State | undefined): Held => {
     const operation = make(epoch, before, calls)
     return { epoch, tries, base: calls, calls, operation, inner: operation.initial }
@@ -59,8 +59,8 @@ export function goingOn<State extends { readonly phase: string }, Ask, Answer, V
     if (outcome.kind === 'unknown' && tries < triesMax && event.kind !== 'abort') {
       return { state, effects: [...effects, { kind: 'timer', timer: 'once more', afterMs: backOffMs }] }
     }
-    const said = outcome.kind === 'ok' ? { ...outcome, value: told(outcome.value, epoch) } : outcome
-    return { state, effects: [...effects, { kind: 'done', outcome: said }] }
+    const finalOutcome = outcome.kind === 'ok' ? { ...outcome, value: resultOf(outcome.value, epoch) } : outcome
+    return { state, effects: [...effects, { kind: 'done', outcome: finalOutcome }] }
   }
   const stepped = (state: Held, event: OperationEvent<Answer>): Next => {
     const step = state.operation.step(state.inner, event)

@@ -21,7 +21,7 @@ import {
 import { joint } from '../../../src/quorum/systems/joint'
 import type { QuorumSystem } from '../../../src/quorum/systems/quorums'
 import { type Cas, changeOf } from './cas-cluster'
-import { goingOn } from './going-on'
+import { resuming } from './going-on'
 import { type HostMessage, type HostState, host } from './host'
 import { counted } from './systems'
 
@@ -53,12 +53,12 @@ export function movingCluster(
     const at = known ?? 1
     const isMove = request === 'move'
     const isHasty = isMove && at < 3 && bug === 'settles without a pass'
-    return goingOn<CasOperationState<number>, Ask, Answer, Value>({
+    return resuming<CasOperationState<number>, Ask, Answer, Value>({
       id,
       epoch: isHasty ? 3 : isMove ? Math.max(2, at) : at,
       triesMax: 20,
       laterOf: answer => (answer.kind === 'later epoch' ? answer.epoch : 0),
-      told: (value, epoch) => ({ ...value, epoch }),
+      resultOf: (value, epoch) => ({ ...value, epoch }),
       following: epoch => (isMove && epoch === 2 ? 3 : undefined),
       make(epoch, _, unlike) {
         const proposer = `${run}.${unlike}`

@@ -22,7 +22,7 @@ import {
 import { checkRegister } from 'meldkit/check'
 import type { Action, AnyScenario, Schedule } from 'meldkit/simulate'
 import type { Request, Value } from './abd'
-import { goingOn } from './going-on'
+import { resuming } from './going-on'
 
 const first = configuration(majorities(['n1', 'n2', 'n3']))
 const joint = jointConfiguration(first, majorities(['n3', 'n4', 'n5']))
@@ -53,7 +53,7 @@ export function movingRegister({ hasJoint = true, isLost = false }: MovingRegist
     // A coordinator uses its own replica's epoch until it learns of a later one.
     const now = Math.max(1, stored.epoch)
     const isMove = request === 'move'
-    return goingOn<AbdState<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value>({
+    return resuming<AbdState<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value>({
       id,
       epoch: isMove ? Math.max(hasJoint ? 2 : 3, now) : now,
       triesMax: 20,

@@ -52,16 +52,16 @@ const trial = (r: number, w: number, afterMs: number): Protocol<unknown, Message
     initial: { phase: 'write', running: write.initial },
     step(state, event) {
       if (event.kind === 'timer' && event.timer === 'read')
-        return hear({ phase: 'read', running: read.initial }, { ...event, kind: 'begin' })
-      if (event.kind === 'start') return hear(state, { ...event, kind: 'begin' })
+        return deliver({ phase: 'read', running: read.initial }, { ...event, kind: 'begin' })
+      if (event.kind === 'start') return deliver(state, { ...event, kind: 'begin' })
       if (event.kind !== 'message' || event.message.kind !== 'answer' || event.message.phase !== state.phase)
         return { state, effects: [] }
       const { call, answer } = event.message
-      return hear(state, { ...event, kind: 'answer', call, answer })
+      return deliver(state, { ...event, kind: 'answer', call, answer })
     },
   }
 
-  function hear(
+  function deliver(
     { phase, running }: State,
     event: OperationEvent<QuorumAnswer<Tagged>>,
   ): { state: State; effects: Effect[] } {

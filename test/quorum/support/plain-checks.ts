@@ -6,10 +6,10 @@ export const isLinearizable = (history: History): Verdict => checkRegister(histo
 
 /** Checks that no read returns an older value than one acknowledged or read before it began. */
 export const isMonotonic = (history: History): Verdict => {
-  const told = history.filter(({ outcome, version }) => outcome === 'ok' && version !== undefined)
-  const base = { guarantee: 'monotonic quorum reads', steps: told.length } as const
+  const completed = history.filter(({ outcome, version }) => outcome === 'ok' && version !== undefined)
+  const base = { guarantee: 'monotonic quorum reads', steps: completed.length } as const
   for (const read of history.filter(({ name, outcome }) => name === 'read' && outcome === 'ok')) {
-    const newer = told.find(({ version, return: end }) => {
+    const newer = completed.find(({ version, return: end }) => {
       const counter = read.version?.[0] ?? 0
       return end! < read.call && version![0] > counter
     })

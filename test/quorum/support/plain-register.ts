@@ -31,7 +31,7 @@ import {
 } from 'meldkit'
 import { checkRegular, type History, type Verdict } from 'meldkit/check'
 import { type Scenario, usualFaults } from 'meldkit/simulate'
-import { goingOn } from './going-on'
+import { resuming } from './going-on'
 import { addingUp, type MovingReplicaState, movingAt, movingReplica } from './moving-plain'
 
 export type PlainBug =
@@ -153,7 +153,7 @@ const joinOf = (bug: PlainBug | undefined) =>
 const replicaOf = (id: string, bug: PlainBug | undefined) => movingReplica(id, joinOf(bug), bug)
 
 const operationOf = (options: PlainOptions, request: PlainRequest, id: OperationId, epoch: number) =>
-  goingOn<QuorumState<Tagged>, Ask, Answer, Reply>({
+  resuming<QuorumState<Tagged>, Ask, Answer, Reply>({
     id,
     epoch: request.kind === 'move' ? Math.max(2, epoch) : epoch,
     triesMax: 20,

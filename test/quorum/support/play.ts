@@ -13,8 +13,8 @@ import {
 } from 'meldkit'
 import { newerTagged, type Tagged } from './plain-register'
 
-type Told = 'begin' | 'deadline' | 'again' | 'abort' | readonly [from: string, call: number, what: Said]
-type Said = QuorumAnswer<Tagged> | 'lost' | 'refused unsent'
+type Input = 'begin' | 'deadline' | 'again' | 'abort' | readonly [from: string, call: number, what: Reply]
+type Reply = QuorumAnswer<Tagged> | 'lost' | 'refused unsent'
 
 const moment = { wallMs: 1000, monotonicMs: 0, random: 0 }
 
@@ -42,12 +42,12 @@ export const common = (policy: Partial<QuorumPolicy> = {}, { r = 2, w = 2 } = {}
 /** Delivers the events. Returns the outcome, and the numbered requests in the form `read a` or `write d for a`. */
 export function play<State, Value>(
   operation: Operation<State, QuorumAsk<Tagged>, QuorumAnswer<Tagged>, Value>,
-  ...told: readonly Told[]
+  ...input: readonly Input[]
 ): { asks: string[]; notes: string[]; outcome: Outcome<Value> | undefined; state: State } {
   const [asks, notes]: [string[], string[]] = [[], []]
   let { initial: state } = operation
   let outcome: Outcome<Value> | undefined
-  for (const event of ['begin' as const, ...told]) {
+  for (const event of ['begin' as const, ...input]) {
     const step = operation.step(state, eventOf(event))
     state = step.state
     for (const effect of step.effects) {
@@ -62,10 +62,10 @@ export function play<State, Value>(
   return { asks, notes, outcome, state }
 }
 
-function eventOf(told: Told) {
-  if (told === 'begin' || told === 'abort') return { ...moment, kind: told } as const
-  if (told === 'deadline' || told === 'again') return { ...moment, kind: 'timer', timer: told } as const
-  const [from, call, what] = told
+function eventOf(input: Input) {
+  if (input === 'begin' || input === 'abort') return { ...moment, kind: input } as const
+  if (input === 'deadline' || input === 'again') return { ...moment, kind: 'timer', timer: input } as const
+  const [from, call, what] = input
   if (typeof what !== 'string') return { ...moment, kind: 'answer', from, call, answer: what } as const
   return { ...moment, kind: 'failure', from, call, isCertain: what === 'refused unsent' } as const
 }

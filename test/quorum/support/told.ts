@@ -20,8 +20,8 @@ import { newerTagged, type Tagged } from './plain-register'
 export type Change = (operation: QuorumOperation<Tagged, Tagged | undefined>) => typeof operation
 
 /** The possible responses of one member. */
-const tidings = ['yes', 'yes', 'applied', 'no', 'other epoch', 'lost', 'certain', 'other call', 'behind'] as const
-type Tiding = (typeof tidings)[number]
+const responseKinds = ['yes', 'yes', 'applied', 'no', 'other epoch', 'lost', 'certain', 'other call', 'behind'] as const
+type ResponseKind = (typeof responseKinds)[number]
 
 const moment = { wallMs: 0, monotonicMs: 0, random: 0 }
 const tagged: Tagged = { version: [1, 'a'], value: 1 }
@@ -53,19 +53,21 @@ export function differenceAt(seed: number, change: Change = operation => operati
   let state = operation.step(operation.initial, { ...moment, kind: 'begin' }).state
   for (let i = 0; i < 12; i++) {
     const from = members[draw(n)]!
-    const tiding = i === 11 ? 'deadline' : tidings[draw(tidings.length)]!
-    story.push(tiding === 'deadline' ? tiding : `${from} ${tiding}`)
-    if (tiding !== 'deadline') tell(naive, from, tiding, isRead)
+    const responseKind = i === 11 ? 'deadline' : responseKinds[draw(responseKinds.length)]!
+    story.push(responseKind === 'deadline' ? responseKind : `${from} ${responseKind}`)
+    if (responseKind !== 'deadline') countNaively(naive, from, responseKind, isRead)
     const call = members.indexOf(from) + 1
     const step = operation.step(
       state,
-      tiding === 'deadline' ? { ...moment, kind: 'timer', timer: 'deadline' } : eventOf(from, call, tiding, isRead),
+      responseKind === 'deadline'
+        ? { ...moment, kind: 'timer', timer: 'deadline' }
+        : eventOf(from, call, responseKind, isRead),
     )
     state = step.state
     const done = step.effects.find(effect => effect.kind === 'done')
     const got = done?.kind === 'done' ? `${done.outcome.kind} ${done.outcome.got}` : 'waits'
     const may = count('open', 'yes', 'lost') > 0
-    const isOver = tiding === 'deadline' || n - count('no', 'lost') < needed
+    const isOver = responseKind === 'deadline' || n - count('no', 'lost') < needed
     const want =
       count('yes') >= needed
         ? `${ok(0).kind} ${count('yes')}`
@@ -81,26 +83,26 @@ export function differenceAt(seed: number, change: Change = operation => operati
 const outcomeOf = (isUnknown: boolean, got: number) =>
   `${isUnknown ? unknown(operationId('app', 1), '').kind : failed('').kind} ${got}`
 
-function tell(naive: Map<string, string>, from: string, tiding: Tiding, isRead: boolean): void {
+function countNaively(naive: Map<string, string>, from: string, responseKind: ResponseKind, isRead: boolean): void {
   const before = naive.get(from)
-  if (before === 'yes' || before === 'no' || tiding === 'other call') return
-  if (tiding === 'yes' || (tiding === 'applied' && isRead)) naive.set(from, 'yes')
-  else if (tiding === 'no') naive.set(from, 'no')
-  else if (tiding === 'certain') naive.set(from, before === 'open' ? 'no' : before!)
-  else if (tiding !== 'applied') naive.set(from, 'lost')
+  if (before === 'yes' || before === 'no' || responseKind === 'other call') return
+  if (responseKind === 'yes' || (responseKind === 'applied' && isRead)) naive.set(from, 'yes')
+  else if (responseKind === 'no') naive.set(from, 'no')
+  else if (responseKind === 'certain') naive.set(from, before === 'open' ? 'no' : before!)
+  else if (responseKind !== 'applied') naive.set(from, 'lost')
 }
 
-function eventOf(from: string, call: number, tiding: Tiding, isRead: boolean) {
-  if (tiding === 'lost' || tiding === 'certain') {
-    return { ...moment, kind: 'failure', from, call, isCertain: tiding === 'certain' } as const
+function eventOf(from: string, call: number, responseKind: ResponseKind, isRead: boolean) {
+  if (responseKind === 'lost' || responseKind === 'certain') {
+    return { ...moment, kind: 'failure', from, call, isCertain: responseKind === 'certain' } as const
   }
-  const epoch = tiding === 'other epoch' ? 3 : tiding === 'behind' ? 1 : 2
-  const durability = tiding === 'applied' ? 'applied' : 'durable'
+  const epoch = responseKind === 'other epoch' ? 3 : responseKind === 'behind' ? 1 : 2
+  const durability = responseKind === 'applied' ? 'applied' : 'durable'
   const answer: QuorumAnswer<Tagged> =
-    tiding === 'no' || tiding === 'behind'
+    responseKind === 'no' || responseKind === 'behind'
       ? { kind: 'refused', epoch, reason: '' }
       : isRead
         ? { kind: 'found', epoch, found: tagged }
         : { kind: 'stored', epoch, durability }
-  return { ...moment, kind: 'answer', from, call: tiding === 'other call' ? call + 90 : call, answer } as const
+  return { ...moment, kind: 'answer', from, call: responseKind === 'other call' ? call + 90 : call, answer } as const
 }

@@ -162,7 +162,7 @@ function phasesEnded(before: readonly Running[], after: readonly Running[]): rea
 }
 
 /** Returns true if a read returned the value of an `unknown` write. */
-export function cameToLight(history: History): boolean {
+export function wasUnknownWriteRead(history: History): boolean {
   return history.some(({ name, input, outcome }) => {
     if (name !== 'write' || outcome !== 'unknown') return false
     return history.some(read => read.name === 'read' && read.outcome === 'ok' && read.output === input)

@@ -78,17 +78,17 @@ export function workload(options: WorkloadOptions): WorkloadResult {
     const took = [draw(i / count)]
     let done = start + (took[0] as number)
     for (let now: number | undefined = start; now !== undefined && now < done; ) {
-      const said: Hedge = options.ask(hedging, { now, sentAt, got: new Set(), needed: 1, spares })
-      hedging = said.hedging
-      if (said.note !== undefined) notes.set(said.note, (notes.get(said.note) ?? 0) + 1)
-      for (const id of said.targets) {
+      const decision: Hedge = options.ask(hedging, { now, sentAt, got: new Set(), needed: 1, spares })
+      hedging = decision.hedging
+      if (decision.note !== undefined) notes.set(decision.note, (notes.get(decision.note) ?? 0) + 1)
+      for (const id of decision.targets) {
         sentAt.set(id, now)
         sent.push(id)
         const takes = draw(i / count)
         took.push(takes)
         done = Math.min(done, now + takes)
       }
-      now = said.wakeAt
+      now = decision.wakeAt
     }
     for (const takes of answered(took)) coming.push({ at: start + takes, took: takes })
     times.push(done - start)
