@@ -40,6 +40,7 @@ export {
   type WaitingRead,
 } from '../quorum/estimates/hedge'
 export { checkLatency, drawLatency, type Latency } from '../quorum/estimates/latency'
+export type { LatencyWindow } from '../quorum/estimates/latency-histogram'
 export {
   emptyHistogram,
   halveHistogram,
@@ -48,7 +49,6 @@ export {
   mergeHistograms,
   recordLatency,
 } from '../quorum/estimates/latency-histogram'
-export type { LatencyWindow } from '../quorum/estimates/latency-window'
 export {
   fitScalability,
   predictThroughput,
@@ -77,8 +77,8 @@ export {
 export { type PostgresBackendClient, postgresBackend } from '../quorum/kv/shell/postgres-backend'
 export { quorumKv } from '../quorum/kv/shell/quorum-kv'
 export { type RedisBackendClient, redisBackend } from '../quorum/kv/shell/redis-backend'
+export type { AbdOptions, AbdState } from '../quorum/protocols/abd'
 export { type AbdOperation, type AbdWriteOptions, abdRead, abdWrite } from '../quorum/protocols/abd'
-export type { AbdOptions, AbdState } from '../quorum/protocols/abd-operation'
 export {
   type AbdAnswer,
   type AbdAsk,
@@ -97,18 +97,10 @@ export {
   type RegisterAsk,
 } from '../quorum/protocols/acceptors'
 export type { Ballot } from '../quorum/protocols/ballot'
-export { casDelete, casIfVersion, casInit, casPut } from '../quorum/protocols/cas-changes'
 export type { CasAnswer, CasHint, CasOperation, CasOperationState, CasOptions } from '../quorum/protocols/cas-operation'
-export { casChange, casRead } from '../quorum/protocols/cas-paxos'
+export { casChange, casDelete, casIfVersion, casInit, casPut, casRead } from '../quorum/protocols/cas-paxos'
 export { type CasRemoval, casRemove } from '../quorum/protocols/cas-removal'
 export type { CasChange, CasRow, CasState, Changed } from '../quorum/protocols/cas-state'
-export {
-  type FencedAnswer,
-  type FencedAsk,
-  type FencedState,
-  fencedOperation,
-  fencedReplica,
-} from '../quorum/protocols/fenced'
 export {
   dropHint,
   expireHints,
@@ -121,10 +113,15 @@ export {
   noHints,
   replayOf,
 } from '../quorum/protocols/hints'
-export { type KeyedAsk, keyedOperation, keyedReplica } from '../quorum/protocols/keyed'
-export { latticeRead, latticeUpdate } from '../quorum/protocols/lattice-read'
-export { type JoinOf, type LatticeAnswer, type LatticeAsk, latticeReplica } from '../quorum/protocols/lattice-replica'
-export type { LatticeOperation, LatticeOperationState, LatticeOptions } from '../quorum/protocols/lattice-rounds'
+export type { LatticeOperation, LatticeOperationState, LatticeOptions } from '../quorum/protocols/lattice'
+export {
+  type JoinOf,
+  type LatticeAnswer,
+  type LatticeAsk,
+  latticeRead,
+  latticeReplica,
+  latticeUpdate,
+} from '../quorum/protocols/lattice'
 export type {
   Operation,
   OperationEffect,
@@ -136,14 +133,19 @@ export type { Durability, QuorumAnswer, QuorumAsk } from '../quorum/protocols/qu
 export { type QuorumPlan, type QuorumPolicy, quorumPlan, type Repair } from '../quorum/protocols/quorum-plan'
 export { type QuorumReadOptions, quorumRead } from '../quorum/protocols/quorum-read'
 export { type QuorumReplicaOptions, type QuorumReplicaState, quorumReplica } from '../quorum/protocols/quorum-replica'
-export type { QuorumOperation, QuorumState } from '../quorum/protocols/quorum-state'
+export type { QuorumOperation, QuorumState, Slot } from '../quorum/protocols/quorum-state'
 export { type QuorumWriteOptions, quorumWrite } from '../quorum/protocols/quorum-write'
 export type { Round } from '../quorum/protocols/round'
 export { type AbortSignalLike, type RunOptions, type RunOutcome, runOperation } from '../quorum/protocols/run-operation'
+export type {
+  AnyOperation,
+  HeldAnswer,
+  RunningOperation,
+  ServedReplica,
+  ServeEffect,
+  ServeMessage,
+} from '../quorum/protocols/serve'
 export { type Coordinator, type ServeOptions, type ServeState, serve } from '../quorum/protocols/serve'
-export type { AnyOperation, RunningOperation, ServeEffect, ServeMessage } from '../quorum/protocols/serve-operations'
-export type { HeldAnswer, ServedReplica } from '../quorum/protocols/serve-replica'
-export type { Slot } from '../quorum/protocols/slots'
 export {
   firstTag,
   isLargerTag,
@@ -153,6 +155,16 @@ export {
   type Versioned,
   type Versioning,
 } from '../quorum/protocols/versioning'
+export {
+  type FencedAnswer,
+  type FencedAsk,
+  type FencedState,
+  fencedOperation,
+  fencedReplica,
+  type KeyedAsk,
+  keyedOperation,
+  keyedReplica,
+} from '../quorum/protocols/wrappers'
 export {
   type Configuration,
   canSettle,
@@ -164,13 +176,20 @@ export {
   settledConfiguration,
   standingOf,
 } from '../quorum/systems/configuration'
-export { counts, type MajorityOptions, majorities, majorityOf, type ReadWrite } from '../quorum/systems/counts'
-export { grid } from '../quorum/systems/grid'
-export { type Hierarchy, hierarchy } from '../quorum/systems/hierarchy'
-export { disjointQuorums, flexible, intersects } from '../quorum/systems/intersection'
-export { joint } from '../quorum/systems/joint'
+export {
+  counts,
+  grid,
+  type Hierarchy,
+  hierarchy,
+  joint,
+  type MajorityOptions,
+  majorities,
+  majorityOf,
+  type ReadWrite,
+  weights,
+} from '../quorum/systems/counts'
+export { disjointQuorums, flexible, intersects, minimalQuorums } from '../quorum/systems/intersection'
 export { type Level, type LevelOptions, levelOf, type QuorumLevel } from '../quorum/systems/level'
-export { minimalQuorums } from '../quorum/systems/minimal'
 export {
   movedFraction,
   type PlacedMember,
@@ -189,4 +208,3 @@ export {
   quorumMembersMax,
   quorumsOf,
 } from '../quorum/systems/quorums'
-export { weights } from '../quorum/systems/weights'

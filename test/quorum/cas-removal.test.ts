@@ -9,13 +9,12 @@ import {
   type RegisterAnswer,
   type RegisterAsk,
 } from '../../src/quorum/protocols/acceptors'
-import { casDelete, casPut } from '../../src/quorum/protocols/cas-changes'
 import type { CasAnswer, CasOptions } from '../../src/quorum/protocols/cas-operation'
-import { casChange, casRead } from '../../src/quorum/protocols/cas-paxos'
+import { casChange, casDelete, casPut, casRead } from '../../src/quorum/protocols/cas-paxos'
 import { casRemove } from '../../src/quorum/protocols/cas-removal'
 import type { CasChange } from '../../src/quorum/protocols/cas-state'
-import { type KeyedAsk, keyedOperation } from '../../src/quorum/protocols/keyed'
-import { joint } from '../../src/quorum/systems/joint'
+import { type KeyedAsk, keyedOperation } from '../../src/quorum/protocols/wrappers'
+import { joint } from '../../src/quorum/systems/counts'
 import { byDepth, isLong } from '../support/depth'
 import { removalMutants, removalSafe } from './mutants/cas-removal'
 import { type Played, play, table } from './support/by-hand'

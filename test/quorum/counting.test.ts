@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { byDepth } from '../support/depth'
 import { countingMutants } from './mutants/counting'
-import { type Change, differenceAt } from './support/told'
+import { type Change, differenceAt } from './support/naive-count'
 
 const from = Number(process.env.MELDKIT_SEED ?? 20260101) % 1_000_000_000
 const seeds = byDepth(1000, 5000, 200_000)

@@ -7,7 +7,7 @@ import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
 import { diceFrom, seed as diceSeed } from '../check/support/dice'
 import { byDepth, isLong } from '../support/depth'
-import { isKept } from './support/kept'
+import { isKept } from './support/keeps-level'
 import { type Leveled, leveledScenario } from './support/leveled'
 import { randomRule } from './support/rules'
 

@@ -32,8 +32,7 @@ import type { AnyCrdt, Edit, Schemas } from '../../types/contract'
 import { namedForm } from '../../types/named-fields'
 import { view } from '../../views/view'
 import { hasRecords } from '../membership/field-types'
-import { plainChange, plainView } from '../strong/plain-state'
-import { isPlainDatum } from '../strong/register-value'
+import { isPlainDatum, plainChange, plainView } from '../strong/register-value'
 
 export type Copy = object
 

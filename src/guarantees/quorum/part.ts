@@ -15,7 +15,6 @@ import type { AnyCrdt } from '../../types/contract'
 import { typeConflict } from '../membership/field-types'
 import { answeredRun, isHiddenAsk, isHiddenRequest, isVoter, type RunTimer, runOf } from '../membership/operations'
 import { forgetTiming, recordAnswer, recordDisconnected } from '../membership/round-trips'
-import { forgetAnswers, isAnswered } from './answers'
 import { dropFormerMembers } from './cache'
 import { type QuorumMessage, quorumCodec } from './codec'
 import { begin, beginInternal, cancelQuorum, finish, removeRun, requestQuorum, step } from './coordinator'
@@ -23,7 +22,16 @@ import { copiesOf } from './copy'
 import { fieldOf } from './hosted'
 import { proxyWorkFor } from './proxy'
 import { logMark } from './records'
-import { answerRequest, dropDamagedCopies, isOtherType, loadCopies, type QuorumSettings, tryPeerCopy } from './replica'
+import {
+  answerRequest,
+  dropDamagedCopies,
+  forgetAnswers,
+  isAnswered,
+  isOtherType,
+  loadCopies,
+  type QuorumSettings,
+  tryPeerCopy,
+} from './replica'
 import { answerOf, receiveChanges } from './rounds'
 import {
   copyAt,

@@ -9,11 +9,10 @@
 import { shownBy } from '../../node/change-filter'
 import { note, send } from '../../node/effects'
 import { changeBy, deny, hasVote, isVoter, rejectedBy, sendRefusal } from '../membership/operations'
-import { answerTo } from './answers'
 import type { CopyAsk, QuorumMessage } from './codec'
 import type { Copies, Copy } from './copy'
 import { type Held, heldBy, heldWith } from './records'
-import { hasBase, offeredIn, type QuorumSettings, tryPeerCopy } from './replica'
+import { answerTo, hasBase, offeredIn, type QuorumSettings, tryPeerCopy } from './replica'
 import type { QuorumContext, QuorumField, QuorumProxyWork } from './state'
 
 /**

@@ -17,8 +17,6 @@ import { capSize, timeOf } from '../membership/operations'
 import { roundTripMs } from '../membership/round-trips'
 import { answerVoteRequest } from './acceptor'
 import { dropRelays } from './forward'
-import { deniesHidden } from './hidden-entries'
-import { leaderAfterRound, leadMs, restMs, slowTurnMsMax } from './leader'
 import { membersIn } from './members-register'
 import {
   answerMessage,
@@ -31,9 +29,11 @@ import {
   stateIn,
   writerOf,
 } from './messages'
-import { queuedNoticeMs } from './patience'
+import { deniesHidden } from './permissions'
 import { enqueueOwn, isOwnChange, receiveStrong, startNext } from './proposer'
+import { leaderAfterRound, leadMs, restMs, slowTurnMsMax } from './proxies'
 import type { RegisterValue } from './register-value'
+import { queuedNoticeMs } from './retries'
 import { isSameState } from './round'
 import {
   acceptorOf,

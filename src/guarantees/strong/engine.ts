@@ -4,6 +4,7 @@
  */
 
 import { duration } from '../../core/base/duration'
+import type { InvariantError } from '../../core/base/error'
 import { type OperationId, operationId } from '../../core/base/operation-id'
 import type { Outcome } from '../../core/base/outcome'
 import type { NodeReply } from '../../node/node-event'
@@ -21,11 +22,88 @@ import type { Waiters } from '../../store/waiters'
 import { capSize } from '../membership/operations'
 import { type CopyReader, copyReader } from './engine-copies'
 import { ended, type Registers, type Running, runRead, runUpdate } from './engine-operation'
-import { type Register, registerOf } from './engine-registers'
-import { type EngineTiming, engineTiming } from './engine-timing'
-import { checkTypes } from './engine-types'
-import type { OtherVersions } from './field-data'
+import { dataOf, type Register, registerOf } from './engine-registers'
+import { conflictIn, type OtherVersions } from './field-data'
 import type { RegisterChange } from './messages'
+
+/** How long `open` waits for an engine. */
+const deadlineMs = 1000
+
+/**
+ * Skips registers that cannot be read in time: each operation checks the type again.
+ *
+ * @param names the engine's key for each register.
+ * @throws InvariantError `schema`, after closing the engine.
+ */
+export async function checkTypes(
+  engine: StrongEngine,
+  plan: Plan,
+  clock: Clock,
+  names: ReadonlyMap<string, string>,
+  versions: OtherVersions,
+): Promise<void> {
+  let conflict: InvariantError | undefined
+  async function check([key, name]: readonly [string, string]): Promise<void> {
+    const outcome = await engine.read([name], { deadlineMs })
+    const fields = fieldsWith(plan, 'strong').filter(field => field.key === key)
+    if (outcome.kind === 'ok') conflict ??= conflictIn(fields, dataOf(outcome.value.map(registerOf)), versions)
+  }
+  await new Promise<void>(resolve => {
+    const cancel = clock.after(deadlineMs, resolve, true)
+    void Promise.allSettled([...names].map(check))
+      .then(cancel)
+      .then(resolve)
+  })
+  if (conflict === undefined) return
+  await Promise.allSettled([engine.close()])
+  throw conflict
+}
+
+/** The wait for one answer doubles after each timeout, within these bounds, unless the engine is known to be slower. */
+const answerMsMin = 3000
+const answerMsMax = 24_000
+/**
+ * An operation without a deadline is tried for this long, or for this many of the engine's answers if that is longer.
+ */
+const triedMs = 10_000
+const triedAnswers = 32
+
+interface EngineTiming {
+  /** Makes a call with a deadline that fits the engine, and ends by `endMs`. */
+  readonly call: <T extends { readonly kind: string }>(
+    run: (deadline: EngineDeadline) => Promise<T>,
+    endMs?: number,
+  ) => Promise<T>
+  /** Returns how long the next call may take. */
+  readonly answerMs: () => number
+  /** Returns how long an operation without a deadline is tried. */
+  readonly triedMs: () => number
+}
+
+function engineTiming(clock: Clock): EngineTiming {
+  /** The times of the last answers, the newest last. */
+  let samplesMs: readonly number[] = []
+  let doubledMs = 0
+  const usualMs = (): number => samplesMs.toSorted((a, b) => a - b)[samplesMs.length >> 1] ?? 0
+  const waitMs = (): number => Math.max(answerMsMin, doubledMs, 2 * usualMs())
+  return {
+    async call(run, endMs = Infinity) {
+      const [startMs, givenMs] = [clock.monotonicMs(), waitMs()]
+      const outcome = await run({ deadlineMs: Math.max(1, Math.min(givenMs, endMs - startMs)) })
+      const tookMs = Math.min(givenMs, clock.monotonicMs() - startMs)
+      if (outcome.kind === 'ok') {
+        samplesMs = [...samplesMs.slice(-4), tookMs]
+        // A write may take longer than a read, so only a quick answer ends the doubling.
+        if (tookMs < answerMsMin / 8) doubledMs = 0
+      }
+      // An adapter may give one server only half of the time.
+      else if (tookMs >= givenMs / 2) doubledMs = Math.max(doubledMs, Math.min(2 * givenMs, answerMsMax))
+      return outcome
+    },
+    answerMs: waitMs,
+    triedMs: () => Math.max(triedMs, triedAnswers * usualMs()),
+  }
+}
 
 /** The number of `unknown` operations whose starting position is remembered for a retry. */
 const unresolvedMax = 1000

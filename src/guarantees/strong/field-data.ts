@@ -37,9 +37,17 @@ import { hasRecords, layoutAt, registerOutline, type TypedField, typeConflict } 
 import { compacted, patchBetween, type Rows, type RowType, rowsOfLog, strongWriter } from '../rows/patch'
 import { appended, isOvergrown, logOf, RowLog } from '../rows/row-log'
 import { hasRows } from '../rows/used-keys'
-import { plainChange, plainView } from './plain-state'
 import type { RegisterValue, StrongDatum } from './register-value'
-import { bytesOfAll, datumIn, fieldOfEntry, isPlainDatum, layoutEntry, namesMax } from './register-value'
+import {
+  bytesOfAll,
+  datumIn,
+  fieldOfEntry,
+  isPlainDatum,
+  layoutEntry,
+  namesMax,
+  plainChange,
+  plainView,
+} from './register-value'
 
 /** Reads the data of other schema versions. */
 export interface OtherVersions {

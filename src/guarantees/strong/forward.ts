@@ -14,10 +14,9 @@ import { noBallot } from '../../quorum/protocols/ballot'
 import { emptyCasState } from '../../quorum/protocols/cas-state'
 import { capSize, timeOf } from '../membership/operations'
 import { answerWaitMs } from '../membership/round-trips'
-import { classifyProposal, filteredChange, isReadOnly } from './change-filter'
-import { deniesHidden } from './hidden-entries'
 import { rejectChange, requestReread, type StrongMessage, sendRequest, signal } from './messages'
-import { queuedNoticeMs } from './patience'
+import { classifyProposal, deniesHidden, filteredChange, isReadOnly } from './permissions'
+import { queuedNoticeMs } from './retries'
 import { acceptorOf, type Relay, type StrongContext, type StrongSettings, setStrong } from './state'
 
 /** The minimum time without an answer after which a member counts as silent. */

@@ -17,8 +17,7 @@ import { isVoter } from '../membership/operations'
 import { selectionName } from '../rows/selection'
 import { datumIn, selectionsPart } from './register-value'
 import { rowServer } from './row-server'
-import { idleMs } from './selection-client'
-import { type SelectRequest, selectionPart } from './selection-part'
+import { idleMs, type SelectRequest, selectionPart } from './selection-part'
 
 export { rowServer, selectionPart }
 

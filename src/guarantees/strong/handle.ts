@@ -31,9 +31,9 @@ import type { CopyOptions, CopyRead } from './engine-copies'
 import { isTypeConflict, valueIn, versionsKnownTo, withChange, withoutLogs, withValue } from './field-data'
 import type { RowSource } from './handle-rows'
 import { watched } from './handle-warnings'
-import { hiddenProblem } from './hidden-entries'
 import type { RegisterChange, StrongRequest } from './messages'
 import { agreedPart } from './part'
+import { hiddenProblem } from './permissions'
 import {
   checkData,
   checkSize,
@@ -44,8 +44,7 @@ import {
   type RegisterValue,
   selectionsPart,
 } from './register-value'
-import { keepRuns, takeRuns, withDigest } from './result-recovery'
-import { isDigest } from './results'
+import { isDigest, keepRuns, takeRuns, withDigest } from './results'
 
 /** The return value of a strong recipe. It is stored with the field, so that a retry returns the same result. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a recipe may end with a mutator, which gives nothing.

@@ -13,9 +13,9 @@ import { dropLostVotes, isValidKey, loadAcceptors } from './acceptor'
 import { checkQueue, leaveQueues, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
 import { checkRelays } from './forward'
-import { deniesHidden, isRepeatedChange } from './hidden-entries'
 import { strongCodec } from './message-codec'
 import type { StrongMessage, StrongRequest } from './messages'
+import { deniesHidden, isRepeatedChange } from './permissions'
 import {
   cancelStrong,
   memberConnected,

@@ -35,7 +35,6 @@ import {
   withRun,
 } from '../membership/operations'
 import { isReached } from '../membership/round-trips'
-import { isLeading, isLed, leaderFor } from './leader'
 import { changeOfMembers, renewal } from './members-register'
 import {
   type StrongAnswer,
@@ -45,6 +44,9 @@ import {
   sendRequest,
   signal,
 } from './messages'
+import { chooseProxy, isLeading, isLed, leaderFor, proxiesOf, setHint, setProxy, setServedHint } from './proxies'
+import { checkData, checkResult, type RegisterValue } from './register-value'
+import { trimRows, writersMax } from './results'
 import {
   afterProgress,
   afterTimeout,
@@ -58,10 +60,7 @@ import {
   queuedMs,
   reasonToGiveUp,
   retriesForever,
-} from './patience'
-import { chooseProxy, proxiesOf, setHint, setProxy, setServedHint } from './proxies'
-import { checkData, checkResult, type RegisterValue } from './register-value'
-import { trimRows, writersMax } from './results'
+} from './retries'
 import { isSameState } from './round'
 import {
   asksAll,

@@ -5,13 +5,75 @@
 
 import { orderedMap } from '../../core/collections/ordered-map'
 import { votersOf } from '../../node/members'
+import { isReachable } from '../../node/sync/queries'
 import { ballotOf } from '../../quorum/protocols/ballot'
 import type { CasHint } from '../../quorum/protocols/cas-operation'
 import type { CasState } from '../../quorum/protocols/cas-state'
-import { connectionOf, hasVote, isVoter } from '../membership/operations'
-import { reachedAmong } from '../membership/round-trips'
+import { connectionOf, hasVote, isVoter, timeOf } from '../membership/operations'
+import { majorityTripMs, reachedAmong } from '../membership/round-trips'
 import type { RegisterValue } from './register-value'
-import { type RunningOperation, type StrongContext, setStrong } from './state'
+import {
+  type ClientQueue,
+  isFieldRequest,
+  queueOf,
+  type RunningOperation,
+  type StrongContext,
+  type StrongWork,
+  setStrong,
+} from './state'
+
+// While a member earlier in the list (the leader) serves clients of a register, this member's own operations join that
+// queue.
+//
+// A client needs a whole round trip for its turn. Any change that another member proposes meanwhile voids the turn, so
+// a busy member would starve a slow client.
+
+/** The longest turn of a client. A member follows a leader for as long after one of its rounds. */
+export const slowTurnMsMax = 10_000
+
+/**
+ * A member may run rounds for its clients for `leadMs` while other members wait. It counts as idle after `restMs`
+ * without a round. Concurrent rounds would preempt each other.
+ */
+export const leadMs = (context: StrongContext): number => Math.max(600, 6 * majorityTripMs(context))
+export const restMs = (context: StrongContext): number => Math.max(150, 1.5 * majorityTripMs(context))
+
+/**
+ * Returns true if a member has just run a round for its clients. Rounds yield only to those, not to a member's own
+ * changes.
+ */
+export function isLeading(context: StrongContext, key: string, name: string): boolean {
+  const { other } = queueOf(context, key)
+  return other?.name === name && timeOf(context) - other.lastMs < leadMs(context)
+}
+
+/**
+ * Returns the leader of a register after another member's round for clients. A round of a later member shows that none
+ * leads.
+ */
+export function leaderAfterRound(context: StrongContext, key: string, from: string): ClientQueue['leader'] {
+  const { members, self, strong } = context
+  const voters = votersOf(members)
+  if (members.next !== undefined || voters.indexOf(from) > voters.indexOf(self)) return undefined
+  // The round may serve only this member. Extending the lead then would make it follow forever.
+  if (strong.running.some(run => run.key === key && isLed(context, run))) return queueOf(context, key).leader
+  return { name: from, untilMs: timeOf(context) + slowTurnMsMax }
+}
+
+/** Returns the member that is to carry out an operation of this member; undefined if it proposes itself. */
+export function leaderFor(context: StrongContext, key: string, work: StrongWork): string | undefined {
+  const { members, self, eventual } = context
+  const { leader } = queueOf(context, key)
+  if (leader === undefined || leader.untilMs <= timeOf(context)) return undefined
+  // The clients of maps need no turns, and that queue would carry the whole map.
+  if (!isFieldRequest(work) || work.rows !== undefined || members.next !== undefined) return undefined
+  const areMembers = members.members.includes(self) && members.members.includes(leader.name)
+  return areMembers && isReachable(eventual.sync, leader.name) ? leader.name : undefined
+}
+
+/** Returns true if a leader carries out this operation of a member. */
+export const isLed = (context: StrongContext, run: RunningOperation): boolean =>
+  run.proxies !== undefined && hasVote(context)
 
 /** Returns the proxies to try, starting with the last one used. Returns undefined if this node proposes directly. */
 export function proxiesOf(context: StrongContext): readonly string[] | undefined {

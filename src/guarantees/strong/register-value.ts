@@ -3,6 +3,7 @@
  * interprets them.
  */
 
+import { replicaId } from '../../clocks/replica-id'
 import { sameBytes } from '../../codec/byte-values'
 import { checkValue } from '../../codec/check-value'
 import { sizeOfValue } from '../../codec/size-writer'
@@ -11,8 +12,35 @@ import { InvariantError, show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
 import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
+import { change } from '../../replica/change'
+import { emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { dotEntry } from '../../types/dot-fun'
 import { logOf, RowLog } from '../rows/row-log'
+
+function stateOf(type: AnyCrdt, stored: Json | undefined): unknown {
+  return stored === undefined ? type.bottom : [dotEntry(replicaId('before'), 1, 0, stored)]
+}
+
+/** Returns what the application sees of a stored value. */
+export function plainView(type: AnyCrdt, stored: Json | undefined): unknown {
+  return stored === undefined || type.lens !== undefined ? type.view(stateOf(type, stored)) : stored
+}
+
+/** Returns the value to store after a recipe; undefined if it wrote nothing. */
+export function plainChange(
+  type: AnyCrdt,
+  stored: Json | undefined,
+  recipe: (edit: never) => unknown,
+): Json | undefined {
+  const before = replicaOf<AnyCrdt>(
+    replicaId('plain'),
+    { ...emptyDelta(type), state: stateOf(type, stored) },
+    emptyDeltaLog(),
+  )
+  const [after] = change(type, before, edit => recipe(edit as never))
+  return after === before ? undefined : after.state[0].value
+}
 
 /** Returns the entries in canonical form. Throws for a value that cannot be stored. */
 export function checkData<Data extends { readonly [name: string]: unknown }>(data: Data): Data {

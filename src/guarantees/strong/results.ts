@@ -5,15 +5,21 @@
  * caller remembers its own results, and finds the right one by the digest. A digest is plain data, so release 4cafbd4
  * reads and keeps it.
  */
+
+import { checkValue } from '../../codec/check-value'
 import { checksum, uint32At } from '../../codec/checksum'
 import { sizeOfValue } from '../../codec/size-writer'
+import { valuesEqual } from '../../codec/value'
+import { memoByIdentity } from '../../core/base/memo'
+import type { OperationId } from '../../core/base/operation-id'
 import { messageBytesDefault } from '../../node/sync/item-size'
 import { checked } from '../../node/wire/blobs'
 import type { CasRow } from '../../quorum/protocols/cas-state'
+import { capSize } from '../membership/operations'
 import { bytesOfAll, type RegisterValue } from './register-value'
 
 /** Stands for a result that is no longer stored. The results of handles are arrays or null, so none looks like it. */
-export interface Digest {
+interface Digest {
   readonly digest: readonly [number, number]
 }
 
@@ -72,4 +78,29 @@ export function trimRows(rows: readonly CasRow[], value: unknown): readonly CasR
     const valueBytes = bytesOfAll(value as RegisterValue | undefined)
     return sizeOfValue(result) <= Math.min(2 * valueBytes, messageBytesDefault - valueBytes)
   })
+}
+
+/** The result of each run of an operation's function, in the form that a register stores. */
+export type Runs = (readonly unknown[])[]
+
+/** A store remembers the runs of this many operations with an unknown outcome. */
+const operationsMax = 32
+const unresolvedIn = /* @__PURE__ */ memoByIdentity((_store: object) => new Map<OperationId, Runs>())
+
+/** Returns the earlier runs of a resumed operation, and forgets them. */
+export function takeRuns(store: object, operation: OperationId | undefined): Runs {
+  if (!operation) return []
+  const runs = unresolvedIn(store).get(operation)
+  unresolvedIn(store).delete(operation)
+  return runs ?? []
+}
+
+/** Remembers the last runs of an operation until it is resumed. */
+export function keepRuns(store: object, operation: OperationId, runs: Runs): void {
+  capSize(unresolvedIn(store).set(operation, runs.slice(-4)), operationsMax)
+}
+
+/** Returns the candidate that has this digest. */
+export function withDigest(digest: Digest, candidates: Runs): readonly unknown[] | undefined {
+  return candidates.map(each => checkValue(each)).find(each => valuesEqual(digestOf(each), digest))
 }

@@ -14,9 +14,9 @@ import { rejectedBy } from '../membership/operations'
 import { decodePatch, fits, someRows } from '../rows/patch'
 import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
 import { hasRows } from '../rows/used-keys'
-import { checkChange, type Decider } from './change-filter'
 import { decoded, isReadable, layoutText, rowTypeOf, versionsKnownTo, withEntry, withPatch } from './field-data'
 import { type FieldUse, type RowsAnswer, type RowsWrite, writerOf } from './messages'
+import { checkChange, type Decider } from './permissions'
 import {
   checkSize,
   datumIn,

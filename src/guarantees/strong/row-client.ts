@@ -30,8 +30,8 @@ import { type RowsAnswer, type RowsAsk, type StrongMessage, type StrongRequest, 
 import { requestStrong } from './proposer'
 import { bytesOfAll, datumIn, type RegisterValue } from './register-value'
 import { nextAttempt } from './row-attempt'
-import { answeredFields, noCopy, replacing } from './row-copy'
 import type { RowCall, RowCopy, RowsOperation } from './row-state'
+import { answeredFields, noCopy, replacing } from './row-state'
 import { isEarlierRelease } from './short-votes'
 import { type StrongContext, type StrongSettings, setRows, workOn } from './state'
 

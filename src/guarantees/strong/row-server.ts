@@ -15,8 +15,6 @@ import { majorityOf } from '../../quorum/systems/counts'
 import { deny, hasVote, timeOf } from '../membership/operations'
 import { sendMembers } from '../membership/part'
 import { reachedAmong } from '../membership/round-trips'
-import { isReadOnly } from './change-filter'
-import { slowTurnMsMax } from './leader'
 import {
   type FieldUse,
   type RowsAnswer,
@@ -26,7 +24,9 @@ import {
   type StrongMessage,
   signal,
 } from './messages'
+import { isReadOnly } from './permissions'
 import { enqueueOwn } from './proposer'
+import { slowTurnMsMax } from './proxies'
 import { fieldOfEntry, mapOf, type RegisterValue } from './register-value'
 import { applyBatch, dataFor, rowsOfWriters, type Served, verdictOn } from './row-batch'
 import type { RowQueue, RowRequest, Turn } from './row-state'

@@ -2,23 +2,43 @@
  * The part for read rules and filters on strong maps. A node adds it with the first peer or subscriber that has one.
  */
 
-import { orderedMap } from '../../core/collections/ordered-map'
-import { send } from '../../node/effects'
+import { eachChange, orderedMap } from '../../core/collections/ordered-map'
+import { send, setTimer } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeMessage } from '../../node/node-message'
 import type { MessageCodec, Part } from '../../node/part'
 import { parseFilter } from '../../node/rows/filter'
-import type { KeepRequest } from '../live/last-values'
+import { erase, type KeepRequest, keepLastValue, lastValueOf, type WithLastValues } from '../live/last-values'
 import type { LiveMessage, LiveRequest } from '../live/part'
 import { connectionOf, deny, isVoter, readChoice } from '../membership/operations'
 import { isReached } from '../membership/round-trips'
+import { compacted, decodePatch } from '../rows/patch'
+import { logOf, RowLog, tailSince } from '../rows/row-log'
 import { writeTexts } from './codec'
+import { hasOwnLayout, rowTypeOf, versionsKnownTo, withoutLogs } from './field-data'
 import type { StrongMessage } from './messages'
-import { fieldOfEntry, mapOf, type RegisterValue, selectionsPart } from './register-value'
-import { findMembers } from './row-client'
-import { dropIdle, dropSelections, eraseLeftRows, sweepLater } from './selection-client'
+import {
+  datumIn,
+  entriesOf,
+  fieldOfEntry,
+  fieldsOfEntries,
+  isBytesOrLog,
+  isSameDatum,
+  mapOf,
+  type RegisterValue,
+  selectionsPart,
+} from './register-value'
+import { findMembers, setCopy } from './row-client'
 import { guardedVerdicts, selectedData } from './selection-guard'
-import { followAcceptors, notifyOfAll, readAgain, roundEnded, setSelector, watchFilter } from './selection-server'
+import {
+  followAcceptors,
+  mapNamed,
+  notifyOfAll,
+  readAgain,
+  roundEnded,
+  setSelector,
+  watchFilter,
+} from './selection-server'
 import {
   readersOf,
   type SelectionContext,
@@ -28,6 +48,74 @@ import {
   type WithSelections,
 } from './selection-state'
 import { acceptedValue, type StrongSettings } from './state'
+
+// Removes the rows that a client must no longer hold, from its cache and from its disk. A selection is the part of a
+// map that a filter or read rule lets through.
+
+/** Rows without a subscriber are dropped after this time. */
+export const idleMs = 30_000
+
+const isRuled = ({ ruledMaps }: SelectionContext, name: string): boolean => ruledMaps.includes(mapOf(name))
+
+/** Returns the selections that this store holds without a subscriber. */
+function idleNames(context: SelectionContext): readonly string[] {
+  const watched = new Set([...context.live.values()].flatMap(({ fields }) => fields))
+  const copied = [...context.strong.rows.copies.values()].flatMap(({ whole }) => fieldsOfEntries(Object.keys(whole)))
+  return [...context.lastValues.keys(), ...copied].filter(
+    name => !watched.has(name) && (name !== mapOf(name) || isRuled(context, name)),
+  )
+}
+
+function dropLastValue(context: SelectionContext, name: string): void {
+  const saved = context.lastValues.get(name)?.[1]
+  if (saved !== undefined) erase(context, name, saved)
+}
+
+function changeCopies(context: SelectionContext, change: (whole: RegisterValue) => RegisterValue): void {
+  for (const [key, { whole }] of context.strong.rows.copies) setCopy(context, key, { whole: change(whole) })
+}
+
+function dropSelections(context: SelectionContext, names: readonly string[]): void {
+  for (const name of names) dropLastValue(context, name)
+  changeCopies(context, whole => entriesOf(whole, name => !names.includes(name)))
+}
+
+/** Nothing keeps rows without a subscriber up to date, so the user may have lost the right to read them. */
+function dropIdle(context: SelectionContext, onlyRuled: boolean): void {
+  dropSelections(context, onlyRuled ? idleNames(context).filter(name => isRuled(context, name)) : idleNames(context))
+}
+
+function sweepLater(context: SelectionContext): void {
+  if (context.isSweepTimed || idleNames(context).length === 0) return
+  context.isSweepTimed = true
+  setTimer(context, [selectionsPart], idleMs)
+}
+
+/**
+ * A log keeps the rows that its patches delete. So a saved value under a read rule is written again when a row has left
+ * it.
+ */
+function eraseLeftRows(context: SelectionContext, fields: StrongSettings['fields'], before: WithLastValues): void {
+  eachChange(before.lastValues, context.lastValues, name => {
+    const declared = isRuled(context, name) ? mapNamed(fields, mapOf(name)) : undefined
+    const data = lastValueOf(context, name)
+    const [old, now] = [datumIn(lastValueOf(before, name) ?? {}, name), data && datumIn(data, name)]
+    if (declared === undefined || data === undefined || !isBytesOrLog(now)) return
+    const field = { ...declared, name }
+    const versions = versionsKnownTo(context)
+    const rowType = rowTypeOf(field, data, versions)
+    const log = logOf(now)
+    const isExtended = isBytesOrLog(old) && logOf(old).snapshot === log.snapshot
+    const tail = isExtended ? tailSince(log, [logOf(old).last.id]) : undefined
+    if (tail?.patches.every(patch => decodePatch(rowType, patch).deleted.length === 0)) return
+    const isOwn = now instanceof RowLog && hasOwnLayout(field, data)
+    const short = isOwn ? { ...data, [name]: compacted(rowType, log) } : withoutLogs([field], data, versions)
+    dropLastValue(context, name)
+    keepLastValue(context, { kind: 'keep', field: name, data: short })
+    // The next value is made from the copy.
+    if (isOwn) changeCopies(context, whole => (isSameDatum(datumIn(whole, name), now) ? { ...whole, ...short } : whole))
+  })
+}
 
 type Fields = StrongSettings['fields']
 

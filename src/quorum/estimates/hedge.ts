@@ -9,7 +9,7 @@
  */
 
 import { checkNumber, checkWhole } from '../systems/checks'
-import { emptyWindow, hasRisen, type LatencyWindow, noteLatency, usualQuantile } from './latency-window'
+import { emptyWindow, hasRisen, type LatencyWindow, noteLatency, usualQuantile } from './latency-histogram'
 
 /** The settings for hedged reads, as validated by {@link hedgePolicy}. */
 export interface HedgePolicy {

@@ -4,8 +4,44 @@
  * Contention (alpha) is serial work. Coherency (beta) is work per pair of replicas, which makes throughput fall after a
  * peak. The model has no superlinear scaling, which a fit reports in `clamped`.
  */
+
 import { checkNumber, checkThat, checkWhole } from '../systems/checks'
-import { dot, leastSquares } from './least-squares'
+
+/**
+ * Returns the linear combination of the columns that is closest to the target. The columns must be linearly
+ * independent. O(rows × columns²).
+ *
+ * Uses modified Gram-Schmidt, which is more accurate than the normal equations for nearly parallel columns. Source:
+ * Björck, "Numerical Methods for Least Squares Problems" (1996), section 2.4.
+ */
+function leastSquares(columns: readonly (readonly number[])[], target: readonly number[]): readonly number[] {
+  const basis: number[][] = []
+  const shares: number[][] = []
+  for (const column of [...columns, target]) {
+    let rest = column.slice()
+    shares.push(
+      basis.map(unit => {
+        const share = dot(unit, rest)
+        rest = rest.map((value, i) => value - share * (unit[i] as number))
+        return share
+      }),
+    )
+    const length = Math.sqrt(dot(rest, rest))
+    shares.at(-1)?.push(length)
+    basis.push(rest.map(value => value / length))
+  }
+  const factors: number[] = []
+  for (let i = columns.length - 1; i >= 0; i--) {
+    let left = shares[columns.length]?.[i] as number
+    for (let j = i + 1; j < columns.length; j++) left -= (shares[j]?.[i] as number) * (factors[j] as number)
+    factors[i] = left / (shares[i]?.[i] as number)
+  }
+  return factors
+}
+
+function dot(a: readonly number[], b: readonly number[]): number {
+  return a.reduce((sum, value, i) => sum + value * (b[i] as number), 0)
+}
 
 /** The universal scalability law: X(N) = gamma N / (1 + alpha (N - 1) + beta N (N - 1)). */
 export interface ScalabilityModel {

@@ -1,5 +1,7 @@
-/** The contract between `quorumKv` and one server, a backend in memory, and the guard around every backend. */
+/** The servers of a `quorumKv`: the contract and guard of one backend, a backend in memory, and a client's cluster. */
+
 import { show } from '../../core/base/error'
+import type { RunOptions } from '../protocols/run-operation'
 
 /**
  * One server of a `quorumKv`: a map from keys to texts with an atomic compare-and-set.
@@ -79,3 +81,28 @@ export function guardedBackend(backend: KvBackend, now: () => number): KvBackend
     },
   }
 }
+
+export interface Cluster extends Pick<RunOptions<never, never, never>, 'now' | 'random' | 'sleep'> {
+  readonly backends: ReadonlyMap<string, KvBackend>
+  /** The number of servers that must accept a proposal. */
+  readonly write: number
+  /** The number of servers that an operation needs: the larger of the two quorums. */
+  readonly needed: number
+  readonly writer: string
+  /** Returns a number that this client has not used before. */
+  readonly nextNumber: () => number
+}
+
+/** Returns a promise and the function that resolves it. */
+export function deferred<Value = void>(): readonly [Promise<Value>, (value: Value) => void] {
+  let resolve!: (value: Value) => void
+  return [new Promise<Value>(settle => (resolve = settle)), resolve]
+}
+
+/** Resolves after `ms`, or earlier when one of the promises does. */
+export async function pause({ sleep }: Cluster, ms: number, ...until: readonly Promise<unknown>[]): Promise<void> {
+  const [over, end] = deferred()
+  await Promise.race([sleep(ms, over), ...until]).finally(end)
+}
+
+export const timeoutError = (): Error => new Error('The backend did not answer in time.')

@@ -7,7 +7,7 @@
 
 import { show } from '../../core/base/error'
 import type { KvBackend } from './backend'
-import { type Cluster, deferred, pause } from './cluster'
+import { type Cluster, deferred, pause } from './backend'
 import { foreignDataError, markerKey } from './record'
 
 /** A marker starts as `undecided`, and becomes `original` or `emptied`. `repair` turns `emptied` into `restored`. */

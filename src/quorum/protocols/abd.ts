@@ -5,10 +5,161 @@
  * ensures that a write quorum holds its result. Each write has exactly one tag, `(seq, operation id)`.
  * docs/internals/quorum.md explains why, and how a write is resumed.
  */
-import { type AbdOptions, type AbdState, abdOperation } from './abd-operation'
+
+import type { OperationId } from '../../core/base/operation-id'
+import type { Configuration } from '../systems/configuration'
 import type { AbdAnswer, AbdAsk } from './abd-replica'
-import type { Operation } from './operation'
-import type { Tag } from './versioning'
+import { failureOf, type Operation } from './operation'
+import { type Round, roundOf, setOf } from './round'
+import { broadcast, giveUp, type RoundRun, type Rounds, roundStep, succeed, type Transition } from './rounds'
+import { isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
+
+// The two phases of a register operation: query a read quorum, then store the result on a write quorum.
+//
+// Replicas that already hold the result count for the second phase. If they form a write quorum, the phase is skipped,
+// which is the fast path of reads. A write has a new tag, so it never skips it.
+
+/** Options of `abdRead` and `abdWrite`. */
+export interface AbdOptions {
+  readonly id: OperationId
+  /** The replicas and their quorums. A joint epoch requires a quorum of both systems. */
+  readonly configuration: Configuration
+  /** The time limit of the operation, in milliseconds. Default: 2,000. */
+  readonly deadlineMs?: number
+  /** The interval in milliseconds at which requests to silent replicas are resent. Default: 100. */
+  readonly againMs?: number
+}
+
+/** The state of a running `abdRead` or `abdWrite`. */
+export interface AbdState<Value> {
+  readonly phase: 'new' | 'query' | 'store' | 'done'
+  /** Call 1 is the query, 2 the store. */
+  readonly round: Round
+  /** The largest tag found, with its value. In the phase `store`, the tag and value being stored. */
+  readonly best: Versioned<Tag, Value> | undefined
+  /** The replicas that are known to hold `best`. */
+  readonly holders: readonly string[]
+  /** True if an earlier attempt of this write was found on a replica. */
+  readonly isTraced: boolean
+}
+
+/** Distinguishes a read, which has none of these, from a write and a resumed write. */
+export interface AbdPlan<Value> {
+  /** The tagged value to store without a query. */
+  readonly known?: Versioned<Tag, Value> | undefined
+  /** Creates the tagged value of a new write from the largest tag found. */
+  readonly write?: (largest: Tag) => Versioned<Tag, Value>
+  /** Present in a resumed write, which continues once it finds its first attempt, and returns this value. */
+  readonly resumed?: { readonly value: Value }
+}
+
+interface Run<Value> extends RoundRun {
+  readonly epoch: number
+  readonly known: AbdPlan<Value>['known']
+  readonly write: AbdPlan<Value>['write']
+  readonly resumed: AbdPlan<Value>['resumed']
+}
+
+type State<Value> = AbdState<Value>
+
+function abdOperation<Value>(
+  { id, configuration: { epoch, system }, deadlineMs = 2000, againMs = 100 }: AbdOptions,
+  { known, write, resumed }: AbdPlan<Value>,
+): Operation<State<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value> {
+  const run: Run<Value> = { id, epoch, system, deadlineMs, attemptMs: againMs, known, write, resumed }
+  const rounds: Rounds<Run<Value>, State<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value> = {
+    ask,
+    quorums,
+    begin,
+    count,
+    enough,
+    again,
+    isCertain,
+  }
+  return {
+    id,
+    initial: emptyState('new', 0),
+    step(state, event) {
+      if (event.kind !== 'answer' || event.answer.kind !== 'epoch') return roundStep(rounds, run, state, event)
+      const { state: next, effects } = roundStep(rounds, run, state, failureOf(event))
+      return { state: next, effects: [{ kind: 'note', note: 'replica in a later epoch' }, ...effects] }
+    },
+  }
+}
+
+function ask<Value>({ id, epoch, resumed }: Run<Value>, { phase, best }: State<Value>): AbdAsk<Value> {
+  if (phase === 'store') return { kind: 'store', epoch, stored: best as Versioned<Tag, Value> }
+  return resumed === undefined ? { kind: 'query', epoch } : { kind: 'query', epoch, trace: id }
+}
+
+function quorums<Value>({ system }: Run<Value>, { phase }: State<Value>) {
+  return phase === 'query' ? system.reads : system.writes
+}
+
+function emptyState<Value>(phase: 'new' | 'query', call: number): State<Value> {
+  return { phase, round: roundOf(call), best: undefined, holders: [], isTraced: false }
+}
+
+function begin<Value>(run: Run<Value>): Transition<State<Value>, Value> {
+  return run.known === undefined ? broadcast(emptyState<Value>('query', 1)) : storing(run, run.known, [])
+}
+
+function again<Value>(_: unknown, state: State<Value>): Transition<State<Value>, Value> {
+  return broadcast(state)
+}
+
+function count<Value>(
+  _: unknown,
+  { phase, best, holders, isTraced }: State<Value>,
+  round: Round,
+  answer: AbdAnswer<Value>,
+  from: string,
+): State<Value> {
+  if (answer.kind === 'found') {
+    const { held } = answer
+    if (best === undefined || isLargerTag(held.version, best.version)) {
+      best = held
+      holders = [from]
+    } else if (isSameTag(held.version, best.version)) holders = [...holders, from]
+    isTraced ||= answer.isTraced
+  }
+  return { phase, round, best, holders, isTraced }
+}
+
+function enough<Value>(run: Run<Value>, state: State<Value>): Transition<State<Value>, Value> {
+  const { phase, round, holders } = state
+  const best = state.best as Versioned<Tag, Value>
+  const { id, write, resumed, system } = run
+  if (phase === 'store') return succeed(state, (resumed ?? best).value)
+  if (write !== undefined) return storing(run, write(best.version), [])
+  if (resumed === undefined) {
+    return storing(run, best, holders, system.writes.suffices(setOf(holders)) ? 'fast path taken' : 'written back')
+  }
+  // A resumed write must not choose a tag. A replica may hold its first one, and a second tag would be a second write.
+  if (state.isTraced) {
+    return storing(run, best, holders, `resume found its ${best.version.writer === id ? 'own tag' : 'tag overwritten'}`)
+  }
+  const isLast = round.yes.length + round.no.length === system.members.length
+  return isLast ? giveUp(state, noTrace) : { state }
+}
+
+const noTrace = 'No replica that answered has this write. It may still take effect.'
+
+/** Starts the second phase, or ends the operation if a write quorum already holds `best`. */
+function storing<Value>(
+  { system, resumed }: Run<Value>,
+  best: Versioned<Tag, Value>,
+  holders: readonly string[],
+  note?: string,
+): Transition<State<Value>, Value> {
+  const state: State<Value> = { phase: 'store', round: roundOf(2, holders), best, holders, isTraced: true }
+  return system.writes.suffices(setOf(holders)) ? succeed(state, (resumed ?? best).value, note) : broadcast(state, note)
+}
+
+/** A read has no effect, and a write has none before it stores. A resumed write may have had one in an earlier run. */
+function isCertain<Value>({ write, resumed }: Run<Value>, { phase }: State<Value>): boolean {
+  return resumed === undefined && (write === undefined || phase !== 'store')
+}
 
 /** Options of `abdWrite`. */
 export interface AbdWriteOptions<Value> extends AbdOptions {

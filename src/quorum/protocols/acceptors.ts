@@ -9,8 +9,8 @@ import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../../c
 import { type AcceptorAnswer, type AcceptorAsk, type AcceptorState, acceptor } from './acceptor'
 import { type Ballot, isBelow, isSameBallot, noBallot } from './ballot'
 import type { CasRow, CasState } from './cas-state'
-import type { KeyedAsk } from './keyed'
 import type { ReplicaFunction } from './operation'
+import type { KeyedAsk } from './wrappers'
 
 /** The summary of all erased registers. A register that does not exist starts from it. */
 export interface AcceptorFloor {

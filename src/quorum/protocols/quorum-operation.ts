@@ -6,11 +6,18 @@
  */
 import type { OperationId } from '../../core/base/operation-id'
 import { type Answers, failed, type Outcome, unknown } from '../../core/base/outcome'
-import { quorumsOfPhase, requestEnough, retryRequests, setRetryTimer, standIn } from './asking'
-import { countResponse } from './counting'
 import type { QuorumPlan } from './quorum-plan'
-import { enter, note, type QuorumEvent, type QuorumOperation, type QuorumState, type Work } from './quorum-state'
-import { membersFrom, type Slot } from './slots'
+import { countResponse, quorumsOfPhase, requestEnough, retryRequests, setRetryTimer, standIn } from './quorum-requests'
+import {
+  enter,
+  membersFrom,
+  note,
+  type QuorumEvent,
+  type QuorumOperation,
+  type QuorumState,
+  type Slot,
+  type Work,
+} from './quorum-state'
 import type { Versioning } from './versioning'
 
 /** The options of an operation, and the parts in which reads and writes differ. */

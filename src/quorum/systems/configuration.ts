@@ -12,7 +12,7 @@
 
 import { invariant, show } from '../../core/base/error'
 import { checkWhole } from './checks'
-import { joint } from './joint'
+import { joint } from './counts'
 import { type MemberSet, type QuorumRule, type QuorumSystem, systemOf } from './quorums'
 
 /** A quorum system with its epoch, a version number that grows when the members change. */

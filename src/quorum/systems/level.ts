@@ -9,8 +9,8 @@
  * "Linearizable State Machine Replication of State-Based CRDTs without Logs" (PODC 2019) for joins.
  */
 
+import { bothRules } from './counts'
 import { disjointQuorums, intersects } from './intersection'
-import { bothRules } from './joint'
 import { type QuorumSystem, type Quorums, quorumsOf } from './quorums'
 
 /**

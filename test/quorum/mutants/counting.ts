@@ -1,7 +1,7 @@
 // Mutants that miscount answers, by altering the events or effects of a correct operation.
 
 import { failed } from 'meldkit'
-import type { Change } from '../support/told'
+import type { Change } from '../support/naive-count'
 
 /** Counts a duplicate answer as that of another replica. */
 export const countsTwice: Change = operation => ({

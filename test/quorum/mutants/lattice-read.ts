@@ -1,7 +1,7 @@
 // Mutants of lattice reads, with the mean number of schedules that an independent simulation needed to catch them.
 
 import { ok } from 'meldkit'
-import type { LatticeAnswer, LatticeAsk } from '../../../src/quorum/protocols/lattice-replica'
+import type { LatticeAnswer, LatticeAsk } from '../../../src/quorum/protocols/lattice'
 import type { ReplicaFunction } from '../../../src/quorum/protocols/operation'
 import type { AnyLatticeOperation, Bits, LatticeClusterOptions } from '../support/lattice-cluster'
 import { counted } from '../support/systems'

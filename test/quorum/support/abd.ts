@@ -22,7 +22,7 @@ import {
 } from 'meldkit'
 import { checkRegister } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import { resuming } from './going-on'
+import { resuming } from './resuming'
 
 export type Value = number | null
 export type Request = { readonly write: number } | 'read'

@@ -3,9 +3,14 @@
 import { type Outcome, randomInt } from 'meldkit'
 import { type History, illegal, type Model, type Operation, type Verdict } from 'meldkit/check'
 import type { Scenario } from 'meldkit/simulate'
-import { latticeRead, latticeUpdate } from '../../../src/quorum/protocols/lattice-read'
-import { type LatticeAnswer, type LatticeAsk, latticeReplica } from '../../../src/quorum/protocols/lattice-replica'
-import type { LatticeOperation, LatticeOptions } from '../../../src/quorum/protocols/lattice-rounds'
+import type { LatticeOperation, LatticeOptions } from '../../../src/quorum/protocols/lattice'
+import {
+  type LatticeAnswer,
+  type LatticeAsk,
+  latticeRead,
+  latticeReplica,
+  latticeUpdate,
+} from '../../../src/quorum/protocols/lattice'
 import type { ReplicaFunction } from '../../../src/quorum/protocols/operation'
 import { type HostMessage, type HostState, host } from './host'
 import { counted } from './systems'

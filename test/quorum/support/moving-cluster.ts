@@ -17,12 +17,12 @@ import {
   type FencedState,
   fencedOperation,
   fencedReplica,
-} from '../../../src/quorum/protocols/fenced'
-import { joint } from '../../../src/quorum/systems/joint'
+} from '../../../src/quorum/protocols/wrappers'
+import { joint } from '../../../src/quorum/systems/counts'
 import type { QuorumSystem } from '../../../src/quorum/systems/quorums'
 import { type Cas, changeOf } from './cas-cluster'
-import { resuming } from './going-on'
 import { type HostMessage, type HostState, host } from './host'
+import { resuming } from './resuming'
 import { counted } from './systems'
 
 export type MovingBug = 'settles without a pass' | 'has no fence' | 'has no joint epoch'

@@ -22,7 +22,7 @@ import {
 import { checkRegister } from 'meldkit/check'
 import type { Action, AnyScenario, Schedule } from 'meldkit/simulate'
 import type { Request, Value } from './abd'
-import { resuming } from './going-on'
+import { resuming } from './resuming'
 
 const first = configuration(majorities(['n1', 'n2', 'n3']))
 const joint = jointConfiguration(first, majorities(['n3', 'n4', 'n5']))

@@ -31,8 +31,8 @@ import {
 } from 'meldkit'
 import { checkRegular, type History, type Verdict } from 'meldkit/check'
 import { type Scenario, usualFaults } from 'meldkit/simulate'
-import { resuming } from './going-on'
 import { addingUp, type MovingReplicaState, movingAt, movingReplica } from './moving-plain'
+import { resuming } from './resuming'
 
 export type PlainBug =
   | 'a repair overwrites'

@@ -9,12 +9,11 @@ import {
   type RegisterAnswer,
   type RegisterAsk,
 } from '../../../src/quorum/protocols/acceptors'
-import { casDelete } from '../../../src/quorum/protocols/cas-changes'
 import type { CasHint, CasOptions } from '../../../src/quorum/protocols/cas-operation'
-import { casChange, casRead } from '../../../src/quorum/protocols/cas-paxos'
+import { casChange, casDelete, casRead } from '../../../src/quorum/protocols/cas-paxos'
 import { type CasRemoval, casRemove } from '../../../src/quorum/protocols/cas-removal'
-import { type KeyedAsk, keyedOperation } from '../../../src/quorum/protocols/keyed'
 import type { Operation, OperationEffect, ReplicaFunction } from '../../../src/quorum/protocols/operation'
+import { type KeyedAsk, keyedOperation } from '../../../src/quorum/protocols/wrappers'
 import { type HostMessage, type HostState, host } from './host'
 import { counted } from './systems'
 

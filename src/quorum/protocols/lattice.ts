@@ -1,11 +1,59 @@
-/** The steps of lattice updates and reads: query all replicas, and check that enough hold the same state. */
+/** Lattice reads and updates, and their replica. */
 
 import type { OperationId } from '../../core/base/operation-id'
 import type { QuorumSystem, Quorums } from '../systems/quorums'
-import type { JoinOf, LatticeAnswer, LatticeAsk } from './lattice-replica'
-import type { Operation } from './operation'
+import type { Operation, ReplicaFunction } from './operation'
 import { type Round, roundOf, setOf } from './round'
 import { broadcast, giveUp, type Rounds, roundStep, succeed, type Transition } from './rounds'
+
+/** A request to a `latticeReplica`. */
+export type LatticeAsk<Value> =
+  | { readonly kind: 'query' }
+  /** Joins a value or delta into the replica's state. */
+  | { readonly kind: 'store'; readonly value: Value }
+
+/** The response of a `latticeReplica`: its whole state, or a notice that the state equals the value sent. */
+export type LatticeAnswer<Value> =
+  | { readonly kind: 'holds'; readonly value: Value }
+  | { readonly kind: 'holds the same' }
+
+/** A join semilattice: the smallest value and a merge function. */
+export interface JoinOf<Value> {
+  readonly bottom: Value
+  /**
+   * Merges two values. It must be associative, commutative and idempotent, and return `a` itself if `b` adds nothing.
+   */
+  readonly join: (a: Value, b: Value) => Value
+}
+
+// An answer takes at most two joins. Source: Skrzypczak, Schintke and Schuett, "Linearizable State Machine Replication
+// of State-Based CRDTs without Logs" (PODC 2019). We differ: an answer omits a state that equals the value sent.
+/**
+ * Creates the replica function for `latticeRead` and `latticeUpdate`. Persist its state before you send the answer.
+ *
+ * @example
+ * ```ts
+ * import { latticeReplica } from 'meldkit/quorum'
+ *
+ * const { initial, answer } = latticeReplica({ bottom: 0, join: Math.max })
+ * answer(initial, { kind: 'store', value: 3 }) // => { state: 3, answer: { kind: 'holds the same' } }
+ * answer(5, { kind: 'store', value: 3 }) // => { state: 5, answer: { kind: 'holds', value: 5 } }
+ * ```
+ */
+export function latticeReplica<Value>({
+  bottom,
+  join,
+}: JoinOf<Value>): ReplicaFunction<Value, LatticeAsk<Value>, LatticeAnswer<Value>> {
+  return {
+    initial: bottom,
+    answer(state, ask) {
+      if (ask.kind === 'query') return { state, answer: { kind: 'holds', value: state } }
+      const next = join(state, ask.value)
+      const isSame = join(ask.value, next) === ask.value
+      return { state: next, answer: isSame ? { kind: 'holds the same' } : { kind: 'holds', value: next } }
+    },
+  }
+}
 
 /** Options of `latticeRead` and `latticeUpdate`. */
 export interface LatticeOptions<Value> {
@@ -46,7 +94,7 @@ interface LatticeRun<Value> extends Required<LatticeOptions<Value>> {
 
 type State<Value> = LatticeOperationState<Value>
 
-export function latticeOperation<Value, Answer>(
+function latticeOperation<Value, Answer>(
   id: OperationId,
   update: Value | undefined,
   options: LatticeOptions<Value>,
@@ -132,4 +180,54 @@ function enough<V, A>(run: LatticeRun<V>, state: State<V>): Transition<State<V>,
 /** A read has no effect, because it stores only values that were already written. */
 function isCertain<V>({ update }: LatticeRun<V>, { phase }: State<V>): boolean {
   return update === undefined || phase === 'new'
+}
+
+// Linearizable reads of a value that only grows, on quorums and without consensus.
+//
+// An update joins its value into the replicas. A read returns a state only if enough replicas hold exactly that state.
+// Any two reads then share a replica, so one state contains the other. Constant writes can starve a read, so its rounds
+// are bounded.
+
+// Source: Skrzypczak, Schintke and Schuett (PODC 2019), updates. We differ: quorums need not be majorities.
+/**
+ * Creates an operation that joins a value into a write quorum, in one round trip. After `unknown`, repeat it.
+ *
+ * @param value The value to add: a whole state or a delta.
+ *
+ * @example
+ * ```ts
+ * import { operationId } from 'meldkit'
+ * import { latticeUpdate, majorities } from 'meldkit/quorum'
+ *
+ * const options = { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } }
+ * latticeUpdate(operationId('alice', 1), 3, options).id // => 'alice/1'
+ * ```
+ */
+export function latticeUpdate<Value>(
+  id: OperationId,
+  value: Value,
+  options: LatticeOptions<Value>,
+): LatticeOperation<Value, null> {
+  return latticeOperation(id, value, options)
+}
+
+// Source: Skrzypczak, Schintke and Schuett (PODC 2019), queries. We differ: quorums need not be majorities, so those
+// that agree must be a read quorum and a write quorum at once; and rounds are bounded.
+/**
+ * Creates a linearizable read of a lattice value. The result contains all earlier reads and acknowledged updates.
+ *
+ * It takes one round trip if the first answers agree, and usually two otherwise. If updates interrupt `roundsMax`
+ * rounds, it is `failed`.
+ *
+ * @example
+ * ```ts
+ * import { operationId } from 'meldkit'
+ * import { latticeRead, majorities } from 'meldkit/quorum'
+ *
+ * const options = { system: majorities(['a']), lattice: { bottom: 0, join: Math.max } }
+ * latticeRead(operationId('alice', 2), options).id // => 'alice/2'
+ * ```
+ */
+export function latticeRead<Value>(id: OperationId, options: LatticeOptions<Value>): LatticeOperation<Value, Value> {
+  return latticeOperation(id, undefined, options)
 }

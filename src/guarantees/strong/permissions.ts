@@ -1,23 +1,26 @@
-/**
- * Authorizes a client's write to a strong register, by comparing it with the state that the client was given.
- *
- * Only the member that the client is connected to knows its permissions. The other members trust that member.
- */
+/** Checks what a client may write to a strong register, and read from it. */
 
 import { valuesEqual } from '../../codec/value'
 import { type ChangeFilter, shownBy } from '../../node/change-filter'
+import { isHidden } from '../../node/field-set'
 import { membersKey } from '../../node/members'
 import type { AskName } from '../../node/node-message'
+import type { NodeState } from '../../node/node-state'
+import { hiddenFor } from '../../node/replicated/partial-state'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import type { TypedField } from '../membership/field-types'
-import { changeBy, rejectedBy } from '../membership/operations'
+import { changeBy, deny, rejectedBy } from '../membership/operations'
 import { hasRows } from '../rows/used-keys'
 import { conflictIn, isReadable, versionsKnownTo } from './field-data'
 import { isNextEpoch } from './members-register'
-import { rowOf } from './messages'
-import { datumIn, fieldsOfEntries, memoryOf, type RegisterValue } from './register-value'
+import { rowOf, type StrongMessage } from './messages'
+import { datumIn, fieldOfEntry, fieldsOfEntries, memoryOf, type RegisterValue } from './register-value'
 import { changedData } from './round'
-import type { StrongContext, StrongSettings } from './state'
+import { acceptorOf, type StrongContext, type StrongSettings } from './state'
+
+// Authorizes a client's write to a strong register, by comparing it with the state that the client was given.
+//
+// Only the member that the client is connected to knows its permissions. The other members trust that member.
 
 type State = CasState<RegisterValue>
 
@@ -135,4 +138,35 @@ export function isReadOnly(
       true,
     ) !== undefined
   return namesIn(key, value).every(isForbidden) && !hasLooked
+}
+
+// A `read` list may hide only some fields of a group. A register is sent whole, so the peer can use the visible fields
+// only until a hidden one has data. The content is checked, which also covers fields of other schema versions.
+
+/** Returns why this store cannot use a field, although it receives the rest of its group. Undefined if it can. */
+export function hiddenProblem({ partial }: NodeState, field: { name: string; label: string }): string | undefined {
+  return isHidden(partial.denied, field.name) ? `The server does not let this store read ${field.label}.` : undefined
+}
+
+/**
+ * Returns true if a request repeats a change that is in the register. Its answer shows no data, and a denial would
+ * report it as failed.
+ */
+export function isRepeatedChange(context: StrongContext, message: StrongMessage): boolean {
+  if (!('ask' in message) || message.ask.kind !== 'accept') return false
+  return rowOf(acceptorOf(context, message.key)?.value, message.name) !== undefined
+}
+
+/** Denies a request and returns true if a state holds a field that the peer may not read. */
+export function deniesHidden(
+  context: StrongContext,
+  peer: string,
+  { key, name }: { readonly key?: string; readonly name: AskName },
+  value: RegisterValue = {},
+): boolean {
+  const hidden = hiddenFor(context, peer)
+  if (hidden.length === 0 || key === membersKey) return false
+  if (!Object.keys(value).some(entry => isHidden(hidden, fieldOfEntry(entry)))) return false
+  deny(context, peer, 'strong', name, 'This store may not read a field that has data in this group.')
+  return true
 }

@@ -1,9 +1,20 @@
-/** Sends the requests of a plain quorum operation. A stand-in is a non-member that replaces an unavailable member. */
+/**
+ * Sends the requests of a plain quorum operation, and counts their answers by member. A stand-in is a non-member that
+ * replaces an unavailable member.
+ */
 
 import type { Quorums } from '../systems/quorums'
 import type { QuorumAsk } from './quorum-ask'
-import { note, type Work } from './quorum-state'
-import { countStanding, membersFrom, type Slot, slotAs, slotOf } from './slots'
+import {
+  countStanding,
+  membersFrom,
+  note,
+  type QuorumEvent,
+  type Slot,
+  slotAs,
+  slotOf,
+  type Work,
+} from './quorum-state'
 
 /** Queries idle members in order, until at least `least` are pending or have agreed, and they could form a quorum. */
 export function requestEnough<V>(work: Work<V>, least: number): void {
@@ -90,4 +101,46 @@ export function setRetryTimer<V>({ plan: { againMs }, effects }: Work<V>): void 
   if (againMs !== undefined) effects.push({ kind: 'timer', timer: 'again', afterMs: againMs })
 }
 
-export const isAwaited = ({ state }: Slot<unknown>): boolean => state === 'open' || state === 'lost'
+const isAwaited = ({ state }: Slot<unknown>): boolean => state === 'open' || state === 'lost'
+
+/** Counts an answer or a failure. Returns true if it changed the state. */
+export function countResponse<V>(
+  work: Work<V>,
+  event: Extract<QuorumEvent<V>, { kind: 'answer' | 'failure' }>,
+): boolean {
+  const { plan, slots } = work
+  const i = slots.findIndex(({ call, at }) => call === event.call && at === event.from)
+  const slot = slots[i]
+  if (slot === undefined) note(work, 'late answer')
+  if (slot === undefined || !isAwaited(slot)) return false
+  if (event.kind === 'failure') return slot.state === 'open' && countNo(work, i, event.isCertain ? 'no' : 'lost')
+
+  const { answer } = event
+  const { epoch } = plan.configuration
+  // A replica in an earlier epoch may catch up, and then apply a duplicate that is still in flight.
+  if (answer.kind === 'refused') return countNo(work, i, answer.epoch < epoch ? 'lost' : 'no')
+  if (answer.epoch !== epoch) {
+    // The replica may have stored the write, although its answer does not count.
+    note(work, 'other epoch')
+    return countNo(work, i, 'lost')
+  }
+  const isFound = answer.kind === 'found'
+  if (isFound !== (work.phase === 'query')) return false
+  if (!isFound && answer.durability === 'applied' && plan.durability === 'durable') {
+    note(work, 'not durable yet')
+    return false
+  }
+  slots[i] = slotAs(slot, 'yes', isFound ? answer.found : undefined)
+  return true
+}
+
+/** Marks a slot as failed, and tries a stand-in or a member that was not queried yet. */
+function countNo<V>(work: Work<V>, i: number, as: 'no' | 'lost'): true {
+  const slot = work.slots[i]!
+  const before = countStanding(work.slots)
+  work.slots[i] = slotAs(slot, as)
+  if (slot.state === 'lost') return true
+  standIn(work, i)
+  requestEnough(work, before)
+  return true
+}

@@ -1,9 +1,11 @@
-/**
- * Adds epochs (configuration versions) to any replica and operation. A replica rejects requests from earlier epochs, so
- * answers from different epochs never add up to a quorum. `systems/configuration.ts` defines the epochs.
- */
+/** Wrappers that add epochs or keys to any protocol. */
+
 import type { Step } from '../../core/base/machine'
+import { type Champ, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { failureOf, type Operation, type OperationEffect, type OperationEvent, type ReplicaFunction } from './operation'
+
+// Adds epochs (configuration versions) to any replica and operation. A replica rejects requests from earlier epochs, so
+// answers from different epochs never add up to a quorum. `systems/configuration.ts` defines the epochs.
 
 /** A replica's state with the latest epoch that it has seen. */
 export interface FencedState<State> {
@@ -76,7 +78,7 @@ export function fencedOperation<State, Ask, Answer, Value>(
 }
 
 /** Wraps each request that an operation sends. */
-export function mapRequests<State, Ask, Wrapped, Answer, Value>(
+function mapRequests<State, Ask, Wrapped, Answer, Value>(
   { id, initial, step }: Operation<State, Ask, Answer, Value>,
   wrap: (ask: Ask) => Wrapped,
 ): Operation<State, Wrapped, Answer, Value> {
@@ -95,4 +97,66 @@ function unfenced<Answer>(event: OperationEvent<FencedAnswer<Answer>>): Operatio
   if (event.kind !== 'answer') return event
   const { answer } = event
   return answer.kind === 'answer' ? { ...event, answer: answer.answer } : failureOf(event)
+}
+
+// Serves many keys with any single-register replica function, so that the protocols need no keys themselves.
+//
+// No operation spans several keys. The caller may persist only the entry of the requested key.
+
+/** A request about one key. */
+export interface KeyedAsk<Ask> {
+  readonly key: string
+  readonly ask: Ask
+}
+
+// State: a persistent map from keys to states. It adds O(log keys) to an answer.
+/**
+ * Wraps a replica function so that it keeps an independent state per key. A key uses no memory until it changes.
+ *
+ * For one epoch across all keys, use `fencedReplica(keyedReplica(…))`. The epoch of `abdReplica` is per key.
+ *
+ * @example
+ * ```ts
+ * import { keyedReplica, latticeReplica } from 'meldkit/quorum'
+ *
+ * const { initial, answer } = keyedReplica(latticeReplica({ bottom: 0, join: Math.max }))
+ * const { state } = answer(initial, { key: 'door', ask: { kind: 'store', value: 3 } })
+ * answer(state, { key: 'door', ask: { kind: 'query' } }).answer // => { kind: 'holds', value: 3 }
+ * answer(state, { key: 'gate', ask: { kind: 'query' } }).answer // => { kind: 'holds', value: 0 }
+ * ```
+ */
+export function keyedReplica<State, Ask, Answer>(
+  replica: ReplicaFunction<State, Ask, Answer>,
+): ReplicaFunction<Champ<string, State>, KeyedAsk<Ask>, Answer> {
+  return {
+    initial: emptyChamp(),
+    answer(states, { key, ask }) {
+      const held = champGet(states, key) ?? replica.initial
+      const { state, answer } = replica.answer(held, ask)
+      return { state: state === held ? states : champSet(states, key, state), answer }
+    },
+  }
+}
+
+/**
+ * Wraps an operation so that it addresses one key of a `keyedReplica` or of `acceptors`. Keep operation ids unique
+ * across all keys.
+ *
+ * @example
+ * ```ts
+ * import { operationId } from 'meldkit'
+ * import { keyedOperation, latticeRead, majorities, runMachine } from 'meldkit/quorum'
+ *
+ * const lattice = { bottom: 0, join: Math.max }
+ * const read = latticeRead(operationId('alice', 1), { system: majorities(['a']), lattice })
+ * const begin = { kind: 'begin', wallMs: 0, monotonicMs: 0, random: 0 } as const
+ * const [effect] = runMachine(keyedOperation(read, 'door'), [begin]).effects
+ * effect?.kind === 'ask' && effect.ask // => { key: 'door', ask: { kind: 'query' } }
+ * ```
+ */
+export function keyedOperation<State, Ask, Answer, Value>(
+  operation: Operation<State, Ask, Answer, Value>,
+  key: string,
+): Operation<State, KeyedAsk<Ask>, Answer, Value> {
+  return mapRequests(operation, ask => ({ key, ask }))
 }
