@@ -1,5 +1,5 @@
 /**
- * Runs the operations of strong and quorum fields in a node: admission, timers, late answers and changes of members.
+ * The steps that strong and quorum fields share: admitting and running operations, and checking and refusing requests.
  *
  * Members are the stores that vote, and an epoch is a version of their list. Counting and retries belong to the
  * operation itself (`quorum/protocols/operation.ts`).

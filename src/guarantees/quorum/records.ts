@@ -57,7 +57,7 @@ function hold(context: QuorumContext, key: string, { copy, history }: Held, log:
   const { replica, kept } = context.quorum
   if (copy === undefined) return
   setQuorum(context, {
-    replica: { copies: champSet(replica.copies, key, copy) },
+    replica: { ...replica, copies: champSet(replica.copies, key, copy) },
     kept: history ? champSet(kept, key, { ...log, history }) : kept,
   })
 }

@@ -6,6 +6,8 @@ import type { OperationId } from '../../core/base/operation-id'
 import { type Champ, champGet, emptyChamp } from '../../core/collections/champ'
 import type { AskName } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
+import { noHints } from '../../quorum/protocols/hints'
+import type { QuorumReplicaState } from '../../quorum/protocols/quorum-replica'
 import type { QuorumOperation } from '../../quorum/protocols/quorum-state'
 import type { Quorum } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
@@ -59,7 +61,7 @@ export interface Cache {
 
 export interface QuorumDataState {
   /** The copies that this node keeps, by key. */
-  readonly replica: { readonly copies: Champ<string, Copy> }
+  readonly replica: QuorumReplicaState<Copy>
   /** The histories and logs of those that are maps or sets. */
   readonly kept: Champ<string, Kept>
   readonly caches: Champ<string, Cache>
@@ -129,7 +131,7 @@ export interface QuorumRun extends QueuedOperation {
 
 export const emptyQuorumData: () => QuorumDataState = /* @__PURE__ */ once(() => {
   return {
-    replica: { copies: emptyChamp() },
+    replica: { copies: emptyChamp(), hints: noHints() },
     kept: emptyChamp(),
     caches: emptyChamp(),
     wholes: emptyChamp(),

@@ -191,42 +191,32 @@ const runtime: Runtime<Strong<AnyCrdt>> = {
       invariant(!plan.fields.some(other => other.name === key), 'argument', () => {
         return `Schema: the group ${show(key)} of ${show(name)} has the same name as a field. Rename the group.`
       })
-      invariant(
-        fields.every(other => other.key !== key || other.datum.otherwise === datum.otherwise),
-        'argument',
-        () => {
-          return (
-            `Schema: the fields of the group ${show(key)} differ in "otherwise". ` +
-            `${show(name)} has ${show(datum.otherwise)}. Use the same value for all.`
-          )
-        },
-      )
+      const { otherwise } = datum
+      const isUniform = fields.every(other => other.key !== key || other.datum.otherwise === otherwise)
+      invariant(isUniform, 'argument', () => {
+        const remedy = `${show(name)} has ${show(otherwise)}. Use the same value for all.`
+        return `Schema: the fields of the group ${show(key)} differ in "otherwise". ${remedy}`
+      })
     }
   },
   part(fields, { changeFilter, groups = {}, sync }, name) {
     if (name === selectionsPart) return rowsCode.get().selectionPart(fields)
     const rowServer = () => rowsCode.get().rowServer
     const isReliable = sync?.isReliable === true
-    return agreedPart(
-      { keys: keysOf(fields), fields, operationsMax: operationsMaxDefault, changeFilter, isReliable, rowServer },
-      groups,
-    )
+    const operationsMax = operationsMaxDefault
+    return agreedPart({ keys: keysOf(fields), fields, operationsMax, changeFilter, isReliable, rowServer }, groups)
   },
   livePart,
   handle(context, field) {
     const type = shownType(field.type)
-    const saveable = (field: StrongField): Saveable<unknown> => ({
-      read: options => readEntries(context, field, options),
-      show: data => shown(context, field, data),
+    const saveable = (target: StrongField): Saveable<unknown> => ({
+      read: options => readEntries(context, target, options),
+      show: data => shown(context, target, data),
     })
     const methods = isPlainDatum(type) ? registerHandle(context, field) : strongHandle(context, field)
     const rows = (filter: unknown) => rowsIn(context, { field, whole, saveable }, filter)
-    const whole: LiveHandle<unknown> = withLive(
-      context,
-      field,
-      /Map$/.test(type.tag) ? { ...methods, rows } : methods,
-      saveable(field),
-    )
+    const allMethods = /Map$/.test(type.tag) ? { ...methods, rows } : methods
+    const whole: LiveHandle<unknown> = withLive(context, field, allMethods, saveable(field))
     return whole
   },
 }
@@ -299,10 +289,8 @@ function strongHandle<T extends AnyCrdt>(context: StoreContext, field: StrongFie
           () => name,
           () => withChange(field, data, run, versionsOf(context)),
         )
-        return {
-          data: next,
-          result: result === undefined ? result : checkedFor(`The result of ${name}.change`, result),
-        }
+        if (result !== undefined) result = checkedFor(`The result of ${name}.change`, result)
+        return { data: next, result }
       }) as Promise<Outcome<R>>
     },
   }
@@ -473,10 +461,8 @@ function groupOf({ plan, strong }: StoreContext, names: readonly string[]): read
   const keys = new Set(fields.map(field => field?.key))
   const canBeMany = strong?.engine.isTransactional === true
   invariant(keys.size >= 1 && (keys.size === 1 || canBeMany) && !keys.has(undefined), 'argument', () => {
-    return (
-      `Update: expected the names of strong registers of one group, got ${show(names)}. ` +
-      'Updating several groups needs an engine with transactions, such as etcd or PostgreSQL.'
-    )
+    const remedy = 'Updating several groups needs an engine with transactions, such as etcd or PostgreSQL.'
+    return `Update: expected the names of strong registers of one group, got ${show(names)}. ${remedy}`
   })
   return fields as readonly StrongField[]
 }

@@ -255,7 +255,7 @@ export interface ClientQueue {
   readonly slow: ReadonlyMap<string, SlowClient>
   /** Another member that changes the register for its own clients: since when, and when it did so last. */
   readonly other: { readonly name: string; readonly sinceMs: number; readonly lastMs: number } | undefined
-  /** The member whose queue the operations of this one join, and until when (`leader.ts`). */
+  /** The member whose queue the operations of this one join, and until when (`proxies.ts`). */
   readonly leader: { readonly name: string; readonly untilMs: number } | undefined
   /** When the timer fired last. */
   readonly tickMs: number

@@ -27,7 +27,7 @@ export const markerKey = '~server'
 /** Returns the backend key of a user's key. Keys with one leading `~` are left for `turnKey` and `markerKey`. */
 export const recordKey = (key: string): string => (key.startsWith('~') ? `~${key}` : key)
 
-/** Returns the backend key that holds the ticket of a user's key. See `turn.ts`. */
+/** Returns the backend key that holds the ticket of a user's key. See `key-queue.ts`. */
 export const turnKey = (key: string): string => `~turn:${key}`
 
 /** Returns the JSON of a value. Throws if it is not JSON or bytes. */

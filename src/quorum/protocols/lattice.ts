@@ -1,4 +1,10 @@
-/** Lattice reads and updates, and their replica. */
+/**
+ * Linearizable reads of a value that only grows, on quorums and without consensus.
+ *
+ * An update joins its value into the replicas. A read returns a state only if enough replicas hold exactly that state.
+ * Any two reads then share a replica, so one state contains the other. Constant writes can starve a read, so its rounds
+ * are bounded.
+ */
 
 import type { OperationId } from '../../core/base/operation-id'
 import type { QuorumSystem, Quorums } from '../systems/quorums'
@@ -181,12 +187,6 @@ function enough<V, A>(run: LatticeRun<V>, state: State<V>): Transition<State<V>,
 function isCertain<V>({ update }: LatticeRun<V>, { phase }: State<V>): boolean {
   return update === undefined || phase === 'new'
 }
-
-// Linearizable reads of a value that only grows, on quorums and without consensus.
-//
-// An update joins its value into the replicas. A read returns a state only if enough replicas hold exactly that state.
-// Any two reads then share a replica, so one state contains the other. Constant writes can starve a read, so its rounds
-// are bounded.
 
 // Source: Skrzypczak, Schintke and Schuett (PODC 2019), updates. We differ: quorums need not be majorities.
 /**
