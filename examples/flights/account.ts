@@ -5,7 +5,7 @@ import type { Written } from './oracle'
 
 export interface Account {
   isUp: boolean
-  life: number
+  instanceId: number
   /** Batches to be handed over. */
   queue: Batch[]
   /** Handed over, and not acknowledged before the replica died. */
@@ -22,7 +22,7 @@ export interface Account {
 export function openAccount(): Account {
   return {
     isUp: true,
-    life: 1,
+    instanceId: 1,
     queue: [],
     inDoubt: [],
     begun: new Map(),

@@ -5,14 +5,14 @@ import { datasetFile } from './records'
 import { type RegionOf, regionsBy } from './regions'
 
 /** Coordinates in degrees. */
-export interface Place {
+export interface Coordinates {
   readonly latitude: number
   readonly longitude: number
 }
 
 /** Reads the coordinates of all airports, by code. */
-export function readAirports(): ReadonlyMap<string, Place> {
-  const places = new Map<string, Place>()
+export function readAirports(): ReadonlyMap<string, Coordinates> {
+  const places = new Map<string, Coordinates>()
   // The code is first and the coordinates are last, so quoted commas between them do no harm.
   for (const line of readFileSync(datasetFile('airports.csv'), 'utf8').trim().split('\n').slice(1)) {
     const cells = line.split(',')

@@ -6,7 +6,7 @@ import { batchesOf, type Round } from './batches'
 import { type FiguresRun, figuresOf } from './figures'
 import type { Flight } from './flight'
 import { type GatesRun, gateNames, gatesOf } from './gates'
-import type { Batch, Begins, Known, Look, MakeWorld, Safety, World } from './messages'
+import type { Batch, BatchStart, Known, MakeWorld, Safety, Snapshot, World } from './messages'
 import { logLine } from './operations'
 import { type Expected, oracleOf, type Values, type Written } from './oracle'
 import { noReads, type ReadsRun, withRead } from './reads'
@@ -16,7 +16,7 @@ import { type StaffRun, staffOf } from './staff'
 
 /** A snapshot of the replicas' values, with those that the oracle expects. */
 export interface Moment {
-  readonly looks: Readonly<Record<Region, Look>>
+  readonly looks: Readonly<Record<Region, Snapshot>>
   readonly shown: Expected
   readonly expected: Expected
   /** The lines that have been written into the log, in time order. */
@@ -28,7 +28,7 @@ export interface Moment {
 }
 
 /** A crash, and the data that survived it. */
-export interface Death {
+export interface Crash {
   readonly region: Region
   readonly isCutOff: boolean
   /** Batches that the replica had acknowledged, and how many of them its disk held when it started again. */
@@ -45,7 +45,7 @@ export interface Plan {
 }
 
 /** A run in progress. */
-export interface Course {
+export interface Coordinator {
   readonly round: (number: number, plans: readonly Plan[]) => Promise<void>
   readonly cut: () => Promise<void>
   readonly heal: () => Promise<void>
@@ -57,23 +57,23 @@ export interface Course {
   readonly closeStaff: () => Promise<StaffRun>
   readonly figures: () => FiguresRun
   readonly reads: () => ReadsRun
-  readonly deaths: readonly Death[]
+  readonly deaths: readonly Crash[]
   readonly close: () => Promise<void>
 }
 
 /** Starts three replicas and a coordinator. `flights` are those that book gates. */
-export async function courseOf(
+export async function startCoordinator(
   makeWorld: MakeWorld,
   rounds: readonly Round[],
   flights: readonly Flight[],
   regionOf: RegionOf,
-): Promise<Course> {
+): Promise<Coordinator> {
   const batches = batchesOf(rounds)
   const oracle = oracleOf(batches, regionOf)
   const numbers = new Map(flights.map((flight, i) => [flight, i + 1]))
   const figures = figuresOf(figuresMs)
   let reads = noReads()
-  const deaths: Death[] = []
+  const deaths: Crash[] = []
   const handed = new Set<number>()
   let now = batches[0]?.at ?? 0
   let cut: Region | undefined
@@ -82,15 +82,15 @@ export async function courseOf(
   let beforeCut: readonly Batch[] = []
   const desks: Record<Region, Account> = { west: openAccount(), central: openAccount(), east: openAccount() }
 
-  function begins(region: Region, { batch, news, reading, followed }: Begins): void {
+  function begins(region: Region, { batch, news, reading, followed }: BatchStart): void {
     const desk = desks[region]
-    figures.read(region, desk.life, news.board, reading)
+    figures.read(region, desk.instanceId, news.board, reading)
     reads = withRead(reads, cut === undefined ? 'connected' : 'offline', followed, reading.kind === 'fresh')
     const last = desk.begun.get(batch)
     const written: Written = {
       batch,
       atMs: reading.atMs,
-      life: desk.life,
+      instanceId: desk.instanceId,
       news,
       board: last?.board !== true,
       log: last?.log !== true && hasLines(batches[batch] as Batch),
@@ -160,7 +160,7 @@ export async function courseOf(
   /** Restarts a killed replica, and finds out which of the batches in doubt have survived. */
   async function restart(region: Region): Promise<void> {
     const desk = desks[region]
-    desk.life++
+    desk.instanceId++
     await world.start(region)
     desk.isUp = true
     const onDisk = await asked(region, 'known', null)

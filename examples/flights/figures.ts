@@ -19,13 +19,13 @@ export interface Figures {
   /** A batch is on its writer's disk. */
   readonly saved: (batch: number, atMs: number) => void
   /** Records a read. `news` has the batches that this instance of the replica shows for the first time. */
-  readonly read: (region: Region, life: number, news: readonly number[], reading: Reading) => void
+  readonly read: (region: Region, instanceId: number, news: readonly number[], reading: Reading) => void
   readonly result: () => FiguresRun
 }
 
 /** The batches that a replica shows, and how much of the list of saved batches was checked for it. */
 interface Shown {
-  readonly life: number
+  readonly instanceId: number
   readonly batches: Set<number>
   checked: number
 }
@@ -40,9 +40,9 @@ export function figuresOf(boundMs: number): Figures {
     saved(batch, atMs) {
       saved.push({ batch, atMs })
     },
-    read(region, life, news, { kind, atMs }) {
+    read(region, instanceId, news, { kind, atMs }) {
       let own = shown.get(region)
-      if (own?.life !== life) own = { life, batches: new Set(), checked: 0 }
+      if (own?.instanceId !== instanceId) own = { instanceId, batches: new Set(), checked: 0 }
       shown.set(region, own)
       for (const batch of news) own.batches.add(batch)
       if (kind === 'tooStale') return

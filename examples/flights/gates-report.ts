@@ -2,7 +2,7 @@
 
 import { casRegisterModel, checkLinearizable, type History, type Verdict, verdictText } from 'meldkit/check'
 import type { Booked, Booking, GatesRun, Phase } from './gates'
-import type { Judged } from './judged'
+import type { Section } from './judged'
 import { number } from './number'
 
 /** Two flights that certainly held one gate at the same time. */
@@ -51,7 +51,7 @@ export function gatesVerdict({ history }: Pick<GatesRun, 'history'>): Verdict {
 }
 
 /** Returns the report on the gates. `where` describes where the registers are stored. */
-export function gatesReport(run: GatesRun, where = 'on the three replicas'): Judged {
+export function gatesReport(run: GatesRun, where = 'on the three replicas'): Section {
   const { bookings, gates, foundHeld, history } = run
   const twice = doubleBookings(history)
   const verdict = gatesVerdict(run)

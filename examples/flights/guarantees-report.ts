@@ -1,7 +1,7 @@
 // Reports on weak, session, bounded and quorum data, checking the reads against the writes.
 
 import { checkRegular, verdictText } from 'meldkit/check'
-import type { Judged } from './judged'
+import type { Section } from './judged'
 import { counted, number } from './number'
 import type { ReadsRun } from './reads'
 import type { Run } from './run'
@@ -11,7 +11,7 @@ import type { StaffRun } from './staff'
 export function guaranteesReport(
   { reads, figures, staff }: Pick<Run, 'reads' | 'figures' | 'staff'>,
   isOnEngines = false,
-): Readonly<Record<'weak' | 'session' | 'bounded' | 'quorum', Judged>> {
+): Readonly<Record<'weak' | 'session' | 'bounded' | 'quorum', Section>> {
   return {
     weak: positions(reads),
     session: dispatcher(staff),
@@ -21,7 +21,7 @@ export function guaranteesReport(
 }
 
 /** Weak data promises nothing, so it is reported but not checked. */
-function positions(reads: ReadsRun): Judged {
+function positions(reads: ReadsRun): Section {
   const lines = [
     'Aircraft positions expire after 4 s. Positions from all three replicas were visible in',
     `${shares(reads, 'allPositions')}.`,
@@ -29,7 +29,7 @@ function positions(reads: ReadsRun): Judged {
   return { lines, isRight: true }
 }
 
-function dispatcher({ shifts, refused, vanished }: StaffRun): Judged {
+function dispatcher({ shifts, refused, vanished }: StaffRun): Section {
   const isRight = vanished.length === 0
   return {
     lines: [
@@ -40,7 +40,7 @@ function dispatcher({ shifts, refused, vanished }: StaffRun): Judged {
   }
 }
 
-function delays(reads: ReadsRun, missing: readonly string[], where: string): Judged {
+function delays(reads: ReadsRun, missing: readonly string[], where: string): Section {
   const isRight = missing.length === 0
   const verdict = isRight
     ? `No fresh read missed a change that was ${where} more than 2 s earlier.`
@@ -51,7 +51,7 @@ function delays(reads: ReadsRun, missing: readonly string[], where: string): Jud
   }
 }
 
-function briefings({ briefings: history }: StaffRun, where: string): Judged {
+function briefings({ briefings: history }: StaffRun, where: string): Section {
   const answered = (name: string): string =>
     counted(history.filter(each => each.name === name && each.outcome === 'ok').length, name)
   const unanswered = history.filter(({ outcome }) => outcome !== 'ok').length

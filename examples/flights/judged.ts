@@ -1,7 +1,7 @@
 // A part of the report: what was seen of one guarantee, and whether it was kept.
 
 /** The lines, and whether everything was as promised. */
-export interface Judged {
+export interface Section {
   readonly lines: readonly string[]
   readonly isRight: boolean
 }

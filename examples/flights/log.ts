@@ -1,7 +1,7 @@
 // The log that all three replicas write: whether it is whole, and in order.
 
 import type { Moment } from './course'
-import type { Judged } from './judged'
+import type { Section } from './judged'
 import { counted, number } from './number'
 import type { Values } from './oracle'
 import { regions } from './regions'
@@ -28,7 +28,7 @@ export function logFaults({ shown, written }: Pick<Moment, 'shown' | 'written'>)
 }
 
 /** Reports on the log at the three snapshots. */
-export function logReport(before: Moment, after: Moment, end: Moment): Judged {
+export function logReport(before: Moment, after: Moment, end: Moment): Section {
   const [west, east] = [new Set(linesIn(before.shown.west)), new Set(linesIn(before.shown.east))]
   const merged = linesIn(after.shown.west)
   const lacking = (side: ReadonlySet<string>): string => number(merged.filter(line => !side.has(line)).length)

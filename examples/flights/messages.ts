@@ -21,7 +21,7 @@ export interface Known {
 }
 
 /** All that a replica shows. */
-export interface Look {
+export interface Snapshot {
   readonly values: readonly (readonly [path: string, value: number | string | boolean])[]
   readonly known: Known
   /** The size of the canonical encoding. */
@@ -64,7 +64,7 @@ export interface Safety {
 }
 
 /** The requests to a replica by kind, each with its argument and its response. */
-export interface Asks {
+export interface Requests {
   /** Writes the missing parts of a batch. Responds with the operation ids once they are on disk. */
   readonly batch: { readonly asked: Batch; readonly answer: readonly string[] }
   /** Books a gate for a flight, or releases it. */
@@ -76,7 +76,7 @@ export interface Asks {
   }
   /** Writes the briefing, or reads it when there is none to write. */
   readonly briefing: { readonly asked: string | null; readonly answer: BriefingAnswer }
-  readonly look: { readonly asked: null; readonly answer: Look }
+  readonly look: { readonly asked: null; readonly answer: Snapshot }
   readonly known: { readonly asked: null; readonly answer: Known }
   /** Waits until the replica is in sync with these peers. Responds with false after a timeout. */
   readonly settle: { readonly asked: readonly Region[]; readonly answer: boolean }
@@ -85,14 +85,14 @@ export interface Asks {
 }
 
 /** A request as it is sent. */
-export interface Ask<Kind extends keyof Asks = keyof Asks> {
+export interface ReplicaRequest<Kind extends keyof Requests = keyof Requests> {
   readonly id: number
   readonly kind: Kind
-  readonly asked: Asks[Kind]['asked']
+  readonly asked: Requests[Kind]['asked']
 }
 
 /** Sent before a batch is written, with the batches that the replica has received since its last report. */
-export interface Begins {
+export interface BatchStart {
   readonly kind: 'begins'
   readonly batch: number
   readonly news: Known
@@ -103,20 +103,20 @@ export interface Begins {
 }
 
 /** A message from a replica. */
-export type Said =
+export type ReplicaMessage =
   | { readonly kind: 'started'; readonly port: number | undefined }
-  | Begins
+  | BatchStart
   | { readonly kind: 'answer'; readonly id: number; readonly answer: unknown }
   | { readonly kind: 'broken'; readonly error: string }
 
 /** The three replicas and the links between them, wherever they are. */
 export interface World {
   /** Undefined when the replica dies before it answers. */
-  readonly ask: <Kind extends keyof Asks>(
+  readonly ask: <Kind extends keyof Requests>(
     region: Region,
     kind: Kind,
-    asked: Asks[Kind]['asked'],
-  ) => Promise<Asks[Kind]['answer'] | undefined>
+    asked: Requests[Kind]['asked'],
+  ) => Promise<Requests[Kind]['answer'] | undefined>
   /** Starts a replica that was killed, with what is on its disk. */
   readonly start: (region: Region) => Promise<void>
   /** Kills a replica at once. Resolves when it has exited and all its messages have been received. */
@@ -130,5 +130,5 @@ export interface World {
 /** Starts the replicas. `begins` receives their reports before each write. */
 export type MakeWorld = (options: {
   readonly gates: readonly string[]
-  readonly begins: (region: Region, said: Begins) => void
+  readonly begins: (region: Region, report: BatchStart) => void
 }) => Promise<World>

@@ -68,11 +68,11 @@ function arrive(edit: BoardEdit, { region, at, flight }: FlightTask): void {
   const figures = edit.delays.at(region)
   add(figures.minutes, delay)
   figures.arrivals.increment()
-  for (const airport of [origin, destination]) judge(edit, airport, delay)
+  for (const airport of [origin, destination]) updateAlert(edit, airport, delay)
 }
 
 /** A late flight raises the alert at both ends and opens an incident or adds to it; one on time ends both. */
-function judge(edit: BoardEdit, airport: string, delay: number): void {
+function updateAlert(edit: BoardEdit, airport: string, delay: number): void {
   if (delay >= rules.lateMinutes) {
     edit.airports.at(airport).alert.enable()
     const incident = edit.incidents.at(airport)

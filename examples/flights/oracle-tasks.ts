@@ -7,7 +7,7 @@ import type { Region, RegionOf } from './regions'
 import { dayMs, type FlightTask, type Task, timeText } from './tasks'
 
 /** The operations on cells, for one writer. */
-interface Hand {
+interface CellWriter {
   put(path: string, rule: Cell['rule'], value: number | string | true): void
   drop(path: string): void
   read(path: string): number | string | true | undefined
@@ -23,11 +23,11 @@ interface Pair {
 }
 
 /** Returns the operations for a batch, given the batches that its replica knows. */
-export function handOf(
+export function cellWriter(
   cells: Map<string, Cell>,
   knows: Knows,
   by: { readonly batch: number; readonly writer: string; readonly stamp: number },
-): Hand {
+): CellWriter {
   return {
     put(path, rule, value) {
       let cell = cells.get(path)
@@ -63,13 +63,13 @@ export function pairsOf(tasks: readonly Task[], regionOf: RegionOf): readonly Pa
 }
 
 /** Does in cells what a task does on the board. */
-export function carryOut(task: Task, hand: Hand, pairs: readonly Pair[]): void {
+export function carryOut(task: Task, hand: CellWriter, pairs: readonly Pair[]): void {
   if (task.kind === 'departure') depart(hand, task.flight, task.at)
   else if (task.kind === 'arrival') arrive(hand, task)
   else review(hand, task, pairs)
 }
 
-function depart(hand: Hand, { origin, destination }: Flight, at: number): void {
+function depart(hand: CellWriter, { origin, destination }: Flight, at: number): void {
   const route = routeOf(origin, destination)
   const movement = `${timeText(at)} ${route} departed`
   hand.put(`airports/${origin}/departures`, 'sum', 1)
@@ -80,7 +80,7 @@ function depart(hand: Hand, { origin, destination }: Flight, at: number): void {
   hand.put(`routes/${route}/lastMovement`, 'latest', movement)
 }
 
-function arrive(hand: Hand, { region, at, flight }: FlightTask): void {
+function arrive(hand: CellWriter, { region, at, flight }: FlightTask): void {
   const { origin, destination, delay } = flight
   const route = routeOf(origin, destination)
   const movement = `${timeText(at)} ${route} arrived`
@@ -101,10 +101,10 @@ function arrive(hand: Hand, { region, at, flight }: FlightTask): void {
   for (const entry of [`airports/${destination}`, `airports/${origin}`, `routes/${route}`]) {
     raise(hand, `${entry}/worstDelay`, delay)
   }
-  for (const airport of [origin, destination]) judge(hand, airport, delay)
+  for (const airport of [origin, destination]) updateAlert(hand, airport, delay)
 }
 
-function judge(hand: Hand, airport: string, delay: number): void {
+function updateAlert(hand: CellWriter, airport: string, delay: number): void {
   const incident = `incidents/${airport}`
   if (delay >= rules.lateMinutes) {
     hand.put(`airports/${airport}/alert`, 'present', true)
@@ -117,7 +117,7 @@ function judge(hand: Hand, airport: string, delay: number): void {
   }
 }
 
-function review(hand: Hand, { at, region }: Task, pairs: readonly Pair[]): void {
+function review(hand: CellWriter, { at, region }: Task, pairs: readonly Pair[]): void {
   const oldest = timeText(at - rules.unusedDays * dayMs)
   for (const { regions, served, last } of pairs) {
     if (!regions.includes(region) || hand.read(served) === undefined) continue
@@ -125,7 +125,7 @@ function review(hand: Hand, { at, region }: Task, pairs: readonly Pair[]): void 
   }
 }
 
-function raise(hand: Hand, path: string, value: number): void {
+function raise(hand: CellWriter, path: string, value: number): void {
   const shown = hand.read(path) as number | undefined
   if (shown === undefined || value > shown) hand.put(path, 'largest', value)
 }

@@ -5,7 +5,7 @@ import type { Batch, Known } from './messages'
 import { logLine } from './operations'
 import { type Cell, cellValue, forget, type Knows, standing } from './oracle-cells'
 import { append, type Line, linesOf, putLines, startOfLog } from './oracle-log'
-import { carryOut, handOf, pairsOf } from './oracle-tasks'
+import { carryOut, cellWriter, pairsOf } from './oracle-tasks'
 import { type Region, type RegionOf, regions } from './regions'
 
 /** All that a replica should show, by path: `airports/LAX/departures`. */
@@ -19,7 +19,7 @@ export interface Written {
   /** When it was written, by the machine's clock. */
   readonly atMs: number
   /** The instance of the replica, counted from 1. */
-  readonly life: number
+  readonly instanceId: number
   /** The batches that this instance has received since its last report, except those lost in its crash. */
   news: Known
   /** True if the batch reached the board, or the log. A crash can lose either part. */
@@ -40,8 +40,8 @@ export interface Oracle {
 }
 
 /** The knowledge and the clock of a replica's current instance. */
-interface Mind {
-  life: number
+interface Knowledge {
+  instanceId: number
   board: boolean[]
   log: boolean[]
   /** The board batches that it has not acknowledged as saved yet, and those that it has. */
@@ -63,7 +63,7 @@ export function oracleOf(batches: readonly Batch[], regionOf: RegionOf): Oracle 
     regionOf,
   )
   const queues: Record<Region, Written[]> = { west: [], central: [], east: [] }
-  const minds: Record<Region, Mind> = { west: mind(0), central: mind(0), east: mind(0) }
+  const minds: Record<Region, Knowledge> = { west: mind(0), central: mind(0), east: mind(0) }
   let steps = 0
 
   const isSafe = (batch: number): boolean => regions.every(region => minds[region].safe[batch])
@@ -71,9 +71,9 @@ export function oracleOf(batches: readonly Batch[], regionOf: RegionOf): Oracle 
   const isReady = ({ news }: Written): boolean =>
     news.board.every(batch => done.board.has(batch)) && news.log.every(batch => done.log.has(batch))
 
-  function learn(region: Region, { life, news }: Written): Mind {
+  function learn(region: Region, { instanceId, news }: Written): Knowledge {
     // A restarted replica knows only its saved batches, and those that it receives again.
-    if (minds[region].life !== life) minds[region] = { ...mind(life), safe: minds[region].safe }
+    if (minds[region].instanceId !== instanceId) minds[region] = { ...mind(instanceId), safe: minds[region].safe }
     const own = minds[region]
     for (const batch of news.board) {
       own.board[batch] = true
@@ -86,14 +86,14 @@ export function oracleOf(batches: readonly Batch[], regionOf: RegionOf): Oracle 
 
   function perform(region: Region, written: Written): void {
     const own = learn(region, written)
-    const { batch, atMs, life } = written
+    const { batch, atMs, instanceId } = written
     const { tasks } = batches[batch] as Batch
-    const writer = `${region}#${life}`
+    const writer = `${region}#${instanceId}`
     if (written.isSaved) for (const known of [...own.unsafe.splice(0), batch]) own.safe[known] = true
     if (written.board) {
       own.board[batch] = true
       own.stamp = stamps[batch] = Math.max(own.stamp + 1, atMs * 1024)
-      const hand = handOf(cells, own.board, { batch, writer, stamp: own.stamp })
+      const hand = cellWriter(cells, own.board, { batch, writer, stamp: own.stamp })
       for (const task of tasks) carryOut(task, hand, pairs)
       done.board.add(batch)
     }
@@ -139,8 +139,8 @@ export function oracleOf(batches: readonly Batch[], regionOf: RegionOf): Oracle 
   }
 }
 
-function mind(life: number): Mind {
-  return { life, board: [], log: [], unsafe: [], safe: [], stamp: 0 }
+function mind(instanceId: number): Knowledge {
+  return { instanceId, board: [], log: [], unsafe: [], safe: [], stamp: 0 }
 }
 
 function knows(batches: readonly number[]): Knows {

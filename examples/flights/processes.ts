@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Addresses } from './engines/servers'
 import { type Link, linkTo } from './link'
-import type { Begins, MakeWorld, Said, World } from './messages'
+import type { BatchStart, MakeWorld, ReplicaMessage, World } from './messages'
 import type { Region } from './regions'
 
 /** The configuration that a process gets as its argument. */
@@ -126,7 +126,7 @@ const closeMs = 5000
 async function startProcess(
   plan: ProcessPlan,
   running: Map<Region, Running>,
-  begins: (region: Region, said: Begins) => void,
+  begins: (region: Region, message: BatchStart) => void,
 ): Promise<number> {
   const { region } = plan
   const argv = ['--enable-source-maps', process.argv[1] as string, 'replica', JSON.stringify(plan)]
@@ -151,13 +151,13 @@ async function startProcess(
   return new Promise((resolve, reject) => {
     void ended.then(() => reject(new Error(`The process ${region} did not start.`)))
     createInterface({ input: child.stdout }).on('line', line => {
-      const said = JSON.parse(line) as Said
-      if (said.kind === 'started') resolve(said.port ?? 0)
-      else if (said.kind === 'begins') begins(region, said)
-      else if (said.kind === 'broken') fail(`failed: ${said.error}`)
+      const message = JSON.parse(line) as ReplicaMessage
+      if (message.kind === 'started') resolve(message.port ?? 0)
+      else if (message.kind === 'begins') begins(region, message)
+      else if (message.kind === 'broken') fail(`failed: ${message.error}`)
       else {
-        asks.get(said.id)?.answered(said.answer)
-        asks.delete(said.id)
+        asks.get(message.id)?.answered(message.answer)
+        asks.delete(message.id)
       }
     })
   })

@@ -1,7 +1,7 @@
 // Albers' equal-area conic projection (H. C. Albers, 1805), with the usual parallels for the US. Alaska and Hawaii are
 // not inset, so they fall outside the map.
 
-import type { Place } from './airports'
+import type { Coordinates } from './airports'
 
 /** The map's width and height. */
 export const mapSize = [920, 590] as const
@@ -15,7 +15,7 @@ const scale = 1220
 
 const distanceFromTop = (latitude: number): number => Math.sqrt(base - 2 * cone * Math.sin(radians(latitude))) / cone
 
-export function project({ latitude, longitude }: Place): readonly [x: number, y: number] {
+export function project({ latitude, longitude }: Coordinates): readonly [x: number, y: number] {
   const angle = cone * radians(longitude - middle.longitude)
   const distance = distanceFromTop(latitude)
   const [x, y] = [distance * Math.sin(angle), distanceFromTop(middle.latitude) - distance * Math.cos(angle)]

@@ -8,7 +8,7 @@ import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { WebSocket } from 'ws'
 import { readRegions } from './airports'
 import { engineSite } from './engines/site'
-import type { Ask, Said } from './messages'
+import type { ReplicaMessage, ReplicaRequest } from './messages'
 import type { ProcessPlan } from './processes'
 import { type SiteOptions, siteOf } from './site'
 
@@ -24,17 +24,17 @@ export async function replicaProcess(plan: ProcessPlan): Promise<void> {
     region,
     regionOf: readRegions(),
     gates,
-    ways: { peers: [...(server === undefined ? [] : [server]), ...clients], storage: classicLevelStorage(folder) },
-    say,
+    setup: { peers: [...(server === undefined ? [] : [server]), ...clients], storage: classicLevelStorage(folder) },
+    send,
   }
   const site = await (engines === undefined ? siteOf(options) : engineSite(options, engines))
-  say({ kind: 'started', port: server?.address()?.port })
-  for await (const line of createInterface({ input: process.stdin })) site.hear(JSON.parse(line) as Ask)
+  send({ kind: 'started', port: server?.address()?.port })
+  for await (const line of createInterface({ input: process.stdin })) site.hear(JSON.parse(line) as ReplicaRequest)
   await site.close()
 }
 
 /** Writes synchronously, so that the message is delivered even if the process is killed next. */
-function say(said: Said): void {
-  const bytes = Buffer.from(`${JSON.stringify(said)}\n`)
+function send(message: ReplicaMessage): void {
+  const bytes = Buffer.from(`${JSON.stringify(message)}\n`)
   for (let written = 0; written < bytes.length; ) written += writeSync(1, bytes, written)
 }

@@ -5,7 +5,7 @@ import type { Moment } from './course'
 import type { Flight } from './flight'
 import { gatesReport } from './gates-report'
 import { guaranteesReport } from './guarantees-report'
-import { type Judged, titled } from './judged'
+import { type Section, titled } from './judged'
 import { logReport } from './log'
 import { number } from './number'
 import type { Values } from './oracle'
@@ -17,9 +17,9 @@ import { tableOf } from './table'
 const differencesShown = 5
 
 /** Checks a run. `isOnEngines` is true if engines stored the data instead of the replicas. */
-export function reportOf(run: Run, flights: readonly Flight[], regionOf: RegionOf, isOnEngines = false): Judged {
+export function reportOf(run: Run, flights: readonly Flight[], regionOf: RegionOf, isOnEngines = false): Section {
   const { weak, session, bounded, quorum } = guaranteesReport(run, isOnEngines)
-  const parts: Readonly<Record<string, Judged>> = {
+  const parts: Readonly<Record<string, Section>> = {
     weak,
     eventual: boardReport(run),
     causal: logReport(run.beforeHealing, run.afterHealing, run.end),
@@ -48,7 +48,7 @@ export function wrongIn(run: Pick<Run, 'beforeHealing' | 'afterHealing' | 'end'>
 }
 
 /** Every value on the board and in the log, and what add-wins meant for the routes. */
-function boardReport(run: Run): Judged {
+function boardReport(run: Run): Section {
   const { beforeHealing: before, afterHealing: after, end } = run
   const wrong = wrongIn(run)
   const total = [before, after, end]
@@ -75,7 +75,7 @@ function served(values: Values): ReadonlySet<string> {
 }
 
 /** Checks that the replicas were equal after east reconnected, and at the end. */
-function equalityReport({ afterHealing, end }: Run): Judged {
+function equalityReport({ afterHealing, end }: Run): Section {
   const isEqual = ({ looks }: Moment): boolean => regions.every(region => looks[region].sha256 === looks.west.sha256)
   const { bytes, sha256 } = end.looks.west
   const isRight = isEqual(afterHealing) && isEqual(end)

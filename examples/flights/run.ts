@@ -3,7 +3,7 @@
 
 import { randomFrom, randomInt } from 'meldkit/quorum'
 import { batchesOf, roundsOf } from './batches'
-import { courseOf, type Death, type Moment, type Plan } from './course'
+import { type Crash, type Moment, type Plan, startCoordinator } from './course'
 import type { FiguresRun } from './figures'
 import type { GatesRun } from './gates'
 import type { MakeWorld, Safety } from './messages'
@@ -40,7 +40,7 @@ export interface Run {
   readonly beforeHealing: Moment
   readonly afterHealing: Moment
   readonly end: Moment
-  readonly deaths: readonly Death[]
+  readonly deaths: readonly Crash[]
   /** The durability that each replica reported for its changes during the partition, just before that ended. */
   readonly duringCut: Readonly<Record<Region, Safety>>
   /** The same of all changes that were acknowledged, at the end. */
@@ -61,7 +61,7 @@ export async function run(
 ): Promise<Run> {
   const rounds = roundsOf(tasks, tasksPerRound)
   const flights = tasks.flatMap(task => (hasGates && task.kind === 'departure' ? task.flight : []))
-  const course = await courseOf(makeWorld, rounds, flights, regionOf)
+  const course = await startCoordinator(makeWorld, rounds, flights, regionOf)
   try {
     const [cut, healed] = [Math.floor(rounds.length / 3), Math.floor((rounds.length * 2) / 3)]
     const plans = plansOf(seed, cut, healed)

@@ -1,16 +1,16 @@
 // Checks that every acknowledged change survives each crash, and is on every disk at the end.
 
-import type { Judged } from './judged'
+import type { Section } from './judged'
 import { number } from './number'
 import { regions } from './regions'
 import type { Run } from './run'
 
 /** Reports on the crashes and on the receipts. */
-export function safetyReport(run: Run, isOnEngines = false): Readonly<Record<'crashes' | 'receipts', Judged>> {
+export function safetyReport(run: Run, isOnEngines = false): Readonly<Record<'crashes' | 'receipts', Section>> {
   return { crashes: crashes(run, isOnEngines), receipts: receipts(run, isOnEngines) }
 }
 
-function crashes({ deaths }: Run, isOnEngines: boolean): Judged {
+function crashes({ deaths }: Run, isOnEngines: boolean): Section {
   const lines = deaths.map(({ region, isCutOff, acknowledged, found }) => {
     const when = isCutOff ? ' while offline' : ''
     const has = isOnEngines ? 'after its restart it had' : 'its disk held'
@@ -23,7 +23,7 @@ function crashes({ deaths }: Run, isOnEngines: boolean): Judged {
   }
 }
 
-function receipts(run: Run, isOnEngines: boolean): Judged {
+function receipts(run: Run, isOnEngines: boolean): Section {
   const { duringCut, atEnd, batches } = run
   const missing = [run.beforeHealing, run.afterHealing, run.end].flatMap(moment => moment.missing)
   const late = regions.filter(region => atEnd[region].all < atEnd[region].changes)

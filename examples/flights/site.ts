@@ -6,7 +6,7 @@ import { open, type StoreOptions } from 'meldkit/store'
 import { doneOf, followedMax, nameOf } from './aircraft'
 import { valuesOf } from './compare'
 import type { Flight } from './flight'
-import type { Ask, Asks, Batch, Known, Safety, Said, ShiftAnswer } from './messages'
+import type { Batch, Known, ReplicaMessage, ReplicaRequest, Requests, Safety, ShiftAnswer } from './messages'
 import { type Region, type RegionOf, regions } from './regions'
 import { type Aircraft, type Flights, type Parts, schemaOf, soundParts } from './schema'
 import { landedAt } from './tasks'
@@ -16,29 +16,29 @@ export interface SiteOptions {
   readonly region: Region
   readonly regionOf: RegionOf
   readonly gates: readonly string[]
-  readonly ways: Pick<StoreOptions, 'peers' | 'storage' | 'members' | 'engine'>
+  readonly setup: Pick<StoreOptions, 'peers' | 'storage' | 'members' | 'engine'>
   readonly parts?: Parts
   /** Sends a message to the coordinator. It arrives even if the process is killed right afterwards. */
-  readonly say: (said: Said) => void
+  readonly send: (message: ReplicaMessage) => void
 }
 
 /** A running replica. */
 export interface Site {
-  readonly hear: (ask: Ask) => void
+  readonly hear: (ask: ReplicaRequest) => void
   readonly close: () => Promise<void>
 }
 
-type Answer = { [Kind in keyof Asks]: (asked: Asks[Kind]['asked']) => Promise<Asks[Kind]['answer']> }
+type Answer = { [Kind in keyof Requests]: (asked: Requests[Kind]['asked']) => Promise<Requests[Kind]['answer']> }
 
 /** Opens the store. */
 export async function siteOf(options: SiteOptions): Promise<Site> {
-  const { region, gates, ways, parts = soundParts, say } = options
+  const { region, gates, setup, parts = soundParts, send } = options
   const clock = clockThatStops()
   const follow = follower()
   const store: Flights = await open(schemaOf(parts, gates), {
     replica: region,
     members: regions,
-    ...ways,
+    ...setup,
     clock,
     // Connections lose nothing while they last, so what is late is not sent again.
     sync: { retryMs: 5000 },
@@ -50,7 +50,7 @@ export async function siteOf(options: SiteOptions): Promise<Site> {
       const atMs = Date.now()
       store.positions.change(edit => edit.set({ atMs, aircraft: follow(batch) }))
       const followed = store.positions.value.size
-      say({ kind: 'begins', batch: batch.number, news: news(), reading: { kind, atMs }, followed })
+      send({ kind: 'begins', batch: batch.number, news: news(), reading: { kind, atMs }, followed })
       return clock.stopAt(atMs, () => writeBatch(store, batch, options.regionOf))
     },
     async gate(task) {
@@ -65,14 +65,14 @@ export async function siteOf(options: SiteOptions): Promise<Site> {
     look: async () => look(store),
     known: async () => known(store),
     settle: peers => settled(store, peers),
-    safety: async operations => safety(store, operations, ways.engine?.relay !== undefined),
+    safety: async operations => safety(store, operations, setup.engine?.relay !== undefined),
   }
   return {
     hear({ id, kind, asked }) {
       const answered = (answers[kind] as (asked: unknown) => Promise<unknown>)(asked)
       answered.then(
-        answer => say({ kind: 'answer', id, answer }),
-        error => say({ kind: 'broken', error: String(error) }),
+        answer => send({ kind: 'answer', id, answer }),
+        error => send({ kind: 'broken', error: String(error) }),
       )
     },
     close: store.close,
@@ -112,7 +112,7 @@ function follower(): (batch: Batch) => readonly Aircraft[] {
 }
 
 /** A dispatcher's visit: reads the watch list and adds a flight. The returned token covers only saved changes. */
-async function shift(store: Flights, { flight, token }: Asks['shift']['asked']): Promise<ShiftAnswer> {
+async function shift(store: Flights, { flight, token }: Requests['shift']['asked']): Promise<ShiftAnswer> {
   const seen = await store.watched.read({ ...(token && { token }), ...patience })
   if (seen.kind !== 'ok') return { kind: 'failed' }
   const receipt = store.watched.change(edit => edit.add(flight), { token: seen.value.token })
@@ -128,9 +128,9 @@ function after(ms: number, run: () => void): () => void {
 /** Returns a function that lists the batches that have appeared since its last call. */
 function newsOf(store: Flights): () => Known {
   const [board, log] = [new Set<number>(), new Set<number>()]
-  const fresh = (shown: ReadonlySet<number>, said: Set<number>) => {
-    const found = said.size === shown.size ? [] : [...shown].filter(number => !said.has(number))
-    for (const number of found) said.add(number)
+  const fresh = (shown: ReadonlySet<number>, reported: Set<number>) => {
+    const found = reported.size === shown.size ? [] : [...shown].filter(number => !reported.has(number))
+    for (const number of found) reported.add(number)
     return found
   }
   return () => ({ board: fresh(store.onBoard.value, board), log: fresh(store.inLog.value, log) })
@@ -140,7 +140,7 @@ function known(store: Flights): Known {
   return { board: [...store.onBoard.value], log: [...store.inLog.value] }
 }
 
-function look(store: Flights): Asks['look']['answer'] {
+function look(store: Flights): Requests['look']['answer'] {
   const bytes = store.export()
   return {
     values: [...valuesOf(store.value)],

@@ -20,10 +20,13 @@ export interface Served {
 const defaultPort = 8747
 export const pageUrl = urlAt(defaultPort)
 
-/** Serves the page with these flights until Ctrl-C; `said` is called with its address. */
-export async function serveUntilInterrupted(flights: readonly Flight[], said: (url: string) => void): Promise<void> {
+/** Serves the page with these flights until Ctrl-C; `onListening` is called with its address. */
+export async function serveUntilInterrupted(
+  flights: readonly Flight[],
+  onListening: (url: string) => void,
+): Promise<void> {
   const { url, close } = await serveWeb(flights)
-  said(url)
+  onListening(url)
   await new Promise<void>(resolve => {
     for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => resolve())
   })

@@ -19,11 +19,11 @@ export async function startProvider() {
     /** Publishes a new key, and returns a function that signs with it. */
     async addKey(alg: string) {
       const { publicKey, privateKey } = await generateKeyPair(alg)
-      const kid = crypto.randomUUID()
-      keys.push({ ...(await exportJWK(publicKey)), alg, kid })
+      const keyId = crypto.randomUUID()
+      keys.push({ ...(await exportJWK(publicKey)), alg, kid: keyId })
       return (claims: JWTPayload) =>
         new SignJWT({ iss: issuer, aud: 'notes', exp: Math.floor(Date.now() / 1000) + 3600, ...claims })
-          .setProtectedHeader({ alg, kid })
+          .setProtectedHeader({ alg, kid: keyId })
           .sign(privateKey)
     },
     stop: () => new Promise(resolve => http.close(resolve)),

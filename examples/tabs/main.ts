@@ -1,4 +1,4 @@
-// `npm run tabs`: bundles the page, starts the server, and says where to look. Ends with Ctrl-C.
+// `npm run tabs`: bundles the page, starts the server, and prints its address. Ends with Ctrl-C.
 
 import { build } from 'esbuild'
 import { serve } from './server'

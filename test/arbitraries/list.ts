@@ -14,7 +14,7 @@ import {
   together,
   visible,
 } from '../sequence/naive-fugue'
-import { placeOf } from '../sequence/naive-text'
+import { rangeOfEdit } from '../sequence/naive-text'
 import { type Fixture, fixture, type Model, type Past, writtenFor } from './model'
 import { sequenceModel } from './sequence-model'
 
@@ -44,7 +44,7 @@ const { sequenceOf: valuesOf } = sequenceModel<ListOp, number>((sequence, op, au
   if (op.kind === 'clear') return deletion(sequence, 0, length)
   if (op.kind === 'push') return insertion(sequence, length, op.values, author)
   if (op.kind === 'set') return naiveSet(sequence, itemAt(length, op), op.value, author)
-  const { index, count } = placeOf(length, op)
+  const { index, count } = rangeOfEdit(length, op)
   return op.kind === 'insert' ? insertion(sequence, index, op.values, author) : deletion(sequence, index, count)
 })
 
@@ -58,8 +58,8 @@ export const listFixture: Fixture<List<Json>, ListOp> = fixture({
     else if (op.kind === 'push') edit.push(...op.values.map(writtenFor))
     else if (op.kind === 'set') {
       if (length > 0) edit.set(itemAt(length, op), writtenFor(op.value))
-    } else if (op.kind === 'insert') edit.insert(placeOf(length, op).index, ...op.values.map(writtenFor))
-    else edit.delete(placeOf(length, op).index, placeOf(length, op).count)
+    } else if (op.kind === 'insert') edit.insert(rangeOfEdit(length, op).index, ...op.values.map(writtenFor))
+    else edit.delete(rangeOfEdit(length, op).index, rangeOfEdit(length, op).count)
   },
   show: op => JSON.stringify(op),
   model: {
@@ -95,9 +95,9 @@ export function listOfFixture<Child extends AnyCausalCrdt, ChildOp>(
     apply(edit, of) {
       const { length } = edit
       if (of.kind === 'clear') edit.clear()
-      else if (of.kind === 'delete') edit.delete(placeOf(length, of).index, placeOf(length, of).count)
+      else if (of.kind === 'delete') edit.delete(rangeOfEdit(length, of).index, rangeOfEdit(length, of).count)
       else if (of.kind !== 'edit') {
-        const made = of.kind === 'push' ? edit.push() : edit.insert(placeOf(length, of).index)
+        const made = of.kind === 'push' ? edit.push() : edit.insert(rangeOfEdit(length, of).index)
         if (of.op !== undefined) child.apply(made as Edit<Child>, of.op)
       } else if (length > 0) child.apply(edit.at(itemAt(length, of)) as Edit<Child>, of.op)
     },
@@ -121,7 +121,7 @@ function listOfModel<ChildOp>(child: Model<ChildOp>): Model<ListOfOp<ChildOp>> {
     const shown = visible(sequence)
     if (op.kind === 'clear') return deletion(sequence, 0, shown.length)
     if (op.kind === 'edit') return { ...noEdit, edited: shown[itemAt(shown.length, op)] }
-    const { index, count } = op.kind === 'push' ? { index: shown.length, count: 0 } : placeOf(shown.length, op)
+    const { index, count } = op.kind === 'push' ? { index: shown.length, count: 0 } : rangeOfEdit(shown.length, op)
     if (op.kind === 'delete') return deletion(sequence, index, count)
     const edit = insertion(sequence, index, [null], author)
     return { ...edit, edited: edit.inserted[0] }
@@ -147,7 +147,7 @@ function listOfModel<ChildOp>(child: Model<ChildOp>): Model<ListOfOp<ChildOp>> {
 
 /** The index of an element, where there is any. */
 function itemAt(length: number, op: { readonly at: number }): number {
-  return Math.min(placeOf(length, op).index, length - 1)
+  return Math.min(rangeOfEdit(length, op).index, length - 1)
 }
 
 function removesOrInserts(
@@ -155,7 +155,7 @@ function removesOrInserts(
   length: number,
 ): boolean {
   if (op.kind === 'insert' || op.kind === 'push') return true
-  if (op.kind === 'delete') return placeOf(length, { at: op.at ?? 0, count: op.count ?? 0 }).count > 0
+  if (op.kind === 'delete') return rangeOfEdit(length, { at: op.at ?? 0, count: op.count ?? 0 }).count > 0
   return length > 0
 }
 

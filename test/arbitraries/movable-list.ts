@@ -5,7 +5,7 @@ import fc, { type Arbitrary } from 'fast-check'
 import { type AnyCausalCrdt, type Edit, type Json, type MovableList, type MovableListOf, movableList } from 'meldkit'
 import type { Write } from 'meldkit/laws'
 import { type Element, inOrder, insertionBehind, type Sequence, visible } from '../sequence/naive-fugue'
-import { placeOf } from '../sequence/naive-text'
+import { rangeOfEdit } from '../sequence/naive-text'
 import { byWriter, type Fixture, fixture, latest, type Model, type Past, pastSeenBy, seenBy, writtenFor } from './model'
 import { lwwFixture } from './registers'
 
@@ -57,7 +57,7 @@ function applyCommon(
 ): boolean {
   const { length } = edit
   if (of.kind === 'clear') edit.clear()
-  else if (of.kind === 'delete') edit.delete(placeOf(length, of).index, placeOf(length, of).count)
+  else if (of.kind === 'delete') edit.delete(rangeOfEdit(length, of).index, rangeOfEdit(length, of).count)
   else if (of.kind === 'move') {
     if (length > 0) edit.move(itemAt(length, of.at), itemAt(length, of.to))
   } else return false
@@ -71,7 +71,7 @@ export const movableFixture: Fixture<MovableList<Json>, MovableOp<number>> = fix
   apply(edit, of) {
     if (applyCommon(edit, of)) return
     const { length } = edit
-    if (of.kind === 'insert') edit.insert(placeOf(length, of).index, ...(of.ops as number[]).map(writtenFor))
+    if (of.kind === 'insert') edit.insert(rangeOfEdit(length, of).index, ...(of.ops as number[]).map(writtenFor))
     else if (of.kind === 'push') edit.push(...(of.ops as number[]).map(writtenFor))
     else if (of.kind === 'edit' && length > 0) edit.set(itemAt(length, of.at), writtenFor(of.op))
   },
@@ -91,7 +91,7 @@ export function movableOfFixture<Child extends AnyCausalCrdt, ChildOp>(
       if (applyCommon(edit, of)) return
       const { length } = edit
       if (of.kind === 'insert' || of.kind === 'push') {
-        const made = of.kind === 'push' ? edit.push() : edit.insert(placeOf(length, of).index)
+        const made = of.kind === 'push' ? edit.push() : edit.insert(rangeOfEdit(length, of).index)
         if (of.ops[0] !== undefined) child.apply(made as Edit<Child>, of.ops[0])
       } else if (of.kind === 'edit' && length > 0) child.apply(edit.at(itemAt(length, of.at)) as Edit<Child>, of.op)
     },
@@ -102,7 +102,7 @@ export function movableOfFixture<Child extends AnyCausalCrdt, ChildOp>(
 
 /** The index of an element, where there is any. */
 function itemAt(length: number, twelfths: number): number {
-  return Math.min(placeOf(length, { at: twelfths }).index, length - 1)
+  return Math.min(rangeOfEdit(length, { at: twelfths }).index, length - 1)
 }
 
 /** An element, identified by its first slot. */
@@ -170,7 +170,7 @@ export function movableModel<ChildOp>(child: Model<ChildOp>): Model<MovableOp<Ch
     if (op.kind === 'clear') return { ...nothing, deleted: shown.map(({ item }) => item) }
     if (op.kind === 'edit') return { ...nothing, edited: shown[itemAt(shown.length, op.at)]?.item }
     if (op.kind === 'delete') {
-      const { index, count } = placeOf(shown.length, op)
+      const { index, count } = rangeOfEdit(shown.length, op)
       return { ...nothing, deleted: shown.slice(index, index + count).map(({ item }) => item) }
     }
     if (op.kind === 'move') {
@@ -181,7 +181,7 @@ export function movableModel<ChildOp>(child: Model<ChildOp>): Model<MovableOp<Ch
       const slot = slotsAt(index, [null])[0] as Element<unknown>
       return { ...nothing, places: [{ item: moved.item, slot }] }
     }
-    const index = op.kind === 'push' ? shown.length : placeOf(shown.length, op).index
+    const index = op.kind === 'push' ? shown.length : rangeOfEdit(shown.length, op).index
     const slots = slotsAt(index, op.ops)
     return { places: slots.map(slot => ({ item: slot, slot })), deleted: [], edited: slots[0], isInsertion: true }
   }
@@ -206,7 +206,7 @@ export function movableModel<ChildOp>(child: Model<ChildOp>): Model<MovableOp<Ch
       const { length } = shown
       if (op.kind === 'insert' || op.kind === 'push') return true
       if (op.kind === 'move') return length > 0 && itemAt(length, op.at) !== itemAt(length, op.to)
-      if (op.kind === 'delete') return placeOf(length, op).count > 0
+      if (op.kind === 'delete') return rangeOfEdit(length, op).count > 0
       if (op.kind === 'clear') return length > 0
       const item = shown[itemAt(length, op.at)]?.item
       return item !== undefined && child.acts(op.op, editsIn(item, past.writes, past))

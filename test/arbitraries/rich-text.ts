@@ -14,7 +14,7 @@ import {
   shownRich,
   spansOf,
 } from '../sequence/naive-rich'
-import { applyText, naiveTextEdit, placeOf, type TextOp, wellFormed } from '../sequence/naive-text'
+import { applyText, naiveTextEdit, rangeOfEdit, type TextOp, wellFormed } from '../sequence/naive-text'
 import { type Fixture, fixture, type Model, type Past, pastSeenBy } from './model'
 import { showText, textEdits } from './text'
 
@@ -88,13 +88,13 @@ export const richEdits: Arbitrary<RichOp> = fc.oneof(
 
 export function applyRich(edit: RichTextEdit<keyof Rules>, op: RichOp): void {
   if (op.kind === 'removeMark') {
-    const { index } = placeOf(edit.length, op)
+    const { index } = rangeOfEdit(edit.length, op)
     for (const [id, value] of Object.entries((edit.marksAt(index).comment ?? {}) as object))
       if (value === op.value) edit.removeMark(id)
-  } else if (op.kind === 'marked') edit.insert(placeOf(edit.length, op).index, op.text, op.marks)
+  } else if (op.kind === 'marked') edit.insert(rangeOfEdit(edit.length, op).index, op.text, op.marks)
   else if (op.kind !== 'mark' && op.kind !== 'unmark') applyText(edit, op)
   else {
-    const { index, count } = placeOf(edit.length, op)
+    const { index, count } = rangeOfEdit(edit.length, op)
     if (op.kind === 'mark') edit.mark(index, index + count, op.name, op.value)
     else edit.unmark(index, index + count, op.name)
   }
@@ -156,7 +156,7 @@ function run(write: Write<RichOp>, rich: NaiveRich): Done {
   const author = { by, counter: number * 1000 }
   const rank = (i: number) => [stamp, by, number * 1000 + i] as const
   if (op.kind === 'clear' || op.kind === 'delete') return { ...nothing, edit: naiveTextEdit(rich.sequence, op, author) }
-  const { index, count } = placeOf(length, op as { at: number; count?: number })
+  const { index, count } = rangeOfEdit(length, op as { at: number; count?: number })
   if (op.kind === 'insert' || op.kind === 'replace' || op.kind === 'marked') {
     const removal =
       op.kind === 'replace' ? naiveTextEdit(rich.sequence, { ...op, kind: 'delete' }, author) : nothing.edit
@@ -197,7 +197,7 @@ const model: Model<RichOp> = {
     const rich = pastOf(seen, past)
     const { length } = visible(rich.sequence)
     if (op.kind === 'clear') return length > 0
-    const { index, count } = placeOf(length, op as { at: number; count?: number })
+    const { index, count } = rangeOfEdit(length, op as { at: number; count?: number })
     if (op.kind === 'removeMark')
       return index < length && naiveMarksAt(rich, index).comments.some(({ value }) => value === op.value)
     return count > 0

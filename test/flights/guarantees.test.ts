@@ -3,12 +3,12 @@
 import { expect, test } from 'vitest'
 import { figuresOf } from '../../examples/flights/figures'
 import { guaranteesReport } from '../../examples/flights/guarantees-report'
-import type { Ask, World } from '../../examples/flights/messages'
+import type { ReplicaRequest, World } from '../../examples/flights/messages'
 import { noReads, withRead } from '../../examples/flights/reads'
 import type { Region } from '../../examples/flights/regions'
 import { type StaffRun, staffOf } from '../../examples/flights/staff'
 
-const judge = (staff: StaffRun, missing: readonly string[] = []) =>
+const check = (staff: StaffRun, missing: readonly string[] = []) =>
   guaranteesReport({ reads: withRead(noReads(), 'offline', 3, true), figures: { missing }, staff })
 
 test('a fresh read that lacks a write older than the bound is detected', () => {
@@ -28,7 +28,7 @@ test('a fresh read that lacks a write older than the bound is detected', () => {
 function replicas(forgets: readonly Region[]): Pick<World, 'ask'> {
   const seen: string[] = []
   let briefing = ''
-  const answer = (region: Region, { kind, asked }: Pick<Ask, 'kind' | 'asked'>) => {
+  const answer = (region: Region, { kind, asked }: Pick<ReplicaRequest, 'kind' | 'asked'>) => {
     const isForgetful = forgets.includes(region)
     if (kind === 'shift') {
       const { flight } = asked as { readonly flight: string }
@@ -54,14 +54,14 @@ async function worked(forgets: readonly Region[]): Promise<StaffRun> {
 test('a vanished watch list entry and a stale briefing are detected', async () => {
   const sound = await worked([])
   expect(sound).toMatchObject({ shifts: 7, refused: 0, vanished: [] })
-  const rightOnes = (judged: ReturnType<typeof judge>) =>
-    Object.entries(judged).flatMap(([guarantee, { isRight }]) => (isRight ? guarantee : []))
-  expect(rightOnes(judge(sound))).toEqual(['weak', 'session', 'bounded', 'quorum'])
-  expect(judge(sound).weak.lines[1]).toBe('none of reads while all were connected, and 100 % while east was offline.')
+  const rightOnes = (report: ReturnType<typeof check>) =>
+    Object.entries(report).flatMap(([guarantee, { isRight }]) => (isRight ? guarantee : []))
+  expect(rightOnes(check(sound))).toEqual(['weak', 'session', 'bounded', 'quorum'])
+  expect(check(sound).weak.lines[1]).toBe('none of reads while all were connected, and 100 % while east was offline.')
   const broken = await worked(['east'])
   expect(broken.vanished).toContain('flight 0 in east')
-  expect(rightOnes(judge(broken))).toEqual(['weak', 'bounded'])
+  expect(rightOnes(check(broken))).toEqual(['weak', 'bounded'])
   for (const guarantee of ['session', 'quorum'] as const)
-    expect(judge(broken)[guarantee].lines.join('\n')).toContain('WRONG')
-  expect(rightOnes(judge(sound, ['east lacked batch 7']))).toEqual(['weak', 'session', 'quorum'])
+    expect(check(broken)[guarantee].lines.join('\n')).toContain('WRONG')
+  expect(rightOnes(check(sound, ['east lacked batch 7']))).toEqual(['weak', 'session', 'quorum'])
 })

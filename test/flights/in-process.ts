@@ -3,7 +3,7 @@
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import type { Storage, StoreOptions, Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import type { Asks, MakeWorld, Said } from '../../examples/flights/messages'
+import type { MakeWorld, ReplicaMessage, Requests } from '../../examples/flights/messages'
 import { type Region, type RegionOf, regions } from '../../examples/flights/regions'
 import { type Parts, soundParts } from '../../examples/flights/schema'
 import { type Site, siteOf } from '../../examples/flights/site'
@@ -41,34 +41,34 @@ export function inProcess(regionOf: RegionOf, swapped: Swapped = {}): MakeWorld 
       const plug = plugOf(hub.transport(region), () => one.isDead)
       // The store of a killed replica is still in memory, and must not reopen its storage.
       const disk: Storage = { ...storage, open: whenFree => (one.isDead ? never() : storage.open(whenFree)) }
-      const say = (said: Said): void => {
+      const send = (message: ReplicaMessage): void => {
         if (one.isDead) return
-        if (said.kind === 'begins') begins(region, said)
-        else if (said.kind === 'answer') {
-          asks.get(said.id)?.answered(said.answer)
-          asks.delete(said.id)
-        } else if (said.kind === 'broken') for (const { broken } of asks.values()) broken(new Error(said.error))
+        if (message.kind === 'begins') begins(region, message)
+        else if (message.kind === 'answer') {
+          asks.get(message.id)?.answered(message.answer)
+          asks.delete(message.id)
+        } else if (message.kind === 'broken') for (const { broken } of asks.values()) broken(new Error(message.error))
       }
       const members = swapped.members?.(region)
-      const ways = {
+      const setup = {
         peers: [plug.transport],
         storage: disk,
         ...(members === undefined ? {} : { members }),
         ...(swapped.engine && { engine: swapped.engine() }),
       }
       const parts = { ...soundParts, ...swapped.parts }
-      const site = await siteOf({ region, regionOf, gates, ways, parts, say })
+      const site = await siteOf({ region, regionOf, gates, setup, parts, send })
       running.set(region, Object.assign(one, { site, storage, unplug: plug.unplug, asks }))
     }
 
     for (const region of regions) await start(region)
     return {
       start,
-      ask<Kind extends keyof Asks>(region: Region, kind: Kind, what: Asks[Kind]['asked']) {
+      ask<Kind extends keyof Requests>(region: Region, kind: Kind, what: Requests[Kind]['asked']) {
         const { site, asks, isDead } = running.get(region) as Running
         if (isDead) return Promise.resolve(undefined)
         const id = ++asked
-        return new Promise<Asks[Kind]['answer'] | undefined>((answered, broken) => {
+        return new Promise<Requests[Kind]['answer'] | undefined>((answered, broken) => {
           asks.set(id, { answered: answered as (answer: unknown) => void, broken })
           site.hear({ id, kind, asked: what })
         })

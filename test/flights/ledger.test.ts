@@ -16,7 +16,7 @@ async function business(engineFor: () => StrongEngine, happen: () => Promise<voi
   const ledger = await openLedger(engineFor)
   const happening = happen()
   for (let i = 0; i < 10; i++) {
-    for (const from of regions) for (const to of regions) if (to !== 'west') ledger.owe(from, to)
+    for (const from of regions) for (const to of regions) if (to !== 'west') ledger.charge(from, to)
     await pause(30)
   }
   await happening

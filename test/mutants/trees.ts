@@ -12,7 +12,7 @@ import {
 import { champEach, champGet, champSingle, champUpdate, emptyChamp } from '../../src/core/collections/champ'
 import { type TreeRules, treeWith } from '../../src/types/sequences/tree/tree'
 import { isWithin, type MoveLog, opsOf, type Placed, placedBy, replay } from '../../src/types/sequences/tree/tree-log'
-import { compareOps, type NodeId, type Op, type Place } from '../../src/types/sequences/tree/tree-moves'
+import { compareOps, type NodeId, type Op, type ParentRef } from '../../src/types/sequences/tree/tree-moves'
 import { makeStep, type Position, positionBetween } from '../../src/types/sequences/tree/tree-position'
 import { movesIn } from '../../src/types/sequences/tree/tree-shape'
 import { lwwFixture } from '../arbitraries/registers'
@@ -49,8 +49,8 @@ function kept(log: MoveLog | null, gone: readonly Op[], come: readonly Op[]): re
 }
 
 function isInCircle(placed: Placed, node: NodeId): boolean {
-  const passed = new Set<Place>()
-  for (let at: Place = node; typeof at === 'string'; at = champGet(placed, at)?.parent ?? null) {
+  const passed = new Set<ParentRef>()
+  for (let at: ParentRef = node; typeof at === 'string'; at = champGet(placed, at)?.parent ?? null) {
     if (passed.has(at)) return passed.has(node) && at === node
     passed.add(at)
   }

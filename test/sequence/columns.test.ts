@@ -18,7 +18,7 @@ const hangOf = (run: Run) =>
   `${nameOf(run)} ${run.side === 0 ? 'left' : 'right'} of ${run.parent === rootRun ? 'root' : `${nameOf(run.parent!)}+${run.parentOffset}`}`
 
 /** Returns the runs of a state in order, with their actual and their implied parents. */
-function hanging(state: SequenceState<string>) {
+function parentsOfRuns(state: SequenceState<string>) {
   const segments = segmentsOf(state.root)
   const lengths = new Map<Run, number>()
   segments.runs.forEach((run, i) => lengths.set(run, (lengths.get(run) ?? 0) + segments.lengths[i]!))
@@ -38,7 +38,7 @@ describe('the order of runs', () => {
     fc.assert(
       fc.property(textHistories, steps => {
         const { versions } = textWorld(steps)
-        const { runs } = hanging(versions.at(-1)!.value.state)
+        const { runs } = parentsOfRuns(versions.at(-1)!.value.state)
         runs.forEach((run, i) => {
           if (run.parent !== rootRun) expect(runs.indexOf(run.parent!)).toBeLessThan(i)
           const later = runs.slice(i).find(other => other.id === run.id && other.start < run.start)
@@ -56,9 +56,9 @@ describe('the parent of a run', () => {
     fc.assert(
       fc.property(textHistories, steps => {
         for (const { value } of textWorld(steps).newest) {
-          const { actual, implied } = hanging(value.state)
+          const { actual, implied } = parentsOfRuns(value.state)
           exceptions += actual.filter((hang, i) => hang !== implied[i]).length
-          expect(hanging(decode(Note, encode(Note, value)).state).actual).toEqual(actual)
+          expect(parentsOfRuns(decode(Note, encode(Note, value)).state).actual).toEqual(actual)
         }
       }),
       { numRuns: byDepth(60, 300, 300) },
@@ -72,7 +72,7 @@ describe('the parent of a run', () => {
       fc.property(fc.array(textEdits, { maxLength: 40, size: 'max' }), ops => {
         let alice = replica(Note, 'alice')
         for (const op of ops) alice = change(Note, alice, edit => applyText(edit, op))[0]
-        const { actual, implied } = hanging(alice.state)
+        const { actual, implied } = parentsOfRuns(alice.state)
         expect(implied).toEqual(actual)
         const { state } = toJson(Note, alice) as { readonly state: readonly unknown[] }
         // Flags, writers, gaps, tokens, starts, exceptions.

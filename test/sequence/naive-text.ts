@@ -28,7 +28,7 @@ export interface TextMutators {
 }
 
 /** Resolves an edit to an index and a number of elements to delete. */
-export function placeOf(length: number, op: { readonly at: number; readonly count?: number }) {
+export function rangeOfEdit(length: number, op: { readonly at: number; readonly count?: number }) {
   const index = Math.round((op.at / 12) * length)
   return { index, count: Math.min(op.count ?? 0, length - index) }
 }
@@ -37,7 +37,7 @@ export function placeOf(length: number, op: { readonly at: number; readonly coun
 export function applyText(edit: TextMutators, op: TextOp): void {
   if (op.kind === 'clear') edit.clear()
   else {
-    const { index, count } = placeOf(edit.length, op)
+    const { index, count } = rangeOfEdit(edit.length, op)
     if (op.kind === 'insert') edit.insert(index, op.text)
     else if (op.kind === 'delete') edit.delete(index, count)
     else edit.replace(index, count, op.text)
@@ -48,7 +48,7 @@ export function applyText(edit: TextMutators, op: TextOp): void {
 export function naiveTextEdit(sequence: Sequence<string>, op: TextOp, author: Author): SequenceEdit<string> {
   const shown = visible(sequence)
   if (op.kind === 'clear') return deletion(sequence, 0, shown.length)
-  const { index, count } = placeOf(shown.length, op)
+  const { index, count } = rangeOfEdit(shown.length, op)
   return naiveReplace(sequence, index, count, op.kind === 'delete' ? '' : op.text, author)
 }
 

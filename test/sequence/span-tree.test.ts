@@ -40,13 +40,13 @@ function expectSound(node: Node<string>): void {
   expect(node.visible).toBe(visibleOf(spansIn(node)))
   const first = firstSpan(node)
   expect([node.run, node.offset]).toEqual([first.run, first.offset])
-  expect(node.height === 0 ? node.kids.length : node.spans.length).toBe(0)
-  const { length } = node.height === 0 ? node.spans : node.kids
+  expect(node.height === 0 ? node.children.length : node.spans.length).toBe(0)
+  const { length } = node.height === 0 ? node.spans : node.children
   expect(length).toBeGreaterThan(0)
   expect(length).toBeLessThanOrEqual(32)
-  for (const kid of node.kids) {
-    expect(kid.height).toBe(node.height - 1)
-    expectSound(kid)
+  for (const child of node.children) {
+    expect(child.height).toBe(node.height - 1)
+    expectSound(child)
   }
 }
 
@@ -160,14 +160,14 @@ describe('a tree of spans', () => {
     const old = new Set<Node<string>>()
     const gather = (node: Node<string>): void => {
       old.add(node)
-      node.kids.forEach(gather)
+      node.children.forEach(gather)
     }
     gather(root)
     let copied = 0
     const count = (node: Node<string>): void => {
       if (old.has(node)) return
       copied++
-      node.kids.forEach(count)
+      node.children.forEach(count)
     }
     count(path.root)
     expect(copied).toBe(root.height + 1)

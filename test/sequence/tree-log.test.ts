@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { change, merge, type Replica, replica, type TreeNode, tree, view } from 'meldkit'
 import { expect, test } from 'vitest'
 import { treeWith } from '../../src/types/sequences/tree/tree'
-import { isWithin, opsOf, placedBy, placeOf, replay } from '../../src/types/sequences/tree/tree-log'
+import { isWithin, opsOf, parentIn, placedBy, replay } from '../../src/types/sequences/tree/tree-log'
 import { compareOps, type Op } from '../../src/types/sequences/tree/tree-moves'
 import { positionBetween } from '../../src/types/sequences/tree/tree-position'
 
@@ -34,7 +34,7 @@ test('adding and removing moves in any order and batch size equals a sorted repl
       const ops = opsFrom(of)
       const order = [...ops].sort((a, b) => ((a.counter * 7919 + shuffle) % 101) - ((b.counter * 7919 + shuffle) % 101))
       let log = replay(null, [], [])
-      const placesIn = () => Object.fromEntries(nodes.map(node => [node, placeOf(placedBy(log), node)]))
+      const placesIn = () => Object.fromEntries(nodes.map(node => [node, parentIn(placedBy(log), node)]))
       for (let i = 0; i < order.length; i += length) {
         log = replay(log, [], order.slice(i, i + length))
         expect(placesIn()).toEqual(naive(order.slice(0, i + length)))
@@ -48,7 +48,7 @@ test('adding and removing moves in any order and batch size equals a sorted repl
         expect(opsOf(log)).toEqual(left)
         const placed = placedBy(log)
         expect(placesIn()).toEqual(naive(left))
-        for (const node of nodes) expect(isWithin(placed, placeOf(placed, node), node)).toBe(false)
+        for (const node of nodes) expect(isWithin(placed, parentIn(placed, node), node)).toBe(false)
       }
     }),
     { seed, numRuns: 300 },

@@ -4,7 +4,7 @@ import { type AnyCrdt, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import type { Scope } from '../../src/types/contract'
 import { dotsOfPieces } from '../../src/types/sequences/dots'
-import { decide } from '../../src/types/sequences/revive'
+import { updateVisibility } from '../../src/types/sequences/revive'
 import type { TextState } from '../../src/types/sequences/text/text'
 import { byDepth } from '../support/depth'
 import { subjects } from './undo-subjects'
@@ -56,7 +56,7 @@ test.each<[string, AnyCrdt]>([
           ...each,
           revocations: each.revocations.filter(({ id }) => id === each.revocations[0]!.id),
         }))
-        return revivals.length === 0 ? joined : decide(joined, revivals, dotsOfPieces(revivals))
+        return revivals.length === 0 ? joined : updateVisibility(joined, revivals, dotsOfPieces(revivals))
       },
     },
   ],

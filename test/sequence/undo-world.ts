@@ -94,9 +94,9 @@ export function undoWorld(subject: Subject, seed: number, forgets?: 'history' | 
   const shown = (version: Delta<AnyCrdt>) => subject.letters(view(type, version))
   const known = (user: User) => events.filter(event => user.knows.has(event))
   const same = (a: unknown, b: unknown, what: string) => deepStrictEqual({ seed, [what]: a }, { seed, [what]: b })
-  const receive = (user: User, delta: Delta<AnyCrdt>, told: readonly Event[]) => {
+  const receive = (user: User, delta: Delta<AnyCrdt>, delivered: readonly Event[]) => {
     user.now = merge(type, user.now, roll(2) === 0 ? wire(delta) : delta)
-    for (const event of told) user.knows.add(event)
+    for (const event of delivered) user.knows.add(event)
   }
   const publish = (
     user: User,

@@ -6,7 +6,7 @@ import pg from 'pg'
 import { kinds, missing } from '../../../scripts/servers/programs'
 import { batchesOf, roundsOf } from '../batches'
 import type { Flight } from '../flight'
-import type { Judged } from '../judged'
+import type { Section } from '../judged'
 import { number } from '../number'
 import { progressOn } from '../progress'
 import { type RegionOf, regions } from '../regions'
@@ -14,7 +14,7 @@ import { reportOf } from '../report'
 import { defaults, type Options, run } from '../run'
 import { tasksOf } from '../tasks'
 import { openLedger } from './ledger'
-import { blowsReport, ledgerReport } from './report'
+import { ledgerReport, outagesReport } from './report'
 import { missingText, type Servers, startServers } from './servers'
 import { troubleFor } from './trouble'
 import { worldOn } from './world'
@@ -57,7 +57,7 @@ async function runOn(
   flights: readonly Flight[],
   regionOf: RegionOf,
   options: Options,
-): Promise<Judged> {
+): Promise<Section> {
   const tasks = tasksOf(flights, regionOf)
   const trouble = troubleFor(servers, batchesOf(roundsOf(tasks, options.tasksPerRound)).length)
   const pool = new pg.Pool({ connectionString: servers.postgres.url, connectionTimeoutMillis: 2000 })
@@ -67,7 +67,7 @@ async function runOn(
     const ledger = await openLedger(() => postgresStrong(pool))
     const { makeWorld, figures } = worldOn({ servers, trouble, ledger, regionOf })
     const result = await run(makeWorld, tasks, regionOf, options)
-    const blows = blowsReport(await trouble.over())
+    const blows = outagesReport(await trouble.over())
     const paid = ledgerReport(await ledger.close())
     const report = reportOf({ ...result, figures: figures() }, flights, regionOf, true)
     return { lines: [...report.lines, ...blows, ...paid.lines], isRight: report.isRight && paid.isRight }

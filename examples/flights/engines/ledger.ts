@@ -28,7 +28,7 @@ export interface LedgerRun {
 /** The clerks. */
 export interface Ledger {
   /** To be called once for each flight that has a gate. */
-  readonly owe: (from: Region, to: Region) => void
+  readonly charge: (from: Region, to: Region) => void
   /** Pays the outstanding fees, and reads the accounts. */
   readonly close: () => Promise<LedgerRun>
 }
@@ -44,12 +44,12 @@ export async function openLedger(engineFor: () => StrongEngine): Promise<Ledger>
   let payments = 0
   const sum = (of: 'resumed' | 'audits') => clerks.reduce((total, each) => total + each.counts[of], 0)
   return {
-    owe(from, to) {
+    charge(from, to) {
       if (from === to) return
       payments++
       expected[from] -= gateFee
       expected[to] += gateFee
-      clerks[regions.indexOf(from)]?.owe(to)
+      clerks[regions.indexOf(from)]?.charge(to)
     },
     async close() {
       await Promise.all(clerks.map(each => each.done()))
@@ -62,7 +62,7 @@ export async function openLedger(engineFor: () => StrongEngine): Promise<Ledger>
 }
 
 interface Clerk {
-  readonly owe: (to: Region) => void
+  readonly charge: (to: Region) => void
   readonly done: () => Promise<void>
   readonly balances: () => Promise<Balances>
   readonly counts: { resumed: number; audits: number }
@@ -73,7 +73,7 @@ interface Clerk {
 function clerk(from: Region, store: Store<typeof accounts>): Clerk {
   const counts = { resumed: 0, audits: 0 }
   const unbalanced: Balances[] = []
-  let owed: readonly Region[] = []
+  let unpaid: readonly Region[] = []
   let working: Promise<void> | undefined
 
   /** Changes all accounts or none, and only once: an unknown outcome is resumed under the same operation id. */
@@ -91,9 +91,9 @@ function clerk(from: Region, store: Store<typeof accounts>): Clerk {
   }
 
   async function work(): Promise<void> {
-    while (owed.length > 0) {
-      const bill = owed
-      owed = []
+    while (unpaid.length > 0) {
+      const bill = unpaid
+      unpaid = []
       const after = await transact(now => bill.reduce((held, to) => paid(held, from, to), now))
       counts.audits++
       if (after.west + after.central + after.east !== 0) unbalanced.push(after)
@@ -105,8 +105,8 @@ function clerk(from: Region, store: Store<typeof accounts>): Clerk {
   return {
     counts,
     unbalanced,
-    owe(to) {
-      owed = [...owed, to]
+    charge(to) {
+      unpaid = [...unpaid, to]
       working ??= work()
     },
     done: async () => working,

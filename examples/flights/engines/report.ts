@@ -1,16 +1,16 @@
 // Reports the killed servers, and checks the ledger.
 
-import { type Judged, titled } from '../judged'
+import { type Section, titled } from '../judged'
 import { counted, number } from '../number'
 import { regions } from '../regions'
 import type { Balances, LedgerRun } from './ledger'
-import type { Blow } from './trouble'
+import type { Outage } from './trouble'
 
 /** Which servers were killed, and what went on without them. */
-export function blowsReport(blows: readonly Blow[]): readonly string[] {
+export function outagesReport(outages: readonly Outage[]): readonly string[] {
   return titled('servers', [
     'Servers killed and restarted from disk:',
-    ...blows.map(
+    ...outages.map(
       ({ server, deadMs, batches, gates }) =>
         `  ${server.padEnd(9)} down for ${(deadMs / 1000).toFixed(1)} s, while replicas saved ${number(batches)} batches and got ${counted(gates, 'answer')} about gates`,
     ),
@@ -18,7 +18,7 @@ export function blowsReport(blows: readonly Blow[]): readonly string[] {
 }
 
 /** Each balance must be right at the end, and every audit must sum to zero. */
-export function ledgerReport({ expected, found, payments, resumed, audits, unbalanced }: LedgerRun): Judged {
+export function ledgerReport({ expected, found, payments, resumed, audits, unbalanced }: LedgerRun): Section {
   const wrong = regions.filter(region => found[region] !== expected[region])
   const [first] = unbalanced
   return {

@@ -6,7 +6,7 @@ import { memcached } from 'meldkit/engine/memcached'
 import { natsRelay } from 'meldkit/engine/nats'
 import { redisStrong } from 'meldkit/engine/redis'
 import { open } from 'meldkit/store'
-import type { Ask, Asks, BriefingAnswer } from '../messages'
+import type { BriefingAnswer, ReplicaRequest, Requests } from '../messages'
 import { type Site, type SiteOptions, siteOf } from '../site'
 import type { Addresses } from './servers'
 
@@ -26,12 +26,12 @@ const openBriefing = (replica: string, { redis }: Addresses) =>
 
 /** Opens the same store as every site, and one for the briefing. */
 export async function engineSite(options: SiteOptions, addresses: Addresses): Promise<Site> {
-  const { region, ways, say } = options
+  const { region, setup, send } = options
   const desk = await openBriefing(region, addresses)
   // There are no members, because staleness is measured against the stream alone.
-  const site = await siteOf({ ...options, ways: { ...ways, members: [], engine: enginesAt(addresses) } })
+  const site = await siteOf({ ...options, setup: { ...setup, members: [], engine: enginesAt(addresses) } })
 
-  async function brief(text: Asks['briefing']['asked']): Promise<BriefingAnswer> {
+  async function brief(text: Requests['briefing']['asked']): Promise<BriefingAnswer> {
     const patience = { deadline: '1s' } as const
     const outcome = await (text === null ? desk.briefing.read(patience) : desk.briefing.update(() => text, patience))
     return outcome.kind === 'ok' ? { kind: 'ok', value: outcome.value } : { kind: outcome.kind }
@@ -39,9 +39,9 @@ export async function engineSite(options: SiteOptions, addresses: Addresses): Pr
   return {
     hear(ask) {
       if (ask.kind !== 'briefing') return site.hear(ask)
-      brief((ask as Ask<'briefing'>).asked).then(
-        answer => say({ kind: 'answer', id: ask.id, answer }),
-        error => say({ kind: 'broken', error: String(error) }),
+      brief((ask as ReplicaRequest<'briefing'>).asked).then(
+        answer => send({ kind: 'answer', id: ask.id, answer }),
+        error => send({ kind: 'broken', error: String(error) }),
       )
     },
     async close() {

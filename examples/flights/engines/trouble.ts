@@ -4,7 +4,7 @@ import type { ServerNode } from '../../../scripts/servers/process'
 import type { Servers } from './servers'
 
 /** The outage of one server. */
-export interface Blow {
+export interface Outage {
   readonly server: string
   readonly deadMs: number
   /** The number of batches that the replicas acknowledged during the outage. */
@@ -18,7 +18,7 @@ export interface Trouble {
   readonly begun: (batch: number) => void
   readonly acknowledged: (what: 'batches' | 'gates') => void
   /** Resolves when all servers run again. */
-  readonly over: () => Promise<readonly Blow[]>
+  readonly over: () => Promise<readonly Outage[]>
 }
 
 /** The server to kill, and the times as fractions of the run. */
@@ -41,7 +41,7 @@ export function troubleFor({ etcd, postgres, nats }: Servers, batches: number): 
     { from: 0.4, to: 0.45, who: async () => postgres.nodes[0] as ServerNode },
     { from: 0.75, to: 0.85, who: () => nats.leader() },
   ]
-  const blows: Blow[] = []
+  const outages: Outage[] = []
   const dead = new Set<Dead>()
   /** The kill and the restart of each plan, once they have begun. */
   const killed = new Map<Plan, Promise<Dead>>()
@@ -58,7 +58,7 @@ export function troubleFor({ etcd, postgres, nats }: Servers, batches: number): 
     const one = await killing
     await one.node.start()
     dead.delete(one)
-    blows.push({ server: one.node.name, deadMs: performance.now() - one.sinceMs, ...one.counts })
+    outages.push({ server: one.node.name, deadMs: performance.now() - one.sinceMs, ...one.counts })
   }
   const reached = (share: number): void => {
     for (const plan of plans) {
@@ -75,7 +75,7 @@ export function troubleFor({ etcd, postgres, nats }: Servers, batches: number): 
     async over() {
       reached(1)
       await Promise.all(back.values())
-      return blows
+      return outages
     },
   }
 }

@@ -1,6 +1,6 @@
 // Three processes that reach each other through servers alone.
 
-import type { Asks, Batch, GateTask, Look, MakeWorld, World } from '../messages'
+import type { Batch, GateTask, MakeWorld, Requests, Snapshot, World } from '../messages'
 import { processes } from '../processes'
 import type { Region, RegionOf } from '../regions'
 import { type Freshness, freshnessBy } from './freshness'
@@ -21,10 +21,10 @@ export function worldOn({ servers, trouble, ledger, regionOf }: WorldParts) {
   const makeWorld: MakeWorld = async ({ gates, begins }) => {
     const options: Parameters<MakeWorld>[0] = {
       gates,
-      begins(region, said) {
-        trouble.begun(said.batch)
-        freshness?.begins(region, said)
-        begins(region, said)
+      begins(region, report) {
+        trouble.begun(report.batch)
+        freshness?.begins(region, report)
+        begins(region, report)
       },
     }
     const world = await processes(options, servers)
@@ -36,17 +36,20 @@ export function worldOn({ servers, trouble, ledger, regionOf }: WorldParts) {
     function charge(region: Region, { gate, flight }: GateTask): void {
       if (paid.has(flight)) return
       paid.add(flight)
-      ledger.owe(region, regionOf(gate.split(' ')[0] as string))
+      ledger.charge(region, regionOf(gate.split(' ')[0] as string))
     }
-    async function ask<Kind extends keyof Asks>(region: Region, kind: Kind, asked: Asks[Kind]['asked']) {
-      if (kind === 'settle') return settled(lookAt, [region, ...(asked as Asks['settle']['asked'])])
+    async function ask<Kind extends keyof Requests>(region: Region, kind: Kind, asked: Requests[Kind]['asked']) {
+      if (kind === 'settle') return settled(lookAt, [region, ...(asked as Requests['settle']['asked'])])
       const answer = await world.ask(region, kind, asked)
       if (kind === 'batch' && answer !== undefined) {
         trouble.acknowledged('batches')
-        fresh.written(region, asked as Batch, answer as Asks['batch']['answer'])
+        fresh.written(region, asked as Batch, answer as Requests['batch']['answer'])
       }
       if (kind === 'gate') {
-        const [task, { kind: came, value }] = [asked as GateTask, { value: 0, ...(answer as Asks['gate']['answer']) }]
+        const [task, { kind: came, value }] = [
+          asked as GateTask,
+          { value: 0, ...(answer as Requests['gate']['answer']) },
+        ]
         if (came === 'ok') trouble.acknowledged('gates')
         if (came === 'ok' && !task.isLeaving && value === task.flight) charge(region, task)
       }
@@ -72,7 +75,7 @@ export function worldOn({ servers, trouble, ledger, regionOf }: WorldParts) {
 const patienceMs = 60_000
 
 /** Replicas without peers do not know each other's versions, so their bytes are polled, with backoff, until equal. */
-async function settled(lookAt: (region: Region) => Promise<Look | undefined>, who: readonly Region[]) {
+async function settled(lookAt: (region: Region) => Promise<Snapshot | undefined>, who: readonly Region[]) {
   const until = performance.now() + patienceMs
   for (let pauseMs = 50; performance.now() < until; pauseMs = Math.min(2 * pauseMs, 1000)) {
     const looks = who.length === 1 ? [] : await Promise.all(who.map(lookAt))
@@ -83,8 +86,8 @@ async function settled(lookAt: (region: Region) => Promise<Look | undefined>, wh
 }
 
 /** Concurrent requests for a replica's snapshot share one response. */
-function sharedLooks({ ask }: World): (region: Region) => Promise<Look | undefined> {
-  const under = new Map<Region, Promise<Look | undefined>>()
+function sharedLooks({ ask }: World): (region: Region) => Promise<Snapshot | undefined> {
+  const under = new Map<Region, Promise<Snapshot | undefined>>()
   return region => {
     const look = under.get(region) ?? ask(region, 'look', null).finally(() => under.delete(region))
     under.set(region, look)

@@ -6,7 +6,7 @@ import type { Region } from '../regions'
 export type Kind = 'down' | 'cut' | 'stale' | 'wait' | 'assigned' | 'refused' | 'failed' | 'unknown' | 'back'
 
 /** One thing that happened. */
-export interface Happening {
+export interface TimelineEvent {
   readonly region: Region
   readonly kind: Kind
   readonly text: string
@@ -21,7 +21,7 @@ export interface Chronicle {
   /** Starts a period, and returns a function that ends it. Very short periods are discarded. */
   readonly begin: (region: Region, kind: Kind, text: string) => () => void
   /** In the order in which it began. */
-  readonly happenings: () => readonly Happening[]
+  readonly happenings: () => readonly TimelineEvent[]
 }
 
 /** How long things are remembered, and how long a span must last to count. */
@@ -29,8 +29,8 @@ const [keptMs, spanLeastMs] = [120_000, 250]
 
 /** An empty chronicle; `now` is a clock that only goes forward. */
 export function chronicle(now: () => number): Chronicle {
-  let all: readonly Happening[] = []
-  function add(happening: Happening): void {
+  let all: readonly TimelineEvent[] = []
+  function add(happening: TimelineEvent): void {
     const oldest = now() - keptMs
     all = [...all.filter(({ to }) => to === undefined || to >= oldest), happening]
   }
@@ -40,7 +40,7 @@ export function chronicle(now: () => number): Chronicle {
       add({ region, kind, text, from: at, to: at })
     },
     begin(region, kind, text) {
-      const begun: Happening = { region, kind, text, from: now(), to: undefined }
+      const begun: TimelineEvent = { region, kind, text, from: now(), to: undefined }
       add(begun)
       return () => {
         const to = now()

@@ -19,7 +19,7 @@ export interface Desk {
   readonly write: (tasks: readonly Task[]) => void
   /** How many batches wait for it. */
   readonly waiting: () => number
-  readonly say: (aircraft: readonly Aircraft[]) => void
+  readonly publish: (aircraft: readonly Aircraft[]) => void
   readonly brief: (text: string) => Promise<Outcome<string>>
   /** Reads the briefing and the gates, unless the previous reads are still open. */
   readonly ask: () => void
@@ -72,7 +72,7 @@ export function deskOf(
       put(batch)
     },
     waiting: () => open.size,
-    say(aircraft) {
+    publish(aircraft) {
       store()?.positions.change(edit => edit.set({ atMs: now(), aircraft }))
     },
     async brief(text) {

@@ -111,7 +111,7 @@ export function dispatcher(
 }
 
 /** Returns the next running replica, or the same one. */
-function nextAfter(region: Region, lives: (region: Region) => boolean): Region {
+function nextAfter(region: Region, isRunning: (region: Region) => boolean): Region {
   const at = regions.indexOf(region)
-  return [...regions.slice(at + 1), ...regions.slice(0, at)].find(lives) ?? region
+  return [...regions.slice(at + 1), ...regions.slice(0, at)].find(isRunning) ?? region
 }

@@ -80,10 +80,10 @@ function stationOf(region: Region, world: World): { readonly node: HTMLElement; 
   return {
     node,
     show() {
-      const lives = world.network.store(region) !== undefined
-      mark(node, 'state', lives ? 'alive' : 'dead')
-      write(control, lives ? 'kill' : 'start')
-      control.setAttribute('aria-label', `${lives ? 'kill' : 'start'} ${region}`)
+      const isRunning = world.network.store(region) !== undefined
+      mark(node, 'state', isRunning ? 'alive' : 'dead')
+      write(control, isRunning ? 'kill' : 'start')
+      control.setAttribute('aria-label', `${isRunning ? 'kill' : 'start'} ${region}`)
     },
   }
 }

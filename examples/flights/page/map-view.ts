@@ -48,10 +48,10 @@ export function mapView(region: Region, { size, states, areas, spots }: PageData
     // A replica's own position of a flight is newer than a received one.
     const order = [...regions.filter(other => other !== region), region]
     for (const writer of order) {
-      const said = store.positions.value.get(writer)
-      const age = now - (said?.atMs ?? now)
-      for (const { flight, done } of said?.aircraft ?? []) {
-        const place = placeOf(flight, done, spots)
+      const published = store.positions.value.get(writer)
+      const age = now - (published?.atMs ?? now)
+      for (const { flight, done } of published?.aircraft ?? []) {
+        const place = transformOf(flight, done, spots)
         if (place === undefined) continue
         gone.delete(flight)
         const path = flying.get(flight) ?? drawing('path', { d: aircraftShape })
@@ -84,7 +84,7 @@ export function mapView(region: Region, { size, states, areas, spots }: PageData
 }
 
 /** Returns the SVG transform for the position and heading of a flight. */
-function placeOf(flight: string, done: number, spots: Readonly<Record<string, Spot>>): string | undefined {
+function transformOf(flight: string, done: number, spots: Readonly<Record<string, Spot>>): string | undefined {
   const [from, to] = endsOf(flight).map(code => spots[code])
   if (from === undefined || to === undefined) return undefined
   const [dx, dy] = [to.x - from.x, to.y - from.y]

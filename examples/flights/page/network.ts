@@ -35,23 +35,23 @@ const delayMs = 20
 export async function networkOf(gates: readonly string[], { begin }: Pick<Chronicle, 'begin'>): Promise<Network> {
   const hub = inProcessHub({ delayMs, reconnectMs: 50 })
   const disks = new Map<Region, MemoryStorage>(regions.map(region => [region, memoryStorage()]))
-  const running = new Map<Region, { readonly store: Flights; readonly life: Mortal }>()
+  const running = new Map<Region, { readonly store: Flights; readonly instance: Mortal }>()
   /** The functions that end the timeline periods of stopped replicas (by name) and of cut links (by both names). */
   const ends = new Map<string, readonly (() => void)[]>()
 
   async function start(region: Region): Promise<void> {
-    const life = mortal(hub.transport(region), disks.get(region) as MemoryStorage)
+    const instance = mortal(hub.transport(region), disks.get(region) as MemoryStorage)
     const store = await open(schemaOf(soundParts, gates), {
       replica: region,
       members: regions,
-      peers: [life.transport],
-      storage: life.storage,
+      peers: [instance.transport],
+      storage: instance.storage,
       onError: error => {
         // Errors of a crashed store are expected.
-        if (!life.isDead()) console.error(error)
+        if (!instance.isDead()) console.error(error)
       },
     })
-    running.set(region, { store, life })
+    running.set(region, { store, instance })
     end(region)
   }
   function end(of: string): void {
@@ -77,7 +77,7 @@ export async function networkOf(gates: readonly string[], { begin }: Pick<Chroni
       if (one === undefined) return
       running.delete(region)
       ends.set(region, [begin(region, 'down', 'killed')])
-      await one.life.die()
+      await one.instance.die()
       // Stops its timers, and ends its pending calls.
       void one.store.close().catch(() => undefined)
     },

@@ -2,7 +2,7 @@
 // requests.
 
 import { type Region, regions } from '../regions'
-import type { Happening, Kind } from './chronicle'
+import type { Kind, TimelineEvent } from './chronicle'
 import { drawing, element, write } from './elements'
 import type { World } from './world'
 
@@ -62,14 +62,14 @@ export function timelineView(world: World): TimelineView {
         ...scale(now, x, width < narrowPx),
         ...regions.flatMap(region => rowOf(region, happenings, now, x)),
       )
-      tell(words, happenings, now)
+      listEvents(words, happenings, now)
     },
   }
 }
 
 type Place = (atMs: number) => number
 
-function rowOf(region: Region, all: readonly Happening[], now: number, x: Place): readonly Node[] {
+function rowOf(region: Region, all: readonly TimelineEvent[], now: number, x: Place): readonly Node[] {
   const middle = regions.indexOf(region) * rowHeight + rowHeight / 2
   const name = drawing('text', { x: 0, y: middle + 4, class: 'name' })
   name.textContent = region
@@ -112,7 +112,7 @@ function scale(now: number, x: Place, isNarrow: boolean): readonly Node[] {
 }
 
 /** Lists the latest notable events. Successful gate assignments are routine, and left out. */
-function tell(list: HTMLElement, happenings: readonly Happening[], now: number): void {
+function listEvents(list: HTMLElement, happenings: readonly TimelineEvent[], now: number): void {
   const latest = happenings.filter(({ kind }) => kind !== 'assigned').slice(-wordsMax)
   while (list.childElementCount > latest.length) list.lastElementChild?.remove()
   latest.reverse().forEach(({ region, kind, text, from, to }, i) => {

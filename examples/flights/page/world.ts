@@ -37,7 +37,7 @@ const minuteMs = 60_000
  * The intervals for publishing positions and for polling (real time), and for briefings (simulated time). Replicas take
  * turns, because concurrent operations on one gate contend.
  */
-const [sayMs, askMs, briefMs] = [250, 1000, 120 * minuteMs]
+const [publishMs, pollMs, briefMs] = [250, 1000, 120 * minuteMs]
 /** These flights depart before the page starts, so that the map is not empty. */
 const firstFlights = 15
 
@@ -54,7 +54,7 @@ export async function worldOf({ flights, spots }: PageData, now: () => number): 
   const person = dispatcher(network.store, story, now)
   let at = flights[Math.min(firstFlights, flights.length - 1)]?.at ?? 0
   let speed = 10
-  let [saidMs, askedMs, asking, briefedAt] = [0, 0, 0, 0]
+  let [publishedMs, askedMs, asking, briefedAt] = [0, 0, 0, 0]
   const last: Partial<Record<Region, string>> = {}
   /** The replicas whose figures have been fresh, each with the function that ends its current stale period. */
   const fresh = new Map<Region, (() => void) | undefined>()
@@ -108,12 +108,12 @@ export async function worldOf({ flights, spots }: PageData, now: () => number): 
         play()
       }
       watchAges()
-      if (now() - saidMs >= sayMs) {
-        saidMs = now()
+      if (now() - publishedMs >= publishMs) {
+        publishedMs = now()
         const inAir = traffic.inAir(at)
-        for (const region of regions) desks[region].say(inAir[region])
+        for (const region of regions) desks[region].publish(inAir[region])
       }
-      if (now() - askedMs < askMs) return
+      if (now() - askedMs < pollMs) return
       askedMs = now()
       asking = (asking + 1) % regions.length
       desks[regions[asking] as Region].ask()

@@ -32,8 +32,8 @@ const synonyms = [
 const softSpace = '\n'
 
 const ignoredTags = /^(head|title|script|style|template|noscript|noembed|noframes|iframe|object|svg|select|textarea)$/
-const wrapperTags =
-  /^(div|section|article|aside|header|footer|main|nav|figure|(fig)?caption|details|summary|d[ldt]|address|center|dialog|fieldset|form|hgroup|legend|menu)$/
+const wrapperTags = /^(div|figure|(fig)?caption|details|summary|d[ldt]|center|dialog|fieldset|form|legend|menu)$/
+const sectionTags = /^(section|article|aside|header|footer|main|nav|address|hgroup)$/
 
 const isElement = (node: Node): node is Element => 'tagName' in node
 const attrsOf = (element: Element): Record<string, string> =>
@@ -158,7 +158,7 @@ function blocksOf(element: Element, marks: Values, outer?: Shape): Tree[] | unde
     return [{ ...shape, children: orEmpty(content()) }]
   }
   const [type] = blockTags.find(block => block[1] === tag) ?? []
-  if (!type) return wrapperTags.test(tag) ? content(outer) : undefined
+  if (!type) return wrapperTags.test(tag) || sectionTags.test(tag) ? content(outer) : undefined
   if (tag === 'table') {
     const part = (isCaption: boolean): Tree[] =>
       blocksIn(

@@ -19,7 +19,10 @@ type Op = { readonly insert: unknown; readonly attributes?: Values }
 function opsOf(name: string, text: YText): Op[] {
   const ops: Op[] = text.toDelta()
   invariant(!ops.some(op => op.insert instanceof AbstractType), 'argument', () => {
-    return `${name}: cannot import a Y.Text that embeds shared types, as Lexical and Slate write it. Copy it with the editor.`
+    return (
+      `${name}: cannot import a Y.Text that embeds shared types, as Lexical and Slate write it. ` +
+      'Copy it with the editor.'
+    )
   })
   return ops
 }

@@ -98,7 +98,10 @@ export function importYjs(
     if (!value) return []
     const field = storeFields.get(Object(store)[label ?? root]?.subscribe)
     invariant(field !== undefined, 'argument', () => {
-      return `importYjs: the store has no eventual or causal field ${show(label)}. Name one for ${show(root)} in the option fields, or pass false there.`
+      return (
+        `importYjs: the store has no eventual or causal field ${show(label)}. ` +
+        `Name one for ${show(root)} in the option fields, or pass false there.`
+      )
     })
     return { field, recipe: recipeFor(field, value, names) }
   })

@@ -34,12 +34,12 @@ export function segmentsOf<C extends Content>(root: Node<C>): Segments<C> {
   let last = -1
   eachSpan(root, ({ run, offset, length, isLive, content }) => {
     const kind = isLive ? 0 : content === null ? 2 : 1
-    const goesOn =
+    const isAdjacent =
       last >= 0 &&
       out.runs[last] === run &&
       out.kinds[last] === kind &&
       (out.offsets[last] as number) + (out.lengths[last] as number) === offset
-    if (goesOn) {
+    if (isAdjacent) {
       out.lengths[last] = (out.lengths[last] as number) + length
       ;(out.contents[last] as (C | null)[]).push(content)
       return
@@ -141,11 +141,11 @@ export function impliedParents(
     if (offsets[i] === 0) {
       const next = top === 0 ? -1 : (stack[top - 1] as number)
       const last = before[ordinal] as number
-      const hangsOnNext = next >= 0 && (last < 0 || (ordinals[next] as number) >= (ordinals[last] as number))
-      const on = hangsOnNext ? next : last
+      const isLeftChild = next >= 0 && (last < 0 || (ordinals[next] as number) >= (ordinals[last] as number))
+      const on = isLeftChild ? next : last
       parents.runs[ordinal] = on < 0 ? -1 : (ordinals[on] as number)
-      parents.offsets[ordinal] = on < 0 ? 0 : (offsets[on] as number) + (hangsOnNext ? 0 : (lengths[on] as number) - 1)
-      parents.sides[ordinal] = hangsOnNext ? 0 : 1
+      parents.offsets[ordinal] = on < 0 ? 0 : (offsets[on] as number) + (isLeftChild ? 0 : (lengths[on] as number) - 1)
+      parents.sides[ordinal] = isLeftChild ? 0 : 1
     }
     stack[top++] = i
   }

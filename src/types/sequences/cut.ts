@@ -13,7 +13,7 @@ import type { Cutting } from '../contract'
 import { deleteLogOf, deletionsWithin, lastDot } from './delete-log'
 import { edit } from './editor'
 import { partOfPiece } from './integrate'
-import { settled } from './join'
+import { normalized } from './join'
 import { piecesOf } from './pending'
 import { partOfRevival, type Revival } from './revival'
 import { nextStart } from './run-index'
@@ -125,7 +125,7 @@ function nextPart<C extends Content>(
   const parts = makePending<C>(null, pieces.sort(compareDots), null, lost, dropped, [])
   const isLast = writerLog === writerLogs.ids.length && piece === unplaced.length
   return [
-    settled(makeState(emptyTree<C>(), { ids, values }, parts, metadata.floor, revived), null),
+    normalized(makeState(emptyTree<C>(), { ids, values }, parts, metadata.floor, revived), null),
     isLast ? undefined : { writerLog, counter, piece, offset },
   ]
 }

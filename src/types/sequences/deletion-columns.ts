@@ -15,7 +15,7 @@ import { type DeleteLog, type Deletion, deleteLogOf, deletionsOf, makeDeletion }
 import { runLengthMax } from './run'
 
 /** From this many entries on, each column is compressed separately. An empty list announces that form. */
-const apartMin = 32
+const separateColumnsMin = 32
 
 /** Writes the entries of a log. `inserted` has the counters of the writer's elements in the tree. */
 export function writeDeletions(writer: Writer, by: ReplicaId, deletions: readonly Deletion[], inserted: Runs): void {
@@ -44,15 +44,16 @@ function writeColumns(writer: Writer, by: ReplicaId, deletions: readonly Deletio
   for (let i = 0; i < count; i++) {
     const deletion = deletions[i] as Deletion
     const { counter, id, from } = deletion
-    const who = id === by ? 0 : findReplica(others, id) + 1
+    const writerIndex = id === by ? 0 : findReplica(others, id) + 1
     numbers[i] = skippedBefore(gaps, counter, deletion.dots)
     numbers[count + i] = headOf(deletion)
-    numbers[2 * count + i] = zigzag(from - (starts[who] ?? (who === 0 ? counter : 0)))
-    if (width === 4) numbers[3 * count + i] = who
-    starts[who] = from
+    numbers[2 * count + i] = zigzag(from - (starts[writerIndex] ?? (writerIndex === 0 ? counter : 0)))
+    if (width === 4) numbers[3 * count + i] = writerIndex
+    starts[writerIndex] = from
   }
-  writer.numbers(count < apartMin ? numbers : [], packer)
-  for (let i = 0; count >= apartMin && i < width; i++) writer.numbers(numbers.slice(i * count, (i + 1) * count), packer)
+  writer.numbers(count < separateColumnsMin ? numbers : [], packer)
+  for (let i = 0; count >= separateColumnsMin && i < width; i++)
+    writer.numbers(numbers.slice(i * count, (i + 1) * count), packer)
 }
 
 /** Encodes the length and the shape of an entry: one range (0), or single elements upwards (1) or downwards (2). */
@@ -81,23 +82,23 @@ export function readDeletions(reader: Reader, by: ReplicaId, inserted: Runs): De
   for (let i = 0; i < count; i++) {
     const skip = numbers[i] as number
     const head = numbers[count + i] as number
-    const who = width === 3 ? 0 : (numbers[3 * count + i] as number)
-    const id = who === 0 ? by : others[who - 1]
+    const writerIndex = width === 3 ? 0 : (numbers[3 * count + i] as number)
+    const id = writerIndex === 0 ? by : others[writerIndex - 1]
     const length = Math.floor(head / 3) + 1
     const shape = head % 3
     const dots = shape === 0 ? 1 : length
     const counter = dotAfter(gaps, skip, dots)
     if (id === undefined || counter === undefined) return reader.refuse('a deletion by dots that insert nothing', skip)
-    const from = (starts[who] ?? (who === 0 ? counter : 0)) + unzigzag(numbers[2 * count + i] as number)
-    const isRight =
+    const from = (starts[writerIndex] ?? (writerIndex === 0 ? counter : 0)) + unzigzag(numbers[2 * count + i] as number)
+    const isValid =
       counter + dots - 1 <= counterMax &&
       from >= 1 &&
       length <= runLengthMax &&
       from + length - 1 <= counterMax &&
       (shape === 0 || length > 1)
-    if (!isRight) reader.refuse('a deletion of elements within bounds', [counter, from, length])
+    if (!isValid) reader.refuse('a deletion of elements within bounds', [counter, from, length])
     if (!reader.hasSeenAll(by, counter, counter + dots - 1)) reader.refuse('deletions that were seen', counter)
-    starts[who] = from
+    starts[writerIndex] = from
     deletions.push(makeDeletion(counter, dots, id, from, length, shape === 2 ? -1 : 1))
   }
   for (let i = 0; i < others.length; i++) {
@@ -120,13 +121,14 @@ function readColumns(reader: Reader, width: number): readonly number[] {
   let all = reader.numbers(packer)
   let count = all.length / width
   if (count > 0) {
-    if (!Number.isInteger(count) || count >= apartMin) reader.refuse('one column of few deletions', all.length)
+    if (!Number.isInteger(count) || count >= separateColumnsMin)
+      reader.refuse('one column of few deletions', all.length)
     return all
   }
   for (let i = 0; i < width; i++) {
     const column = reader.numbers(packer)
     count ||= column.length
-    if (count < apartMin || column.length !== count) reader.refuse('columns of one length', count)
+    if (count < separateColumnsMin || column.length !== count) reader.refuse('columns of one length', count)
     all = all.concat(column)
   }
   return all

@@ -26,7 +26,7 @@ export function eachDeletionNear(
   elements: CausalContext,
   visit: (deletion: Deletion, by: ReplicaId) => void,
 ): void {
-  const isApart = (part: object, logs: () => readonly DeleteLog[]): boolean => {
+  const canSkip = (part: object, logs: () => readonly DeleteLog[]): boolean => {
     const known = summaries.get(part) ?? logs().reduce((sum, { closed }) => sum + leavesIn(closed), 0)
     if (typeof known !== 'number')
       return everyReplica(elements, (wanted, id) => {
@@ -38,8 +38,8 @@ export function eachDeletionNear(
     return false
   }
   const search = (node: Sorted<Deletion>, by: ReplicaId): void => {
-    if (node.length === 0 || isApart(node, () => [{ closed: node, last: null }])) return
-    if (isInner(node)) for (const kid of node) search(kid, by)
+    if (node.length === 0 || canSkip(node, () => [{ closed: node, last: null }])) return
+    if (isInner(node)) for (const child of node) search(child, by)
     else for (const deletion of node) visit(deletion, by)
   }
   everyReplica(
@@ -49,6 +49,6 @@ export function eachDeletionNear(
       if (last !== null) visit(last, by)
       return true
     },
-    group => isApart(group, () => group.values.map(({ deletes }) => deletes)),
+    group => canSkip(group, () => group.values.map(({ deletes }) => deletes)),
   )
 }

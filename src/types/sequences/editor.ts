@@ -10,7 +10,7 @@ import type { ReplicaId } from '../../clocks/replica-id'
 import { countReplicas, joinReplicaMaps, type ReplicaMap, replicaMapOf, setOf } from '../../clocks/replica-map'
 import type { Scope } from '../contract'
 import { type DeleteLog, type Deletion, deletionOf, pushDeletion } from './delete-log'
-import { hangsOn, left, makeRun, type Run, right, rootRun } from './run'
+import { isInSubtree, left, makeRun, type Run, right, rootRun } from './run'
 import { addRun, findRun } from './run-index'
 import { type Content, continues, joined, makeSpan, partOf, type Span } from './span'
 import {
@@ -38,7 +38,7 @@ import {
   type Piece,
   pieceOf,
   type SequenceState,
-  settledState,
+  stateOrEmpty,
   type WriterLog,
   writerLogOf,
 } from './state'
@@ -76,7 +76,7 @@ export function finish<C extends Content>(editor: Editor<C>): SequenceState<C> {
   const { start, path, writerLogs, pending, floor } = editor
   if (path.root === start.root && writerLogs === start.writerLogs && pending === start.pending && floor === start.floor)
     return start
-  return settledState(path.root, writerLogs, pending, floor, start.revivals)
+  return stateOrEmpty(path.root, writerLogs, pending, floor, start.revivals)
 }
 
 /** Returns the log of a writer, including unflushed changes. */
@@ -133,7 +133,7 @@ export function insertAt<C extends Content>(
   index: number,
   content: C,
 ): Piece<C> {
-  return (seekGap(editor.path, index) ? insertBehind : insertAtStart)(editor, id, counter, content)
+  return (seekGap(editor.path, index) ? insertAfterPath : insertAtStart)(editor, id, counter, content)
 }
 
 /** Inserts in front of all elements, tombstones included. */
@@ -147,17 +147,17 @@ export function insertAtStart<C extends Content>(
   // Nothing precedes the root, so this finds the first span.
   seekBefore(editor.path, rootRun, 0, 0)
   editor.path.within = -1
-  return insertBehind(editor, id, counter, content)
+  return insertAfterPath(editor, id, counter, content)
 }
 
 /** Inserts after the element that the path points at, which may be a tombstone. */
-export function insertBehind<C extends Content>(
+export function insertAfterPath<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,
   counter: number,
   content: C,
 ): Piece<C> {
-  const span = spanBehind(editor.path, id, counter, content)
+  const span = spanAfterPath(editor.path, id, counter, content)
   if (span.offset === 0) addNewRun(editor, span.run)
   putSpan(editor.path, span, editor.path.within + 1)
   return pieceOf(span)
@@ -167,7 +167,7 @@ export function insertBehind<C extends Content>(
  * Creates the span for an insertion after the path's element. By Fugue's rule, it becomes that element's right child if
  * there is none yet, and otherwise the next element's left child. It extends the parent's run if it can.
  */
-export function spanBehind<C extends Content>(path: Path<C>, id: ReplicaId, counter: number, content: C): Span<C> {
+export function spanAfterPath<C extends Content>(path: Path<C>, id: ReplicaId, counter: number, content: C): Span<C> {
   const span = spanAt(path)
   let parent = span.run
   // Inside a span, the next element is always a right child.
@@ -175,7 +175,7 @@ export function spanBehind<C extends Content>(path: Path<C>, id: ReplicaId, coun
   let side = left
   if (path.within + 1 === span.length) {
     const next = nextSpan(path)
-    if (next !== undefined && hangsOn(parent, offset - 1, right, next.run, next.offset)) {
+    if (next !== undefined && isInSubtree(parent, offset - 1, right, next.run, next.offset)) {
       parent = next.run
       offset = next.offset
     } else {
@@ -253,10 +253,21 @@ export function deleteAt<C extends Content>(
   return deletions
 }
 
-/** Turns visible elements of the path's span into tombstones, which keep their content if `keeps` is set. */
-export function markDeleted<C extends Content>(path: Path<C>, from: number, length: number, keeps: boolean): void {
+/** Turns visible elements of the path's span into tombstones, which keep their content if `keepsContent` is set. */
+export function markDeleted<C extends Content>(
+  path: Path<C>,
+  from: number,
+  length: number,
+  keepsContent: boolean,
+): void {
   const { content } = spanAt(path)
-  replacePart(path, from, length, false, keeps && content !== null ? (content.slice(from, from + length) as C) : null)
+  replacePart(
+    path,
+    from,
+    length,
+    false,
+    keepsContent && content !== null ? (content.slice(from, from + length) as C) : null,
+  )
 }
 
 /** Sets the visibility and the content of a part of the path's span. */
@@ -272,7 +283,7 @@ export function replacePart<C extends Content>(
 }
 
 /** Points the editor's path at an element. Returns false if it is not in the tree. */
-export function isFound<C extends Content>(editor: Editor<C>, { id, counter }: Dot): boolean {
+export function seekDot<C extends Content>(editor: Editor<C>, { id, counter }: Dot): boolean {
   const run = findRun(logIn(editor, id).runs, counter)
   return run !== undefined && seekElement(editor.path, run, counter - run.start)
 }
@@ -285,7 +296,7 @@ export function insertAfterDot<C extends Content>(
   counter: number,
   content: C,
 ): Piece<C> {
-  return (after && isFound(editor, after) ? insertBehind : insertAtStart)(editor, id, counter, content)
+  return (after && seekDot(editor, after) ? insertAfterPath : insertAtStart)(editor, id, counter, content)
 }
 
 /** Does the same as a local change. */

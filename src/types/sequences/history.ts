@@ -9,7 +9,7 @@ import { dropElements, unseenPieces } from './drop'
 import { edit, finish } from './editor'
 import { raiseFloor } from './join'
 import { piecesOf } from './pending'
-import { awaitedBy, holderOf, type Revival } from './revival'
+import { awaitedBy, openRevocation, type Revival } from './revival'
 import { revivalsAt, reviveAboveFloor, withRevivals } from './revive'
 import { appendSpan, type Content, partOf, type Span, withContent } from './span'
 import { eachSpan, treeOf } from './span-tree'
@@ -18,7 +18,7 @@ import { goneOf, makePending, makeState, noPending, noWriterLog, type SequenceSt
 /**
  * Returns the state of a replica that has seen exactly these dots. O(n).
  *
- * @throws InvariantError `history` when deletions that it needs to undo are not told one by one any more.
+ * @throws InvariantError `history` if the log entries that it needs were discarded.
  */
 export function sequenceAt<C extends Content>(
   state: SequenceState<C>,
@@ -72,7 +72,7 @@ export function remembersAll<C extends Content>({ floor }: SequenceState<C>): bo
 export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C>): SequenceState<C> {
   const deleted = mapReplicas(state.writerLogs, ({ deletes }) => lastDot(deletes) || undefined)
   // An undo that waits for another one keeps its content, although that is hidden.
-  const waiting = state.revivals.filter(revival => holderOf(revival) && awaitedBy(revival).length > 0)
+  const waiting = state.revivals.filter(revival => openRevocation(revival) && awaitedBy(revival).length > 0)
   if (countReplicas(deleted) + waiting.length === 0) return state
   const editor = edit(state, null)
   raiseFloor(editor, deleted)
@@ -84,7 +84,7 @@ export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C
  * content, the revocation that provides the content is extended, so that it survives.
  */
 function withLastingHolder<C>(revival: Revival<C>): Revival<C> {
-  const holder = holderOf(revival)
+  const holder = openRevocation(revival)
   if (!holder?.last) return revival
   let { last } = holder
   for (const each of revival.revocations)

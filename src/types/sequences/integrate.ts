@@ -5,7 +5,7 @@
  * finds it. The neighbours there reveal whether the parent is present, because a subtree is contiguous.
  */
 import { addNewRun, type Editor, logIn, putSpan } from './editor'
-import { comparePositions, hangsOn, makeRun, type Run, right, rootRun, runLengthMax } from './run'
+import { comparePositions, isInSubtree, makeRun, type Run, right, rootRun, runLengthMax } from './run'
 import { findRun } from './run-index'
 import { type Content, makeSpan, type Span, spanLengthMax } from './span'
 import { isEmptyTree, nextSpan, type Path, seekBefore, spanAt, treeOf } from './span-tree'
@@ -34,7 +34,7 @@ export function placePiece<C extends Content>(editor: Editor<C>, piece: Piece<C>
     path.root = treeOf([spanOf(run, 0, piece)])
     return true
   }
-  const cut = seekPlace(path, run, 0)
+  const cut = seekInsertionPoint(path, run, 0)
   if (parent !== rootRun && !hasParent(path, cut, parent, parentOffset, side)) return false
   addNewRun(editor, run)
   putSpan(path, spanOf(run, 0, piece), cut)
@@ -76,7 +76,7 @@ function extendRun<C extends Content>(editor: Editor<C>, run: Run, offset: numbe
       if (skip >= piece.length) return true
       continue
     }
-    cut = isThere ? cutOf(span, run, offset + skip) : 0
+    cut = isThere ? countPreceding(span, run, offset + skip) : 0
     break
   }
   if (skip === 0 && offset > 0 && !hasParent(path, cut, run, offset - 1, right)) return false
@@ -85,12 +85,12 @@ function extendRun<C extends Content>(editor: Editor<C>, run: Run, offset: numbe
 }
 
 /** Points the path at the span where a new element belongs. Returns the offset in that span to insert at. */
-export function seekPlace<C extends Content>(path: Path<C>, run: Run, offset: number): number {
-  return seekBefore(path, run, offset, 0) ? cutOf(spanAt(path), run, offset) : 0
+export function seekInsertionPoint<C extends Content>(path: Path<C>, run: Run, offset: number): number {
+  return seekBefore(path, run, offset, 0) ? countPreceding(spanAt(path), run, offset) : 0
 }
 
 /** Counts the elements of a span that precede an element. At least one must. */
-export function cutOf<C>(span: Span<C>, run: Run, offset: number): number {
+export function countPreceding<C>(span: Span<C>, run: Run, offset: number): number {
   const { length } = span
   if (length === 1 || comparePositions(span.run, span.offset + length - 1, run, offset) < 0) return length
   let low = 1
@@ -106,8 +106,8 @@ export function cutOf<C>(span: Span<C>, run: Run, offset: number): number {
 /** Returns true if the parent is in the tree. The neighbour at the insertion point is then in its subtree. */
 function hasParent<C extends Content>(path: Path<C>, cut: number, parent: Run, offset: number, side: 0 | 1): boolean {
   const span = spanAt(path)
-  if (side === right) return cut > 0 && hangsOn(parent, offset, right, span.run, span.offset + cut - 1)
-  if (cut < span.length) return hangsOn(parent, offset, side, span.run, span.offset + cut)
+  if (side === right) return cut > 0 && isInSubtree(parent, offset, right, span.run, span.offset + cut - 1)
+  if (cut < span.length) return isInSubtree(parent, offset, side, span.run, span.offset + cut)
   const next = nextSpan(path)
-  return next !== undefined && hangsOn(parent, offset, side, next.run, next.offset)
+  return next !== undefined && isInSubtree(parent, offset, side, next.run, next.offset)
 }

@@ -34,14 +34,14 @@ import type { Elements } from './dots'
 import { dotsOfPieces, dotsOfSpans } from './dots'
 import { dropElements, hasParentIn, unseenParts, unseenPieces } from './drop'
 import { addNewRun, type Editor, edit, finish, flush, logIn, putSpan, updateDeletes, withPending } from './editor'
-import { placePiece, seekPlace } from './integrate'
+import { placePiece, seekInsertionPoint } from './integrate'
 import { addPiece, applyPending, indexPendingDeletes, placePending } from './pending'
 import { joinRevivals, unsharedRevivals } from './revival'
 import { differingElements, revive, withRevivals } from './revive'
 import { findRun } from './run-index'
 import { type Content, makeSpan, partOf, type Span } from './span'
 import { isEmptyTree, treeOf } from './span-tree'
-import { emptyState, goneOf, isPlainlyOther, noWriterLog, type Piece, pieceOf, type SequenceState } from './state'
+import { differsInSize, emptyState, goneOf, noWriterLog, type Piece, pieceOf, type SequenceState } from './state'
 import { markAllDeleted, markRangeDeleted } from './tombstones'
 import { type PairVisitor, walkPair } from './walk'
 
@@ -80,13 +80,13 @@ function joinElements<C extends Content>(
   owner: object | null,
   rules: ElementRules<C> | null,
 ): SequenceState<C> {
-  const looksIntoShared = rules !== null && !keepsShared(seenByA, seenByB)
-  if (a === b && a.pending.dropped.ids.length === 0 && !looksIntoShared) return a
+  const visitsShared = rules !== null && !keepsShared(seenByA, seenByB)
+  if (a === b && a.pending.dropped.ids.length === 0 && !visitsShared) return a
   const takesAll = rules === null || !mayLose(seenByA, seenByB)
   if (a === emptyState() && b.pending.dropped.ids.length === 0 && takesAll) return b
   if (isWithin(seenByB, seenByA)) return a
   // `b` may have seen more and still equal `a`, as after edits of deleted elements. Then `a` must be returned.
-  if (isWithin(seenByA, seenByB) && isPlainlyOther(a, b)) return b
+  if (isWithin(seenByA, seenByB) && differsInSize(a, b)) return b
   const edited = rules === null ? null : rules.joinEdits(a, b, seenByA, seenByB, owner)
   if (edited !== null) return edited
   const editor = edit(a, owner)
@@ -116,7 +116,10 @@ export function joinParts<C extends Content>(
 }
 
 /** Normalizes a state that was assembled without a tree, by applying every part that can be applied. */
-export function settled<C extends Content>(parts: SequenceState<C>, rules: ElementRules<C> | null): SequenceState<C> {
+export function normalized<C extends Content>(
+  parts: SequenceState<C>,
+  rules: ElementRules<C> | null,
+): SequenceState<C> {
   const editor = edit<C>(emptyState(), null)
   editor.floor = parts.floor
   joinParts(editor, parts, emptyContext(), emptyContext(), rules)
@@ -152,11 +155,11 @@ function joinTrees<C extends Content>(
   rules: ElementRules<C> | null,
   placed: Elements[],
 ): CausalContext | undefined {
-  const dropsFromB = removes(seenByA, editor)
-  const dropsFromA = removes(seenByB, editor)
-  const looksIntoShared = rules !== null && !keepsShared(seenByA, seenByB)
+  const dropsFromB = mayHaveDropped(seenByA, editor)
+  const dropsFromA = mayHaveDropped(seenByB, editor)
+  const visitsShared = rules !== null && !keepsShared(seenByA, seenByB)
   const losesFromA = rules !== null && mayLose(seenByB, seenByA)
-  const isShared = b.root === a.root && (isEmptyTree(a.root) || !looksIntoShared)
+  const isShared = b.root === a.root && (isEmptyTree(a.root) || !visitsShared)
   if (isShared || (isEmptyTree(b.root) && !dropsFromA && !losesFromA)) return undefined
   const joinsFresh = rules !== null && (a.pending.patches.length > 0 || mayLose(seenByA, seenByB))
   if (isEmptyTree(a.root) && !dropsFromB && !joinsFresh && a.pending.dropped.ids.length === 0) {
@@ -184,13 +187,13 @@ function joinTrees<C extends Content>(
         if (ours.content !== null) bare.push(partOf(ours, from, from + length))
       } else if (!theirs.isLive) {
         if (ours.isLive) dead.push(partOf(ours, from, from + length))
-      } else if (ours.content !== theirs.content || looksIntoShared) {
+      } else if (ours.content !== theirs.content || visitsShared) {
         const next = rules?.joinedBoth(partOf(ours, from, from + length), theirs.content, bFrom, seenByA, seenByB)
         if (next) changed.push(next)
       }
     },
   }
-  walkPair(a, b, visit, !looksIntoShared)
+  walkPair(a, b, visit, !visitsShared)
   const absent = dropsFromB ? joinContexts(settledDots(seenByA, a), a.pending.dropped) : a.pending.dropped
   for (const span of fresh)
     for (const part of absent.ids.length > 0 ? unseenParts(span, absent) : [span]) {
@@ -242,8 +245,12 @@ function takeTree<C extends Content>(editor: Editor<C>, b: SequenceState<C>): vo
   markAllDeleted(editor, lost, false)
 }
 
-function markSpanDeleted<C extends Content>(editor: Editor<C>, { run, offset, length }: Span<C>, keeps: boolean): void {
-  markRangeDeleted(editor, run.id, run.start + offset, run.start + offset + length - 1, keeps)
+function markSpanDeleted<C extends Content>(
+  editor: Editor<C>,
+  { run, offset, length }: Span<C>,
+  keepsContent: boolean,
+): void {
+  markRangeDeleted(editor, run.id, run.start + offset, run.start + offset + length - 1, keepsContent)
 }
 
 /** Inserts a span whose run object has already been translated by `adopter`. */
@@ -252,7 +259,7 @@ function placeSpan<C extends Content>(editor: Editor<C>, span: Span<C>): void {
   const { run } = span
   if (findRun(logIn(editor, run.id).runs, run.start) !== run) addNewRun(editor, run)
   if (isEmptyTree(path.root)) path.root = treeOf([span])
-  else putSpan(path, span, seekPlace(path, run, span.offset))
+  else putSpan(path, span, seekInsertionPoint(path, run, span.offset))
 }
 
 /** Logs and applies the deletions that only `b` has. */
@@ -274,8 +281,12 @@ function joinDeletions<C extends Content>(editor: Editor<C>, b: SequenceState<C>
   })
 }
 
-function applyDeletion<C extends Content>(editor: Editor<C>, { id, from, length }: Deletion, keeps: boolean): void {
-  markRangeDeleted(editor, id, from, from + length - 1, keeps)
+function applyDeletion<C extends Content>(
+  editor: Editor<C>,
+  { id, from, length }: Deletion,
+  keepsContent: boolean,
+): void {
+  markRangeDeleted(editor, id, from, from + length - 1, keepsContent)
 }
 
 function joinPending<C extends Content>(
@@ -287,16 +298,16 @@ function joinPending<C extends Content>(
   placed: Elements[],
 ): void {
   const { pieces, lost, dropped } = b.pending
-  if (removes(seenByB, editor) && editor.pending.pieces.length > 0) {
+  if (mayHaveDropped(seenByB, editor) && editor.pending.pieces.length > 0) {
     const seen = settledDots(seenByB, b)
     const own = itemsOf(editor.pending.pieces)
     const left = own.flatMap(piece => unseenPieces(piece, seen))
     if (!sameItems(left, own)) withPending(editor, { byParent: null, pieces: left })
   }
   const known = editor.pending.dropped
-  const absent = removes(seenByA, editor) ? joinContexts(seenByA, known) : known
+  const absent = mayHaveDropped(seenByA, editor) ? joinContexts(seenByA, known) : known
   if (rules !== null) {
-    const inB = joinContexts(known, removes(seenByB, editor) ? joinContexts(seenByB, dropped) : dropped)
+    const inB = joinContexts(known, mayHaveDropped(seenByB, editor) ? joinContexts(seenByB, dropped) : dropped)
     rules.joinPendingPatches(editor, b.pending, joinContexts(absent, dropped), inB, seenByA, seenByB)
   }
   // Pieces that both sides share are pending here already.
@@ -316,7 +327,7 @@ function joinPending<C extends Content>(
 }
 
 /** Returns true if a state with this context may lack an element because compaction dropped it. */
-function removes<C extends Content>(seen: Seen, { floor }: Editor<C>): boolean {
+function mayHaveDropped<C extends Content>(seen: Seen, { floor }: Editor<C>): boolean {
   return floor.ids.length > 0 && !touchesOnlyNamed(seen)
 }
 

@@ -21,7 +21,7 @@ import { markAllDeleted, markRangeDeleted } from './tombstones'
  * Returns true if pieces or deletions wait for elements. A forged one may wait for dots of the local writer, so a local
  * insertion must then go through the join, or the state could not be read back.
  */
-export function isWaiting<C extends Content>({ pending: { pieces, gone } }: SequenceState<C>): boolean {
+export function hasPending<C extends Content>({ pending: { pieces, gone } }: SequenceState<C>): boolean {
   return pieces.length > 0 || (gone !== null && gone.ids.length > 0)
 }
 
@@ -63,7 +63,7 @@ export function overlapping(id: ReplicaId, from: number, to: number): Selector<E
 }
 
 /** Selects the pieces whose parent is among the elements `from … to`. */
-function hangingOn(id: ReplicaId, from: number, to: number): Selector<Piece<unknown>> {
+function withParentIn(id: ReplicaId, from: number, to: number): Selector<Piece<unknown>> {
   return ({ parentId, parentCounter }) =>
     parentId === id ? (parentCounter < from ? -1 : Number(parentCounter > to)) : parentId < id ? -1 : 1
 }
@@ -162,7 +162,7 @@ export function placePending<C extends Content>(
     const { byParent, pieces } = editor.pending
     const last = counter + length - 1
     const own = itemsOf<Piece<C>>(pieces, overlapping(id, counter, last))
-    for (const piece of itemsOf<Piece<C>>(byParent ?? [], hangingOn(id, counter, last), own)) {
+    for (const piece of itemsOf<Piece<C>>(byParent ?? [], withParentIn(id, counter, last), own)) {
       if (!placePiece(editor, piece)) continue
       replacePieces(editor, other => compareDots(other, piece), [piece], [])
       applyPending(editor, piece.id, piece.counter, piece.counter + piece.length - 1, rules)

@@ -56,7 +56,7 @@ export function readTree<C extends Content>(reader: Reader, kind: ContentKind<C>
   const writerLogs =
     ids.length === 1
       ? oneWriterLog(reader, ids, runs, segments.runLengths)
-      : linesOf(reader, ids, writers as readonly number[], runs, lengthsOf())
+      : writerLogsOf(reader, ids, writers as readonly number[], runs, lengthsOf())
   const spans = readSpans(reader, kind, segments, runs)
   // Implied parents always match the document order, so only exceptions can violate it.
   if (exceptions > 0)
@@ -123,13 +123,13 @@ function readExceptions(reader: Reader, parents: Parents, runLengths: readonly n
     const on = (numbers[i + 1] as number) - 1
     const offset = numbers[i + 2] as number
     const side = numbers[i + 3] as number
-    const isRight =
+    const isValid =
       (i === 0 || step > 0) &&
       at < runLengths.length &&
       on < at &&
       side <= 1 &&
       (on < 0 ? offset === 0 && side === right : offset < (runLengths[on] as number))
-    if (!isRight) reader.refuse('exceptions in ascending order, with existing parents', at)
+    if (!isValid) reader.refuse('exceptions in ascending order, with existing parents', at)
     if (parents.runs[at] === on && parents.offsets[at] === offset && parents.sides[at] === side)
       reader.refuse('exceptions that differ from what is implied', at, 'non-canonical')
     parents.runs[at] = on
@@ -186,7 +186,7 @@ function oneWriterLog(
   return { ids, values: [{ runs: runIndexOf(runs), deletes: noWriterLog().deletes }] }
 }
 
-function linesOf(
+function writerLogsOf(
   reader: Reader,
   ids: readonly ReplicaId[],
   writers: readonly number[],
@@ -224,23 +224,23 @@ function readSpans<C extends Content>(
   const flags = mode === 2 ? reader.numbers(packer) : []
   let total = 0
   let totalDead = 0
-  let deads = 0
+  let deadCount = 0
   const kinds = dead.map((isDead, i) => {
     if (!isDead) {
       total += lengths[i] as number
       return 0
     }
-    const isBare = mode === 1 || (mode === 2 && flags[deads] === 1)
-    deads++
+    const isBare = mode === 1 || (mode === 2 && flags[deadCount] === 1)
+    deadCount++
     if (!isBare) totalDead += lengths[i] as number
     return isBare ? 2 : 1
   })
-  const isRight =
+  const isValid =
     mode === 0 ||
     (mode === 1
-      ? deads > 0
-      : flags.length === deads && flags.includes(0) && flags.includes(1) && flags.every(flag => flag < 2))
-  if (!isRight) reader.refuse('a flag for each tombstone', flags.length)
+      ? deadCount > 0
+      : flags.length === deadCount && flags.includes(0) && flags.includes(1) && flags.every(flag => flag < 2))
+  if (!isValid) reader.refuse('a flag for each tombstone', flags.length)
   const live = kind.read(reader, total)
   if (kind.rules !== null) reader.unfold(totalDead)
   const old = kind.rules === null ? (totalDead > 0 ? kind.read(reader, totalDead) : null) : kind.rules.blank(totalDead)

@@ -38,7 +38,7 @@ import {
   type SequenceState,
   type WriterLog,
 } from './state'
-import { hangs, noteGone, parts } from './write'
+import { parentModes, parts, reportMissing } from './write'
 
 export function readSequence<C extends Content>(reader: Reader, kind: ContentKind<C>): SequenceState<C> {
   const state = reader.tuple(() => {
@@ -47,24 +47,24 @@ export function readSequence<C extends Content>(reader: Reader, kind: ContentKin
     const rest = readParts(reader, flags % parts.revivals, kind)
     return flags < parts.revivals ? rest : readRevivals(reader, rest, kind)
   })
-  noteGone(state, reader)
+  reportMissing(state, reader)
   return state
 }
 
 function readParts<C extends Content>(reader: Reader, flags: number, kind: ContentKind<C>): SequenceState<C> {
   if (flags === 0) return emptyState()
   const has = (part: keyof typeof parts): boolean => (flags & parts[part]) !== 0
-  const floor = has('floor') ? filled(reader, readVector(reader)) : emptyReplicaMap<number>()
+  const floor = has('floor') ? nonEmpty(reader, readVector(reader)) : emptyReplicaMap<number>()
   const tree = has('tree') ? readTree(reader, kind) : null
   const deletes = has('deletions')
-    ? filled(
+    ? nonEmpty(
         reader,
         readReplicaMap(reader, by => readDeletions(reader, by, tree === null ? [] : tree.inserted(by))),
       )
     : emptyReplicaMap<DeleteLog>()
   const pieces = has('pieces') ? readPieces(reader, kind) : []
-  const lost = has('lost') ? filled(reader, readContext(reader)) : emptyReplicaMap<readonly number[]>()
-  const dropped = has('dropped') ? filled(reader, readContext(reader)) : emptyReplicaMap<readonly number[]>()
+  const lost = has('lost') ? nonEmpty(reader, readContext(reader)) : emptyReplicaMap<readonly number[]>()
+  const dropped = has('dropped') ? nonEmpty(reader, readContext(reader)) : emptyReplicaMap<readonly number[]>()
   const patches = has('patches')
     ? (kind.rules?.readPatches(reader) ?? reader.refuse('a sequence without patches', flags))
     : []
@@ -87,19 +87,19 @@ function readParts<C extends Content>(reader: Reader, flags: number, kind: Conte
   )
   const state = finish(editor)
   // In a canonical state, all that can be applied has been. So the join above must not have changed anything.
-  const isSettled =
+  const isCanonical =
     state.root === start.root &&
     piecesOf(state.pending).length === pieces.length &&
     state.pending.patches.length === patches.length &&
     sameContexts(state.pending.lost, lost) &&
     sameContexts(state.pending.dropped, dropped) &&
     everyReplica(deletes, (log, by) => firstDot(log) > (getOf(floor, by) ?? 0))
-  if (!isSettled) reader.refuse('a sequence without pending parts that could be applied', flags, 'non-canonical')
+  if (!isCanonical) reader.refuse('a sequence without pending parts that could be applied', flags, 'non-canonical')
   return state
 }
 
 /** Rejects an empty part, which the canonical form omits. */
-function filled<Value>(reader: Reader, map: ReplicaMap<Value>): ReplicaMap<Value> {
+function nonEmpty<Value>(reader: Reader, map: ReplicaMap<Value>): ReplicaMap<Value> {
   return countReplicas(map) > 0 ? map : reader.refuse('at least one entry', 0, 'non-canonical')
 }
 
@@ -127,22 +127,30 @@ function readPieces<C extends Content>(reader: Reader, kind: ContentKind<C>): Pi
 
 function readPiece<C extends Content>(reader: Reader, id: ReplicaId, counter: number, kind: ContentKind<C>): Piece<C> {
   const mode = reader.uint()
-  if (mode > hangs.right + hangs.bare) reader.refuse('a parent mode from 0 to 7', mode)
-  const how = mode % hangs.bare
-  let parentId = how === hangs.chain ? id : rootRun.id
-  let parentCounter = how === hangs.chain ? counter - 1 : 0
-  if (how > hangs.root) {
+  if (mode > parentModes.right + parentModes.bare) reader.refuse('a parent mode from 0 to 7', mode)
+  const parentMode = mode % parentModes.bare
+  let parentId = parentMode === parentModes.chain ? id : rootRun.id
+  let parentCounter = parentMode === parentModes.chain ? counter - 1 : 0
+  if (parentMode > parentModes.root) {
     parentId = reader.id()
     parentCounter = counter - unzigzag(reader.uint())
-    const isChain = how === hangs.right && parentId === id && parentCounter === counter - 1
+    const isChain = parentMode === parentModes.right && parentId === id && parentCounter === counter - 1
     if (parentCounter < 1 || parentCounter > counterMax || isChain || (parentId === id && parentCounter >= counter))
       reader.refuse('a parent that came before', parentCounter)
-  } else if (how === hangs.chain && parentCounter === 0) reader.refuse('a parent that came before', 0)
+  } else if (parentMode === parentModes.chain && parentCounter === 0) reader.refuse('a parent that came before', 0)
   const length = reader.uint()
   if (length < 1 || length > runLengthMax || !reader.hasSeenAll(id, counter, counter + length - 1))
     reader.refuse('elements that were seen', length)
-  const isBare = mode >= hangs.bare
+  const isBare = mode >= parentModes.bare
   if (!isBare && kind.rules !== null) reader.unfold(length)
   const content = isBare ? null : kind.rules === null ? kind.read(reader, length) : kind.rules.blank(length)
-  return makePiece(id, counter, length, parentId, parentCounter, how === hangs.left ? left : right, content)
+  return makePiece(
+    id,
+    counter,
+    length,
+    parentId,
+    parentCounter,
+    parentMode === parentModes.left ? left : right,
+    content,
+  )
 }

@@ -12,16 +12,16 @@ import type { ContentKind } from './content'
 import { writeTuples } from './content'
 import { dotsOfPieces } from './dots'
 import {
-  holderOf,
   joinRevivals,
   lastOf,
+  openRevocation,
   type Revival,
   type Revivals,
   type Revocation,
   sameRevivals,
   sameRevocation,
 } from './revival'
-import { decide, revive, withoutRevivedContent } from './revive'
+import { revive, updateVisibility, withoutRevivedContent } from './revive'
 import type { Content } from './span'
 import { type SequenceState, stateWith } from './state'
 
@@ -74,8 +74,8 @@ export function readRevivals<C extends Content>(
     const isLost = mode % 2 === flags.lost
     const most = kind.rules !== null && open > 0 ? 1 : counterMax - counter + 1
     if (counter <= end || length < 1 || length > most) reader.refuse('revived ranges within bounds', [counter, length])
-    const isSaid = isLost || revocations.length > 0
-    if (mode > 3 || !isSaid || repeats !== sameItems(revocations, previous, sameRevocation))
+    const hasRecords = isLost || revocations.length > 0
+    if (mode > 3 || !hasRecords || repeats !== sameItems(revocations, previous, sameRevocation))
       reader.refuse('the flags of a revival', mode)
     total += kind.rules === null && open > 0 ? length : open
     before = { id, counter, length, revocations, isLost, content: null }
@@ -89,17 +89,17 @@ export function readRevivals<C extends Content>(
   }
   const revivals = ranges.map(range =>
     kind.rules === null
-      ? { ...range, content: holderOf(range) ? take(range.length) : null }
+      ? { ...range, content: openRevocation(range) ? take(range.length) : null }
       : { ...range, revocations: range.revocations.map(each => (each.isEnded ? each : { ...each, child: take(1) })) },
   )
   const written = stateWith(state, revivals)
-  const isSettled =
+  const isCanonical =
     revivals.length > 0 &&
     sameRevivals(joinRevivals([], revivals, state.floor), revivals) &&
     withoutRevivedContent(written) === written &&
-    revive(written, revivals, dotsOfPieces(revivals.filter(revival => !holderOf(revival)))) === written
-  if (!isSettled) reader.refuse('revivals in their shortest form', revivals.length, 'non-canonical')
-  return decide(written, revivals, dotsOfPieces(revivals))
+    revive(written, revivals, dotsOfPieces(revivals.filter(revival => !openRevocation(revival)))) === written
+  if (!isCanonical) reader.refuse('revivals in their shortest form', revivals.length, 'non-canonical')
+  return updateVisibility(written, revivals, dotsOfPieces(revivals))
 }
 
 function readRevocation<C>(reader: Reader, id: Dot['id']): Revocation<C> {

@@ -57,7 +57,7 @@ export function isRevoked({ revocations }: Revival<unknown>, { id, counter }: Do
 }
 
 /** Returns true if a revoked deletion is in no log. Such deletions are indistinguishable, so all count as revoked. */
-export function revokesForgotten(revocations: readonly Revocation<unknown>[], floor: VersionVector): boolean {
+export function revokesUnlogged(revocations: readonly Revocation<unknown>[], floor: VersionVector): boolean {
   return revocations.some(({ by, first }) => first <= (getOf(floor, by) ?? 0))
 }
 
@@ -67,13 +67,13 @@ export function awaitedBy(revival: Revival<unknown>): Dot[] {
 }
 
 /** Returns the first revocation that is not ended. Its child is the visible one. */
-export function holderOf<C>(revival: Revival<C> | undefined): Revocation<C> | undefined {
+export function openRevocation<C>(revival: Revival<C> | undefined): Revocation<C> | undefined {
   return revival?.revocations.find(({ isEnded }) => !isEnded)
 }
 
 /** Returns the restored content; null if all revocations are ended. */
 export function contentOf<C>(revival: Revival<C>): C | null {
-  return revival.content ?? holderOf(revival)?.child ?? null
+  return revival.content ?? openRevocation(revival)?.child ?? null
 }
 
 /** Returns an ended copy of each open revocation. */
@@ -101,25 +101,25 @@ export function partOfRevival<C extends Content>(revival: Revival<C>, from: numb
 }
 
 /** The index of the first revival that reaches an element, or lies behind it. */
-function reaching(revivals: Revivals<unknown>, id: ReplicaId, counter: number): number {
+function indexReaching(revivals: Revivals<unknown>, id: ReplicaId, counter: number): number {
   return countLeading(revivals, revival => (revival.id === id ? lastOf(revival) < counter : revival.id < id))
 }
 
 /** The revival of an element. O(log n). */
 export function revivalAt<C>(revivals: Revivals<C>, { id, counter }: Dot): Revival<C> | undefined {
-  const found = revivals[reaching(revivals, id, counter)]
+  const found = revivals[indexReaching(revivals, id, counter)]
   return found?.id === id && found.counter <= counter ? found : undefined
 }
 
 /** Divides the elements `from … to` of a writer where revivals begin or end, and visits each part. */
-export function eachStretchOf<C>(
+export function splitByRevivals<C>(
   revivals: Revivals<C>,
   id: ReplicaId,
   from: number,
   to: number,
   visit: (revival: Revival<C> | undefined, from: number, to: number) => void,
 ): void {
-  for (let at = reaching(revivals, id, from), next = from; next <= to; ) {
+  for (let at = indexReaching(revivals, id, from), next = from; next <= to; ) {
     const found = revivals[at]
     const start = found?.id === id ? found.counter : Infinity
     const revival = start <= next ? revivals[at++] : undefined
@@ -136,7 +136,7 @@ export function eachRevival<C>(
   visit: (revival: Revival<C>, from: number, to: number) => void,
 ): void {
   eachDotRange(elements, (id, low, high) =>
-    eachStretchOf(revivals, id, low, high, (revival, from, to) => revival && visit(revival, from, to)),
+    splitByRevivals(revivals, id, low, high, (revival, from, to) => revival && visit(revival, from, to)),
   )
 }
 
@@ -146,7 +146,7 @@ export function unsharedRevivals<C>(revivals: Revivals<C>, others: Revivals<C>):
   return revivals === others
     ? []
     : revivals.filter(revival => {
-        if (others[at] !== revival) at = reaching(others, revival.id, revival.counter)
+        if (others[at] !== revival) at = indexReaching(others, revival.id, revival.counter)
         return others[at++] !== revival
       })
 }
@@ -163,18 +163,18 @@ export function joinRevivals<C extends Content>(
 ): Revivals<C> {
   const [first, last] = [b[0], b.at(-1)]
   if (first === undefined || last === undefined) return a
-  const start = reaching(a, first.id, first.counter - 1)
-  const old = a.slice(start, reaching(a, last.id, lastOf(last) + 1) + 1)
+  const start = indexReaching(a, first.id, first.counter - 1)
+  const old = a.slice(start, indexReaching(a, last.id, lastOf(last) + 1) + 1)
   const parts: Revival<C>[] = []
   for (const ours of old)
-    eachStretchOf(b, ours.id, ours.counter, lastOf(ours), (theirs, from, to) => {
+    splitByRevivals(b, ours.id, ours.counter, lastOf(ours), (theirs, from, to) => {
       if (theirs === undefined) parts.push(partOfRevival(ours, from, to))
     })
   for (const theirs of b)
-    eachStretchOf(old, theirs.id, theirs.counter, lastOf(theirs), (ours, from, to) => {
+    splitByRevivals(old, theirs.id, theirs.counter, lastOf(theirs), (ours, from, to) => {
       const revocations = joinRevocations([...(ours?.revocations ?? []), ...theirs.revocations], floor, joinChild)
       const part = partOfRevival(ours?.content ? ours : theirs, from, to)
-      const isLost = (theirs.isLost || ours?.isLost === true) && !revokesForgotten(revocations, floor)
+      const isLost = (theirs.isLost || ours?.isLost === true) && !revokesUnlogged(revocations, floor)
       const content = revocations.every(({ isEnded }) => isEnded) ? null : part.content
       parts.push({ ...part, revocations, isLost, content })
     })
@@ -203,7 +203,7 @@ function merged<C extends Content>(parts: Revivals<C>): Revival<C>[] {
   for (const part of parts) {
     const before = rows.at(-1)?.at(-1)
     const touches = before?.id === part.id && lastOf(before) + 1 === part.counter
-    if (touches && !holderOf(part)?.child && saysSame(before, part)) rows.at(-1)?.push(part)
+    if (touches && !openRevocation(part)?.child && sameRecords(before, part)) rows.at(-1)?.push(part)
     else rows.push([part])
   }
   return rows.map(row => {
@@ -216,10 +216,10 @@ function merged<C extends Content>(parts: Revivals<C>): Revival<C>[] {
 
 /** Returns true if both have the same ranges with the same facts. */
 export function sameRevivals<C>(a: Revivals<C>, b: Revivals<C>): boolean {
-  return sameItems(a, b, (x, y) => compareDots(x, y) === 0 && x.length === y.length && saysSame(x, y))
+  return sameItems(a, b, (x, y) => compareDots(x, y) === 0 && x.length === y.length && sameRecords(x, y))
 }
 
-function saysSame<C>(a: Revival<C>, b: Revival<C>): boolean {
+function sameRecords<C>(a: Revival<C>, b: Revival<C>): boolean {
   return (
     a.isLost === b.isLost &&
     sameItems(a.revocations, b.revocations, (x, y) => x.child === y.child && sameRevocation(x, y))

@@ -25,15 +25,15 @@ import {
   awaitedBy,
   contentOf,
   eachRevival,
-  eachStretchOf,
   ending,
-  holderOf,
   isRevoked,
   joinRevivals,
   lastOf,
+  openRevocation,
   type Revival,
   type Revivals,
-  revokesForgotten,
+  revokesUnlogged,
+  splitByRevivals,
 } from './revival'
 import { type Content, type Span, spanLengthMax } from './span'
 import { partAtPath, spanAt } from './span-tree'
@@ -45,7 +45,7 @@ import { walkPair } from './walk'
  * Visits the logged deletions of some elements that are not revoked, up to `limit` if given, with the ranges that they
  * delete.
  */
-export function eachStanding<C extends Content>(
+export function eachEffectiveDeletion<C extends Content>(
   { writerLogs, revivals }: SequenceState<C>,
   elements: CausalContext,
   visit: (deletion: Dot, id: Dot['id'], from: number, to: number, revival: Revival<C> | undefined) => void,
@@ -58,7 +58,7 @@ export function eachStanding<C extends Content>(
     const { id, from: first, length, counter } = deletion
     const dot = { id: by, counter }
     eachRangeWithin(elements, id, first, first + length - 1, (low, high) =>
-      eachStretchOf(revivals, id, low, high, (revival, from, to) => {
+      splitByRevivals(revivals, id, low, high, (revival, from, to) => {
         if (revival === undefined || !isRevoked(revival, dot)) visit(dot, id, from, to, revival)
       }),
     )
@@ -78,7 +78,7 @@ export function stillDeleted<C extends Content>(
   const add = (deletion: Dot, id: Dot['id'], from: number, to: number, revival?: Revival<C>): void => {
     if (!test || test(deletion, revival)) deleted = collectDot(deleted, id, from, to)
   }
-  eachStanding(state, elements, add, limit)
+  eachEffectiveDeletion(state, elements, add, limit)
   return contextOfDots(deleted)
 }
 
@@ -91,17 +91,17 @@ export function revive<C extends Content>(
   const editor = edit(state, null)
   const lost: Revival<C>[] = []
   eachRevival(revivals, touched, ({ id, isLost, revocations }, from, to) => {
-    if (isLost || revokesForgotten(revocations, state.floor)) return
+    if (isLost || revokesUnlogged(revocations, state.floor)) return
     eachPart(editor, id, from, to, (length, counter) => {
       if (spanAt(editor.path).content === null)
         lost.push({ id, counter, length, revocations: [], isLost: true, content: null })
     })
   })
-  return decide(state, joinRevivals(revivals, lost, state.floor), touched)
+  return updateVisibility(state, joinRevivals(revivals, lost, state.floor), touched)
 }
 
 /** Sets the revivals, and shows or hides the touched elements accordingly. */
-export function decide<C extends Content>(
+export function updateVisibility<C extends Content>(
   start: SequenceState<C>,
   revivals: Revivals<C>,
   touched: CausalContext,
@@ -115,12 +115,14 @@ export function decide<C extends Content>(
   const candidates = contextOfDots(open)
   const shown = subtractContexts(candidates, stillDeleted(state, candidates))
   const editor = edit(state, {})
-  eachRevival(revivals, shown, (revival, from, to) => put(editor, revival, from, to, true))
-  eachRevival(revivals, subtractContexts(touched, shown), (revival, from, to) => put(editor, revival, from, to, false))
+  eachRevival(revivals, shown, (revival, from, to) => setVisibility(editor, revival, from, to, true))
+  eachRevival(revivals, subtractContexts(touched, shown), (revival, from, to) =>
+    setVisibility(editor, revival, from, to, false),
+  )
   return finish(editor)
 }
 
-function put<C extends Content>(
+function setVisibility<C extends Content>(
   editor: Editor<C>,
   revival: Revival<C>,
   from: number,
@@ -130,7 +132,7 @@ function put<C extends Content>(
   const { path } = editor
   const content = contentOf(revival)
   const isChild = content !== revival.content
-  const isBare = content === null && (revival.isLost || revokesForgotten(revival.revocations, editor.floor))
+  const isBare = content === null && (revival.isLost || revokesUnlogged(revival.revocations, editor.floor))
   const most = Array.isArray(content) ? spanLengthMax : Infinity
   for (let next = from; next <= to; next += most)
     eachPart(editor, revival.id, next, Math.min(to, next + most - 1), (length, counter) => {
@@ -196,7 +198,7 @@ export function reviveAboveFloor<C extends Content>(
 export function clearedRevivals<C extends Content>(state: SequenceState<C>): Revivals<C> {
   const endings: Revival<C>[] = []
   const editor = edit(state, null)
-  for (const revival of state.revivals.filter(holderOf)) {
+  for (const revival of state.revivals.filter(openRevocation)) {
     const end = (from: number, to: number): void => void endings.push(ending(revival, from, to))
     const placed = (length: number, counter: number): void => {
       if (spanAt(editor.path).isLive) end(counter, counter + length - 1)
@@ -210,7 +212,7 @@ export function clearedRevivals<C extends Content>(state: SequenceState<C>): Rev
 export function revivalsAt<C extends Content>({ revivals, floor }: SequenceState<C>, seen: CausalContext): Revivals<C> {
   return revivals.flatMap(revival => {
     const revocations = revival.revocations.filter(dot => hasDot(seen, dot))
-    const isLost = revival.isLost || revokesForgotten(revival.revocations, floor)
+    const isLost = revival.isLost || revokesUnlogged(revival.revocations, floor)
     return isLost || revocations.length > 0 ? [{ ...revival, revocations, isLost }] : []
   })
 }

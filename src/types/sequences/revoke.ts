@@ -10,15 +10,15 @@ import {
   awaitedBy,
   contentOf,
   eachRevival,
-  eachStretchOf,
   endingsOf,
   isRevoked,
   partOfRevival,
   type Revival,
   type Revocation,
-  revokesForgotten,
+  revokesUnlogged,
+  splitByRevivals,
 } from './revival'
-import { eachStanding, revivalDelta } from './revive'
+import { eachEffectiveDeletion, revivalDelta } from './revive'
 import { type Content, partOf, type Span } from './span'
 import { partAtPath, spanAt } from './span-tree'
 import type { SequenceState } from './state'
@@ -26,7 +26,7 @@ import { eachPart } from './tombstones'
 import type { ChildUndo } from './undo-copies'
 
 /** A deletion that is still in effect for the elements `counter … to` of a writer. */
-interface Obstacle extends Dot {
+interface EffectiveDeletion extends Dot {
   readonly to: number
   readonly deletion: Dot
 }
@@ -41,7 +41,7 @@ export function revoke<C extends Content>(
 ): void {
   if (elements.ids.length === 0) return
   const state = scope.peek()
-  const obstaclesAt = obstacleSweep(
+  const deletionsAt = deletionSweep(
     [before, state],
     elements,
     ({ id, counter }) => id !== deletions.by || counter > deletions.last,
@@ -53,12 +53,12 @@ export function revoke<C extends Content>(
     const { id, counter: first } = dotIn(old, 0)
     counter ||= scope.take()
     for (let from = first; from < first + old.length; ) {
-      const [standing, end] = obstaclesAt(id, from)
+      const [effective, end] = deletionsAt(id, from)
       const to = children ? from : Math.min(end, first + old.length - 1)
       const element = { id, counter: from }
-      const awaited = standing.filter(dot => !known || !isRevoked(known, dot))
+      const awaited = effective.filter(dot => !known || !isRevoked(known, dot))
       const made = { id: scope.writer, counter, ...deletions, awaited, isEnded: false, child: null }
-      const isLost = (known?.isLost ?? isBare) && !revokesForgotten([made], state.floor)
+      const isLost = (known?.isLost ?? isBare) && !revokesUnlogged([made], state.floor)
       const kept = known ? contentOf(partOfRevival(known, from, to)) : null
       // The child of a tombstone is not stored, so it cannot be relied on.
       const isStale = children && !old.isLive
@@ -71,7 +71,7 @@ export function revoke<C extends Content>(
     }
   })
   if (revivals.length > 0) scope.emit(revivalDelta(revivals))
-  for (const [element, held] of copies) children?.brought(element, held)
+  for (const [element, held] of copies) children?.restore(element, held)
 }
 
 /**
@@ -85,7 +85,7 @@ function eachTombstone<C extends Content>(
 ): void {
   const [then, now] = [edit(before, null), edit(state, null)]
   eachDotRange(elements, (id, low, high) =>
-    eachStretchOf(state.revivals, id, low, high, (known, from, to) =>
+    splitByRevivals(state.revivals, id, low, high, (known, from, to) =>
       eachPart(now, id, from, to, (count, counter) => {
         const { isLive, content } = spanAt(now.path)
         if (isLive) return
@@ -101,26 +101,27 @@ function eachTombstone<C extends Content>(
  * Returns a lookup of the deletions in effect for an element, and the last counter with the same result. It must be
  * called in ascending order.
  */
-function obstacleSweep<C extends Content>(
+function deletionSweep<C extends Content>(
   states: readonly SequenceState<C>[],
   elements: CausalContext,
   counts: (deletion: Dot) => boolean,
 ): (id: ReplicaId, counter: number) => readonly [deletions: Dot[], to: number] {
-  const all: Obstacle[] = []
+  const all: EffectiveDeletion[] = []
   const add = (deletion: Dot, id: ReplicaId, counter: number, to: number): void => {
     if (counts(deletion)) all.push({ id, counter, to, deletion })
   }
   for (const state of states) {
-    eachStanding(state, elements, add)
+    eachEffectiveDeletion(state, elements, add)
     eachRevival(state.revivals, elements, (revival, from, to) => {
       for (const deletion of awaitedBy(revival)) add(deletion, revival.id, from, to)
     })
   }
   all.sort(compareDots)
   let at = 0
-  let active: Obstacle[] = []
+  let active: EffectiveDeletion[] = []
   return (id, counter) => {
-    while (at < all.length && compareDots(all[at] as Obstacle, { id, counter }) <= 0) active.push(all[at++] as Obstacle)
+    while (at < all.length && compareDots(all[at] as EffectiveDeletion, { id, counter }) <= 0)
+      active.push(all[at++] as EffectiveDeletion)
     active = active.filter(each => each.id === id && each.to >= counter)
     const next = all[at]
     const deletions = new Map(active.map(({ deletion }) => [dotText(deletion), deletion]))

@@ -26,7 +26,7 @@ export function emptyRunIndex(): RunIndex {
 
 /** The run with the largest start of at most `counter`, or undefined. O(log n). */
 export function findRun({ full, tail, length }: RunIndex, counter: number): Run | undefined {
-  if (length > 0 && (tail[0] as Run).start <= counter) return tail[place(tail, length, counter) - 1]
+  if (length > 0 && (tail[0] as Run).start <= counter) return tail[countUpTo(tail, length, counter) - 1]
   let low = 0
   let high = full.length
   while (low < high) {
@@ -35,19 +35,19 @@ export function findRun({ full, tail, length }: RunIndex, counter: number): Run 
     else high = middle
   }
   const chunk = full[low - 1]
-  return chunk?.[place(chunk, chunk.length, counter) - 1]
+  return chunk?.[countUpTo(chunk, chunk.length, counter) - 1]
 }
 
 /** Returns the start of the first run after a counter, or Infinity. O(log n). */
 export function nextStart({ full, tail, length }: RunIndex, counter: number): number {
   const chunk = full[countLeading(full, runs => (runs.at(-1) as Run).start <= counter)]
-  if (chunk !== undefined) return (chunk[place(chunk, chunk.length, counter)] as Run).start
-  const at = length === 0 ? 0 : place(tail, length, counter)
+  if (chunk !== undefined) return (chunk[countUpTo(chunk, chunk.length, counter)] as Run).start
+  const at = length === 0 ? 0 : countUpTo(tail, length, counter)
   return at < length ? (tail[at] as Run).start : Infinity
 }
 
 /** How many of the first `length` runs start at `counter` or before it. */
-function place(runs: readonly Run[], length: number, counter: number): number {
+function countUpTo(runs: readonly Run[], length: number, counter: number): number {
   // Most often it is the last one.
   if ((runs[length - 1] as Run).start <= counter) return length
   let low = 0
@@ -88,7 +88,7 @@ export function addRun(index: RunIndex, run: Run): RunIndex {
 }
 
 function inserted(runs: readonly Run[], run: Run): Run[] {
-  return runs.toSpliced(place(runs, runs.length, run.start), 0, run)
+  return runs.toSpliced(countUpTo(runs, runs.length, run.start), 0, run)
 }
 
 /** Builds an index from sorted runs. */

@@ -37,7 +37,7 @@ export interface Run {
 export const runLengthMax = 0x7ffffff
 
 /** Right children that sort after the rest of their parent's run count down from this slot. See {@link slotOf}. */
-const behindChain = 0x3fffffff
+const afterRunSlot = 0x3fffffff
 
 /** A class instead of an object literal, for the reason given in `champ.ts`. */
 class RunRecord implements Run {
@@ -88,7 +88,7 @@ function slotOf(parent: Run, offset: number, side: Side, id: ReplicaId, start: n
   if (side === left) return 3 * offset
   if (parent === rootRun) return 2
   const isBefore = id === parent.id ? start < parent.start + offset + 1 : id < parent.id
-  return isBefore ? 3 * offset + 2 : behindChain - offset
+  return isBefore ? 3 * offset + 2 : afterRunSlot - offset
 }
 
 /**
@@ -132,7 +132,7 @@ function ancestorAt(of: Run, depth: number): Run {
 }
 
 /** Returns true if element `j` of `y` is element `i` of `x`, or in its subtree on the given side. O(log depth). */
-export function hangsOn(x: Run, i: number, side: Side, y: Run, j: number): boolean {
+export function isInSubtree(x: Run, i: number, side: Side, y: Run, j: number): boolean {
   if (x === y) return side === right ? j >= i : j === i
   if (y.depth <= x.depth) return false
   const branch = ancestorAt(y, x.depth + 1)

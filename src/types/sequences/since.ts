@@ -26,15 +26,15 @@ import { deleteLogWithin } from './delete-log'
 import { collectSpan, dotIn, dotsOfPieces, hasDot, splitBy } from './dots'
 import { unseenParts } from './drop'
 import { partOfPiece } from './integrate'
-import { settled } from './join'
+import { normalized } from './join'
 import { overlapping } from './pending'
 import {
-  eachStretchOf,
   lastOf,
   partOfRevival,
   type Revival,
   type Revivals,
   revocationIn,
+  splitByRevivals,
   unsharedRevivals,
 } from './revival'
 import { revivalsAt } from './revive'
@@ -77,7 +77,7 @@ export function sequenceSince<C extends Content>(
   const pieces: Piece<C>[] = []
   let bare: CollectedDots
   let absent: CollectedDots
-  const lose = (span: Span<C>, from: number, to: number): void => {
+  const addLost = (span: Span<C>, from: number, to: number): void => {
     bare = collectSpan(bare, span, from, to)
   }
   /** Adds the claimed elements in a part of a span to the delta. */
@@ -85,7 +85,7 @@ export function sequenceSince<C extends Content>(
     splitBy(claimed, dotIn(span, from), to - from, (low, high, isClaimed) => {
       if (!isClaimed) return
       pieces.push(pieceOf(partOf(span, from + low, from + high), rules?.blank(high - low)))
-      if (span.content === null) lose(span, from + low, from + high)
+      if (span.content === null) addLost(span, from + low, from + high)
     })
   }
   const children = rules?.patchesSince(newer, older, gap)
@@ -98,7 +98,7 @@ export function sequenceSince<C extends Content>(
         onlyA(span, from, to) {
           addClaimed(span, from, to)
           // The reader may have these elements pending, and would show them once their parent arrives.
-          if (span.content === null && older.pending.pieces.length > 0) lose(span, from, to)
+          if (span.content === null && older.pending.pieces.length > 0) addLost(span, from, to)
           children?.placed(span, from, null, 0, to - from)
         },
         onlyB(span, from, to) {
@@ -109,7 +109,7 @@ export function sequenceSince<C extends Content>(
           if (resend) addClaimed(a, from, from + length)
           if (a.content === null && b.content !== null) {
             // A higher floor drops content by itself, but only for deletions that the reader has logged.
-            for (const part of unseenParts(partOf(a, from, from + length), emptied)) lose(part, 0, part.length)
+            for (const part of unseenParts(partOf(a, from, from + length), emptied)) addLost(part, 0, part.length)
           }
           if (b.isLive) children?.placed(a, from, b, bFrom, length)
         },
@@ -146,7 +146,7 @@ export function sequenceSince<C extends Content>(
   // A reader with more history than `older` lacks the ended revocations. Without them, the higher floor would make its
   // deleted elements reappear.
   const revivals = revivalsSince(newer, held, gap, rules, resend || isRaised)
-  return settled(makeState(emptyTree<C>(), deletionsIn(newer, claimed), pending, floor, revivals), rules)
+  return normalized(makeState(emptyTree<C>(), deletionsIn(newer, claimed), pending, floor, revivals), rules)
 }
 
 /** Returns the records of undone deletions that the reader lacks, with deltas for their children. */
@@ -159,7 +159,7 @@ function revivalsSince<C extends Content>(
 ): Revivals<C> {
   const lacking: Revival<C>[] = []
   for (const revival of repeatsEndings ? revivals : unsharedRevivals(revivals, older))
-    eachStretchOf(older, revival.id, revival.counter, lastOf(revival), (known, from, to) => {
+    splitByRevivals(older, revival.id, revival.counter, lastOf(revival), (known, from, to) => {
       if (known === revival && !repeatsEndings) return
       // A reader with more history than `older` may still show the child of an ended revocation.
       const repeats =
@@ -169,9 +169,9 @@ function revivalsSince<C extends Content>(
         // A reader that has ended or replaced a revocation ignores edits of its child.
         const isOver = theirs?.isEnded ?? hasDot(gap.seenByOlder, ours)
         const delta = ours.child && !isOver ? rules?.since(ours.child, theirs?.child, gap) : undefined
-        const isNews = !theirs || hasDot(gap.claimed, ours) || (ours.isEnded && (repeats || !theirs.isEnded))
+        const isNew = !theirs || hasDot(gap.claimed, ours) || (ours.isEnded && (repeats || !theirs.isEnded))
         const child = ours.child && (delta ?? rules?.blank(1))
-        return isNews || delta !== undefined ? [{ ...ours, child: child ?? null }] : []
+        return isNew || delta !== undefined ? [{ ...ours, child: child ?? null }] : []
       })
       if (revocations.length > 0 || (revival.isLost && (gap.resend || !known?.isLost)))
         lacking.push({ ...partOfRevival(revival, from, to), revocations })

@@ -18,7 +18,7 @@ import { partOf } from './span'
 export interface Node<C> {
   readonly owner: object | null
   readonly height: number
-  readonly kids: readonly Node<C>[]
+  readonly children: readonly Node<C>[]
   readonly spans: readonly Span<C>[]
   /** The number of visible elements in this subtree. */
   readonly visible: number
@@ -31,7 +31,7 @@ class NodeRecord<C> implements Node<C> {
   constructor(
     readonly owner: object | null,
     readonly height: number,
-    readonly kids: readonly Node<C>[],
+    readonly children: readonly Node<C>[],
     readonly spans: readonly Span<C>[],
     readonly visible: number,
     readonly run: Run,
@@ -44,11 +44,11 @@ const slotsMax = 32
 /** The size of the left half of a split at the right edge, so that appending leaves nodes well filled. */
 const keptAtEdge = 24
 
-const noKids: readonly Node<never>[] = []
+const noChildren: readonly Node<never>[] = []
 const noSpans: readonly Span<never>[] = []
 const blankTree: Node<never> = /* @__PURE__ */ sharedBy(
   NodeRecord,
-  /* @__PURE__ */ new NodeRecord<never>(null, 0, noKids, noSpans, 0, rootRun, 0),
+  /* @__PURE__ */ new NodeRecord<never>(null, 0, noChildren, noSpans, 0, rootRun, 0),
 )
 
 export function emptyTree<C>(): Node<C> {
@@ -65,8 +65,8 @@ type Slots<C> = (Span<C> | Node<C>)[]
 function nodeOf<C>(owner: object | null, height: number, slots: Slots<C>, visible: number): Node<C> {
   const { run, offset } = slots[0] as Span<C> | Node<C>
   const isLeaf = height === 0
-  const kids = isLeaf ? noKids : (slots as Node<C>[])
-  return new NodeRecord(owner, height, kids, isLeaf ? (slots as Span<C>[]) : noSpans, visible, run, offset)
+  const children = isLeaf ? noChildren : (slots as Node<C>[])
+  return new NodeRecord(owner, height, children, isLeaf ? (slots as Span<C>[]) : noSpans, visible, run, offset)
 }
 
 /** Makes a node, and counts its visible elements. */
@@ -84,11 +84,11 @@ export function treeOf<C>(spans: readonly Span<C>[]): Node<C> {
   if (spans.length === 0) return blankTree
   let level: readonly (Span<C> | Node<C>)[] = spans
   for (let height = 0; height === 0 || level.length > 1; height++)
-    level = parted(level).map(part => countedNode(null, height, part))
+    level = chunked(level).map(part => countedNode(null, height, part))
   return level[0] as Node<C>
 }
 
-function parted<Slot>(slots: readonly Slot[]): Slot[][] {
+function chunked<Slot>(slots: readonly Slot[]): Slot[][] {
   const pieces = Math.ceil(slots.length / keptAtEdge)
   return Array.from({ length: pieces }, (_, i) =>
     slots.slice(Math.floor((slots.length * i) / pieces), Math.floor((slots.length * (i + 1)) / pieces)),
@@ -100,7 +100,7 @@ export interface Path<C> {
   root: Node<C>
   /** The builder's token. Inner nodes that carry it have their arrays changed in place. Null copies every array. */
   owner: object | null
-  /** The nodes from the root down to the leaf. `at` has the index taken in each. */
+  /** The nodes from the root down to the leaf. `at` has the chosen index for each. */
   readonly nodes: Node<C>[]
   readonly at: number[]
   /** How many inner nodes are above the leaf. */
@@ -122,8 +122,8 @@ export function nextSpan<C>(path: Path<C>): Span<C> | undefined {
   const near = (path.nodes[path.depth] as Node<C>).spans[(path.at[path.depth] as number) + 1]
   if (near !== undefined) return near
   for (let level = path.depth - 1; level >= 0; level--) {
-    const kid = (path.nodes[level] as Node<C>).kids[(path.at[level] as number) + 1]
-    if (kid !== undefined) return firstSpan(kid)
+    const child = (path.nodes[level] as Node<C>).children[(path.at[level] as number) + 1]
+    if (child !== undefined) return firstSpan(child)
   }
   return undefined
 }
@@ -131,7 +131,7 @@ export function nextSpan<C>(path: Path<C>): Span<C> | undefined {
 /** The first span of a tree that is not empty. */
 export function firstSpan<C>(of: Node<C>): Span<C> {
   let node = of
-  while (node.height > 0) node = node.kids[0] as Node<C>
+  while (node.height > 0) node = node.children[0] as Node<C>
   return node.spans[0] as Span<C>
 }
 
@@ -176,18 +176,18 @@ export function splice<C>(
     }
     old = nodes[level] as Node<C>
     const i = path.at[level] as number
-    const { kids } = old
-    if (split !== undefined) slots = kids.toSpliced(i, 1, node, split)
-    else slots = owner !== null && old.owner === owner ? (kids as Node<C>[]) : kids.slice()
+    const { children } = old
+    if (split !== undefined) slots = children.toSpliced(i, 1, node, split)
+    else slots = owner !== null && old.owner === owner ? (children as Node<C>[]) : children.slice()
     slots[i] = node
-    isAtEdge = i + 1 === kids.length
+    isAtEdge = i + 1 === children.length
   }
 }
 
 /** Calls `visit` with every span in document order. */
 export function eachSpan<C>(node: Node<C>, visit: (span: Span<C>) => void): void {
   if (node.height === 0) for (const span of node.spans) visit(span)
-  else for (const kid of node.kids) eachSpan(kid, visit)
+  else for (const child of node.children) eachSpan(child, visit)
 }
 
 /** Points a path at the visible element with an index below `root.visible`. O(log n). */
@@ -197,16 +197,16 @@ export function seekIndex<C>(path: Path<C>, index: number): void {
   let rest = index
   let level = 0
   while (node.height > 0) {
-    const { kids } = node
+    const { children } = node
     let i = 0
-    let kid = kids[0] as Node<C>
-    while (rest >= kid.visible) {
-      rest -= kid.visible
-      kid = kids[++i] as Node<C>
+    let child = children[0] as Node<C>
+    while (rest >= child.visible) {
+      rest -= child.visible
+      child = children[++i] as Node<C>
     }
     nodes[level] = node
     at[level++] = i
-    node = kid
+    node = child
   }
   const { spans } = node
   let i = 0
@@ -247,13 +247,13 @@ export function stepBack<C>(path: Path<C>, isInside: boolean): boolean {
     if (level < 0) return false
   } else {
     nodes[0] = root
-    at[0] = root.kids.length + root.spans.length
+    at[0] = root.children.length + root.spans.length
   }
   at[level] = (at[level] as number) - 1
   for (let node = nodes[level] as Node<C>; node.height > 0; ) {
-    node = node.kids[at[level] as number] as Node<C>
+    node = node.children[at[level] as number] as Node<C>
     nodes[++level] = node
-    at[level] = node.kids.length + node.spans.length - 1
+    at[level] = node.children.length + node.spans.length - 1
   }
   path.depth = level
   path.within = spanAt(path).length - 1
@@ -269,18 +269,18 @@ export function seekBefore<C extends Content>(path: Path<C>, run: Run, offset: n
   let node: Node<C> = path.root
   let level = 0
   while (node.height > 0) {
-    const { kids } = node
+    const { children } = node
     let low = 1
-    let high = kids.length
+    let high = children.length
     while (low < high) {
       const middle = (low + high) >> 1
-      const kid = kids[middle] as Node<C>
-      if (comparePositions(kid.run, kid.offset, run, offset) < bound) low = middle + 1
+      const child = children[middle] as Node<C>
+      if (comparePositions(child.run, child.offset, run, offset) < bound) low = middle + 1
       else high = middle
     }
     nodes[level] = node
     at[level++] = low - 1
-    node = kids[low - 1] as Node<C>
+    node = children[low - 1] as Node<C>
   }
   const { spans } = node
   let low = 0
@@ -309,9 +309,9 @@ export function seekElement<C extends Content>(path: Path<C>, run: Run, offset: 
 export function indexAtPath<C>(path: Path<C>): number {
   let index = spanAt(path).isLive ? path.within : 0
   for (let level = 0; level <= path.depth; level++) {
-    const { kids, spans } = path.nodes[level] as Node<C>
+    const { children, spans } = path.nodes[level] as Node<C>
     for (let i = (path.at[level] as number) - 1; i >= 0; i--) {
-      if (level < path.depth) index += (kids[i] as Node<C>).visible
+      if (level < path.depth) index += (children[i] as Node<C>).visible
       else if ((spans[i] as Span<C>).isLive) index += (spans[i] as Span<C>).length
     }
   }
@@ -342,7 +342,7 @@ export function dotAtIndex<C>({ root }: { readonly root: Node<C> }, index: numbe
 
 /** Visits the visible spans in order. Skips subtrees of tombstones, so a short list with a long history is cheap. */
 export function eachLiveSpan<C>(node: Node<C>, visit: (span: Span<C>) => void): void {
-  for (const child of node.kids) if (child.visible > 0) eachLiveSpan(child, visit)
+  for (const child of node.children) if (child.visible > 0) eachLiveSpan(child, visit)
   for (const span of node.spans) if (span.isLive) visit(span)
 }
 

@@ -200,7 +200,10 @@ export function parentDot(piece: Piece<unknown>): Dot {
   return { id: piece.parentId, counter: piece.parentCounter }
 }
 
-const emptyWriterLog: WriterLog = /* @__PURE__ */ Object.freeze({ runs: emptyRunIndex(), deletes: emptyDeleteLog() })
+const emptyWriterLog: WriterLog = /* @__PURE__ */ Object.freeze({
+  runs: /* @__PURE__ */ emptyRunIndex(),
+  deletes: /* @__PURE__ */ emptyDeleteLog(),
+})
 const nothing = /* @__PURE__ */ emptyReplicaMap<never>()
 const nothingPending: Pending<never> = /* @__PURE__ */ sharedBy(
   PendingRecord,
@@ -209,7 +212,7 @@ const nothingPending: Pending<never> = /* @__PURE__ */ sharedBy(
 const nothingPlaced: Pending<never> = /* @__PURE__ */ new PendingRecord<never>(null, [], nothing, nothing, nothing, [])
 const bottom: SequenceState<never> = /* @__PURE__ */ sharedBy(
   StateRecord,
-  /* @__PURE__ */ makeState<never>(emptyTree(), nothing, nothingPending, nothing),
+  /* @__PURE__ */ makeState<never>(/* @__PURE__ */ emptyTree(), nothing, nothingPending, nothing),
 )
 
 export function noWriterLog(): WriterLog {
@@ -231,7 +234,7 @@ export function emptyState<C extends Content>(): SequenceState<C> {
 }
 
 /** Like `makeState`, but returns the shared empty state if all parts are empty. */
-export function settledState<C extends Content>(
+export function stateOrEmpty<C extends Content>(
   root: Node<C>,
   writerLogs: ReplicaMap<WriterLog>,
   pending: Pending<C>,
@@ -249,7 +252,7 @@ export function stateWith<C extends Content>(
   revivals: Revivals<C>,
   pending: Pending<C> = state.pending,
 ): SequenceState<C> {
-  return settledState(state.root, state.writerLogs, pending, state.floor, revivals)
+  return stateOrEmpty(state.root, state.writerLogs, pending, state.floor, revivals)
 }
 
 /** Returns the path to an element, which may be a tombstone; undefined if it is not in the tree. O(log n). */
@@ -266,7 +269,7 @@ export function visiblePathTo<C extends Content>(state: SequenceState<C>, dot: D
 }
 
 /** Returns true if sizes alone prove that `b` differs from `a`. False proves nothing. */
-export function isPlainlyOther<C extends Content>(a: SequenceState<C>, b: SequenceState<C>): boolean {
+export function differsInSize<C extends Content>(a: SequenceState<C>, b: SequenceState<C>): boolean {
   if (a.root.visible !== b.root.visible) return true
   return !everyDifferentReplica(b.writerLogs, a.writerLogs, ({ runs, deletes }, ours = emptyWriterLog) => {
     return countRuns(ours.runs) >= countRuns(runs) && lastDot(ours.deletes) >= lastDot(deletes)

@@ -18,13 +18,15 @@ import type { Content, Span } from './span'
 import { isEmptyTree, seekElement, spanAt } from './span-tree'
 import { makePending, type Patch, type SequenceState } from './state'
 
-/** Deletes the elements `from … to` of a writer. With `keeps`, the tombstones keep their content for time travel. */
+/**
+ * Deletes the elements `from … to` of a writer. With `keepsContent`, the tombstones keep their content for time travel.
+ */
 export function markRangeDeleted<C extends Content>(
   editor: Editor<C>,
   id: ReplicaId,
   from: number,
   to: number,
-  keeps: boolean,
+  keepsContent: boolean,
 ): void {
   const { path } = editor
   eachPart(
@@ -34,10 +36,10 @@ export function markRangeDeleted<C extends Content>(
     to,
     length => {
       const span = spanAt(path)
-      if (span.isLive) markDeleted(path, path.within, length, keeps)
-      else if (span.content !== null && !keeps) replacePart(path, path.within, length, false, null)
+      if (span.isLive) markDeleted(path, path.within, length, keepsContent)
+      else if (span.content !== null && !keepsContent) replacePart(path, path.within, length, false, null)
     },
-    (first, last) => noteGone(editor, id, first, last, keeps),
+    (first, last) => deferDeletion(editor, id, first, last, keepsContent),
   )
 }
 
@@ -69,15 +71,21 @@ export function eachPart<C extends Content>(
   }
 }
 
-export function markAllDeleted<C extends Content>(editor: Editor<C>, dots: CausalContext, keeps: boolean): void {
-  eachDotRange(dots, (id, from, to) => markRangeDeleted(editor, id, from, to, keeps))
+export function markAllDeleted<C extends Content>(editor: Editor<C>, dots: CausalContext, keepsContent: boolean): void {
+  eachDotRange(dots, (id, from, to) => markRangeDeleted(editor, id, from, to, keepsContent))
 }
 
-function noteGone<C extends Content>(editor: Editor<C>, id: ReplicaId, from: number, to: number, keeps: boolean): void {
+function deferDeletion<C extends Content>(
+  editor: Editor<C>,
+  id: ReplicaId,
+  from: number,
+  to: number,
+  keepsContent: boolean,
+): void {
   const { byParent, pieces, gone, lost, dropped, patches } = editor.pending
   const isUnplaced = gone === null && isEmptyTree(editor.path.root)
   const next = isUnplaced ? null : addRange(gone ?? emptyContext(), id, from, to)
-  const nextLost = keeps ? lost : addRange(lost, id, from, to)
+  const nextLost = keepsContent ? lost : addRange(lost, id, from, to)
   const [, left] = patchesWithin(patches, id, from, to)
   if (next === gone && nextLost === lost && left === patches) return
   editor.pending = makePending(byParent, pieces, next, nextLost, dropped, left)

@@ -22,14 +22,14 @@ export interface ChildUndo<C> {
   /** Undoes the content of an element that the change inserted. Returns true if the element must stay. */
   inserted(dot: Dot, now: Dot): boolean
   /** Copies the child of a deleted element into an empty one. */
-  brought(now: Dot, old: unknown): void
+  restore(now: Dot, old: unknown): void
 }
 
 /** A range of elements and its copy, by their first dots. */
 export type Copy = readonly [original: Dot, copy: Dot, length: number]
 
 /** The dot under which a state has an element or its copy, tombstones included. */
-export function presentName<C extends Content>(state: SequenceState<C>, dot: Dot, restored: Restored): Dot | undefined {
+export function currentDot<C extends Content>(state: SequenceState<C>, dot: Dot, restored: Restored): Dot | undefined {
   if (pathTo(state, dot)) return dot
   const copy = restored.find(dot)
   return pathTo(state, copy) ? copy : undefined
@@ -73,14 +73,14 @@ function lastPresent<C extends Content>(
 ): Dot | undefined {
   for (const span of spans.reverse())
     for (let i = span.length - 1; i >= 0; i--) {
-      const found = presentName(state, dotIn(span, i), restored)
+      const found = currentDot(state, dotIn(span, i), restored)
       if (found !== undefined) return found
     }
   return undefined
 }
 
 /** An undo history remembers no more copies than this. */
-const namesMax = 0x8000
+const rememberedCopiesMax = 0x8000
 
 /** Inserts a copy of a span behind an element. Returns the dot of its first element. */
 function copy<C extends Content>(
@@ -92,9 +92,9 @@ function copy<C extends Content>(
 ): Dot {
   const { length, content } = span
   const { id, counter } = emitInsertion(scope, left, children?.blank(length) ?? (content as C))
-  for (let i = children ? 0 : Math.max(0, length - namesMax); i < length; i++) {
+  for (let i = children ? 0 : Math.max(0, length - rememberedCopiesMax); i < length; i++) {
     restored.note(dotIn(span, i), { id, counter: counter + i }, true)
-    children?.brought({ id, counter: counter + i }, content?.[i])
+    children?.restore({ id, counter: counter + i }, content?.[i])
   }
   return { id, counter }
 }

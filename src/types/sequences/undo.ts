@@ -19,14 +19,14 @@ import { everyDifferentReplica } from '../../clocks/replica-map'
 import type { Restored, Scope } from '../contract'
 import { collectDeleted, type Deletion, deletionOf, lastDot, missingDeletions } from './delete-log'
 import { collectSpan, dotIn } from './dots'
-import { eachStretchOf, lastOf, revocationIn, unsharedRevivals } from './revival'
+import { lastOf, revocationIn, splitByRevivals, unsharedRevivals } from './revival'
 import { stillDeleted } from './revive'
 import { revoke } from './revoke'
 import { runLengthMax } from './run'
 import type { Content } from './span'
 import { deleteDelta, noWriterLog, type SequenceState } from './state'
 import { visitPlaced } from './tombstones'
-import { type ChildUndo, type Copy, copyAbsent, presentName } from './undo-copies'
+import { type ChildUndo, type Copy, copyAbsent, currentDot } from './undo-copies'
 import { walkPair } from './walk'
 
 /** The `inverse` of all sequences. Returns the ranges that were restored as copies. */
@@ -48,7 +48,7 @@ export function restoreSequence<C extends Content>(
       for (let i = 0; children !== undefined && a.isLive && b.isLive && i < length; i++) {
         const dot = dotIn(a, from + i)
         if (b.content?.[bFrom + i] !== a.content?.[from + i])
-          children.edited(dot, presentName(scope.peek(), dot, restored))
+          children.edited(dot, currentDot(scope.peek(), dot, restored))
       }
     },
   })
@@ -76,7 +76,7 @@ export function restoreSequence<C extends Content>(
 function revivedBetween<C extends Content>(before: SequenceState<C>, after: SequenceState<C>): CausalContext {
   let found: CollectedDots
   for (const revival of unsharedRevivals(after.revivals, before.revivals))
-    eachStretchOf(before.revivals, revival.id, revival.counter, lastOf(revival), (old, from, to) => {
+    splitByRevivals(before.revivals, revival.id, revival.counter, lastOf(revival), (old, from, to) => {
       if (revival.revocations.findLast(dot => !revocationIn(old, dot))) found = collectDot(found, revival.id, from, to)
     })
   return contextOfDots(found)
@@ -95,7 +95,7 @@ function deleteElements<C extends Content>(
   eachDotRange(singles, (id, from, to) => {
     for (let counter = from; counter <= to; counter++) {
       const dot: Dot = { id, counter }
-      const now = presentName(scope.peek(), dot, restored)
+      const now = currentDot(scope.peek(), dot, restored)
       if (now && !children?.inserted(dot, now)) found = collectDot(found, now.id, now.counter)
     }
   })

@@ -5,7 +5,7 @@
  * Fugue tree, so the runs of the second state are translated to those of the first.
  */
 
-import { cutOf } from './integrate'
+import { countPreceding } from './integrate'
 import { comparePositions, makeRun, type Run, rootRun } from './run'
 import { findRun } from './run-index'
 import { type Content, makeSpan, type Span } from './span'
@@ -90,7 +90,7 @@ export function walkPair<C extends Content>(
       const nextRun = other === x ? next.run : adopt(next.run)
       const nextOffset = next.offset + other.from
       if (comparePositions(run, span.offset + from, nextRun, nextOffset) >= 0) return false
-      count = cutOf(makeSpan(run, span.offset + from, count, false, null), nextRun, nextOffset)
+      count = countPreceding(makeSpan(run, span.offset + from, count, false, null), nextRun, nextOffset)
     }
     if (cursor === x) visit.onlyA(span, from, from + count)
     else visit.onlyB?.(span, from, from + count, run)
@@ -152,10 +152,10 @@ function leave<C>(cursor: Cursor<C>): void {
   while (cursor.level >= 0) {
     const node = cursor.nodes[cursor.level] as Node<C>
     const at = (cursor.at[cursor.level] as number) + 1
-    if (at < (node.height === 0 ? node.spans.length : node.kids.length)) {
+    if (at < (node.height === 0 ? node.spans.length : node.children.length)) {
       cursor.at[cursor.level] = at
       if (node.height === 0) cursor.span = node.spans[at] as Span<C>
-      else cursor.node = node.kids[at] as Node<C>
+      else cursor.node = node.children[at] as Node<C>
       return
     }
     cursor.level--

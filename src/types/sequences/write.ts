@@ -28,9 +28,10 @@ import type { Content } from './span'
 import { isEmptyTree } from './span-tree'
 import { goneOf, type Piece, type SequenceState, type WriterLog } from './state'
 
-// The format, as JSON. Each element has a dot. A run is what one writer typed in one go. A span is a contiguous part of a run that
-// is either visible or deleted. Columns keep similar numbers together, so that they compress well. Steps and distances are zigzag
-// numbers: 0, 1, 2, 3 … stand for 0, -1, 1, -2 … The first number is the sum of the `parts` that follow.
+// The format, as JSON. Each element has a dot. A run is what one writer typed in one go. A span is a contiguous part of
+// a run that is either visible or deleted. Columns keep similar numbers together, so that they compress well. Steps and
+// distances are zigzag numbers: 0, 1, 2, 3 … stand for 0, -1, 1, -2 … The first number is the sum of the `parts` that
+// follow.
 //
 // Alice types "tea", then " with milk", while Bob types "green " before it (examples/text.ts checks these values):
 //
@@ -40,24 +41,24 @@ import { goneOf, type Piece, type SequenceState, type WriterLog } from './state'
 // tree        ["alice", "bob"]  The writers, by id.
 //             [0, 1]            The writer of each run. Omitted if there is only one writer.
 //             [0, 0]            The distance of each run's first dot from the expected one.
-//             [41, 97]          The spans in document order: 8 × (length - 1), plus 4 if deleted, plus 1 where a run starts, or
-//                               plus 0, 2 or 3 where an earlier run continues. "green " is 41 = 8 × 5 + 1.
+//             [41, 97]          The spans in document order: 8 × (length - 1), plus 4 if deleted, plus 1 where a run
+//                               starts, or plus 0, 2 or 3 where an earlier run continues. "green " is 41 = 8 × 5 + 1.
 //             [2, 1]            The run that starts at each such span, in steps.
 //             []                Exceptions: runs whose parent differs from the one that the document order implies.
 //             0                 Tombstones have their content (0), have none (1), or a column of flags follows (2).
 //             "green tea …"     The visible content, then the deleted content if there is any.
-// deletions   [[id, other writers, numbers], …], with three or four columns: dots skipped, length, position. [13, 27, 19] skips
-//             13 dots, so it is dot 14. 27 = 3 × (10 - 1) is ten elements by one dot. 19 is -10: they start at dot 4. A whole
-//             state skips no dots, because the dots that inserted nothing are the deletions.
-// pieces      Elements outside the tree, as in a delta: [first dot, `hangs`, parent's writer and distance for left and right,
-//             length, content]. ["1@bob", 2, "alice", 0, 6, "green "] is six elements to the left of 1@alice.
+// deletions   [[id, other writers, numbers], …], with three or four columns: dots skipped, length, position. [13, 27,
+//             19] skips 13 dots, so it is dot 14. 27 = 3 × (10 - 1) is ten elements by one dot. 19 is -10: they start
+//             at dot 4. A whole state skips no dots, because the dots that inserted nothing are the deletions.
+// pieces      Elements outside the tree, as in a delta: [first dot, `parentModes`, parent's writer and distance for left and
+//             right, length, content]. ["1@bob", 2, "alice", 0, 6, "green "] is six elements to the left of 1@alice.
 // lost        [[id, [from, to, …]], …]. Elements deleted without a dot, by the removal of an enclosing key.
 // dropped     The same form. Elements that a compaction removed.
 // patches     [[id, counter, the child's delta], …].
-// revivals    [writer, first element, length, flags, revocations] for each range, then all their content. The flags are 1 for
-//             lost, and 2 if the revocations equal those of the previous range and are omitted. A revocation is [writer, counter,
-//             by, first, last, ended, awaited dots]. The tree has these elements as tombstones without content, so that the
-//             content is stored once.
+// revivals    [writer, first element, length, flags, revocations] for each range, then all their content. The flags are
+//             1 for lost, and 2 if the revocations equal those of the previous range and are omitted. A revocation is
+//             [writer, counter, by, first, last, ended, awaited dots]. The tree has these elements as tombstones
+//             without content, so that the content is stored once.
 
 /** The flags for the parts that are present. */
 export const parts = {
@@ -71,7 +72,7 @@ export const parts = {
   revivals: 128,
 } as const
 /** A piece's parent: the previous dot, the root, or an explicit one. `bare` is added if the piece has no content. */
-export const hangs = { chain: 0, root: 1, left: 2, right: 3, bare: 4 } as const
+export const parentModes = { chain: 0, root: 1, left: 2, right: 3, bare: 4 } as const
 
 export function writeSequence<C extends Content>(writer: Writer, given: SequenceState<C>, kind: ContentKind<C>): void {
   const state = writer.isCopy ? relinked(given) : given
@@ -117,13 +118,13 @@ export function writeSequence<C extends Content>(writer: Writer, given: Sequence
     const { last } = only.deletes
     if (last !== null) writer.gone(last.id, last.from, last.from + last.length - 1)
   } else if (deletersCount > 0 || pending.gone !== null || lost.ids.length > 0 || dropped.ids.length > 0)
-    noteGone(state, writer)
+    reportMissing(state, writer)
 }
 
 /**
  * Reports the elements that a state deletes, drops or patches without having them. The receiver may have dropped them.
  */
-export function noteGone<C extends Content>(state: SequenceState<C>, codec: Pick<Writer, 'gone'>): void {
+export function reportMissing<C extends Content>(state: SequenceState<C>, codec: Pick<Writer, 'gone'>): void {
   const note = (id: ReplicaId, from: number, to: number): void => codec.gone(id, from, to)
   const { dropped, pieces, patches } = state.pending
   if (patches.length > 0) {
@@ -233,10 +234,16 @@ function tokensOf(
 export function writePiece<C extends Content>(writer: Writer, piece: Piece<C>, kind: ContentKind<C>): void {
   const { id, counter, length, parentId, parentCounter, side, content } = piece
   const isChain = side === right && parentId === id && parentCounter === counter - 1
-  const how = isChain ? hangs.chain : parentCounter === 0 ? hangs.root : side === right ? hangs.right : hangs.left
+  const mode = isChain
+    ? parentModes.chain
+    : parentCounter === 0
+      ? parentModes.root
+      : side === right
+        ? parentModes.right
+        : parentModes.left
   writer.dot(id, counter, false)
-  writer.uint(how + (content === null ? hangs.bare : 0))
-  if (how > hangs.root) {
+  writer.uint(mode + (content === null ? parentModes.bare : 0))
+  if (mode > parentModes.root) {
     writer.id(parentId)
     writer.uint(zigzag(counter - parentCounter))
   }

@@ -9,7 +9,7 @@ import { emptyReplicaMap } from '../../clocks/replica-map'
 import type { AnyCrdt, State } from '../contract'
 import type { BlankOf } from '../rejectable'
 import { dotsOfPieces } from '../sequences/dots'
-import { settled } from '../sequences/join'
+import { normalized } from '../sequences/join'
 import { piecesOf } from '../sequences/pending'
 import type { Content } from '../sequences/span'
 import { eachSpan, emptyTree, mapVisible } from '../sequences/span-tree'
@@ -53,5 +53,5 @@ function blankSequence(type: AnyCrdt, { root, pending }: SequenceState): Sequenc
 /** Returns the delta that inserts some pieces. */
 export function deltaOfPieces(pieces: readonly Piece<Content>[]): SequenceState {
   const none = emptyReplicaMap<never>()
-  return settled(makeState(emptyTree(), none, pendingPieces(pieces.toSorted(compareDots)), none), null)
+  return normalized(makeState(emptyTree(), none, pendingPieces(pieces.toSorted(compareDots)), none), null)
 }

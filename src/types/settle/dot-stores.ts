@@ -110,7 +110,7 @@ export function refills(type: AnyCrdt, delta: unknown, earlier: unknown): boolea
 }
 
 /** Leaves out the removals of rejected entries, which no replica will have. */
-export function withoutVoid(delta: Store, was: Store, now: Store): Store {
+export function withoutRejected(delta: Store, was: Store, now: Store): Store {
   const kept = delta.some(entry => !isLive(entry)) ? without(delta, onlyIn(was, now)) : delta
   return kept.length === delta.length ? delta : kept.length === 0 ? emptyDotFun() : kept
 }

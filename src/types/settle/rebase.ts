@@ -10,7 +10,7 @@ import type { AnyCrdt, State } from '../contract'
 import type { RebaseOf } from '../rejectable'
 import type { SequenceState } from '../sequences/state'
 import { isBounded, rebaseBounded, rebaseCounter } from './counters'
-import { rebaseDotStore, withoutVoid } from './dot-stores'
+import { rebaseDotStore, withoutRejected } from './dot-stores'
 import { isMovableList, isRow, rebaseMovableList, rebaseRow } from './rows'
 import { rebaseSequence } from './sequences'
 import { hasParts, isCounter, isDotStore, isSequence, itemTypeOf, mapParts, type Rebasing, somePart } from './structure'
@@ -39,7 +39,7 @@ export function rebasing(
   function byRule<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined {
     if (isDotStore(type)) {
       const rebased = type.rebase ? own(type, delta, was, now) : rebaseDotStore(type, delta, was, now, last)
-      return rebased && withoutVoid(rebased, was, now)
+      return rebased && withoutRejected(rebased, was, now)
     }
     if (type.rebase) return own(type, delta, was, now)
     if (isCounter(type, delta)) return rebaseCounter(delta, was, now, change)

@@ -15,7 +15,7 @@ import { mapItems } from '../sequences/arrays'
 import { dotOnly, onlyIn } from '../sequences/dots'
 import { elementsOf, positionOf } from '../sequences/list/movable-state'
 import { patchDelta } from '../sequences/state'
-import { without, withoutVoid } from './dot-stores'
+import { without, withoutRejected } from './dot-stores'
 import { clearReturned, clearsAll, hasWrites, withoutClearing } from './removals'
 import { cellOf, joinDeltas, mapParts, partsOf, type Rebasing } from './structure'
 
@@ -91,7 +91,7 @@ function rebaseEdit(type: AnyCrdt, delta: Row, was: Row, now: Row, change: Rebas
  */
 export function rebaseContent(type: AnyCrdt, delta: Row, was: Row, now: Row, { rebase }: Rebasing): Row | undefined {
   return mapParts(type, delta, [was, now], (child, part, [old, next], step) =>
-    step === 0 ? withoutVoid(marksIn(delta), marksIn(was), marksIn(now)) : rebase(child, part, old, next),
+    step === 0 ? withoutRejected(marksIn(delta), marksIn(was), marksIn(now)) : rebase(child, part, old, next),
   ) as Row | undefined
 }
 

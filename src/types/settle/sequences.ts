@@ -12,13 +12,12 @@ import { sameItems } from '../sequences/arrays'
 import { deletionsWithin } from '../sequences/delete-log'
 import { hasDot } from '../sequences/dots'
 import { edit, insertAfterDot } from '../sequences/editor'
-import { heldAt, type ListState, patchOf } from '../sequences/list/list-edit'
+import { childStateAt, type ListState, patchOf } from '../sequences/list/list-edit'
 import { piecesOf } from '../sequences/pending'
 import {
-  eachStretchOf,
-  holderOf,
   joinRevivals,
   lastOf,
+  openRevocation,
   partOfRevival,
   type Revival,
   type Revocation,
@@ -26,6 +25,7 @@ import {
   revocationIn,
   sameRevivals,
   sameRevocation,
+  splitByRevivals,
 } from '../sequences/revival'
 import { stillDeleted } from '../sequences/revive'
 import { right } from '../sequences/run'
@@ -93,10 +93,10 @@ export function rebaseSequence(
     // Another tab's rejected deletion has erased the item in `was`, so the author's own rejected counts in it are
     // unknown.
     if (!visiblePathTo(was, at)) return followsOwnVoid && visiblePathTo(now, at) ? undefined : delta
-    const [old, next] = [was, now].map(({ revivals }) => holderOf(revivalAt(revivals, at)))
+    const [old, next] = [was, now].map(({ revivals }) => openRevocation(revivalAt(revivals, at)))
     const isSameCopy = old === undefined || next === undefined ? old === next : compareDots(old, next) === 0
     return visiblePathTo(now, at) && isSameCopy
-      ? rebase(item, delta, heldAt(was as ListState, at, item), heldAt(now as ListState, at, item))
+      ? rebase(item, delta, childStateAt(was as ListState, at, item), childStateAt(now as ListState, at, item))
       : undefined
   }
 
@@ -104,7 +104,7 @@ export function rebaseSequence(
   function rebaseRevivals(revivals: SequenceState['revivals']): SequenceState['revivals'] | undefined {
     if (revivals.length === 0) return revivals
     const rebased: Revival<Content>[] = []
-    for (const part of revivals.flatMap(partsNotBlocked).flatMap(partsNotVoid)) {
+    for (const part of revivals.flatMap(partsNotBlocked).flatMap(partsNotRejected)) {
       const revocations: Revocation<Content>[] = []
       for (const revocation of part.revocations) {
         const next = rebaseRevocation(part, revocation)
@@ -133,11 +133,11 @@ export function rebaseSequence(
   }
 
   /** Splits a revival where those of `now` begin or end. Leaves out the elements that have content only in `was`. */
-  function partsNotVoid(revival: Revival<Content>): Revival<Content>[] {
+  function partsNotRejected(revival: Revival<Content>): Revival<Content>[] {
     const parts: Revival<Content>[] = []
     const [before, after] = [edit(was, null), edit(now, null)]
     const { id } = revival
-    eachStretchOf(now.revivals, id, revival.counter, lastOf(revival), (known, first, last) => {
+    splitByRevivals(now.revivals, id, revival.counter, lastOf(revival), (known, first, last) => {
       const keep = (from: number, to: number): void => void parts.push(partOfRevival(revival, from, to))
       const placed = (length: number, counter: number): void => {
         const end = counter + length - 1
@@ -174,8 +174,8 @@ export function rebaseSequence(
     const edited = editOfOriginal(
       item,
       delta,
-      heldAt(was as ListState, at, item),
-      heldAt(now as ListState, at, item),
+      childStateAt(was as ListState, at, item),
+      childStateAt(now as ListState, at, item),
       rebase,
     )
     if (edited !== undefined && edited !== item.bottom) moved.push(patchOf(now as ListState, at, edited))

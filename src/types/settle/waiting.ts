@@ -5,7 +5,7 @@
 import { type CausalContext, collectDot, contextOfDots } from '../../clocks/causal-context'
 import { itemsOf } from '../../core/collections/sorted'
 import type { AnyCrdt } from '../contract'
-import { heldAt, type ListState } from '../sequences/list/list-edit'
+import { childStateAt, type ListState } from '../sequences/list/list-edit'
 import { overlapping, piecesOf } from '../sequences/pending'
 import type { SequenceState } from '../sequences/state'
 import { cellOf, isDotStore, isSequence, itemTypeOf, somePart } from './structure'
@@ -51,7 +51,7 @@ function someSequence(
     test(delta as SequenceState, state as SequenceState) ||
     (item !== undefined &&
       (delta as SequenceState).pending.patches.some(patch =>
-        someSequence(item, patch.delta, heldAt(state as ListState, patch, item), test),
+        someSequence(item, patch.delta, childStateAt(state as ListState, patch, item), test),
       ))
   )
 }

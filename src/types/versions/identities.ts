@@ -25,13 +25,13 @@ function indexOf(layouts: readonly Layout[]): Table {
   return new Map(layouts.map(layout => [hashKey(shapeOfLayout(layout), 0) >>> 4, layout]))
 }
 
-function withInner(layout: Layout): readonly Layout[] {
-  return [layout, ...(layout[1] ?? []).flatMap(([, inner]) => withInner(inner))]
+function withNestedLayouts(layout: Layout): readonly Layout[] {
+  return [layout, ...(layout[1] ?? []).flatMap(([, inner]) => withNestedLayouts(inner))]
 }
 
 /** Indexes some layouts and all that are inside them. */
 export const knownLayouts: (layouts: readonly Layout[]) => Table = /* @__PURE__ */ memoByIdentity(
-  (layouts: readonly Layout[]) => indexOf(layouts.flatMap(withInner)),
+  (layouts: readonly Layout[]) => indexOf(layouts.flatMap(withNestedLayouts)),
 )
 
 /** Indexes the built-in types without a `struct`, in up to three containers. */

@@ -29,7 +29,7 @@ import { refuseType } from './version-reader'
  */
 const carriersMax = 1024
 
-/** @param types those of this program and of its earlier versions. They supply custom types, and layouts that were never recorded. */
+/** `types` are those of this and earlier schema versions. They supply custom types, and unrecorded layouts. */
 export function translatorOf(code: TypeCode, types: readonly AnyCrdt[]): Translator {
   const withInner = (type: AnyCrdt): readonly AnyCrdt[] => [
     type,

@@ -7,8 +7,8 @@ import { InvariantError, show } from '../../../core/base/error'
 import { type AnyCrdt, type Scope, scopeAt } from '../../contract'
 import { isIndex } from '../arrays'
 import { deleteAt, edit, finish, insertAt } from '../editor'
-import { isWaiting } from '../pending'
-import { holderOf, revivalAt } from '../revival'
+import { hasPending } from '../pending'
+import { openRevocation, revivalAt } from '../revival'
 import { revivalDelta } from '../revive'
 import { spanLengthMax } from '../span'
 import { itemAtPath } from '../span-tree'
@@ -23,7 +23,7 @@ export function insertItems(scope: Scope<ListState>, index: number, items: Items
   const { length } = items
   const counter = scope.take(length)
   const { writer } = scope
-  const joins = isWaiting(scope.peek())
+  const joins = hasPending(scope.peek())
   const editor = edit(scope.peek(), joins ? null : scope.owner())
   const insert = (from: number, part: Items) => insertAt(editor, writer, counter + from, index + from, part)
   const first = insert(0, length > spanLengthMax ? items.slice(0, spanLengthMax) : items)
@@ -93,12 +93,12 @@ interface ElementRef {
 }
 
 // Not closures, because a scope is created for every edit.
-const readElement = (state: ListState, ref: ElementRef): unknown => heldAt(state, ref.dot, ref.child)
+const readElement = (state: ListState, ref: ElementRef): unknown => childStateAt(state, ref.dot, ref.child)
 const wrapElement = (delta: unknown, ref: ElementRef): ListState => patchOf(ref.scope.peek(), ref.dot, delta)
 
 /** Returns the child state of an element, or `bottom` if it is deleted. */
-export function heldAt(state: ListState, at: Dot, { bottom }: AnyCrdt): unknown {
-  const revived = holderOf(revivalAt(state.revivals, at))?.child
+export function childStateAt(state: ListState, at: Dot, { bottom }: AnyCrdt): unknown {
+  const revived = openRevocation(revivalAt(state.revivals, at))?.child
   if (revived) return revived[0]
   const path = visiblePathTo(state, at)
   return path ? itemAtPath(path) : bottom
@@ -106,7 +106,7 @@ export function heldAt(state: ListState, at: Dot, { bottom }: AnyCrdt): unknown 
 
 /** Returns the delta of a list that edits the child under a dot. */
 export function patchOf({ revivals }: ListState, { id, counter }: Dot, delta: unknown): ListState {
-  const holder = holderOf(revivalAt(revivals, { id, counter }))
+  const holder = openRevocation(revivalAt(revivals, { id, counter }))
   if (holder !== undefined) {
     const revocations = [{ ...holder, child: [delta] }]
     return revivalDelta([{ id, counter, length: 1, revocations, isLost: false, content: null }])

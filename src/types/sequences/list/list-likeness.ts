@@ -16,7 +16,7 @@ type Label = readonly [path: string, value: unknown]
 type Fields = Readonly<Record<string, unknown>>
 
 /** Heuristics that identify rows by their content. */
-export interface Likeness<Entry> {
+export interface RowMatcher<Entry> {
   /** Visits each old row with the only item that has one of its labels. */
   eachPair(
     old: readonly Entry[],
@@ -67,11 +67,11 @@ function finder<Of>(
 }
 
 /** Returns the likeness of the `changed` ones among the `rows` of a list. */
-export function likenessOf<Entry extends Row>(
+export function rowMatcher<Entry extends Row>(
   child: AnyCrdt,
   rows: readonly unknown[],
   changed: readonly Entry[],
-): Likeness<Entry> {
+): RowMatcher<Entry> {
   const initial = leavesOf(child.view(child.bottom))
   const values = new Set(changed.flatMap(({ item }) => [...leavesOf(item).values()]))
   const inRows = finder(rows, item => item, values)
@@ -79,7 +79,7 @@ export function likenessOf<Entry extends Row>(
     const id = leavesOf(item).get('id')
     return id === initial.get('id') ? undefined : id
   }
-  /** Without `isUnique`, a row that has no label falls back on the values that it shares with others. */
+  /** Without `isUnique`, a row that has no label falls back on the values that it shares with other rows. */
   function labelsOf(row: Entry, isUnique: boolean): readonly Label[] {
     const id = idOf(row)
     if (id !== undefined) return [['id', id]]

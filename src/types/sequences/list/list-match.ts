@@ -12,9 +12,9 @@ import type { AnyCrdt, KeyOf } from '../../contract'
 import { hiddenIn, sourceOf } from '../../view-source'
 import { longestIncreasing, pushTo } from '../arrays'
 import { replacements } from '../myers'
-import { isObject, likenessOf } from './list-likeness'
+import { isObject, rowMatcher } from './list-likeness'
 import type { PieceHint, Trace } from './list-pieces'
-import { joined, type Range } from './list-ranges'
+import { flattened, type Range } from './list-ranges'
 import { type Items, idsOf } from './list-view'
 
 /** An item of the list or of the next array. */
@@ -121,18 +121,18 @@ export function matchRows(
   // If `next` is itself the value of a list, its ids have already matched all common rows.
   if (left().every(side => side.length > 0) && (!ids || isReplay)) {
     // 3. Items that have moved or changed, by content. A record that a draft has inserted is new, unless it is a copy.
-    const likeness = likenessOf(child, joined(whole.map(({ old }) => old)), free[0])
+    const matcher = rowMatcher(child, flattened(whole.map(({ old }) => old)), free[0])
     for (const sides of [
       [free[0].filter(isCopied), free[1]],
       [free[0], free[1].filter(({ item, trace }) => !(isObject(item) && trace?.isInserted))],
     ] as const) {
       pairBy(sides, contentOf)
-      likeness.eachPair(...filtered(sides, ({ match }) => !match), pair)
+      matcher.eachPair(...filtered(sides, ({ match }) => !match), pair)
     }
 
     // 4. An item at the position of an old row is an edit of it, unless its content suggests a replacement.
     const pairIfEdit = (a: Entry | undefined, b: Entry, isInPlace: boolean): void => {
-      if (a && !a.match && (isReplay || likeness.isEdit(a, b, isInPlace, isCopied(a)))) pair(a, b)
+      if (a && !a.match && (isReplay || matcher.isEdit(a, b, isInPlace, isCopied(a)))) pair(a, b)
     }
     for (const b of left()[1]) pairIfEdit(oldAt(b.trace?.slot), b, true)
     for (const [a, b] of gapsOf(left(), wanted))

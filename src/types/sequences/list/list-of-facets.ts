@@ -6,13 +6,13 @@ import { isBuiltOn } from '../../facets-rows'
 import { attempt, copyState, hasRemovable } from '../../record-fields'
 import { showsSame } from '../../shows-same'
 import { isIndex } from '../arrays'
-import { holderOf, revivalAt, revocationIn } from '../revival'
+import { openRevocation, revivalAt, revocationIn } from '../revival'
 import { mapVisible, type Node } from '../span-tree'
 import { visiblePathTo } from '../state'
 import { restoreSequence } from '../undo'
-import { elementScope, heldAt, type ListState } from './list-edit'
+import { childStateAt, elementScope, type ListState } from './list-edit'
 import { reconcileChildren } from './list-reconcile'
-import { heldAtIndex, type Items } from './list-view'
+import { type Items, itemAtIndex } from './list-view'
 
 export function listOfFacets(
   child: AnyCrdt,
@@ -29,11 +29,11 @@ export function listOfFacets(
         ...restored,
         note: (from, to) => restored.note(from, to, true),
       }
-      const held = (state: ListState, dot: Dot): unknown => heldAt(state, dot, child)
+      const held = (state: ListState, dot: Dot): unknown => childStateAt(state, dot, child)
       // An undo has copied the child as the change left it. If it was another writer's, `restored` does not know the
       // dots.
       const isRewritten = (dot: Dot, now: Dot): boolean => {
-        const holder = holderOf(revivalAt(scope.peek().revivals, now))
+        const holder = openRevocation(revivalAt(scope.peek().revivals, now))
         if (!holder || revocationIn(revivalAt(after.revivals, dot), holder)) return false
         return showsSame(child, at(now).read(), held(after, dot))
       }
@@ -55,13 +55,13 @@ export function listOfFacets(
           facets.inverse(at(now), child.bottom, held(after, dot), inside)
           return hasRemovable(child, at(now).peek())
         },
-        brought: (dot, old) => copyState(at(dot), child, old, facetsOf, inside),
+        restore: (dot, old) => copyState(at(dot), child, old, facetsOf, inside),
       })
     },
     why(state) {
       const all = mapVisible(state.root, (_, held) => facets.why(held))
       return { winners: all.flatMap(each => each.winners), losers: all.flatMap(each => each.losers) }
     },
-    part: ({ root }, step) => (isIndex(step, root.visible - 1) ? [child, heldAtIndex(root, step)] : undefined),
+    part: ({ root }, step) => (isIndex(step, root.visible - 1) ? [child, itemAtIndex(root, step)] : undefined),
   }
 }

@@ -15,7 +15,7 @@ import type { AnyCrdt, Gap, Seen } from '../../contract'
 import { mapItems } from '../arrays'
 import { type ElementRules, mayLose, type PatchCollector } from '../content'
 import { dotIn, dotsOfPieces, hasDot } from '../dots'
-import { type Editor, edit, finish, flush, isFound, withPending } from '../editor'
+import { type Editor, edit, finish, flush, seekDot, withPending } from '../editor'
 import { indexPendingDeletes } from '../pending'
 import type { Revivals } from '../revival'
 import { joinRevivals, revivalAt, revocationIn, sameRevivals } from '../revival'
@@ -69,7 +69,7 @@ export function joinEdits(
     patches.length > 0 && countReplicas(b.writerLogs) + pieces.length + lost.ids.length + dropped.ids.length === 0
   if (!isPlain || !isEmptyTree(b.root) || b.floor.ids.length > 0 || mayLose(seenByB, seenByA)) return null
   const editor = edit(a, owner)
-  for (const patch of patches) if (!isFound(editor, patch)) return null
+  for (const patch of patches) if (!seekDot(editor, patch)) return null
   for (const patch of patches) patchPlaced(this, editor, patch, seenByA, seenByB)
   return finish(editor)
 }
@@ -121,8 +121,8 @@ export function joinPendingPatches(
     pass(indexOfPatch(own, patch))
     const ours = findPatch(own, patch)
     if (ours !== undefined) next++
-    const isNews = ours === undefined && !mayLose(seenByA, seenByB)
-    keep(ours, patch, isNews ? delta : this.join(ours?.delta ?? bottom, delta, seenByA, seenByB))
+    const isNew = ours === undefined && !mayLose(seenByA, seenByB)
+    keep(ours, patch, isNew ? delta : this.join(ours?.delta ?? bottom, delta, seenByA, seenByB))
   }
   pass(own.length)
   if (isSame) return
@@ -190,7 +190,7 @@ export function joinedBoth(
 /** Joins a patch into its element. Returns false if that is not in the tree. Tombstones ignore patches. */
 function patchPlaced(rules: ChildRules, editor: Editor<Items>, patch: Patch, seenByA: Seen, seenByB: Seen): boolean {
   const { path } = editor
-  if (!isFound(editor, patch)) return false
+  if (!seekDot(editor, patch)) return false
   const { isLive, content } = spanAt(path)
   if (!isLive) return true
   const old = (content as Items)[path.within]

@@ -49,7 +49,7 @@ function isShiftedOntoItself(now: Items, next: Items, ranges: readonly Replaceme
 }
 
 /** Like `flat`, which is many times slower. */
-export function joined<Item>(parts: readonly (readonly Item[])[]): readonly Item[] {
+export function flattened<Item>(parts: readonly (readonly Item[])[]): readonly Item[] {
   if (parts.length === 1) return parts[0] as readonly Item[]
   const all: Item[] = []
   for (const part of parts) for (const item of part) all.push(item)

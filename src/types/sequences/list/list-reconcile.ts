@@ -15,7 +15,7 @@ import { dotAtIndex } from '../span-tree'
 import { deleteItems, elementScope, insertItems, type ListState } from './list-edit'
 import { type Entry, matchRows } from './list-match'
 import { rangesOf } from './list-ranges'
-import { heldAtIndex, type Items } from './list-view'
+import { type Items, itemAtIndex } from './list-view'
 
 /** Edits the list so that its view becomes `next`. O(n log n) for n items in ranges. */
 export function reconcileChildren(
@@ -35,7 +35,7 @@ export function reconcileChildren(
 
   function write(at: number, { item, index, match, stays }: Entry): void {
     const isCopied = !stays && isCarrying && match !== undefined && hiddenIn(match.item).length > 0
-    if (isCopied) copyState(scopeOf(at), child, heldAtIndex(root, match.index), facetsOf)
+    if (isCopied) copyState(scopeOf(at), child, itemAtIndex(root, match.index), facetsOf)
     if (!(stays || isCopied) || match?.item !== item)
       reconcilePart(keyOf, index, () => facetsOf(child).reconcile(scopeOf(at), item, keyOf))
   }

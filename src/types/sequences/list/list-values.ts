@@ -14,7 +14,7 @@ import { sequenceParts } from '../sequence-parts'
 import { restoreSequence } from '../undo'
 import type { Extending } from './list-edit'
 import { checkIndex, deleteItems, insertItems, type ListState, listMethods } from './list-edit'
-import { joined, rangesOf } from './list-ranges'
+import { flattened, rangesOf } from './list-ranges'
 import { type Items, listView } from './list-view'
 
 /** The methods that edit a list of plain values inside a change. */
@@ -86,7 +86,7 @@ function insertValues(scope: Scope<ListState>, index: number, values: Items): vo
 function reconcileValues(scope: Scope<ListState>, next: unknown, keyOf: KeyOf): void {
   if (!Array.isArray(next)) refuse('an array', next)
   // Validates all values before the first edit.
-  const edits = joined(
+  const edits = flattened(
     rangesOf(viewValues(scope.read().root), next as Items, keyOf).map(({ at, from, old, wanted }) => {
       const restored = wanted.map((value, i) => storedValue(keyOf, value, old[i]))
       const isSame = (i: number, j: number): boolean =>

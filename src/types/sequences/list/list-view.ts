@@ -13,7 +13,7 @@ import { eachLiveSpan, itemAtPath, mapVisible, type Node, pathAt } from '../span
 export type Items = readonly unknown[]
 
 /** Returns the content of the element at an index. O(log n). */
-export function heldAtIndex(root: Node<Items>, index: number): unknown {
+export function itemAtIndex(root: Node<Items>, index: number): unknown {
   return itemAtPath(pathAt(root, index))
 }
 
@@ -43,7 +43,7 @@ export function listView(
     const view = lazyArray<unknown>(
       {
         length: root.visible,
-        at: index => itemOf(heldAtIndex(root, index)),
+        at: index => itemOf(itemAtIndex(root, index)),
         chunks: visit => eachLiveSpan(root, ({ content }) => visit(itemsOf(content as Items))),
       },
       root,

@@ -11,7 +11,7 @@ import { type DotFun, type DotSet, dotEntry, isLive, liveEntries, replacing } fr
 import type { ProductState } from '../../product'
 import { contentOf, deletionMarks, editing } from '../../row-marks'
 import { type Deletion, deletionOf } from '../delete-log'
-import { edit, insertAt, insertBehind, isFound } from '../editor'
+import { edit, insertAfterPath, insertAt, seekDot } from '../editor'
 import { dotAtPath, itemAtPath, pathAt } from '../span-tree'
 import { deleteDelta, insertDelta, resizedPiece } from '../state'
 import { elementIndex, slotIndexAt } from './movable-index'
@@ -21,10 +21,10 @@ import {
   keysInOrder,
   type MovableListState,
   type MovableParts,
-  placeOf,
   positionOf,
   type Slots,
   slotsOf,
+  winningSlot,
 } from './movable-state'
 
 /** A scope of a movable list, with its parts. */
@@ -52,7 +52,7 @@ export function keyBefore(state: MovableListState, index: number): string | unde
 }
 
 /** Inserts elements after `left`, or at the start, and returns their keys. `held` creates the content of each. */
-export function insertBehindKey(
+export function insertAfterKey(
   { scope }: MovableScope,
   left: string | undefined,
   count: number,
@@ -76,7 +76,7 @@ export function insertBehindKey(
 }
 
 /** Moves an element after `left`, or to the start. */
-export function moveBehindKey(of: MovableScope, key: string, left: string | undefined): void {
+export function moveAfterKey(of: MovableScope, key: string, left: string | undefined): void {
   reposition(of, key, left, of.scope.stamp, liveEntries(positionOf(rowScope(of, key).peek())))
 }
 
@@ -141,7 +141,7 @@ const rowDelta = (delta: ProductState, ref: RowRef): MovableListState => [
 ]
 
 /** Returns the scope of an element's content. */
-export function heldScope(of: MovableScope, key: string): Scope<unknown> {
+export function elementContentScope(of: MovableScope, key: string): Scope<unknown> {
   return contentOf(rowScope(of, key), of.parts.element.bottom, of.parts.rule)
 }
 
@@ -153,11 +153,11 @@ function slotsDelta(scope: Scope<MovableListState>, left: Left, counter: number,
   const state = scope.peek()
   const editor = edit(slotsOf(state), null)
   const first = held.slice(0, 1)
-  const behind = typeof left === 'string' ? placeOf(champGet(elementsOf(state), left)) : undefined
+  const behind = typeof left === 'string' ? winningSlot(champGet(elementsOf(state), left)) : undefined
   // Only the parent of the first slot is needed, so the editor is discarded.
   const piece =
-    typeof left === 'object' && isFound(editor, left)
-      ? insertBehind(editor, writer, counter, first)
+    typeof left === 'object' && seekDot(editor, left)
+      ? insertAfterPath(editor, writer, counter, first)
       : insertAt(editor, writer, counter, slotIndexAt(state, behind ? elementIndex(state, behind) + 1 : 0), first)
   return insertDelta<readonly unknown[]>(resizedPiece(piece, held.length, held))
 }

@@ -9,22 +9,22 @@ import { reconcilePart, refuse } from '../../plain'
 import { isCreated, isPresent, marksOf } from '../../row-marks'
 import { isIndex } from '../arrays'
 import { matchRows } from './list-match'
-import { joined, rangesOf } from './list-ranges'
+import { flattened, rangesOf } from './list-ranges'
 import type { Items } from './list-view'
 import { idsOf } from './list-view'
 import {
   deleteKeys,
-  heldScope,
-  insertBehindKey,
+  elementContentScope,
+  insertAfterKey,
   keyAt,
   keyBefore,
   keysAt,
   type MovableScope,
-  moveBehindKey,
+  moveAfterKey,
   rowScope,
 } from './movable-edit'
 import { lengthOf } from './movable-index'
-import { elementsOf, type MovableListState, type MovableParts, placeOf, positionOf } from './movable-state'
+import { elementsOf, type MovableListState, type MovableParts, positionOf, winningSlot } from './movable-state'
 import { undoMovable } from './movable-undo'
 
 export function movableFacets(
@@ -51,10 +51,10 @@ function whyMovable(facets: Facets<unknown>, state: MovableListState): Explanati
   const winners: Contribution[] = []
   const losers: Contribution[] = []
   champEach(elementsOf(state), (element, key) => {
-    const place = placeOf(element)
+    const winner = winningSlot(element)
     for (const entry of positionOf(element))
-      if (isLive(entry)) (entry === place ? winners : losers).push({ ...contribution(entry), key })
-    for (const mark of marksOf(element, 'deleted')) (place ? losers : winners).push({ ...contribution(mark), key })
+      if (isLive(entry)) (entry === winner ? winners : losers).push({ ...contribution(entry), key })
+    for (const mark of marksOf(element, 'deleted')) (winner ? losers : winners).push({ ...contribution(mark), key })
     const held = facets.why(element[2])
     for (const write of held.winners) (isPresent(element) ? winners : losers).push({ ...write, key })
     for (const write of held.losers) losers.push({ ...write, key })
@@ -78,7 +78,7 @@ function reconcileMovable(
   const whole = rangesOf(now, next as readonly unknown[], keyOf, isPlain)
   if (isPlain && whole.every(({ old, wanted }) => valuesEqual(old, wanted))) return
   const [ranges, old, wanted] = matchRows(parts.child, now, next as readonly unknown[], whole, keyOf)
-  const oldKeys = joined(ranges.map(({ at, old }) => keysAt(scope, at, old.length)))
+  const oldKeys = flattened(ranges.map(({ at, old }) => keysAt(scope, at, old.length)))
   const keys = new Map(old.map((entry, i) => [entry.match, oldKeys[i] as string]))
   const lefts = ranges.map(({ at }) => keyBefore(state, at))
   const ids = parts.rule === 'keep' ? idsOf(next) : undefined
@@ -89,14 +89,14 @@ function reconcileMovable(
   const placed = wanted.map(entry => {
     const left = lefts[entry.range]
     let key = keys.get(entry) ?? revealed(of, ids?.[entry.index])
-    if (key === undefined) [key] = insertBehindKey(of, left, 1, () => parts.child.bottom)
-    else if (!entry.stays) moveBehindKey(of, key, left)
+    if (key === undefined) [key] = insertAfterKey(of, left, 1, () => parts.child.bottom)
+    else if (!entry.stays) moveAfterKey(of, key, left)
     lefts[entry.range] = key
     return key as string
   })
   wanted.forEach(({ item, index, match }, i) => {
     if (match === undefined || match.item !== item)
-      reconcilePart(keyOf, index, () => facets.reconcile(heldScope(of, placed[i] as string), item, keyOf))
+      reconcilePart(keyOf, index, () => facets.reconcile(elementContentScope(of, placed[i] as string), item, keyOf))
   })
 }
 

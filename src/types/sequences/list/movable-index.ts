@@ -15,7 +15,7 @@ import { isLive } from '../../dot-fun'
 import type { ProductParts, ProductState } from '../../product'
 import { indexAtPath } from '../span-tree'
 import { pathTo, visiblePathTo } from '../state'
-import { elementsOf, type MovableListState, placeOf, positionOf, type Slots, slotsOf } from './movable-state'
+import { elementsOf, type MovableListState, positionOf, type Slots, slotsOf, winningSlot } from './movable-state'
 
 type Sorted = BTree<Dot, null>
 
@@ -25,7 +25,7 @@ interface Hidden {
   readonly unsorted: readonly Dot[]
 }
 
-const known = /* @__PURE__ */ new WeakMap<MovableListState, Hidden>()
+const hiddenCache = /* @__PURE__ */ new WeakMap<MovableListState, Hidden>()
 const none: Sorted = /* @__PURE__ */ bTree<Dot, null>({ zero: null, of: () => null, plus: () => null })
 
 /**
@@ -45,12 +45,12 @@ function countBefore(state: MovableListState, sorted: Sorted, index: number): nu
 }
 
 function hiddenOf(element: ProductState | undefined): readonly Dot[] {
-  const place = placeOf(element)
-  return element === undefined ? [] : positionOf(element).filter(entry => isLive(entry) && entry !== place)
+  const winner = winningSlot(element)
+  return element === undefined ? [] : positionOf(element).filter(entry => isLive(entry) && entry !== winner)
 }
 
 function hiddenSlots(state: MovableListState): Sorted {
-  const found = known.get(state)
+  const found = hiddenCache.get(state)
   if (found?.unsorted.length === 0) return found.sorted
   const slots = [...(found?.unsorted ?? [])]
   if (found === undefined) champEach(elementsOf(state), element => slots.push(...hiddenOf(element)))
@@ -60,14 +60,14 @@ function hiddenSlots(state: MovableListState): Sorted {
   for (const { slot, index } of indexed)
     if (index < 0) unsorted.push(slot)
     else sorted = bTreeInsert(sorted, found ? countBefore(state, sorted, index) : bTreeSize(sorted), slot)
-  known.set(state, { sorted, unsorted })
+  hiddenCache.set(state, { sorted, unsorted })
   return sorted
 }
 
 /** Wraps a join so that it carries the cache of hidden slots over to its result. */
 export function indexedJoin(join: ProductParts['join']): ProductParts['join'] {
   return (a, b, seenByA, seenByB, owner) => {
-    const found = known.get(a)
+    const found = hiddenCache.get(a)
     if (found === undefined) return join(a, b, seenByA, seenByB, owner)
     let { sorted } = found
     // Sorted slots are looked up in `a` afterwards, so it must not be changed in place.
@@ -85,7 +85,7 @@ export function indexedJoin(join: ProductParts['join']): ProductParts['join'] {
       added.push(...hiddenOf(now))
     })
     if (unsorted.length > unsortedMax) return joined
-    known.set(joined, { sorted, unsorted: unsorted.concat(added) })
+    hiddenCache.set(joined, { sorted, unsorted: unsorted.concat(added) })
     if (unsorted.length + added.length > unsortedMax) hiddenSlots(joined)
     return joined
   }

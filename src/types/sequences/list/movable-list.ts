@@ -20,13 +20,13 @@ import type { Extending } from './list-edit'
 import { checkIndex, checkRange } from './list-edit'
 import {
   deleteKeys,
-  heldScope,
-  insertBehindKey,
+  elementContentScope,
+  insertAfterKey,
   keyAt,
   keyBefore,
   keysAt,
   type MovableScope,
-  moveBehindKey,
+  moveAfterKey,
 } from './movable-edit'
 import { movableFacets } from './movable-facets'
 import { indexedJoin, lengthOf } from './movable-index'
@@ -152,7 +152,7 @@ const methods: MovableEdit & ThisType<Open> = {
     checkIndex('move', to, last)
     if (from === to) return
     const state = this.scope.peek()
-    moveBehindKey(this, keyAt(state, from), keyBefore(state, to > from ? to + 1 : to))
+    moveAfterKey(this, keyAt(state, from), keyBefore(state, to > from ? to + 1 : to))
   },
   delete(index, count = 1) {
     checkRange('delete', index, count, this.length)
@@ -171,7 +171,7 @@ const valueMethods: Extending<MovableEdit, MovableListEdit<unknown>, Open> = {
     const checked = values.map(value => checkValue(value))
     if (checked.length === 0) return
     const held = (counter: number, i: number) => [dotEntry(writer, counter, stamp, checked[i])]
-    insertBehindKey(this, keyBefore(this.scope.peek(), index), checked.length, held)
+    insertAfterKey(this, keyBefore(this.scope.peek(), index), checked.length, held)
   },
   push(...values: unknown[]) {
     this.insert(this.length, ...values)
@@ -186,8 +186,8 @@ const childMethods: Extending<MovableEdit, MovableListOfEdit<unknown>, Open> = {
   __proto__: methods,
   insert(index: number) {
     checkIndex('insert', index, this.length)
-    const [key] = insertBehindKey(this, keyBefore(this.scope.peek(), index), 1, () => this.parts.child.bottom)
-    return this.parts.child.edit(heldScope(this, key as string)) as unknown
+    const [key] = insertAfterKey(this, keyBefore(this.scope.peek(), index), 1, () => this.parts.child.bottom)
+    return this.parts.child.edit(elementContentScope(this, key as string)) as unknown
   },
   push() {
     return this.insert(this.length)
@@ -199,5 +199,5 @@ const childMethods: Extending<MovableEdit, MovableListOfEdit<unknown>, Open> = {
 
 function childAt(open: Open, what: string, index: number): unknown {
   checkIndex(what, index, open.length - 1)
-  return open.parts.child.edit(heldScope(open, keyAt(open.scope.peek(), index)))
+  return open.parts.child.edit(elementContentScope(open, keyAt(open.scope.peek(), index)))
 }

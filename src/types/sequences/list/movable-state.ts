@@ -85,7 +85,7 @@ export function positionOf(element: ProductState): DotFun<undefined> {
 }
 
 /** Returns the winning slot of an element; undefined if the element is deleted. */
-export function placeOf(element: ProductState | undefined): DotEntry<undefined> | undefined {
+export function winningSlot(element: ProductState | undefined): DotEntry<undefined> | undefined {
   return element !== undefined && isPresent(element) ? latestEntry(positionOf(element)) : undefined
 }
 
@@ -98,7 +98,7 @@ export function keysInOrder(state: MovableListState): string[] {
   const elements = elementsOf(state)
   return mapVisible(slotsOf(state).root, (slot, held) => {
     const key = keyOfSlot(held, slot)
-    const winner = placeOf(champGet(elements, key))
+    const winner = winningSlot(champGet(elements, key))
     return winner?.counter === slot.counter && winner.id === slot.id ? key : undefined
   })
 }

@@ -16,7 +16,7 @@ import { contentText } from './list-match'
 import {
   clearKeys,
   deleteKeys,
-  heldScope,
+  elementContentScope,
   keyAt,
   type Left,
   type MovableScope,
@@ -24,7 +24,7 @@ import {
   rowScope,
 } from './movable-edit'
 import { elementIndex, slotIndex } from './movable-index'
-import { elementsOf, type MovableListState, placeOf, positionOf, slotsOf } from './movable-state'
+import { elementsOf, type MovableListState, positionOf, slotsOf, winningSlot } from './movable-state'
 
 /** Deletes inserted elements, unless another writer has edited or moved them. Restores moved and deleted ones. */
 export function undoMovable(
@@ -74,17 +74,17 @@ export function undoMovable(
 
   function isUntouched(key: string, made: Row): boolean {
     const now = rowNow(key)
-    const isMoved = standing(now, made, positionOf(made)).length < liveEntries(positionOf(now)).length
+    const isMoved = livePositions(now, made, positionOf(made)).length < liveEntries(positionOf(now)).length
     return (
       isCreated(now) &&
       !isMoved &&
-      (isRewritten(key, made) || !isBuiltOn({ child, facetsOf, restored }, heldScope(list, key), made[2]))
+      (isRewritten(key, made) || !isBuiltOn({ child, facetsOf, restored }, elementContentScope(list, key), made[2]))
     )
   }
 
   function undoContent(key: string, old: Row, next: Row): void {
     if (old[2] === next[2]) return
-    const [facets, held] = [facetsOf(child), heldScope(list, key)]
+    const [facets, held] = [facetsOf(child), elementContentScope(list, key)]
     const isByValue = isRewritten(key, next)
     facets.inverse(held, old[2], next[2], restored)
     if (isByValue) attempt(() => facets.reconcile(held, child.view(old[2]), () => undefined))
@@ -93,26 +93,26 @@ export function undoMovable(
   function undoMove(key: string, old: Row, next: Row): void {
     const only = (row: Row, other: Row) => without(liveEntries(positionOf(row)), positionOf(other))
     const replaced = latestEntry(only(old, next))
-    const made = standing(rowNow(key), next, only(next, old))
-    if (replaced !== undefined && made.length > 0) putBack(key, replaced, made)
+    const made = livePositions(rowNow(key), next, only(next, old))
+    if (replaced !== undefined && made.length > 0) restorePosition(key, replaced, made)
   }
 
   /** Writes a cleared element again, unless another undo has done so. */
   function restoreElement(key: string, old: Row, next: Row): void {
     const row = rowScope(list, key)
-    const slot = placeOf(old)
+    const slot = winningSlot(old)
     if (slot === undefined || isPresent(row.peek())) return
     // Reverting a rejected change must not reveal an element that was waiting for its neighbour.
     if (restored.author && !pathTo(slotsOf(before), slot)) return
     if (isCreated(row.peek())) clearKeys(list, [key])
     row.emit(bottom.with(0, [dotEntry(scope.writer, scope.take(), 0, undefined)]))
-    putBack(key, slot, [])
-    if (isCreated(next)) copyState(heldScope(list, key), child, next[2], facetsOf, restored)
+    restorePosition(key, slot, [])
+    if (isCreated(next)) copyState(elementContentScope(list, key), child, next[2], facetsOf, restored)
     undoContent(key, old, next)
   }
 
   /** The position keeps its old stamp, so a concurrent move wins over it, whenever that arrives. */
-  function putBack(key: string, slot: DotEntry<undefined>, replaced: DotFun<undefined>): void {
+  function restorePosition(key: string, slot: DotEntry<undefined>, replaced: DotFun<undefined>): void {
     restored.note(nameOf(slot), nameOf(reposition(list, key, leftOf(slot), slot.stamp, replaced)))
   }
 
@@ -129,7 +129,7 @@ export function undoMovable(
   }
 
   /** Returns the live positions of an element that are among `made`, or that an undo wrote to replace one of them. */
-  function standing(now: Row, then: Row, made: DotFun<undefined>): DotFun<undefined> {
+  function livePositions(now: Row, then: Row, made: DotFun<undefined>): DotFun<undefined> {
     const names = made.map(slot => restored.find(nameOf(slot)))
     const stamps = isCopy(now, then) ? made.map(({ stamp }) => stamp) : []
     return liveEntries(positionOf(now)).filter(slot => holds(names, nameOf(slot)) || stamps.includes(slot.stamp))

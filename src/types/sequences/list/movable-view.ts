@@ -12,7 +12,7 @@ import { unsharedItems } from '../../../core/collections/sorted'
 import type { AnyCausalCrdt } from '../../contract'
 import { keysOfValue } from './list-view'
 import { elementIndex, lengthOf } from './movable-index'
-import { elementsOf, keyOfSlot, keysInOrder, type MovableListState, placeOf, slotsOf } from './movable-state'
+import { elementsOf, keyOfSlot, keysInOrder, type MovableListState, slotsOf, winningSlot } from './movable-state'
 
 /** A version whose value was read. */
 interface Shown {
@@ -78,6 +78,6 @@ function patchedItems(
 }
 
 function indexOfKey(state: MovableListState, key: string): number {
-  const slot = placeOf(champGet(elementsOf(state), key))
+  const slot = winningSlot(champGet(elementsOf(state), key))
   return slot === undefined ? -1 : elementIndex(state, slot)
 }

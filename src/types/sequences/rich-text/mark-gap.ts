@@ -11,8 +11,8 @@ import type { Scope } from '../../contract'
 import { isIndex } from '../arrays'
 import { dotAtIndex, dotAtPath, pathIn, seekGap, spanAt } from '../span-tree'
 import { entriesOf, type Probe, visitBoundaries, winnersAt } from './boundary-tree'
-import { contestOf, layoutOf, probeOf } from './mark-layout'
-import { marksFrom, probeOfIndex, winnersBehind } from './mark-lookup'
+import { conflictKey, layoutOf, probeOf } from './mark-layout'
+import { marksFrom, probeOfIndex, winnersAfter } from './mark-lookup'
 import { type Anchor, anchorAt, compareRanks, deletedName, type MarkEntry, type MarkOp, opNamed } from './mark-op'
 import { opsBetween } from './mark-search'
 import type { RichTextState } from './rich-state'
@@ -36,7 +36,7 @@ export function markedGap(scope: Scope<RichTextState>, index: number): MarkedGap
   const last = dotAtPath(path)
   const state = scope.read()
   const edge = index > 0 ? (edgeBefore(state, index) ?? dotAtIndex(state[0], index - 1)) : undefined
-  const behind = (dot: Dot | undefined): readonly MarkEntry[] => winnersBehind(state, dot ? anchorAt(dot, true) : null)
+  const behind = (dot: Dot | undefined): readonly MarkEntry[] => winnersAfter(state, dot ? anchorAt(dot, true) : null)
   const [near, far] = [behind(edge), behind(last)]
   if (near === far) return undefined
   return {
@@ -76,7 +76,7 @@ function counts(state: RichTextState, entry: MarkEntry, element: Probe): boolean
   const hides = (other: MarkEntry): boolean => {
     const { start, end } = other.value as MarkOp
     return (
-      contestOf(other) === op.name &&
+      conflictKey(other) === op.name &&
       compareRanks(other, entry) > 0 &&
       (probeOf(state[0], op.start) as Probe)(start) <= 0 &&
       (!end || (!!op.end && (probeOf(state[0], op.end) as Probe)(end) >= 0))

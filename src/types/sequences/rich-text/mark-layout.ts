@@ -62,7 +62,7 @@ function compareWaiting(a: Waiting, b: Waiting): number {
 
 /** Returns the layout of a state. O(log n) after a small edit, plus the boundaries that new operations cover. */
 export function layoutOf(state: RichTextState): Layout {
-  return cached<Layout>(state, 'layout', (_, base) => (base && updated(base, state)) ?? built(state))
+  return cached<Layout>(state, 'layout', (_, base) => (base && updateLayout(base, state)) ?? buildLayout(state))
 }
 
 /**
@@ -93,7 +93,10 @@ export function probeOf(text: TextState, anchor: Anchor | null): Probe | undefin
 const visitsPerOp = 16
 
 /** Updates the layout of an ancestor. Returns undefined if something was dropped since, or if building is cheaper. */
-function updated({ state: older, value: layout }: Cached<Layout>, [text, marks]: RichTextState): Layout | undefined {
+function updateLayout(
+  { state: older, value: layout }: Cached<Layout>,
+  [text, marks]: RichTextState,
+): Layout | undefined {
   // A build also walks the text, which may be long and have few marks.
   const walk = 16 + text.root.visible / 64
   if (marks.size > 2 * older[1].size + walk) return undefined
@@ -144,26 +147,26 @@ function updated({ state: older, value: layout }: Cached<Layout>, [text, marks]:
 }
 
 /** Operations with the same key hide each other. */
-export function contestOf(entry: MarkEntry): unknown {
+export function conflictKey(entry: MarkEntry): unknown {
   const { name, overlaps } = entry.value as MarkOp
   return overlaps ? entry : name
 }
 
 /** Groups the operations that compete with each other, keeping their order. */
-export function contestsOf(entries: Iterable<MarkEntry>): Map<unknown, MarkEntry[]> {
-  const contests = new Map<unknown, MarkEntry[]>()
-  for (const entry of entries) pushTo(contests, contestOf(entry), entry)
-  return contests
+export function groupByConflict(entries: Iterable<MarkEntry>): Map<unknown, MarkEntry[]> {
+  const groups = new Map<unknown, MarkEntry[]>()
+  for (const entry of entries) pushTo(groups, conflictKey(entry), entry)
+  return groups
 }
 
 function withWinner(winners: readonly MarkEntry[], entry: MarkEntry): readonly MarkEntry[] {
-  const rival = winners.find(other => contestOf(other) === contestOf(entry))
+  const rival = winners.find(other => conflictKey(other) === conflictKey(entry))
   if (rival === undefined) return [...winners, entry]
   return compareRanks(rival, entry) > 0 ? winners : winners.map(other => (other === rival ? entry : other))
 }
 
 /** Sweeps over all anchors in document order. O(spans + m log m). */
-function built([text, marks]: RichTextState): Layout {
+function buildLayout([text, marks]: RichTextState): Layout {
   const entries = activeOps(marks)
   const extents = entries.map(extentsOf(text.root, entries))
   const pending: Waiting[] = []
@@ -177,12 +180,12 @@ function built([text, marks]: RichTextState): Layout {
   })
   events.sort((a, b) => a.at - b.at)
   // For each group, the operations that have begun, ascending by rank. Finished ones are popped lazily.
-  const contests = new Map<unknown, number[]>()
+  const groups = new Map<unknown, number[]>()
   const boundaries: Boundary[] = []
   let anchored: Anchored = null
   events.forEach(({ at, op, anchor }, i) => {
-    const key = contestOf(entries[op] as MarkEntry)
-    const stack = contests.get(key) ?? []
+    const key = conflictKey(entries[op] as MarkEntry)
+    const stack = groups.get(key) ?? []
     if (at === (extents[op] as Extent)[0])
       stack.splice(
         countLeading(stack, other => other < op),
@@ -190,11 +193,11 @@ function built([text, marks]: RichTextState): Layout {
         op,
       )
     while (stack.length > 0 && (extents[stack.at(-1) as number] as Extent)[1] <= at) stack.pop()
-    if (stack.length === 0) contests.delete(key)
-    else contests.set(key, stack)
+    if (stack.length === 0) groups.delete(key)
+    else groups.set(key, stack)
     anchored = withAnchored(anchored, entries[op] as MarkEntry, anchor)
     if (events[i + 1]?.at === at) return
-    const winners = [...contests.values()].map(ops => entries[ops.at(-1) as number] as MarkEntry)
+    const winners = [...groups.values()].map(ops => entries[ops.at(-1) as number] as MarkEntry)
     boundaries.push({ anchor, anchored, winners })
     anchored = null
   })

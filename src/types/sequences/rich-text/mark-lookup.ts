@@ -53,7 +53,7 @@ export function winnersOf(state: RichTextState, index: number): readonly MarkEnt
 }
 
 /** Returns the operations that win right behind an anchor, which must be in the text. Null is its start. */
-export function winnersBehind(state: RichTextState, anchor: Anchor | null): readonly MarkEntry[] {
+export function winnersAfter(state: RichTextState, anchor: Anchor | null): readonly MarkEntry[] {
   return winnersAt(layoutOf(state).tree, probeOf(state[0], anchor) as Probe)
 }
 

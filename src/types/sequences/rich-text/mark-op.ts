@@ -17,14 +17,16 @@ import { type DotMap, partsWithoutCodec } from '../../dot-map'
 
 // The format of an operation, as JSON: [dot, stamp, [name, shape, …start, …end, value]].
 //
-// name        In a `richText`, the index among the sorted names. In a `richDocument`, twice the name's code, plus 1 if it overlaps.
-//             Codes 1 to 8 are block, embed, link, bold, italic, underline, strike and code. Code 0 is followed by the name.
-// shape       0 marks, 2 unmarks, and 4 ends an overlapping mark. 1 and 3 restore a mark or an unmark. Shapes 1, 3 and 4 are
-//             followed by the dot that they refer to.
+// name        In a `richText`, the index among the sorted names. In a `richDocument`, twice the name's code, plus 1 if
+//             it overlaps. Codes 1 to 8 are block, embed, link, bold, italic, underline, strike and code. Code 0 is
+//             followed by the name.
+// shape       0 marks, 2 unmarks, and 4 ends an overlapping mark. 1 and 3 restore a mark or an unmark. Shapes 1, 3 and
+//             4 are followed by the dot that they refer to.
 // start, end  0 for the edge of the text, or 1 (before) or 2 (after) with the writer and counter of an element.
 // value       JSON, for marks only.
 //
-// An operation covers nothing until both of its elements have arrived. `block` and `embed` take one operation for each character.
+// An operation covers nothing until both of its elements have arrived. `block` and `embed` take one operation for each
+// character.
 
 /** The options of one kind of mark. */
 export interface MarkRule {

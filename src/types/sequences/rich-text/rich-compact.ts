@@ -13,7 +13,7 @@ import { champDelete } from '../../../core/collections/champ'
 import { countLeading } from '../../../core/collections/search'
 import { compactSequence } from '../compact'
 import { isSettled } from '../dots'
-import { contestsOf } from './mark-layout'
+import { groupByConflict } from './mark-layout'
 import { deletedName, endedBy, type MarkEntry, type MarkOp, type MarkState, opAt, opsOf, separator } from './mark-op'
 import type { Extent } from './mark-walk'
 import { activeOps, anchorsOf, extentsOf } from './mark-walk'
@@ -29,19 +29,19 @@ export function compactRich(state: RichTextState, horizon: CausalContext): RichT
 
 function compactMarks([text, marks]: RichTextState, horizon: CausalContext): MarkState {
   const isStable = (op: MarkEntry): boolean => isSettled(horizon, op)
-  const gone = endedMarks(marks, isStable)
+  const dropped = endedMarks(marks, isStable)
   const entries = activeOps(marks)
   const extentOf = extentsOf(text.root, entries)
-  const contests = contestsOf(entries)
-  for (const [name, ops] of contests)
+  const groups = groupByConflict(entries)
+  for (const [name, ops] of groups)
     if (typeof name === 'string')
-      for (const op of idleOps(extentOf, ops, isStable, contests.has(name + separator))) gone.push(op)
+      for (const op of obsoleteOps(extentOf, ops, isStable, groups.has(name + separator))) dropped.push(op)
   // Nobody can type into a deleted line any more.
-  for (const entry of contests.get(deletedName) ?? []) {
+  for (const entry of groups.get(deletedName) ?? []) {
     const range = rangeIn(text, entry)
-    if (isStable(entry) && range && range[0] === range[1]) gone.push(entry)
+    if (isStable(entry) && range && range[0] === range[1]) dropped.push(entry)
   }
-  return gone.reduce<MarkState>((left, dot) => champDelete(left, dotText(dot)), marks)
+  return dropped.reduce<MarkState>((left, dot) => champDelete(left, dotText(dot)), marks)
 }
 
 /** Returns the overlapping marks whose removal is stable, and the removals that are no longer needed. */
@@ -56,7 +56,7 @@ function endedMarks(marks: MarkState, isStable: (op: MarkEntry) => boolean): Dot
 }
 
 /** Returns the operations that can never apply again. `ops` share one name, and ascend by rank. */
-function idleOps(
+function obsoleteOps(
   extentOf: (entry: MarkEntry) => Extent,
   ops: readonly MarkEntry[],
   isStable: (op: MarkEntry) => boolean,
@@ -89,8 +89,8 @@ function idleOps(
 type Ranges = (readonly [from: number, to: number])[]
 
 /** Returns the furthest end of the ranges that start at or before a position. */
-function reach(ranges: Ranges, place: number): number {
-  return ranges[countLeading(ranges, range => range[0] <= place) - 1]?.[1] ?? -Infinity
+function reach(ranges: Ranges, position: number): number {
+  return ranges[countLeading(ranges, range => range[0] <= position) - 1]?.[1] ?? -Infinity
 }
 
 function addRange(ranges: Ranges, from: number, to: number): void {

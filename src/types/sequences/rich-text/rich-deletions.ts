@@ -8,7 +8,7 @@ import { isLineStart, lineFeedFrom } from '../text/pairs'
 import type { TextState } from '../text/text'
 import type { AnyStep } from '../text/text-changes'
 import { textBetween } from '../text/text-value'
-import { formatsIn, indexOfAnchor, marksAt, winnersBehind } from './mark-lookup'
+import { formatsIn, indexOfAnchor, marksAt, winnersAfter } from './mark-lookup'
 import { type Anchor, anchorAt, deletedName, type MarkOp, markOp, opNamed } from './mark-op'
 import { rangeOf } from './mark-range'
 import { formatsNear, type Repair } from './rich-repairs'
@@ -75,7 +75,7 @@ function veryStart(state: RichTextState, index: number): Anchor | null {
   const [text] = state
   let start = index > 0 ? anchorAt(dotAtIndex(text, index - 1), true) : null
   for (let other: MarkOp | undefined; ; start = other.end) {
-    other = opNamed(winnersBehind(state, start), deletedName)
+    other = opNamed(winnersAfter(state, start), deletedName)
     if (!other?.end || indexOfAnchor(text, other.end) !== index) return start
   }
 }

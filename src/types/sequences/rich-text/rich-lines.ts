@@ -15,7 +15,7 @@ import { isLineStart, lineFeedFrom } from '../text/pairs'
 import type { TextEdit } from '../text/text'
 import { textChanges } from '../text/text-changes'
 import { originOf } from './mark-fields'
-import { marksFrom, winnersBehind, winnersOf } from './mark-lookup'
+import { marksFrom, winnersAfter, winnersOf } from './mark-lookup'
 import { lineId, mergeMark } from './mark-merge'
 import { anchorAt, opAt, opNamed, standInName } from './mark-op'
 import { type Cut, markDeletedLines, unmarkDeleted, writeTight } from './rich-deletions'
@@ -98,7 +98,7 @@ function rejoin(edit: OpenRich, split: RichTextState, from: number): void {
   const lineFeed = dotAtIndex(split[0], oldEnd)
   const index = lineFeedFrom(text, indexBeside(text, lineFeed, false) ?? Infinity, 1)
   if (index >= text.root.visible || opNamed(winnersOf(split, oldEnd), standInName)) return
-  const since = winnersBehind(state, anchorAt(lineFeed, false))
+  const since = winnersAfter(state, anchorAt(lineFeed, false))
   const [line, base] = originOf(since, 'block')
   if (since.some(op => op.id !== scope.writer && op.value?.name === 'block' && !opAt(split[1], dotText(op))))
     setLine(edit, index, line, base, marksFrom(since))

@@ -41,7 +41,7 @@ export function spansOf(state: RichTextState): readonly RichSpan[] {
 }
 
 function computed(state: RichTextState, base: Cached<Spans> | undefined): Spans {
-  const tree = base === undefined ? built(state) : patched(base.value.tree, richChanges(base.state, state), state)
+  const tree = base === undefined ? buildSpans(state) : patched(base.value.tree, richChanges(base.state, state), state)
   return tree === base?.value.tree ? base.value : { tree, array: arrayOf(tree) }
 }
 
@@ -63,7 +63,7 @@ function eachLeaf(
   visit: (spans: readonly RichSpan[]) => void,
 ): void {
   if (height === 0) visit(items)
-  else for (const kid of kids) eachLeaf(kid, visit)
+  else for (const child of kids) eachLeaf(child, visit)
 }
 
 /** A span without its text, and the old span if it is that one. */
@@ -88,7 +88,7 @@ function withTexts(parts: readonly Part[], [text]: RichTextState, start: number)
   })
 }
 
-function built(state: RichTextState): SpanTree {
+function buildSpans(state: RichTextState): SpanTree {
   const parts: Part[] = []
   for (const { from, to, winners } of formatsIn(state, 0, state[0].root.visible))
     append(parts, { length: to - from, marks: marksFrom(winners) })

@@ -15,9 +15,9 @@ import { dotAtIndex } from '../span-tree'
 import { pathTo } from '../state'
 import type { TextState } from '../text/text'
 import { restoreSequence } from '../undo'
-import { type Copy, presentName } from '../undo-copies'
+import { type Copy, currentDot } from '../undo-copies'
 import { isInForce, opsLabelled, type Referrers, withReferrer } from './mark-labels'
-import { contestsOf, layoutOf, probeOf } from './mark-layout'
+import { groupByConflict, layoutOf, probeOf } from './mark-layout'
 import { formatsIn, indexOfAnchor } from './mark-lookup'
 import {
   type Anchor,
@@ -80,7 +80,7 @@ export function inverseRich(
       const [from, to] = [probeOf(text, start), end && probeOf(text, end)]
       if (!overlaps && from !== undefined && to !== undefined) opsBetween(state, from, to, near)
     }
-    const rivals = contestsOf(near)
+    const rivals = groupByConflict(near)
     for (const name of new Set(written.map(entry => opOf(entry).name)))
       uncover(scope, rivals.get(name) ?? [], dots, after)
     const lost = [...removed].flatMap(key => opAt(before[1], key) ?? [])
@@ -132,7 +132,7 @@ function movedOp(entry: MarkEntry, from: TextState, to: TextState, restored: Res
     if (index === undefined) return undefined
     const at = index - Number(anchor.isAfter)
     if (at < 0 || at >= from.root.visible) return at < 0 === isStart ? null : undefined
-    const dot = presentName(to, dotAtIndex(from, at), restored)
+    const dot = currentDot(to, dotAtIndex(from, at), restored)
     return dot && anchorAt(dot, anchor.isAfter)
   }
   const op = opOf(entry)

@@ -41,15 +41,15 @@ type End = Omit<ReadEdit, 'state'>
  * ASCII.
  */
 export function writeEditBytes(
-  place: number,
+  writerNumber: number,
   before: End,
   end: End,
   { writer, deletions, piece }: EditDelta,
 ): Uint8Array | undefined {
   const count = deletions.length
   const flags = (count > 0 ? withDeletions : 0) + (piece === undefined ? 0 : withPiece)
-  const numbers = [place, end.counter - before.counter, end.stamp - before.stamp, flags]
-  if (count > 0) numbers.push(1, place, 0, 6 * count)
+  const numbers = [writerNumber, end.counter - before.counter, end.stamp - before.stamp, flags]
+  if (count > 0) numbers.push(1, writerNumber, 0, 6 * count)
   const start = numbers.length
   for (let i = 0; i < 3 * count; i++) numbers.push(0)
   let next = 1
@@ -72,7 +72,7 @@ export function writeEditBytes(
     else
       numbers.push(
         side === right ? rightOfParent : leftOfParent,
-        place,
+        writerNumber,
         zigzag(counter - parentCounter),
         length,
         2 * length,
@@ -137,12 +137,13 @@ export function readEdit(
   if (flags !== withDeletions) {
     // One piece, of the same writer, at the next dot.
     if (numbers[at++] !== 1 || numbers[at++] !== 8 * (next - before.counter)) return undefined
-    const how = numbers[at++]
-    const isChain = how === 0
+    const parentMode = numbers[at++]
+    const isChain = parentMode === 0
     const parentId = isChain ? writer : ids[(numbers[at++] as number) - 1]
     const parent = next - (isChain ? 1 : unzigzag(numbers[at++] as number))
     const isOwn = parentId === writer
-    if (!isChain && how !== leftOfParent && (how !== rightOfParent || (isOwn && parent === next - 1))) return undefined
+    if (!isChain && parentMode !== leftOfParent && (parentMode !== rightOfParent || (isOwn && parent === next - 1)))
+      return undefined
     if (parentId === undefined || !(parent >= 1 && parent <= counterMax) || (isOwn && parent >= next)) return undefined
     const length = numbers[at++] as number
     const head = numbers[at++] as number
@@ -152,7 +153,7 @@ export function readEdit(
     if (size >= packMin && (numbers[at++] !== size + 1 || numbers[at++] !== 0)) return undefined
     const content = at <= numbers.length ? textFrom(bytes, offsetOf(bytes, at), size) : undefined
     if (!content || content.length !== length) return undefined
-    piece = makePiece(writer, next, length, parentId, parent, how === leftOfParent ? left : right, content)
+    piece = makePiece(writer, next, length, parentId, parent, parentMode === leftOfParent ? left : right, content)
     next += length
   } else if (offsetOf(bytes, at) !== bytes.length) return undefined
   if (next !== last + 1) return undefined
@@ -219,14 +220,16 @@ function deletionsIn(
   let otherStart = 0
   for (let i = 0; i < count; i++) {
     const head = numbers[at + count + i] as number
-    const who = other === undefined ? 0 : (numbers[at + 3 * count + i] as number)
-    if (numbers[at + i] !== (i === 0 ? counter - 1 : 0) || head % 3 !== 0 || who > 1) return undefined
+    const writerIndex = other === undefined ? 0 : (numbers[at + 3 * count + i] as number)
+    if (numbers[at + i] !== (i === 0 ? counter - 1 : 0) || head % 3 !== 0 || writerIndex > 1) return undefined
     const length = head / 3 + 1
-    const from = (who === 0 ? ownStart || counter + i : otherStart) + unzigzag(numbers[at + 2 * count + i] as number)
-    if (from < 1 || length > runLengthMax || from + length > (who === 0 ? counter : counterMax)) return undefined
-    const deletion = deletionOf(counter + i, who === 0 ? writer : (other as ReplicaId), from, length)
+    const from =
+      (writerIndex === 0 ? ownStart || counter + i : otherStart) + unzigzag(numbers[at + 2 * count + i] as number)
+    if (from < 1 || length > runLengthMax || from + length > (writerIndex === 0 ? counter : counterMax))
+      return undefined
+    const deletion = deletionOf(counter + i, writerIndex === 0 ? writer : (other as ReplicaId), from, length)
     if (i > 0 && length === 1 && grow(deletions[i - 1] as Deletion, deletion) !== null) return undefined
-    if (who === 0) ownStart = from
+    if (writerIndex === 0) ownStart = from
     else otherStart = from
     deletions.push(deletion)
   }

@@ -11,7 +11,7 @@ import { setOf } from '../../../clocks/replica-map'
 import { heapPart } from '../../../core/base/heap-size'
 import { withPrototype } from '../../../core/base/prototype'
 import { addDeletion, append, type Deletion, deletionOf, grow } from '../delete-log'
-import { edit, finish, insertAtStart, putSpan, spanBehind } from '../editor'
+import { edit, finish, insertAtStart, putSpan, spanAfterPath } from '../editor'
 import { relinked } from '../relink'
 import { right } from '../run'
 import { addRun } from '../run-index'
@@ -206,7 +206,7 @@ export function editTree(
     }
     if (rest === 0) {
       stepBack(path, isInside)
-      const span = spanBehind(path, writer, next, text)
+      const span = spanAfterPath(path, writer, next, text)
       next += text.length
       state = new TailRecord(path, base, writer, next, index + text.length, span, text)
       piece = pieceOf(span)

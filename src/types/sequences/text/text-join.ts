@@ -9,7 +9,7 @@ import { getOf } from '../../../clocks/replica-map'
 import { type Seen, touchesOnlyNamed } from '../../contract'
 import { type Deletion, lastDot } from '../delete-log'
 import { joinSequences } from '../join'
-import { isWaiting } from '../pending'
+import { hasPending } from '../pending'
 import { findRun } from '../run-index'
 import { indexAtPath, pathIn, seekElement, spanAt } from '../span-tree'
 import { emptyState, type Piece, type SequenceState, writerLogOf } from '../state'
@@ -33,7 +33,7 @@ function joinEdit(a: State, b: State, seenByA: Seen): State | undefined {
   if (isEdit(a)) return b === emptyState() ? a : isEdit(b) ? replacement(a, b) : undefined
   const base = isTail(a) ? a.base : a
   const { pending, floor, revivals } = base
-  if (pending.gone === null || isWaiting(base) || pending.dropped.ids.length + revivals.length > 0) return undefined
+  if (pending.gone === null || hasPending(base) || pending.dropped.ids.length + revivals.length > 0) return undefined
   // A record joins each of its fields, and most of them are empty in a delta.
   if (!isEdit(b)) return b === emptyState() ? a : undefined
   const { writer, deletions, piece } = b

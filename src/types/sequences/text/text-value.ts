@@ -28,12 +28,12 @@ export const wasRead = (root: Node<string>): boolean => texts.has(root)
 function textBelow(node: Node<string>, whole?: string): string | undefined {
   const known = texts.get(node)
   if (known !== undefined) return known
-  const { kids } = node
-  const text = whole ?? (kids.some(kid => texts.has(kid)) ? undefined : joinedSpans(node))
+  const { children } = node
+  const text = whole ?? (children.some(child => texts.has(child)) ? undefined : joinedSpans(node))
   if (node.height === 0 && !isWellFormed(text as string)) return undefined
   let joined = ''
-  for (const kid of kids) {
-    const part = textBelow(kid, text?.slice(joined.length, joined.length + kid.visible))
+  for (const child of children) {
+    const part = textBelow(child, text?.slice(joined.length, joined.length + child.visible))
     if (part === undefined) return undefined
     joined += part
   }
@@ -62,11 +62,11 @@ function sliceBelow(node: Node<string>, from: number, to: number): string | unde
     if (isLive) at += length
   }
   if (!isWellFormed(shown)) return undefined
-  for (const kid of node.kids) {
-    const part = at < to && at + kid.visible > from ? sliceBelow(kid, from - at, to - at) : ''
+  for (const child of node.children) {
+    const part = at < to && at + child.visible > from ? sliceBelow(child, from - at, to - at) : ''
     if (part === undefined) return undefined
     shown += part
-    at += kid.visible
+    at += child.visible
   }
   return shown
 }

@@ -9,7 +9,7 @@ import { refuse } from '../../plain'
 import { textContent } from '../content'
 import { textCutting } from '../cut'
 import { type Replacement, replacements } from '../myers'
-import { isWaiting } from '../pending'
+import { hasPending } from '../pending'
 import { whySequence } from '../sequence-facets'
 import { sequenceParts } from '../sequence-parts'
 import type { SequenceState } from '../state'
@@ -150,7 +150,7 @@ function spliceText(scope: Scope<TextState>, what: string, index: number, count:
   const { writer } = scope
   const taken = count === 0 ? content.length : 1
   const counter = scope.take(taken)
-  const joins = isWaiting(tail?.base ?? state)
+  const joins = hasPending(tail?.base ?? state)
   const keystroke = tail && !joins ? editAtCursor(tail, writer, counter, index, count, content) : undefined
   const longer = keystroke && tail?.extended(keystroke)
   if (longer !== undefined) {

@@ -14,8 +14,8 @@ import { liveEntries } from '../../dot-fun'
 import { pushTo, sameItems } from '../arrays'
 import { isSettled, without } from '../dots'
 import type { TreeKind } from './tree-edit'
-import { opsOf, placedBy, placeOf, replay } from './tree-log'
-import { type NodeId, type Op, type Place, topFinder } from './tree-moves'
+import { opsOf, parentIn, placedBy, replay } from './tree-log'
+import { type NodeId, type Op, type ParentRef, topFinder } from './tree-moves'
 import { movesIn, type TreeSlot, type TreeState } from './tree-shape'
 
 /** O(n log n). */
@@ -30,8 +30,8 @@ export function compactTree(kind: TreeKind, state: TreeState, horizon: Horizon):
   const settled = unsettled < 0 ? ops : ops.slice(0, unsettled)
   if (settled.length === 0) return state
   const placed = placedBy(replay(null, [], settled))
-  const topOf = topFinder(node => placeOf(placed, node))
-  const named = new Set<Place>()
+  const topOf = topFinder(node => parentIn(placed, node))
+  const named = new Set<ParentRef>()
   for (const { node, parent } of ops.slice(settled.length)) named.add(topOf(node)).add(topOf(parent))
   const superseded = new Map<NodeId, Op[]>()
   for (const op of settled) if (champGet(placed, op.node) !== op) pushTo(superseded, op.node, op)

@@ -12,18 +12,18 @@ import { dotEntry, removeLive, replacing } from '../../dot-fun'
 import { keyScope } from '../../dot-map'
 import { partScope } from '../../product'
 import { isIndex } from '../arrays'
-import { isWithin, placeOf } from './tree-log'
-import { isKeepMark, keepMark, type Moves, makeMove, type NodeId, type Op, type Place } from './tree-moves'
+import { isWithin, parentIn } from './tree-log'
+import { isKeepMark, keepMark, type Moves, makeMove, type NodeId, type Op, type ParentRef } from './tree-moves'
 import type { Position, positionBetween } from './tree-position'
 import {
   childrenOf,
   indexIn,
+  isVisible,
   moveOf,
   movesIn,
   rowOf,
   type Shape,
   type Shapes,
-  shows,
   type TreeSlot,
   type TreeState,
 } from './tree-shape'
@@ -99,10 +99,10 @@ export function treeEdit(
       placeBetween(kind, scope, id, parent, other(at - 1), other(at))
     },
     delete(id) {
-      if (shows(now(), checkId('delete', id))) putIntoTrash(kind, scope, id)
+      if (isVisible(now(), checkId('delete', id))) deleteNode(kind, scope, id)
     },
     clear() {
-      if (kind.rule !== undefined) for (const { node } of childrenOf(now(), null)) putIntoTrash(kind, scope, node)
+      if (kind.rule !== undefined) for (const { node } of childrenOf(now(), null)) deleteNode(kind, scope, node)
       else if (whole.alive(scope.read())) emitClear(scope, whole)
     },
   }
@@ -127,7 +127,7 @@ export function placeBetween(
 }
 
 /** Deletes a node. Also removes its `keepMark` entries, and the earlier deletions that those have overruled. */
-export function putIntoTrash(kind: TreeKind, scope: TreeScope, node: NodeId): void {
+export function deleteNode(kind: TreeKind, scope: TreeScope, node: NodeId): void {
   const moves = movesIn(champGet(scope.peek(), node))
   if (moves.some(isKeepMark))
     removeMoves(
@@ -155,7 +155,7 @@ function keeping({ shapes, slot }: TreeKind, scope: TreeScope, node: NodeId): Tr
     const shape = shapes.of(scope.read())
     const mark = dotEntry(scope.writer, counter, scope.stamp, keepMark)
     let marked = delta
-    for (let at: Place = shows(shape, node) && node; typeof at === 'string'; at = placeOf(shape.placed, at)) {
+    for (let at: ParentRef = isVisible(shape, node) && node; typeof at === 'string'; at = parentIn(shape.placed, at)) {
       const marks = replacing(movesIn(champGet(shape.state, at)).filter(isKeepMark), mark)
       marked = champUpdate(marked, at, (part = slot.bottom) => part.with(0, marks))
     }
@@ -167,7 +167,7 @@ function emitMove(
   { slot }: TreeKind,
   scope: TreeScope,
   node: NodeId | undefined,
-  parent: Place,
+  parent: ParentRef,
   position: (counter: number) => Position,
 ): NodeId {
   const { writer, stamp } = scope
@@ -183,9 +183,9 @@ function checkId(what: string, id: unknown): NodeId {
   return id
 }
 
-function checkShown(shape: Shape, what: string, place: NodeId | null): void {
-  if (place !== null && !shows(shape, checkId(what, place)))
-    throw wrong(what, 'the id of a node that exists and is not deleted', place)
+function checkShown(shape: Shape, what: string, node: NodeId | null): void {
+  if (node !== null && !isVisible(shape, checkId(what, node)))
+    throw wrong(what, 'the id of a node that exists and is not deleted', node)
 }
 
 function checkIndex(what: string, index: number | undefined, length: number): number {

@@ -8,7 +8,7 @@
  * Source: Kleppmann, Mulligan, Gomes & Beresford (IEEE TPDS 2021), section 3. They undo and redo all later moves.
  */
 import { type Champ, champEach, champGet, champUpdate, emptyChamp } from '../../../core/collections/champ'
-import { compareOps, type NodeId, type Op, type Place } from './tree-moves'
+import { compareOps, type NodeId, type Op, type ParentRef } from './tree-moves'
 
 /** All moves of a tree, and their result. */
 export interface MoveLog {
@@ -22,7 +22,7 @@ export interface MoveLog {
 interface History {
   readonly op: Op
   /** The move in effect after `op`: an older one, or none, if `op` was skipped. */
-  readonly holding: Op | undefined
+  readonly effective: Op | undefined
   readonly older: History | undefined
 }
 
@@ -30,11 +30,11 @@ interface History {
 export type Placed = Champ<NodeId, Op>
 
 /**
- * Returns the log without the moves `gone` and with the moves `come`. O((k + l) d log n) at depth d, for k moves that
- * differ and l later moves of their nodes and of the ancestors of those.
+ * Returns the log without the moves `removals` and with the moves `additions`. O((k + l) d log n) at depth d, for k
+ * moves that differ and l later moves of their nodes and of the ancestors of those.
  */
-export function replay(log: MoveLog | null, gone: readonly Op[], come: readonly Op[]): MoveLog | null {
-  const changed = gone.concat(come)
+export function replay(log: MoveLog | null, removals: readonly Op[], additions: readonly Op[]): MoveLog | null {
+  const changed = removals.concat(additions)
   if (changed.length === 0) return log
   const first = changed.reduce((a, b) => (compareOps(a, b) < 0 ? a : b))
   let histories = log?.histories ?? emptyChamp<NodeId, History>()
@@ -42,13 +42,13 @@ export function replay(log: MoveLog | null, gone: readonly Op[], come: readonly 
   const owner = {}
   const put = (node: NodeId, history: History | undefined): void => {
     histories = champUpdate(histories, node, () => history, owner)
-    placed = champUpdate(placed, node, () => history?.holding, owner)
+    placed = champUpdate(placed, node, () => history?.effective, owner)
   }
-  const ops = come.slice()
+  const ops = additions.slice()
   if (log !== null && compareOps(first, log.last) <= 0) {
     // Rewinds the changed nodes, and every node that is above one of them from `first` on. The loop also visits what it
     // adds.
-    const affected = new Set<Place>(changed.flatMap(op => [op.node, op.parent]))
+    const affected = new Set<ParentRef>(changed.flatMap(op => [op.node, op.parent]))
     for (const node of affected) {
       if (typeof node !== 'string') continue
       const newest = champGet(histories, node)
@@ -57,18 +57,18 @@ export function replay(log: MoveLog | null, gone: readonly Op[], come: readonly 
         ops.push(history.op)
         affected.add(history.op.parent)
       }
-      affected.add(history?.holding?.parent ?? null)
+      affected.add(history?.effective?.parent ?? null)
       if (history !== newest) put(node, history)
     }
   }
-  const removed = gone.slice().sort(inOrder)
+  const removed = removals.slice().sort(inOrder)
   let last = log?.last ?? first
   let next = 0
   for (const op of ops.sort(inOrder)) {
     if (next < removed.length && inOrder(removed[next] as Op, op) === 0) next++
     else {
       const older = champGet(histories, op.node)
-      put(op.node, { op, holding: isWithin(placed, op.parent, op.node) ? older?.holding : op, older })
+      put(op.node, { op, effective: isWithin(placed, op.parent, op.node) ? older?.effective : op, older })
       if (compareOps(op, last) > 0) last = op
     }
   }
@@ -81,14 +81,14 @@ function inOrder(a: Op, b: Op): number {
 }
 
 /** Returns true if `node` is `above` or one of its descendants. O(depth). */
-export function isWithin(placed: Placed, node: Place, above: NodeId | null): boolean {
+export function isWithin(placed: Placed, node: ParentRef, above: NodeId | null): boolean {
   let at = node
-  while (typeof at === 'string' && at !== above) at = placeOf(placed, at)
+  while (typeof at === 'string' && at !== above) at = parentIn(placed, at)
   return at === above
 }
 
 /** Returns the parent of a node. An unknown node counts as deleted. O(log n). */
-export function placeOf(placed: Placed, node: NodeId): Place {
+export function parentIn(placed: Placed, node: NodeId): ParentRef {
   const op = champGet(placed, node)
   return op === undefined ? false : op.parent
 }

@@ -18,11 +18,11 @@ import { makeStep, type Position, type Step } from './tree-position'
 export type NodeId = string
 
 /** The parent of a node: another node, null for a root, or false for a deleted node (the "trash"). */
-export type Place = NodeId | null | false
+export type ParentRef = NodeId | null | false
 
 /** The target of a move. A deletion has an empty position. */
 export interface Move {
-  readonly parent: Place
+  readonly parent: ParentRef
   readonly position: Position
   /** Marks an edit under `onConflict: 'keep'` instead of a move. While it is live, the node's deletions are ignored. */
   readonly keeps?: true
@@ -37,7 +37,7 @@ export interface Op extends Dot, Move {
   readonly node: NodeId
 }
 
-export function makeMove(parent: Place, position: Position): Move {
+export function makeMove(parent: ParentRef, position: Position): Move {
   return { parent, position }
 }
 
@@ -59,20 +59,20 @@ export function compareOps(a: Op, b: Op): number {
   return a.stamp - b.stamp || compareDots(a, b)
 }
 
-/** Diffs two versions of a node's moves, and appends the results to `gone` and `come`. */
-export function compareMoves(node: NodeId, old: Moves, now: Moves, gone: Op[], come: Op[]): void {
+/** Diffs two versions of a node's moves, and appends the results to `removed` and `added`. */
+export function compareMoves(node: NodeId, old: Moves, now: Moves, removed: Op[], added: Op[]): void {
   if (old === now) return
   let i = 0
   // Most versions only add a move at the end.
   while (i < old.length && old[i] === now[i]) i++
   const [before, after] = [old.slice(i), now.slice(i)]
-  for (const move of onlyIn(before, after)) gone.push(opOf(node, move))
-  for (const move of onlyIn(after, before)) come.push(opOf(node, move))
+  for (const move of onlyIn(before, after)) removed.push(opOf(node, move))
+  for (const move of onlyIn(after, before)) added.push(opOf(node, move))
 }
 
 /** Returns a cached lookup of a node's topmost ancestor: null if it is visible, else a deleted or unknown node. */
-export function topFinder(parentOf: (node: NodeId) => Place): (node: Place) => Place {
-  const tops = new Map<Place, Place>()
+export function topFinder(parentOf: (node: NodeId) => ParentRef): (node: ParentRef) => ParentRef {
+  const tops = new Map<ParentRef, ParentRef>()
   return node => {
     const path: NodeId[] = []
     let at = node
@@ -83,7 +83,7 @@ export function topFinder(parentOf: (node: NodeId) => Place): (node: Place) => P
       const parent = parentOf(at)
       if (parent !== false) at = parent
     }
-    const top = tops.has(at) ? (tops.get(at) as Place) : at
+    const top = tops.has(at) ? (tops.get(at) as ParentRef) : at
     for (const passed of path) tops.set(passed, top)
     return top
   }
@@ -100,7 +100,7 @@ export const movesType: Crdt<Moves, null, null, 'causal'> = {
   version: 1,
   kind: 'causal',
   children: [],
-  bottom: emptyDotFun(),
+  bottom: /* @__PURE__ */ emptyDotFun(),
   join: joinLongDotFuns,
   view: () => null,
   edit: () => null,
@@ -131,15 +131,15 @@ export function dotOf(node: NodeId): Dot | undefined {
   return isDot && dotText({ id, counter }) === node ? { id, counter } : undefined
 }
 
-const above = 0
-const inTrash = 1
-const below = 2
-const kept = 3
+const rootKind = 0
+const trashKind = 1
+const nodeKind = 2
+const keepKind = 3
 
 /** Omits the id and counter of the position's last step, which equal the move's dot. */
 function writeMove({ counter, value }: DotEntry<Move>, writer: Writer): void {
   const { parent, position, keeps } = value as Move
-  writer.uint(keeps ? kept : parent === null ? above : parent === false ? inTrash : below)
+  writer.uint(keeps ? keepKind : parent === null ? rootKind : parent === false ? trashKind : nodeKind)
   if (keeps) writer.extension?.()
   if (parent === false) return
   if (parent !== null) {
@@ -163,10 +163,10 @@ function writeMove({ counter, value }: DotEntry<Move>, writer: Writer): void {
 
 function readMove(reader: Reader, id: ReplicaId, counter: number): Move {
   const kind = reader.uint()
-  if (kind === kept && reader.extension?.()) return keepMark
-  if (kind > below) reader.refuse('a parent kind of 0 (root), 1 (trash) or 2 (node)', kind)
-  if (kind === inTrash) return makeMove(false, [])
-  const parent = kind === above ? null : dotText({ id: reader.id(), counter: readCounter(reader, reader.uint()) })
+  if (kind === keepKind && reader.extension?.()) return keepMark
+  if (kind > nodeKind) reader.refuse('a parent kind of 0 (root), 1 (trash) or 2 (node)', kind)
+  if (kind === trashKind) return makeMove(false, [])
+  const parent = kind === rootKind ? null : dotText({ id: reader.id(), counter: readCounter(reader, reader.uint()) })
   const steps = reader.list(index =>
     reader.tuple(() => {
       const by = reader.id()

@@ -65,7 +65,7 @@ export function positionBetween(
   id: ReplicaId,
   counter: number,
 ): Position {
-  const isLeft = after !== undefined && hangsRight(before, after)
+  const isLeft = after !== undefined && continuesRight(before, after)
   const [of, other] = isLeft ? [after, before] : [before, after ?? []]
   const common = sharedSteps(of, other)
   // Finds this replica's outermost chain that grows in this direction and does not contain the other neighbour.
@@ -84,19 +84,14 @@ export function positionBetween(
 const closeStepsMax = 12
 
 /** Like `positionBetween`, but directly after `before`, so that it precedes positions that an undo may restore. */
-export function positionBehind(
-  before: Position,
-  after: Position | undefined,
-  id: ReplicaId,
-  counter: number,
-): Position {
+export function positionAfter(before: Position, after: Position | undefined, id: ReplicaId, counter: number): Position {
   const close = [...before, makeStep(id, counter, false, counter)]
   const fits = close.length <= closeStepsMax && (after === undefined || comparePositions(close, after) < 0)
   return fits ? close : positionBetween(before, after, id, counter)
 }
 
 /** Returns true if `after` is a right descendant of `before`, or later in the same or an adjacent rightward chain. */
-function hangsRight(before: Position, after: Position): boolean {
+function continuesRight(before: Position, after: Position): boolean {
   const common = sharedSteps(before, after)
   const step = after[common]
   if (step === undefined || step.isLeft) return false

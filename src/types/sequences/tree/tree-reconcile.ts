@@ -5,16 +5,16 @@ import { champGet } from '../../../core/collections/champ'
 import type { FacetsOf, KeyOf, Scope } from '../../contract'
 import { readStruct, reconcilePart, refuse } from '../../plain'
 import { indicesOf, longestIncreasing } from '../arrays'
-import { contentScope, placeBetween, putIntoTrash, type TreeKind } from './tree-edit'
+import { contentScope, deleteNode, placeBetween, type TreeKind } from './tree-edit'
 import { isNodeId, type NodeId } from './tree-moves'
-import { childrenOf, type Shape, shows, type TreeState } from './tree-shape'
+import { childrenOf, isVisible, type Shape, type TreeState } from './tree-shape'
 
 /** A validated node of the input. */
-interface Wanted {
+interface InputNode {
   readonly id: NodeId | undefined
   /** Undefined leaves the value as it is. */
   readonly value: unknown
-  readonly children: readonly Wanted[]
+  readonly children: readonly InputNode[]
 }
 
 /** Edits the tree until it equals `next`: an object with `roots`, or an array of `{ id?, value?, children? }`. */
@@ -28,12 +28,12 @@ export function reconcileTree(
   const before = kind.shapes.of(scope.read())
   const { child } = kind
   const ids = new Set<NodeId>()
-  const queue: [NodeId | null, readonly Wanted[]][] = [[null, readForest(kind, before, next, keyOf, ids)]]
+  const queue: [NodeId | null, readonly InputNode[]][] = [[null, readForest(kind, before, next, keyOf, ids)]]
   reserveIds(scope, ids)
   // Top-down, so that no move can form a cycle. Both loops also visit the entries that they add.
   for (const [parent, siblings] of queue)
     arrangeRow(kind, scope, parent, siblings).forEach((node, i) => {
-      const { id = i, value, children } = siblings[i] as Wanted
+      const { id = i, value, children } = siblings[i] as InputNode
       queue.push([node, children])
       if (value === undefined || child === null) return
       const part = contentScope(kind, scope, node)
@@ -43,7 +43,7 @@ export function reconcileTree(
   const oldParents: (NodeId | null)[] = [null]
   for (const parent of oldParents)
     for (const { node } of childrenOf(before, parent)) {
-      if (!ids.has(node) && shows(kind.shapes.of(scope.read()), node)) putIntoTrash(kind, scope, node)
+      if (!ids.has(node) && isVisible(kind.shapes.of(scope.read()), node)) deleteNode(kind, scope, node)
       oldParents.push(node)
     }
 }
@@ -61,12 +61,12 @@ function reserveIds(scope: Scope<TreeState>, ids: ReadonlySet<NodeId>): void {
 function arrangeRow(
   kind: TreeKind,
   scope: Scope<TreeState>,
-  place: NodeId | null,
-  wanted: readonly Wanted[],
+  parent: NodeId | null,
+  wanted: readonly InputNode[],
 ): readonly NodeId[] {
   const now = (): Shape => kind.shapes.of(scope.read())
   if (wanted.length === 0) return []
-  const indices = indicesOf<NodeId | undefined>(childrenOf(now(), place).map(op => op.node))
+  const indices = indicesOf<NodeId | undefined>(childrenOf(now(), parent).map(op => op.node))
   const present = wanted.map(({ id }) => id).filter(id => indices.has(id))
   const kept = longestIncreasing(present.map(id => indices.get(id) as number))
   const staying = new Set(present.filter((_, i) => kept.has(i)))
@@ -74,12 +74,12 @@ function arrangeRow(
   // The index of the previously arranged node. Unwanted siblings after it are moved or deleted later.
   let last = -1
   wanted.forEach(({ id }, i) => {
-    const row = childrenOf(now(), place)
+    const row = childrenOf(now(), parent)
     const siblings = indices.has(id) && !staying.has(id) ? row.filter(({ node }) => node !== id) : row
     const left = nodes[i - 1]
     if (siblings[last]?.node !== left) last = siblings.findIndex(({ node }) => node === left)
     nodes.push(
-      staying.has(id) ? (id as NodeId) : placeBetween(kind, scope, id, place, siblings[last], siblings[last + 1]),
+      staying.has(id) ? (id as NodeId) : placeBetween(kind, scope, id, parent, siblings[last], siblings[last + 1]),
     )
     last++
   })
@@ -95,12 +95,12 @@ function readForest(
   next: unknown,
   { path = [] }: KeyOf,
   ids: Set<NodeId>,
-): readonly Wanted[] {
+): readonly InputNode[] {
   const roots = isPlainObject(next) ? (next as { readonly roots?: unknown }).roots : next
   if (!Array.isArray(roots)) return refuse('an object with "roots", or an array of root nodes', next)
   if (roots !== next) readStruct(next, new Set(['roots']))
   const fields = new Set(['id', 'parent', 'value', 'children'])
-  const readNode = (node: unknown, index: number, isRoot: boolean): Wanted => {
+  const readNode = (node: unknown, index: number, isRoot: boolean): InputNode => {
     path.push(index)
     if (!isPlainObject(node)) return refuse('a node { id?, value?, children? }', node)
     for (const name of Object.keys(node as object))
@@ -114,7 +114,7 @@ function readForest(
       ids.add(id)
     }
     // A node that was moved within a value still names its old parent. For a new root, it means a flat list.
-    if (isRoot && (parent ?? null) !== null && !(id !== undefined && shows(before, id as NodeId)))
+    if (isRoot && (parent ?? null) !== null && !(id !== undefined && isVisible(before, id as NodeId)))
       refuse('no parent for a new root (nest the node in the "children" of its parent)', parent)
     path.push('children')
     const below = children.map((item, i) => readNode(item, i, false))

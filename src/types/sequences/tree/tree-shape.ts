@@ -14,7 +14,7 @@ import type { DotMap } from '../../dot-map'
 import type { ProductState } from '../../product'
 import { pushTo } from '../arrays'
 import { isWithin, type MoveLog, type Placed, placedBy } from './tree-log'
-import type { Place } from './tree-moves'
+import type { ParentRef } from './tree-moves'
 import { compareMoves, countingMoves, type Moves, movesType, type NodeId, type Op } from './tree-moves'
 import { comparePositions } from './tree-position'
 
@@ -52,21 +52,21 @@ export interface Shapes {
 }
 
 /** Removes and adds moves in a log. */
-export type Replay = (log: MoveLog | null, gone: readonly Op[], come: readonly Op[]) => MoveLog | null
+export type Replay = (log: MoveLog | null, removed: readonly Op[], added: readonly Op[]) => MoveLog | null
 
 // Needs no measure, because a B-tree already counts its items.
-const noOne: Row = /* @__PURE__ */ bTree<Op, null>({ zero: null, of: () => null, plus: () => null })
+const noSiblings: Row = /* @__PURE__ */ bTree<Op, null>({ zero: null, of: () => null, plus: () => null })
 
 export function movesIn(slot: TreeSlot | undefined): Moves {
   return slot === undefined ? movesType.bottom : (slot[0] as Moves)
 }
 
-export function rowOf({ children }: Pick<Shape, 'children'>, place: NodeId | null): Row {
-  return champGet(children, place) ?? noOne
+export function rowOf({ children }: Pick<Shape, 'children'>, parent: NodeId | null): Row {
+  return champGet(children, parent) ?? noSiblings
 }
 
-export function childrenOf(shape: Shape, place: NodeId | null): readonly Op[] {
-  return Array.from(bTreeItems(rowOf(shape, place)))
+export function childrenOf(shape: Shape, parent: NodeId | null): readonly Op[] {
+  return Array.from(bTreeItems(rowOf(shape, parent)))
 }
 
 /** Returns the index that a move has, or would have, among s siblings. O(log s). */
@@ -75,7 +75,7 @@ export function indexIn(row: Row, op: Op): number {
 }
 
 /** Returns true if a node exists and is not in a deleted subtree. O(depth). */
-export function shows({ placed }: Pick<Shape, 'placed'>, node: Place): boolean {
+export function isVisible({ placed }: Pick<Shape, 'placed'>, node: ParentRef): boolean {
   return isWithin(placed, node, null)
 }
 
@@ -107,12 +107,12 @@ export function makeShapes(replay: Replay): Shapes {
 }
 
 function derive(state: TreeState, base: Shape, replay: Replay): Shape {
-  const gone: Op[] = []
-  const come: Op[] = []
+  const removed: Op[] = []
+  const added: Op[] = []
   eachDifference(base.state, state, (node, old, now) =>
-    compareMoves(node, countingMoves(movesIn(old)), countingMoves(movesIn(now)), gone, come),
+    compareMoves(node, countingMoves(movesIn(old)), countingMoves(movesIn(now)), removed, added),
   )
-  const log = replay(base.log, gone, come)
+  const log = replay(base.log, removed, added)
   const placed = placedBy(log)
   const children = log === base.log ? base.children : rearranged(base.children, base.placed, placed)
   return { state, log, placed, children, seen: base.seen }
@@ -128,12 +128,12 @@ function rearranged(children: Children, before: Placed, after: Placed): Children
   })
   let arranged = children
   const owner = {}
-  for (const place of new Set([...left.keys(), ...entered.keys()])) {
-    const change = (row = noOne): Row | undefined => {
-      const next = changedRow(row, left.get(place) ?? [], entered.get(place) ?? [])
+  for (const parent of new Set([...left.keys(), ...entered.keys()])) {
+    const change = (row = noSiblings): Row | undefined => {
+      const next = changedRow(row, left.get(parent) ?? [], entered.get(parent) ?? [])
       return bTreeSize(next) === 0 ? undefined : next
     }
-    arranged = champUpdate(arranged, place, change, owner)
+    arranged = champUpdate(arranged, parent, change, owner)
   }
   return arranged
 }
@@ -141,8 +141,8 @@ function rearranged(children: Children, before: Placed, after: Placed): Children
 function changedRow(row: Row, left: readonly Op[], entered: readonly Op[]): Row {
   // With many changes, sorting from scratch is faster.
   if (left.length + entered.length > 8 + bTreeSize(row) / 8) {
-    const gone = new Set(left)
-    const kept = Array.from(bTreeItems(row)).filter(op => !gone.has(op))
+    const removed = new Set(left)
+    const kept = Array.from(bTreeItems(row)).filter(op => !removed.has(op))
     return bTree(row.measure, [...kept, ...entered].sort(byPosition))
   }
   let next = row

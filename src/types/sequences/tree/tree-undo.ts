@@ -15,11 +15,11 @@ import { isBuiltOn, keepingNames } from '../../facets-rows'
 import { holds } from '../../facets-shared'
 import { copyState } from '../../record-fields'
 import { dotOnly } from '../dots'
-import { contentScope, placeBetween, putIntoTrash, removeMoves, type TreeKind } from './tree-edit'
-import { isWithin, placeOf } from './tree-log'
+import { contentScope, deleteNode, placeBetween, removeMoves, type TreeKind } from './tree-edit'
+import { isWithin, parentIn } from './tree-log'
 import { compareMoves, compareOps, isKeepMark, type NodeId, type Op } from './tree-moves'
-import { comparePositions, positionBehind } from './tree-position'
-import { childrenOf, indexIn, moveOf, movesIn, rowOf, type Shape, shows, type TreeState } from './tree-shape'
+import { comparePositions, positionAfter } from './tree-position'
+import { childrenOf, indexIn, isVisible, moveOf, movesIn, rowOf, type Shape, type TreeState } from './tree-shape'
 
 /** Undoes those effects of a change that have not been overridden since. */
 export function undoTree(
@@ -40,17 +40,17 @@ export function undoTree(
   eachDifference(before, after, node => {
     const [old, made] = [moveOf(was, node), moveOf(is, node)]
     if (made && made.parent !== false && (old === undefined || old.parent === false)) leaving.push(made)
-    else if (old && (made || shows(was, node))) returning.push(old)
+    else if (old && (made || isVisible(was, node))) returning.push(old)
   })
-  const untouched = leaving.filter(({ node }) => !holdsNews(node))
+  const untouched = leaving.filter(({ node }) => !isEditedSince(node))
   // All at once: looking at the shape in between would replay the log for each.
   const revoked = new Set(returning.filter(({ node }) => revokeDeletion(node)))
   for (const old of topDown(was, returning)) if (!rebuilt.has(old.node)) undoNode(old, revoked.has(old))
   undoCreations(topDown(is, untouched).reverse())
-  if (restored.author) for (const { node } of leaving) if (shows(current(), node)) undoContent(node)
+  if (restored.author) for (const { node } of leaving) if (isVisible(current(), node)) undoContent(node)
 
   /** Returns the node's effective move if that is `op`, or an undo's replacement for it. */
-  function standing(op: Op | undefined): Op | undefined {
+  function stillEffective(op: Op | undefined): Op | undefined {
     const now = op && moveOf(current(), op.node)
     return now && (compareDots(now, op) === 0 || compareDots(now, restored.find(dotOnly(op))) === 0) ? now : undefined
   }
@@ -70,24 +70,24 @@ export function undoTree(
     const made = moveOf(is, node)
     const isPlaced = moveOf(current(), node) !== undefined
     if (made !== undefined && !isPlaced) {
-      if (!shows(is, node) && shows(was, node) && shows(current(), old.parent)) rebuild(old)
+      if (!isVisible(is, node) && isVisible(was, node) && isVisible(current(), old.parent)) rebuild(old)
       return
     }
     undoContent(node)
     if (!isPlaced) {
-      putBack(old)
+      restorePosition(old)
       return
     }
     const own = addedMoves(was, is, node)
     if (isRevoked) {
       // A left neighbour that was restored meanwhile may now be on its right.
-      const now = standing(old)
-      if (now && anchorOf(old, now) !== now) putBack(old)
+      const now = stillEffective(old)
+      if (now && anchorOf(old, now) !== now) restorePosition(old)
     }
     if (old.parent === false) {
       // The change took back one of several deletions.
-      if (made && addedMoves(is, was, node).length > 0 && standing(made)) putIntoTrash(kind, scope, node)
-    } else if (own.some(op => standing(op))) undoMove(old, own)
+      if (made && addedMoves(is, was, node).length > 0 && stillEffective(made)) deleteNode(kind, scope, node)
+    } else if (own.some(op => stillEffective(op))) undoMove(old, own)
   }
 
   function revokeDeletion(node: NodeId): boolean {
@@ -107,9 +107,9 @@ export function undoTree(
       op => op.parent !== false && compareOps(op, old) > 0 && own.some(made => compareOps(op, made) < 0),
     )
     const fits = ({ parent }: Op): boolean =>
-      !isWithin(now.placed, parent, old.node) && (shows(now, parent) || !shows(was, old.parent))
+      !isWithin(now.placed, parent, old.node) && (isVisible(now, parent) || !isVisible(was, old.parent))
     const target = [old, ...rivals.sort(compareOps)].findLast(fits)
-    if (target) putBack(target)
+    if (target) restorePosition(target)
   }
 
   /** Writes a deleted subtree again after a compaction has dropped it. */
@@ -118,7 +118,7 @@ export function undoTree(
     // The loop also visits what it adds.
     for (const op of ops) {
       if (moveOf(current(), op.node) !== undefined) continue
-      putBack(op)
+      restorePosition(op)
       rebuilt.add(op.node)
       const content = contentScope(kind, scope, op.node)
       if (child && !child.alive(content.peek())) copyState(content, child, contentIn(is, op.node), facetsOf, restored)
@@ -131,13 +131,13 @@ export function undoTree(
   function anchorOf(old: Op, at: Op): Op {
     if (old.parent === false || moveOf(was, old.node) !== old) return at
     const row = rowOf(was, old.parent)
-    const left = standing(bTreeGet(row, indexIn(row, old) - 1))
+    const left = stillEffective(bTreeGet(row, indexIn(row, old) - 1))
     return left && comparePositions(left.position, at.position) > 0 ? left : at
   }
 
-  function putBack(old: Op): void {
+  function restorePosition(old: Op): void {
     const { node, parent } = old
-    if (parent === false) putIntoTrash(kind, scope, node)
+    if (parent === false) deleteNode(kind, scope, node)
     else {
       const anchor = anchorOf(old, old)
       const row = rowOf(current(), parent)
@@ -145,7 +145,7 @@ export function undoTree(
         row,
         bTreeBisect(row, op => comparePositions(op.position, anchor.position) > 0),
       )
-      placeBetween({ ...kind, between: positionBehind }, scope, node, parent, anchor, next)
+      placeBetween({ ...kind, between: positionAfter }, scope, node, parent, anchor, next)
     }
     note(old)
   }
@@ -162,14 +162,14 @@ export function undoTree(
   function undoCreations(made: readonly Op[]): void {
     const going = new Map<NodeId, Op>()
     for (const op of made) {
-      const now = standing(op)
+      const now = stillEffective(op)
       const isEmpty = (): boolean => childrenOf(current(), op.node).every(({ node }) => going.has(node))
       if (now && (moveOf(was, op.node) || isEmpty())) going.set(op.node, now)
     }
     for (const [node, last] of going) {
       // The deletion is ordered directly after the node's last move, so any concurrent move wins.
       const stamp = last.stamp + (scope.writer < last.id ? 1 : 0)
-      putIntoTrash(kind, kind.rule || moveOf(was, node) ? scope : { ...scope, stamp }, node)
+      deleteNode(kind, kind.rule || moveOf(was, node) ? scope : { ...scope, stamp }, node)
     }
     for (const old of [...going.keys()].flatMap(node => moveOf(was, node) ?? [])) {
       undoContent(old.node)
@@ -178,14 +178,14 @@ export function undoTree(
   }
 
   /** Returns true if a node was edited after the change. For a restored node, edits and moves below it count too. */
-  function holdsNews(root: NodeId): boolean {
+  function isEditedSince(root: NodeId): boolean {
     const nodes = [root]
     for (const at of nodes) {
       if (child && isBuiltOn({ child, facetsOf, restored }, contentScope(kind, scope, at), contentIn(is, at)))
         return true
       if (moveOf(was, root) === undefined) break
       for (const { node } of childrenOf(current(), at)) {
-        if (!standing(moveOf(is, node))) return true
+        if (!stillEffective(moveOf(is, node))) return true
         nodes.push(node)
       }
     }
@@ -197,7 +197,7 @@ export function undoTree(
 function topDown({ placed }: Shape, ops: readonly Op[]): Op[] {
   const ranked = ops.map(op => {
     let depth = 0
-    for (let at = op.parent; typeof at === 'string'; at = placeOf(placed, at)) depth++
+    for (let at = op.parent; typeof at === 'string'; at = parentIn(placed, at)) depth++
     return { op, depth }
   })
   return ranked.sort((a, b) => a.depth - b.depth || comparePositions(a.op.position, b.op.position)).map(({ op }) => op)

@@ -6,19 +6,19 @@ import { eachDifference } from '../../../core/collections/champ-diff'
 import { isWorthPatching, patchedArray } from '../../../core/collections/patched-array'
 import type { AnyCausalCrdt } from '../../contract'
 import { pushTo, sameItems } from '../arrays'
-import { type Placed, placeOf } from './tree-log'
-import type { NodeId, Op, Place } from './tree-moves'
+import { type Placed, parentIn } from './tree-log'
+import type { NodeId, Op, ParentRef } from './tree-moves'
 import {
   type Children,
   childrenOf,
   indexIn,
+  isVisible,
   makeShapes,
   moveOf,
   type Replay,
   rowOf,
   type Shape,
   type Shapes,
-  shows,
   type TreeState,
 } from './tree-shape'
 
@@ -41,7 +41,7 @@ export interface TreeView<Value> {
 }
 
 /** The cached values of all nodes of one version, including deleted ones. */
-interface Seen {
+interface CachedView {
   readonly state: TreeState
   readonly placed: Placed
   readonly children: Children
@@ -64,26 +64,27 @@ export function makeView(
     const slot = champGet(state, node)
     return child === null ? null : slot === undefined ? child.bottom : slot[1]
   }
-  const nodeOf = (op: Op, value: unknown, children: Siblings, were: Siblings): TreeNode<unknown> => {
+  const nodeOf = (op: Op, value: unknown, children: Siblings, previous: Siblings): TreeNode<unknown> => {
     const last = made.get(op)
     if (last !== undefined && last.value === value)
-      if (last.children === were ? children === were : sameItems(last.children, children)) return last
-    const place = op.parent === false ? null : op.parent
-    const node = Object.freeze({ id: op.node, parent: place, value, children: Object.freeze(children) })
+      if (last.children === previous ? children === previous : sameItems(last.children, children)) return last
+    const parentId = op.parent === false ? null : op.parent
+    const node = Object.freeze({ id: op.node, parent: parentId, value, children: Object.freeze(children) })
     made.set(op, node)
     return node
   }
-  const look = (shape: Shape, last: Seen | null): Seen => {
+  const buildView = (shape: Shape, last: CachedView | null): CachedView => {
     const { state, placed } = shape
     const owner = {}
     let nodes: Nodes = last?.nodes ?? emptyChamp()
     const { order, below } = changedNodes(shape, last, contentOf)
-    const childrenIn = (place: NodeId | null, were: Siblings): Siblings =>
-      siblingsOf(shape, nodes, last, place, were, below.get(place) ?? [])
+    const childrenIn = (parentId: NodeId | null, previous: Siblings): Siblings =>
+      siblingsOf(shape, nodes, last, parentId, previous, below.get(parentId) ?? [])
     for (const node of order) {
       const op = champGet(placed, node)
-      const were = champGet(nodes, node)?.children ?? []
-      const next = op && nodeOf(op, child ? child.view(contentOf(state, node)) : null, childrenIn(node, were), were)
+      const previous = champGet(nodes, node)?.children ?? []
+      const next =
+        op && nodeOf(op, child ? child.view(contentOf(state, node)) : null, childrenIn(node, previous), previous)
       nodes = champUpdate(nodes, node, () => next, owner)
     }
     const roots = childrenIn(null, last?.view.roots ?? [])
@@ -94,8 +95,8 @@ export function makeView(
     shapes,
     view(state) {
       const shape = shapes.of(state)
-      const last = shape.seen as Seen | null
-      const found = last?.state === state ? last : look(shape, last)
+      const last = shape.seen as CachedView | null
+      const found = last?.state === state ? last : buildView(shape, last)
       shape.seen = found
       return found.view
     },
@@ -104,7 +105,7 @@ export function makeView(
 
 /** A function of its own, so that `get` does not keep the previous view alive. */
 function viewOf(placed: Placed, nodes: Nodes, roots: readonly TreeNode<unknown>[]): TreeView<unknown> {
-  const get = (id: NodeId) => (shows({ placed }, id) ? champGet(nodes, id) : undefined)
+  const get = (id: NodeId) => (isVisible({ placed }, id) ? champGet(nodes, id) : undefined)
   // `get` is not enumerable, so comparisons, copies and JSON ignore it.
   return Object.freeze(
     Object.defineProperty({ roots: Object.freeze(roots) } as TreeView<unknown>, 'get', { value: get }),
@@ -114,62 +115,66 @@ function viewOf(placed: Placed, nodes: Nodes, roots: readonly TreeNode<unknown>[
 /** Returns the changed nodes and their ancestors, children first. `below` groups them by old and new parent. */
 function changedNodes(
   shape: Shape,
-  last: Seen | null,
+  last: CachedView | null,
   contentOf: (state: TreeState, node: NodeId) => unknown,
-): { readonly order: readonly NodeId[]; readonly below: ReadonlyMap<Place, readonly NodeId[]> } {
+): { readonly order: readonly NodeId[]; readonly below: ReadonlyMap<ParentRef, readonly NodeId[]> } {
   const { placed, state } = shape
   const touched = new Set<NodeId>()
-  const gone: NodeId[] = []
-  const touch = (place: Place | undefined): void => {
-    let at = place
+  const removed: NodeId[] = []
+  const touch = (parentId: ParentRef | undefined): void => {
+    let at = parentId
     while (typeof at === 'string' && !touched.has(at) && champGet(placed, at) !== undefined) {
       touched.add(at)
-      at = placeOf(placed, at)
+      at = parentIn(placed, at)
     }
   }
   eachDifference<NodeId, Op>(last?.placed ?? emptyChamp(), placed, (node, old, now) => {
     touch(node)
     touch(old?.parent)
-    if (now === undefined) gone.push(node)
+    if (now === undefined) removed.push(node)
   })
   const before: TreeState = last?.state ?? emptyChamp()
   eachDifference(before, state, node => {
     if (contentOf(before, node) !== contentOf(state, node)) touch(node)
   })
-  const below = new Map<Place, NodeId[]>()
-  for (const node of [...touched, ...gone])
-    for (const place of new Set([placeOf(placed, node), last !== null && placeOf(last.placed, node)]))
-      pushTo(below, place, node)
+  const below = new Map<ParentRef, NodeId[]>()
+  for (const node of [...touched, ...removed])
+    for (const parentId of new Set([parentIn(placed, node), last !== null && parentIn(last.placed, node)]))
+      pushTo(below, parentId, node)
   // The set includes all ancestors, so a walk down from its topmost nodes reaches every member.
   const order: NodeId[] = []
-  for (const node of touched) if (!touched.has(placeOf(placed, node) as NodeId)) order.push(node)
+  for (const node of touched) if (!touched.has(parentIn(placed, node) as NodeId)) order.push(node)
   for (const parent of order)
-    for (const node of below.get(parent) ?? []) if (placeOf(placed, node) === parent) order.push(node)
-  return { order: [...order.reverse(), ...gone], below }
+    for (const node of below.get(parent) ?? []) if (parentIn(placed, node) === parent) order.push(node)
+  return { order: [...order.reverse(), ...removed], below }
 }
 
-/** Returns the values of a parent's children. Reuses `were`, the previous array, if none has changed. */
+/** Returns the values of a parent's children. Reuses `previous`, the previous array, if none has changed. */
 function siblingsOf(
   shape: Shape,
   nodes: Nodes,
-  last: Seen | null,
-  place: NodeId | null,
-  were: Siblings,
+  last: CachedView | null,
+  parentId: NodeId | null,
+  previous: Siblings,
   changed: readonly NodeId[],
 ): Siblings {
   const nodeAt = (node: NodeId) => champGet(nodes, node) as TreeNode<unknown>
   // The children of a node can arrive before it, and then no array holds them.
-  if (last === null || bTreeSize(rowOf(last, place)) !== were.length || !isWorthPatching(were.length, changed.length)) {
-    const all = childrenOf(shape, place).map(({ node }) => nodeAt(node))
-    return sameItems(were, all) ? were : all
+  if (
+    last === null ||
+    bTreeSize(rowOf(last, parentId)) !== previous.length ||
+    !isWorthPatching(previous.length, changed.length)
+  ) {
+    const all = childrenOf(shape, parentId).map(({ node }) => nodeAt(node))
+    return sameItems(previous, all) ? previous : all
   }
-  const indexOf = (of: Shape | Seen, node: NodeId): number => {
+  const indexOf = (of: Shape | CachedView, node: NodeId): number => {
     const op = moveOf(of, node)
-    return op?.parent === place ? indexIn(rowOf(of, place), op) : -1
+    return op?.parent === parentId ? indexIn(rowOf(of, parentId), op) : -1
   }
   return Object.freeze(
     patchedArray(
-      were,
+      previous,
       changed.map(node => ({ from: indexOf(last, node), to: indexOf(shape, node), item: nodeAt(node) })),
     ),
   )

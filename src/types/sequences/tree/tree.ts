@@ -26,7 +26,7 @@ import { replay } from './tree-log'
 import { isNodeId, type Move, movesType, type NodeId } from './tree-moves'
 import { positionBetween } from './tree-position'
 import { reconcileTree } from './tree-reconcile'
-import { movesIn, type Replay, rowOf, shows, type TreeState } from './tree-shape'
+import { isVisible, movesIn, type Replay, rowOf, type TreeState } from './tree-shape'
 import { undoTree } from './tree-undo'
 import { makeView, type TreeView } from './tree-view'
 
@@ -136,7 +136,7 @@ function treeFacets(kind: TreeKind, facetsOf: FacetsOf): Facets<TreeState> {
     inverse: (scope, before, after, restored) => undoTree(kind, facetsOf, scope, before, after, restored),
     why: state => whyTree(kind, facetsOf, state),
     part(state, step) {
-      if (child === null || typeof step !== 'string' || !shows(shapes.of(state), step)) return undefined
+      if (child === null || typeof step !== 'string' || !isVisible(shapes.of(state), step)) return undefined
       return [child, champGet(state, step)?.[1] ?? child.bottom]
     },
   }
