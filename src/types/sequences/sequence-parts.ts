@@ -1,7 +1,8 @@
 /** The CRDT operations that texts and all lists share. */
 
 import { joinContexts, subtractContexts } from '../../clocks/causal-context'
-import type { Crdt } from '../contract'
+import { dotText } from '../../clocks/dot'
+import type { Crdt, Facets } from '../contract'
 import { compactSequence } from './compact'
 import type { ContentKind, ElementRules } from './content'
 import { dotsOfPieces, dotsOfSpans } from './dots'
@@ -11,9 +12,14 @@ import { readSequence } from './read'
 import { clearedRevivals, withRevivals } from './revive'
 import { sequenceSince } from './since'
 import type { Content, Span } from './span'
-import { eachLiveSpan } from './span-tree'
+import { eachLiveSpan, mapVisible } from './span-tree'
 import { emptyState, goneOf, patchDelta, type SequenceState } from './state'
 import { writeSequence } from './write'
+
+/** Implements `why` for texts and lists of values: every visible element is a winner. */
+export function whySequence<C extends Content>(state: SequenceState<C>): ReturnType<Facets<unknown>['why']> {
+  return { winners: mapVisible(state.root, (dot, value) => ({ dot: dotText(dot), value })), losers: [] }
+}
 
 export type SequenceParts<C extends Content> = Omit<
   Crdt<SequenceState<C>, unknown, unknown>,

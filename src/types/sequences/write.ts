@@ -14,19 +14,40 @@ import { packer } from '../../codec/pack'
 import { writeContext, writeVector } from '../../codec/replica-map'
 import { indicesOf } from './arrays'
 import { impliedParents, insertedBy, orderedRuns, segmentsOf } from './columns'
-import type { ContentKind } from './content'
-import { writeTuples } from './content'
+import { type ContentKind, writeTuples } from './content'
 import { deletionsOf } from './delete-log'
 import { writeDeletions } from './deletion-columns'
 import { dotsOfPieces } from './dots'
 import { piecesOf } from './pending'
-import { relinked } from './relink'
 import { writeRevivals } from './revival-codec'
 import { withoutRevivedContent } from './revive'
-import { type Run, right } from './run'
-import type { Content } from './span'
-import { isEmptyTree } from './span-tree'
+import { makeRun, type Run, right, rootRun } from './run'
+import { eachRun, runIndexOf } from './run-index'
+import type { Content, Span } from './span'
+import { eachSpan, isEmptyTree, treeOf } from './span-tree'
 import { goneOf, type Piece, type SequenceState, type WriterLog } from './state'
+
+// Restores the one object per run in a sequence that was copied by JSON or `structuredClone`, so that it can be
+// written.
+
+/** Returns an equal state whose runs are unique and descend from `rootRun`. */
+export function relinked<C extends Content>(state: SequenceState<C>): SequenceState<C> {
+  const made: Record<string, Run> = {}
+  const own = ({ id, start, parent, parentOffset, side }: Run): Run => {
+    if (parent === null) return rootRun
+    const name = `${start}@${id}`
+    made[name] ??= makeRun(id, start, own(parent), parentOffset, side)
+    return made[name]
+  }
+  const spans: Span<C>[] = []
+  eachSpan(state.root, span => spans.push({ ...span, run: own(span.run) }))
+  const writerLogs = mapReplicas(state.writerLogs, log => {
+    const runs: Run[] = []
+    eachRun(log.runs, run => runs.push(own(run)))
+    return { ...log, runs: runIndexOf(runs) }
+  })
+  return { ...state, root: treeOf(spans), writerLogs }
+}
 
 // The format, as JSON. Each element has a dot. A run is what one writer typed in one go. A span is a contiguous part of
 // a run that is either visible or deleted. Columns keep similar numbers together, so that they compress well. Steps and

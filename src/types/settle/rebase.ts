@@ -11,10 +11,9 @@ import type { RebaseOf } from '../rejectable'
 import type { SequenceState } from '../sequences/state'
 import { isBounded, rebaseBounded, rebaseCounter } from './counters'
 import { rebaseDotStore, withoutRejected } from './dot-stores'
-import { isMovableList, isRow, rebaseMovableList, rebaseRow } from './rows'
+import { isMovableList, isRow, isTree, rebaseMovableList, rebaseRow, rebaseTree } from './rows'
 import { rebaseSequence } from './sequences'
 import { hasParts, isCounter, isDotStore, isSequence, itemTypeOf, mapParts, type Rebasing, somePart } from './structure'
-import { isTree, rebaseTree } from './trees'
 
 /** Returns the function that rebases the parts of one change. With `isForced` it never fails. */
 export function rebasing(

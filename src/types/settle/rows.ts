@@ -4,20 +4,132 @@
  * A row's *marks* record its creations, its deletions, and the edits that protect it from deletion.
  */
 
-import { type CollectedDots, collectDot, contextOfDots } from '../../clocks/causal-context'
+import {
+  type CausalContext,
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  emptyContext,
+  hasSeen,
+  subtractContexts,
+} from '../../clocks/causal-context'
 import { compareDots } from '../../clocks/dot'
+import { countReplicas, mapReplicas } from '../../clocks/replica-map'
 import { champEach, champGet } from '../../core/collections/champ'
 import type { AnyCrdt } from '../contract'
-import { dotEntry, emptyDotFun, isLive } from '../dot-fun'
+import { type CounterState, makeRow } from '../counter-rows'
+import {
+  type DotFun,
+  dotEntry,
+  emptyDotFun,
+  hasLive,
+  isLive,
+  joinDotFuns,
+  latestEntry,
+  liveEntries,
+  removeLive,
+} from '../dot-fun'
 import type { ProductState } from '../product'
 import { isCreated, isMarked, isPresent, type Mark, marksOf, type Row } from '../row-marks'
 import { mapItems } from '../sequences/arrays'
-import { dotOnly, onlyIn } from '../sequences/dots'
+import { dotOnly, hasDot, onlyIn } from '../sequences/dots'
 import { elementsOf, positionOf } from '../sequences/list/movable-state'
-import { patchDelta } from '../sequences/state'
+import { isEmptyTree } from '../sequences/span-tree'
+import { makePending, noPending, patchDelta, type SequenceState, stateWith } from '../sequences/state'
+import {
+  countingMoves,
+  isKeepMark,
+  type Moves,
+  movesType,
+  type ParentRef,
+  topFinder,
+} from '../sequences/tree/tree-moves'
+import { movesIn, type TreeSlot, type TreeState } from '../sequences/tree/tree-shape'
+import { returnedRows } from './counters'
 import { without, withoutRejected } from './dot-stores'
-import { clearReturned, clearsAll, hasWrites, withoutClearing } from './removals'
-import { cellOf, joinDeltas, mapParts, partsOf, type Rebasing } from './structure'
+import {
+  cellOf,
+  hasParts,
+  isCounter,
+  isDotStore,
+  isSequence,
+  joinDeltas,
+  mapParts,
+  partsOf,
+  type Rebasing,
+  somePart,
+} from './structure'
+
+/** Returns true if a delta removes all content of a state. */
+function clearsAll(type: AnyCrdt, delta: unknown, state: unknown): boolean {
+  return joinDeltas(type, delta, type.clear(state)) === delta
+}
+
+/** Returns true if a delta does more than remove. `own` has the dots of its change. */
+function hasWrites(type: AnyCrdt, delta: unknown, own: CausalContext): boolean {
+  // A stamp without a value is the deletion of a key in an `lwwMap`.
+  const isWrite = ({ id, counter, stamp, value }: DotFun<unknown>[number]): boolean =>
+    hasSeen(own, id, counter) && (stamp <= 0 || value !== undefined)
+  if (isDotStore(type)) return (delta as DotFun<unknown>).some(isWrite)
+  if (isCounter(type, delta)) return (delta as CounterState).values.some(row => row.at > 0)
+  if (isSequence(type)) {
+    const { root, pending } = delta as SequenceState
+    return !isEmptyTree(root) || pending.pieces.length > 0
+  }
+  if (!hasParts(type)) return type.alive(delta)
+  return somePart(type, delta, [], (child, part) => hasWrites(child, part, own))
+}
+
+/** Returns the delta that removes what is live in `now` and not in `was`: what rejected changes had removed. */
+function clearReturned(type: AnyCrdt, was: unknown, now: unknown): unknown {
+  if (was === now) return type.bottom
+  if (isDotStore(type)) return removeLive(onlyIn(now as DotFun<unknown>, was as DotFun<unknown>))
+  if (isCounter(type, now)) return returnedRows(was as CounterState, now as CounterState)
+  if (isSequence(type)) {
+    const shown = (state: unknown): CausalContext => (type.clear(state) as SequenceState).pending.lost
+    return patchDelta([], subtractContexts(shown(now), shown(was)))
+  }
+  if (hasParts(type)) return mapParts(type, now, [was], (child, part, [old]) => clearReturned(child, old, part))
+  return type.clear(was) === type.bottom ? type.clear(now) : type.bottom
+}
+
+/**
+ * Returns what a change wrote into a row after it had cleared it. `own` has the dots of the change.
+ *
+ * Returns undefined if the writes of a custom type cannot be separated from its removals.
+ */
+function withoutClearing(type: AnyCrdt, delta: unknown, was: unknown, own: CausalContext): unknown {
+  if (type.clear(was) === type.bottom) return delta
+  if (isDotStore(type)) {
+    const kept = (delta as DotFun<unknown>).filter(entry => isLive(entry) || hasDot(own, entry))
+    return kept.length === 0 ? type.bottom : kept
+  }
+  if (isCounter(type, delta))
+    return mapReplicas(delta as CounterState, (row, id) => {
+      if (hasSeen(own, id, row.baseAt)) return row
+      return row.at === 0 ? undefined : makeRow(row.at, row.sum, 0, 0)
+    })
+  if (isSequence(type)) return withoutLost(delta as SequenceState, own)
+  if (hasParts(type))
+    return mapParts(type, delta, [was], (child, part, [old]) => withoutClearing(child, part, old, own))
+  return isOnlyClearing(type, delta, was) ? type.bottom : undefined
+}
+
+function isOnlyClearing(type: AnyCrdt, delta: unknown, was: unknown): boolean {
+  const clearing: unknown = type.clear(was)
+  return joinDeltas(type, clearing, delta) === clearing
+}
+
+function withoutLost(delta: SequenceState, own: CausalContext): SequenceState {
+  const { root, pending } = delta
+  const foreign = subtractContexts(pending.lost, own)
+  const lost = subtractContexts(pending.lost, foreign)
+  const gone = pending.gone && subtractContexts(pending.gone, foreign)
+  const patches = pending.patches.filter(dot => hasDot(own, dot))
+  const isEmpty = isEmptyTree(root) && pending.pieces.length + patches.length + countReplicas(lost) === 0
+  const rest = isEmpty ? noPending<never>() : makePending(null, pending.pieces, gone, lost, emptyContext(), patches)
+  return stateWith(delta, [], rest)
+}
 
 /** Returns true for the type under a key of an `orMap`, or of an element of a movable list. */
 export function isRow(type: AnyCrdt): boolean {
@@ -43,7 +155,7 @@ export function rebaseRow(type: AnyCrdt, delta: Row, was: Row, now: Row, change:
 }
 
 /** Extends a rebased delta that clears `was`, so that it also clears the content that has reappeared in `now`. */
-export function withReturnedCleared(type: AnyCrdt, rebased: Row, delta: Row, was: Row, now: Row): Row {
+function withReturnedCleared(type: AnyCrdt, rebased: Row, delta: Row, was: Row, now: Row): Row {
   if (clearsAll(type, delta, was)) return joinDeltas(type, rebased, type.clear(now))
   // The undo of a creation removes only that. Unlike a deletion, it leaves what the rejected changes wrote.
   const left = joinDeltas(type, joinDeltas(type, was, delta), type.clear(now) as Row)
@@ -89,7 +201,7 @@ function rebaseEdit(type: AnyCrdt, delta: Row, was: Row, now: Row, change: Rebas
 /**
  * Rebases each part of a row or tree node. Its marks or moves inherit no removals, because no write replaces them all.
  */
-export function rebaseContent(type: AnyCrdt, delta: Row, was: Row, now: Row, { rebase }: Rebasing): Row | undefined {
+function rebaseContent(type: AnyCrdt, delta: Row, was: Row, now: Row, { rebase }: Rebasing): Row | undefined {
   return mapParts(type, delta, [was, now], (child, part, [old, next], step) =>
     step === 0 ? withoutRejected(marksIn(delta), marksIn(was), marksIn(now)) : rebase(child, part, old, next),
   ) as Row | undefined
@@ -129,4 +241,57 @@ export function rebaseMovableList(
   })
   if (!slots) return rebased as ProductState
   return joinDeltas(type, rebased, type.bottom.with(0, patchDelta([], contextOfDots(slots))))
+}
+
+/** Returns true for a dot map from nodes to their moves. */
+export function isTree(type: AnyCrdt): boolean {
+  const slot = cellOf(type)
+  return slot !== undefined && partsOf(slot)?.[0]?.tag === movesType.tag
+}
+
+/** Returns undefined if the delta edits, moves or creates a node that needs a rejected change to be visible. */
+export function rebaseTree(type: AnyCrdt, delta: TreeState, was: TreeState, now: TreeState, change: Rebasing): unknown {
+  const [showsInWas, showsInNow] = [showsAfter(was, delta), showsAfter(now, delta)]
+  const isRejected = (node: ParentRef): boolean =>
+    typeof node === 'string' && isNodeCreated(champGet(was, node)) && !isNodeCreated(champGet(now, node))
+  return mapParts(type, delta, [was, now], (slot, part, others, step) => {
+    const [edit, old, next] = [part, ...others] as [TreeSlot, TreeSlot, TreeSlot]
+    const [node, moves] = [step as string, movesIn(edit)]
+    const isCleared = !hasLive(moves) && hasLive(movesIn(old)) && without(liveEntries(movesIn(old)), moves).length === 0
+    const isDeleting = moves.some(isDeletion)
+    if (moves.some(({ value }) => value !== undefined && isRejected(value.parent))) return undefined
+    const isRestored = onlyIn(movesIn(next), movesIn(old)).some(isDeletion) && !movesIn(next).some(isKeepMark)
+    if (!isCleared && !isDeleting && (isRejected(node) || isRestored || (showsInWas(node) && !showsInNow(node))))
+      return undefined
+    const rebased = rebaseContent(slot, edit, old, next, change)
+    if (rebased === undefined) return undefined
+    if (isCleared) return withReturnedCleared(slot, rebased, edit, old, next)
+    // A deletion only counts if it removes the marks that keep the node.
+    const marks = isDeleting ? onlyIn(movesIn(next), movesIn(old)).filter(isKeepMark) : []
+    return marks.length === 0 ? rebased : joinDeltas(slot, rebased, slot.bottom.with(0, removeLive(marks)))
+  })
+}
+
+function isDeletion(move: Moves[number]): boolean {
+  return move.value?.parent === false && !isKeepMark(move)
+}
+
+function isNodeCreated(slot: TreeSlot | undefined): boolean {
+  return movesIn(slot).some(({ value }) => value !== undefined && value.parent !== false)
+}
+
+/**
+ * Returns a test of whether the latest moves lead from a node to the root once a delta is merged. O(depth) each.
+ *
+ * They do not if the node is in the trash, or if a move would form a cycle.
+ */
+function showsAfter(state: TreeState, delta: TreeState): (node: string) => boolean {
+  const parentOf = (node: string): ParentRef => {
+    const [old, added] = [movesIn(champGet(state, node)), movesIn(champGet(delta, node))]
+    const moves = added.length === 0 ? old : joinDotFuns(old, added, emptyContext(), emptyContext())
+    const move = latestEntry(countingMoves(moves))?.value
+    return move === undefined ? false : move.parent
+  }
+  const topOf = topFinder(parentOf)
+  return node => topOf(node) === null
 }

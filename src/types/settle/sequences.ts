@@ -4,14 +4,23 @@
  * Most insertions and deletions need no correction, because rejected elements stay as tombstones.
  */
 
-import { eachDotRange, rangeContext, subtractContexts } from '../../clocks/causal-context'
+import {
+  type CollectedDots,
+  collectDot,
+  contextOfDots,
+  eachDotRange,
+  rangeContext,
+  subtractContexts,
+} from '../../clocks/causal-context'
 import { compareDots, type Dot } from '../../clocks/dot'
 import { emptyReplicaMap } from '../../clocks/replica-map'
 import type { AnyCrdt } from '../contract'
+import { showsSameWhole } from '../looks-same'
 import { sameItems } from '../sequences/arrays'
+import { indexBeside } from '../sequences/cursor'
 import { deletionsWithin } from '../sequences/delete-log'
 import { hasDot } from '../sequences/dots'
-import { edit, insertAfterDot } from '../sequences/editor'
+import { edit, insertAfterDot, insertAt } from '../sequences/editor'
 import { childStateAt, type ListState, patchOf } from '../sequences/list/list-edit'
 import { piecesOf } from '../sequences/pending'
 import {
@@ -30,13 +39,14 @@ import {
 import { stillDeleted } from '../sequences/revive'
 import { right } from '../sequences/run'
 import type { Content, Span } from '../sequences/span'
-import { eachSpan, isEmptyTree, spanAt } from '../sequences/span-tree'
+import { eachSpan, isEmptyTree, mapVisible, spanAt } from '../sequences/span-tree'
 import {
   makePending,
   noPending,
   type Patch,
   type Piece,
   parentDot,
+  patchDelta,
   pathTo,
   resizedPiece,
   type SequenceState,
@@ -46,8 +56,58 @@ import {
 } from '../sequences/state'
 import { eachPart } from '../sequences/tombstones'
 import { deltaOfPieces } from './blank'
-import { editOfOriginal } from './copied-items'
-import { itemTypeOf, joinDeltas, type Rebasing } from './structure'
+import { isSequence, itemTypeOf, joinDeltas, mapParts, type Rebasing } from './structure'
+
+// An undo restores a deleted list item as a copy with new dots. If the deletion and that undo are both rejected, the
+// original stays. An edit of the copy must then become an edit of the original.
+
+/**
+ * Returns the edit that changes `original` as `delta` changes `copy`. Returns undefined unless both show the same,
+ * before and after.
+ */
+function editOfOriginal(
+  type: AnyCrdt,
+  delta: unknown,
+  copy: unknown,
+  original: unknown,
+  rebase: Rebasing['rebase'],
+): unknown {
+  if (!showsSameWhole(type, copy, original)) return undefined
+  const rebased: unknown = rebase(type, byPosition(type, delta, [copy, original]), copy, original)
+  if (rebased === undefined) return undefined
+  return showsSameWhole(type, joinDeltas(type, copy, delta), joinDeltas(type, original, rebased)) ? rebased : undefined
+}
+
+/** Moves the insertions and deletions in texts and lists to the same positions of the original. O(n). */
+function byPosition(type: AnyCrdt, delta: unknown, states: readonly unknown[]): unknown {
+  if (!isSequence(type)) return mapParts(type, delta, states, byPosition)
+  const [copy, original] = states as [SequenceState, SequenceState]
+  const { pending, revivals } = delta as SequenceState
+  const pieces = piecesOf(pending).map(piece => atSamePosition(piece, copy, original))
+  const waiting = makePending(null, pieces, pending.gone, pending.lost, pending.dropped, pending.patches)
+  const moved = pieces.length === 0 ? delta : stateWith(delta as SequenceState, revivals, waiting)
+  const [after, targets] = [joinDeltas(type, copy, delta) as ListState, shownDots(original)]
+  let deleted: CollectedDots
+  for (const [at, dot] of shownDots(copy).entries()) {
+    const target = targets[at]
+    if (target !== undefined && !visiblePathTo(after, dot)) deleted = collectDot(deleted, target.id, target.counter)
+  }
+  return joinDeltas(type, moved, patchDelta([], contextOfDots(deleted)))
+}
+
+function shownDots({ root }: SequenceState): readonly Dot[] {
+  return mapVisible(root, dot => dot)
+}
+
+/** Returns the piece itself if its parent is not in the copy, but in another piece of its change. */
+function atSamePosition(piece: Piece<Content>, copy: SequenceState, original: SequenceState): Piece<Content> {
+  const { id, counter, length, side, content } = piece
+  const index = indexBeside(copy, parentDot(piece), side === right)
+  if (index === undefined) return piece
+  // Only the parent is needed: the editor is thrown away.
+  const first = insertAt(edit(original, null), id, counter, index, content?.slice(0, 1) ?? ' ')
+  return resizedPiece(first, length, content)
+}
 
 /** Returns undefined if the delta edits an item that exists only because of a rejected change. */
 export function rebaseSequence(

@@ -7,21 +7,37 @@
 
 import type { Reader } from '../../codec/format'
 import { show } from '../../core/base/error'
+import { hasClass, heapPart, heapSize, isLink } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
-import type { CarriedField } from '../carried'
-import { admitCarried, withCarried } from '../carried'
+import { admitCarried, type CarriedField, isCarriedField, withCarried } from '../carried'
 import { carriedField } from '../carried-field'
 import type { AnyCrdt } from '../contract'
-import type { FieldLayout, Layout } from '../layout'
-import { layoutOf, outlineOf, recordDepthMax } from '../layout'
+import { type FieldLayout, type Layout, layoutOf, outlineOf, recordDepthMax } from '../layout'
 import { shapeOf } from '../shape'
-import type { StructState } from '../struct'
-import { declaredField, openStruct, readOpen, refuseUnknown, struct } from '../struct'
-import { carriedSize } from './carried-size'
+import { declaredField, openStruct, readOpen, refuseUnknown, type StructState, struct } from '../struct'
 import { commonLeaf, rebuild, type TypeCode } from './catalog'
 import { commonLayouts, knownLayouts, narrowerLayouts } from './identities'
-import type { Translator } from './version-reader'
-import { refuseType } from './version-reader'
+import { refuseType, type Translator } from './version-reader'
+
+/**
+ * Estimates the memory of the carried fields in a state. It is cached by node, so a change costs only its new nodes.
+ */
+function carriedSize(of: unknown): number {
+  if (typeof of !== 'object' || of === null || ArrayBuffer.isView(of)) return 0
+  if (isCarriedField(of)) return heapSize(of)
+  return hasClass(of) && !Array.isArray(of) ? sizeOfNode(of) : sizeOfParts(of)
+}
+
+const sizeOfNode = /* @__PURE__ */ memoByIdentity((of: object): number =>
+  heapPart in of ? carriedSize(of[heapPart]) : sizeOfParts(of),
+)
+
+function sizeOfParts(of: object): number {
+  let bytes = 0
+  if (Array.isArray(of)) for (const part of of) bytes += carriedSize(part)
+  else for (const [name, part] of Object.entries(of)) if (!isLink(name)) bytes += carriedSize(part)
+  return bytes
+}
 
 /**
  * Peers choose outlines, and carriers are never dropped. Beyond this number only short ones are made, of which there

@@ -14,8 +14,8 @@ import { type Deletion, deletionOf } from '../delete-log'
 import { edit, insertAfterPath, insertAt, seekDot } from '../editor'
 import { dotAtPath, itemAtPath, pathAt } from '../span-tree'
 import { deleteDelta, insertDelta, resizedPiece } from '../state'
-import { elementIndex, slotIndexAt } from './movable-index'
 import {
+  elementIndex,
   elementsOf,
   keyOfSlot,
   keysInOrder,
@@ -23,6 +23,7 @@ import {
   type MovableParts,
   positionOf,
   type Slots,
+  slotIndexAt,
   slotsOf,
   winningSlot,
 } from './movable-state'

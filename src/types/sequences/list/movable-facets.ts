@@ -1,31 +1,173 @@
 /** Reconcile and `why` for movable lists. */
 
+import type { Dot } from '../../../clocks/dot'
 import { valuesEqual } from '../../../codec/value'
 import { champEach, champGet } from '../../../core/collections/champ'
-import type { Contribution, Explanation, Facets, FacetsOf, KeyOf } from '../../contract'
-import { contribution, isLive, removeLive } from '../../dot-fun'
-import { keepingNames } from '../../facets-rows'
-import { reconcilePart, refuse } from '../../plain'
-import { isCreated, isPresent, marksOf } from '../../row-marks'
-import { isIndex } from '../arrays'
-import { matchRows } from './list-match'
-import { flattened, rangesOf } from './list-ranges'
-import type { Items } from './list-view'
-import { idsOf } from './list-view'
+import { eachDifference } from '../../../core/collections/champ-diff'
+import type { Contribution, Explanation, Facets, FacetsOf, KeyOf, Restored } from '../../contract'
 import {
+  contribution,
+  type DotEntry,
+  type DotFun,
+  dotEntry,
+  isLive,
+  latestEntry,
+  liveEntries,
+  removeLive,
+} from '../../dot-fun'
+import { isBuiltOn, isRevocation, keepingNames, revokeDeletion } from '../../facets-rows'
+import { holds } from '../../facets-shared'
+import { reconcilePart, refuse } from '../../plain'
+import { attempt, copyState } from '../../record-fields'
+import { isCreated, isPresent, marksOf, type Row } from '../../row-marks'
+import { isIndex } from '../arrays'
+import { without } from '../dots'
+import { pathTo } from '../state'
+import { contentText, matchRows } from './list-match'
+import { flattened, rangesOf } from './list-pieces'
+import { type Items, idsOf } from './list-view'
+import {
+  clearKeys,
   deleteKeys,
   elementContentScope,
   insertAfterKey,
   keyAt,
   keyBefore,
   keysAt,
+  type Left,
   type MovableScope,
   moveAfterKey,
+  reposition,
   rowScope,
 } from './movable-edit'
-import { lengthOf } from './movable-index'
-import { elementsOf, type MovableListState, type MovableParts, positionOf, winningSlot } from './movable-state'
-import { undoMovable } from './movable-undo'
+import {
+  elementIndex,
+  elementsOf,
+  lengthOf,
+  type MovableListState,
+  type MovableParts,
+  positionOf,
+  slotIndex,
+  slotsOf,
+  winningSlot,
+} from './movable-state'
+
+/** Deletes inserted elements, unless another writer has edited or moved them. Restores moved and deleted ones. */
+function undoMovable(
+  list: MovableScope,
+  facetsOf: FacetsOf,
+  before: MovableListState,
+  after: MovableListState,
+  restored: Restored,
+): void {
+  const { scope, parts } = list
+  const { child } = parts
+  const rowNow = (key: string): Row => rowScope(list, key).peek()
+  const { bottom } = parts.element
+  const inserted: string[] = []
+  const changed: { key: string; old: Row; next: Row; index: number }[] = []
+  eachDifference(elementsOf(before), elementsOf(after), (key, old = bottom, next = bottom) => {
+    const slot = latestEntry(positionOf(old))
+    if (!isPresent(old) && (isPresent(next) || isRevocation(old, next))) {
+      if (isUntouched(key, next)) inserted.push(key)
+      else if (restored.author) undoContent(key, old, next)
+    } else if (isCreated(old)) changed.push({ key, old, next, index: slot ? slotIndex(before, slot) : -1 })
+  })
+  deleteKeys(list, inserted)
+  // From the start, so that the left neighbour of an element is back before it.
+  for (const { key, old, next } of changed.sort((a, b) => a.index - b.index)) {
+    const row = rowScope(list, key)
+    if (!revokeDeletion(row, bottom, old, next) && isPresent(old) && !isPresent(next)) restoreElement(key, old, next)
+    else if (isCreated(next) && isCreated(row.peek())) {
+      undoMove(key, old, next)
+      undoContent(key, old, next)
+    }
+  }
+
+  /**
+   * Returns true if an undo has written the row again since it was `then`. If another writer did, `restored` lacks its
+   * dots.
+   */
+  function isCopy(now: Row, then: Row): boolean {
+    return !restored.author && isCreated(then) && !marksOf(now).some(mark => holds(marksOf(then), mark))
+  }
+
+  /** Returns true if a row is a copy that shows what the change left in it. */
+  function isRewritten(key: string, next: Row): boolean {
+    const now = rowScope(list, key).read()
+    return isCopy(now, next) && contentText(child.view(now[2])) === contentText(child.view(next[2]))
+  }
+
+  function isUntouched(key: string, made: Row): boolean {
+    const now = rowNow(key)
+    const isMoved = livePositions(now, made, positionOf(made)).length < liveEntries(positionOf(now)).length
+    return (
+      isCreated(now) &&
+      !isMoved &&
+      (isRewritten(key, made) || !isBuiltOn({ child, facetsOf, restored }, elementContentScope(list, key), made[2]))
+    )
+  }
+
+  function undoContent(key: string, old: Row, next: Row): void {
+    if (old[2] === next[2]) return
+    const [facets, held] = [facetsOf(child), elementContentScope(list, key)]
+    const isByValue = isRewritten(key, next)
+    facets.inverse(held, old[2], next[2], restored)
+    if (isByValue) attempt(() => facets.reconcile(held, child.view(old[2]), () => undefined))
+  }
+
+  function undoMove(key: string, old: Row, next: Row): void {
+    const only = (row: Row, other: Row) => without(liveEntries(positionOf(row)), positionOf(other))
+    const replaced = latestEntry(only(old, next))
+    const made = livePositions(rowNow(key), next, only(next, old))
+    if (replaced !== undefined && made.length > 0) restorePosition(key, replaced, made)
+  }
+
+  /** Writes a cleared element again, unless another undo has done so. */
+  function restoreElement(key: string, old: Row, next: Row): void {
+    const row = rowScope(list, key)
+    const slot = winningSlot(old)
+    if (slot === undefined || isPresent(row.peek())) return
+    // Reverting a rejected change must not reveal an element that was waiting for its neighbour.
+    if (restored.author && !pathTo(slotsOf(before), slot)) return
+    if (isCreated(row.peek())) clearKeys(list, [key])
+    row.emit(bottom.with(0, [dotEntry(scope.writer, scope.take(), 0, undefined)]))
+    restorePosition(key, slot, [])
+    if (isCreated(next)) copyState(elementContentScope(list, key), child, next[2], facetsOf, restored)
+    undoContent(key, old, next)
+  }
+
+  /** The position keeps its old stamp, so a concurrent move wins over it, whenever that arrives. */
+  function restorePosition(key: string, slot: DotEntry<undefined>, replaced: DotFun<undefined>): void {
+    restored.note(nameOf(slot), nameOf(reposition(list, key, leftOf(slot), slot.stamp, replaced)))
+  }
+
+  /**
+   * Returns the old slot itself. After a compaction, or in a copy of the list, the nearest left neighbour stands in.
+   */
+  function leftOf(slot: Dot): Left {
+    if (pathTo(slotsOf(scope.peek()), slot)) return slot
+    for (let index = elementIndex(before, slot) - 1; index >= 0; index--) {
+      const key = keyAt(before, index)
+      if (isPresent(rowNow(key))) return key
+    }
+    return undefined
+  }
+
+  /** Returns the live positions of an element that are among `made`, or that an undo wrote to replace one of them. */
+  function livePositions(now: Row, then: Row, made: DotFun<undefined>): DotFun<undefined> {
+    const names = made.map(slot => restored.find(nameOf(slot)))
+    const stamps = isCopy(now, then) ? made.map(({ stamp }) => stamp) : []
+    return liveEntries(positionOf(now)).filter(slot => holds(names, nameOf(slot)) || stamps.includes(slot.stamp))
+  }
+}
+
+/**
+ * Returns the key of a position in `restored`. It is negated, because an insertion uses one dot for position and value.
+ */
+function nameOf({ id, counter }: Dot): Dot {
+  return { id, counter: -counter }
+}
 
 export function movableFacets(
   parts: MovableParts,

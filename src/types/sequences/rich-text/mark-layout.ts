@@ -2,7 +2,8 @@
  * The layout of a rich text: which operations win where. Built once in a sweep, then updated from version to version.
  */
 
-import { compareDots, type Dot } from '../../../clocks/dot'
+import { compareDots, type Dot, dotText } from '../../../clocks/dot'
+import type { ReplicaId } from '../../../clocks/replica-id'
 import { getOf } from '../../../clocks/replica-map'
 import { emptyChamp } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
@@ -14,28 +15,77 @@ import type { Elements } from '../dots'
 import { overlapping } from '../pending'
 import { comparePositions, type Run } from '../run'
 import { findRun } from '../run-index'
-import type { Path } from '../span-tree'
-import { spanAt } from '../span-tree'
-import type { WriterLog } from '../state'
-import { pathTo } from '../state'
+import { eachSpan, type Node, type Path, spanAt } from '../span-tree'
+import { pathTo, type WriterLog } from '../state'
 import type { TextState } from '../text/text'
 import { walkPair } from '../walk'
 import {
   type Anchored,
   type Boundary,
   type BoundaryTree,
+  type Branch,
   boundaryTree,
+  entriesOf,
   type Probe,
   visitBoundaries,
   withAnchored,
   withBoundary,
 } from './boundary-tree'
-import { isInForce, type Referrers, withReferrer } from './mark-labels'
-import { type Anchor, compareRanks, endedBy, type MarkEntry, type MarkOp, opAt, opsOf } from './mark-op'
-import type { Extent } from './mark-walk'
-import { activeOps, extentsOf } from './mark-walk'
-import { type Cached, cached } from './rich-cache'
-import type { RichTextState } from './rich-state'
+import {
+  type Anchor,
+  compareRanks,
+  endedBy,
+  isInForce,
+  type MarkEntry,
+  type MarkOp,
+  type MarkState,
+  opAt,
+  opsOf,
+  type Referrers,
+  withReferrer,
+} from './mark-op'
+import { type Cached, cached, type RichTextState } from './rich-state'
+
+// Finds the positions of all mark anchors in one pass over the spans.
+//
+// Anchors are looked up by the dots of each span, so no positions are compared. An operation covers nothing unless both
+// of its anchors are present and in order.
+
+/** Returns the operations ascending by rank, except removed overlapping marks and their removals. O(m log m). */
+export function activeOps(state: MarkState): MarkEntry[] {
+  const all = opsOf(state)
+  const ended = new Set(all.map(endedBy))
+  return all.filter(entry => endedBy(entry) === undefined && !ended.has(dotText(entry))).sort(compareRanks)
+}
+
+export function anchorsOf(entries: readonly MarkEntry[]): Anchor[] {
+  const anchors: Anchor[] = []
+  for (const { value } of entries) for (const anchor of [value?.start, value?.end]) if (anchor) anchors.push(anchor)
+  return anchors
+}
+
+/** The ends of an operation: `2i` is before element `i` (counting tombstones), `2i + 1` after it, and NaN unknown. */
+export type Extent = readonly [from: number, to: number]
+
+/** Returns a lookup for the extents of these operations. O((spans + m) log m). */
+export function extentsOf(root: Node<string>, entries: readonly MarkEntry[]): (entry: MarkEntry) => Extent {
+  const byWriter = new Map<ReplicaId, Anchor[]>()
+  for (const anchor of anchorsOf(entries).sort((a, b) => a.counter - b.counter)) pushTo(byWriter, anchor.id, anchor)
+  const positions = new Map<Anchor, number>()
+  let passed = 0
+  if (byWriter.size > 0)
+    eachSpan(root, ({ run, offset, length }) => {
+      const first = run.start + offset
+      const anchors = byWriter.get(run.id) ?? []
+      const countBelow = (counter: number): number => countLeading(anchors, anchor => anchor.counter < counter)
+      for (const anchor of anchors.slice(countBelow(first), countBelow(first + length)))
+        positions.set(anchor, 2 * (passed + anchor.counter - first) + Number(anchor.isAfter))
+      passed += length
+    })
+  const positionOf = (anchor: Anchor | null | undefined, edge: number): number =>
+    anchor ? (positions.get(anchor) ?? NaN) : edge
+  return ({ value }) => [positionOf(value?.start, -1), positionOf(value?.end, Infinity)]
+}
 
 /** Where the operations of one state apply. */
 export interface Layout {
@@ -203,4 +253,49 @@ function buildLayout([text, marks]: RichTextState): Layout {
   })
   const referrers = opsOf(marks).reduce<Referrers>(withReferrer, emptyChamp())
   return { tree: boundaryTree(boundaries), pending: pending.sort(compareWaiting), referrers }
+}
+
+// Finds all mark operations on a range, including overridden ones.
+//
+// It reads the boundary tree as an interval tree. Each subtree caches the furthest end of its operations when a search
+// first needs it.
+
+/** Null is the end of the text, and undefined stands for a subtree without operations. */
+type Reach = Anchor | null | undefined
+
+/** Every version that shares a subtree has its anchors, in the same order. */
+const reaches = /* @__PURE__ */ new WeakMap<Branch, Reach>()
+
+function reachOf(text: TextState, tree: BoundaryTree): Reach {
+  if (tree === null) return undefined
+  if (!reaches.has(tree)) {
+    const ends = entriesOf(tree.anchored).map(({ value }) => (value as MarkOp).end)
+    const isBeyond = (a: Reach, b: Reach): boolean =>
+      a !== undefined && b !== null && (a === null || b === undefined || (probeOf(text, b) as Probe)(a) > 0)
+    const all = [...ends, reachOf(text, tree.left), reachOf(text, tree.right)]
+    reaches.set(
+      tree,
+      all.reduce((furthest, end) => (isBeyond(end, furthest) ? end : furthest)),
+    )
+  }
+  return reaches.get(tree)
+}
+
+/** Adds the operations that begin before `to` and end after `from`. Null is the end of the text. O(log m) for each. */
+export function opsBetween(
+  state: RichTextState,
+  from: Probe,
+  to: Probe | null,
+  found: Set<MarkEntry> = new Set(),
+): Set<MarkEntry> {
+  const passes = (end: Reach): boolean => end === null || (end !== undefined && from(end) > 0)
+  const visit = (tree: BoundaryTree): void => {
+    if (tree === null || !passes(reachOf(state[0], tree))) return
+    visit(tree.left)
+    if (to !== null && to(tree.anchor) >= 0) return
+    for (const entry of entriesOf(tree.anchored)) if (passes((entry.value as MarkOp).end)) found.add(entry)
+    visit(tree.right)
+  }
+  visit(layoutOf(state).tree)
+  return found
 }

@@ -2,16 +2,114 @@
  * Reads the marks of a rich text by index, from its layout.
  */
 
-import type { Json } from '../../../codec/value'
+import { dotText } from '../../../clocks/dot'
+import { isPlainObject, type Json, recordOf, valuesEqual } from '../../../codec/value'
 import { indexBeside } from '../cursor'
 import { pathAt } from '../span-tree'
 import { cutsPair } from '../text/pairs'
 import type { TextState } from '../text/text'
 import { type Probe, visitBoundaries, winnersAt } from './boundary-tree'
-import { mergedValue, sortedRecord } from './mark-fields'
 import { layoutOf, probeAt, probeOf } from './mark-layout'
 import { type Anchor, compareRanks, labelOf, type MarkEntry, type MarkOp, separator } from './mark-op'
 import type { RichTextState } from './rich-state'
+
+// Reads marks whose fields merge one by one, such as the type and the attributes of a block.
+//
+// An editor writes three things: the whole value, a *note* with the base value, and a *patch* for each changed field.
+// The result is the base with all patches applied. If the winning whole value has no note, a program or an earlier
+// release wrote it, and patches are ignored. See docs/internals/editors.md for the names of these operations.
+
+/** A mark as nested records. Undefined is the empty record. */
+export type Fields = Json | undefined
+
+/** The value that patches apply to. `line` is the id of the line for a block, and empty for other marks. */
+export type Origin = readonly [line: string | undefined, base: Fields, hasNote?: boolean]
+
+const paragraph = { type: 'paragraph' }
+
+/** Editors ignore deeper parents. */
+const parentsMax = 100
+
+const textOf = (value: unknown): string => (typeof value === 'string' ? value : '')
+
+/** Returns the origin of a mark, given the operations that win at a character. */
+export function originOf(ops: readonly MarkEntry[], name: string): Origin {
+  const named = (wanted: string): MarkEntry | undefined => ops.find(({ value }) => value?.name === wanted)
+  const whole = named(name)
+  const note = whole && ops.find(({ value }) => Object(value?.value)[1] === labelOf(whole))?.value
+  const line = textOf(named(separator + name)?.value?.value) || note?.name.slice(name.length + 1)
+  const base = note && (named(name + separator + line)?.value?.value as Json[] | undefined)
+  // A new line needs no note: it has the timestamp 0, and names its line feed.
+  const isNew = whole?.stamp === 0 || (whole?.value?.start && labelOf(whole) === dotText(whole.value.start))
+  return base ? [line, base[0], true] : [line, fieldsOf(name, whole?.value?.value ?? null), !!isNew]
+}
+
+/** Applies the patches that are meant for a line, or for any line. */
+export function patched(ops: readonly MarkEntry[], name: string, [line, base]: Origin): Fields {
+  return ops.reduce((fields, entry) => {
+    const { name: key, value } = entry.value as MarkOp
+    const [mark, target, ...path] = key.split(separator, 7)
+    return mark === name && value && path.length > 0 && (!target || target === line)
+      ? withField(fields, path, (value as Json[])[0])
+      : fields
+  }, base)
+}
+
+/** Returns the merged value of a mark, or `whole` if that counts alone. `ops` ascend by rank. */
+function mergedValue(ops: readonly MarkEntry[], name: string, whole: Json): Json {
+  try {
+    const origin = originOf(ops, name)
+    let fields = patched(ops, name, origin)
+    if (!origin[2] || (origin[0] === undefined && fields === origin[1])) return whole
+    const { '': items, parents, href } = Object(fields)
+    const list = items ? Object.values(items) : parents?.['']?.flatMap((key: string) => parents[key] ?? [])
+    if (items) return list.length > 1 ? Object.freeze(list) : (list[0] ?? null)
+    if (name === 'link' && valuesEqual({ href }, fields)) return href
+    if (name !== 'block') return fields ?? null
+    fields = withField(fields, ['parents'], Object.freeze(list))
+    return valuesEqual(paragraph, fields) ? null : (fields ?? null)
+  } catch {
+    // Any client can store any operation.
+    return whole
+  }
+}
+
+/** Returns the fields of a value. The parents of a block become a record, with their order under the empty key. */
+export function fieldsOf(name: string, value: Fields): Fields {
+  if (name === 'link' && typeof value === 'string') return { href: value }
+  if (name !== 'block') return value
+  const { parents } = Object(value)
+  if (!Array.isArray(parents) || parents.length > parentsMax) return value ?? paragraph
+  // A key survives wrapping and indenting: items count from the inside, and the rest from the outside.
+  const kinds = parents.map((parent, i) =>
+    parent?.id
+      ? `${textOf(parents[i - 1]?.id)}#${textOf(parent.id)}`
+      : textOf(parent?.type).replace(/^.+List$/, 'List'),
+  )
+  const keys = kinds.map(
+    (kind, i) =>
+      kind + (kind.endsWith('Item') ? kinds.slice(i + 1) : kinds.slice(0, i)).filter(other => other === kind).length,
+  )
+  return { ...(value as object), parents: Object.fromEntries([['', keys], ...keys.map((key, i) => [key, parents[i]])]) }
+}
+
+function withField(fields: Fields, [key, ...rest]: readonly string[], value: Fields): Fields {
+  if (key === undefined) return value
+  const parts = new Map<string, Fields>(isPlainObject(fields) ? Object.entries(fields as object) : [])
+  parts.set(key, withField(parts.get(key), rest, value))
+  return sortedRecord(parts, undefined)
+}
+
+/** Returns a frozen record without the values that are `absent`; undefined if it would be empty. */
+function sortedRecord(parts: ReadonlyMap<string, Fields>, absent: Fields): Readonly<Record<string, Json>> | undefined {
+  const keys = [...parts.keys()].filter(key => parts.get(key) !== absent).sort()
+  return keys.length > 0
+    ? (recordOf(
+        keys,
+        keys.map(key => parts.get(key)),
+      ) as Record<string, Json>)
+    : undefined
+}
 
 /** The marks of one character, by name. */
 export type Marks = Readonly<Record<string, Json>>

@@ -8,10 +8,19 @@ import { hashKey } from '../../../core/collections/key'
 import { dotAtIndex } from '../span-tree'
 import { lineFeedFrom } from '../text/pairs'
 import type { TextState } from '../text/text'
-import { type Fields, fieldsOf, type Origin, originOf, patched } from './mark-fields'
-import { formatsIn, type Marks, marksAt, valueIn, winnersOf } from './mark-lookup'
-import { labelOf, type MarkEntry, markOp, type Rule, separator } from './mark-op'
-import { type MarkRange, rangeOf } from './mark-range'
+import {
+  type Fields,
+  fieldsOf,
+  formatsIn,
+  type Marks,
+  marksAt,
+  type Origin,
+  originOf,
+  patched,
+  valueIn,
+  winnersOf,
+} from './mark-lookup'
+import { labelOf, type MarkEntry, type MarkRange, markOp, type Rule, rangeOf, separator } from './mark-op'
 import type { OpenRich } from './rich-edit'
 import { ruleFor, writeOp } from './rich-state'
 

@@ -5,15 +5,18 @@
  * reason is that text typed at the end of a mark may have the mark's last tombstone as its parent. That tombstone must
  * stay until all replicas know that the operation is void. So removing a mark is an operation too.
  */
+
 import { compareDots, type Dot, dotText, isCounter } from '../../../clocks/dot'
 import { isWellFormed, type ReplicaId } from '../../../clocks/replica-id'
 import type { Reader, Writer } from '../../../codec/format'
 import type { Json } from '../../../codec/value'
-import { champEach, champGet } from '../../../core/collections/champ'
+import { type Champ, champEach, champGet, champUpdate } from '../../../core/collections/champ'
 import { champFrom } from '../../../core/collections/champ-build'
 import type { Crdt } from '../../contract'
 import { type DotEntry, type DotFun, dotFunType, isLive } from '../../dot-fun'
 import { type DotMap, partsWithoutCodec } from '../../dot-map'
+import { dotAtIndex } from '../span-tree'
+import type { TextState } from '../text/text'
 
 // The format of an operation, as JSON: [dot, stamp, [name, shape, …start, …end, value]].
 //
@@ -251,4 +254,54 @@ function readDot(reader: Reader): Dot {
   const counter = reader.uint()
   if (!isCounter(counter)) reader.refuse('the dot of an element', counter)
   return { id, counter }
+}
+
+/**
+ * The operations that repeat or end an overlapping mark, by the dot that they name. It may list more than a state has.
+ */
+export type Referrers = Champ<string, readonly MarkEntry[]>
+
+/** Adds an operation, if it names an overlapping mark. */
+export function withReferrer(referrers: Referrers, entry: MarkEntry): Referrers {
+  if (!entry.value?.overlaps || entry.value.of === null) return referrers
+  return champUpdate(referrers, labelOf(entry), (others = []) => [...others, entry])
+}
+
+function referrersIn(marks: MarkState, referrers: Referrers, key: string): MarkEntry[] {
+  return (champGet(referrers, key) ?? []).flatMap(entry => opAt(marks, dotText(entry)) ?? [])
+}
+
+/** Returns true if an operation neither ends a mark nor is ended. An end may arrive before its mark. */
+export function isInForce(marks: MarkState, referrers: Referrers, entry: MarkEntry): boolean {
+  return endedBy(entry) === undefined && !referrersIn(marks, referrers, dotText(entry)).some(endedBy)
+}
+
+/** Returns the operations in force that make up the overlapping mark with an id, ascending by rank. */
+export function opsLabelled(marks: MarkState, referrers: Referrers, label: string): MarkEntry[] {
+  return [opAt(marks, label) ?? [], referrersIn(marks, referrers, label)]
+    .flat()
+    .filter(entry => entry.value?.overlaps && labelOf(entry) === label && isInForce(marks, referrers, entry))
+    .sort(compareRanks)
+}
+
+// Converts a range of indices to the anchors of a mark.
+//
+// Source: Litt, Lim, Kleppmann & van Hardenberg, "Peritext" (CSCW 2022), section 3.2. A mark that grows ends before the
+// next element; any other ends after its last element. No mark grows at its start. The removal of a mark that does not
+// grow extends to the neighbours on both sides.
+
+export interface MarkRange {
+  readonly start: Anchor | null
+  readonly end: Anchor | null
+}
+
+/** Returns the anchors for the non-empty range `from … to - 1`. O(log n). */
+export function rangeOf(state: TextState, from: number, to: number, rule: MarkRule, isUnmark: boolean): MarkRange {
+  const isSticky = rule.grows === 'none' || rule.overlaps === true
+  const beside = (index: number, isAfter: boolean): Anchor | null =>
+    index >= 0 && index < state.root.visible ? anchorAt(dotAtIndex(state, index), isAfter) : null
+  return {
+    start: isSticky && isUnmark ? beside(from - 1, true) : beside(from, false),
+    end: isSticky && !isUnmark ? beside(to - 1, true) : beside(to, false),
+  }
 }

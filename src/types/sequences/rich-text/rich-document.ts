@@ -1,11 +1,51 @@
 /**
  * A rich text that accepts any mark name: the type that editor bindings share.
  */
+
+import { prefixOf } from '../../../clocks/causal-context'
+import { dotText } from '../../../clocks/dot'
+import { getOf, setOf } from '../../../clocks/replica-map'
 import { InvariantError } from '../../../core/base/error'
-import { isMarkName, type MarkRules, type NameCodec } from './mark-op'
-import { richHistory } from './rich-history'
+import { champDelete } from '../../../core/collections/champ'
+import type { Crdt } from '../../contract'
+import { hasDot } from '../dots'
+import { edit, finish } from '../editor'
+import { sequenceAt } from '../history'
+import { raiseFloor } from '../join'
+import { isMarkName, type MarkRules, type NameCodec, opsOf } from './mark-op'
 import { lineFacets, tools } from './rich-lines'
+import type { RichTextState } from './rich-state'
 import { checkRules, type RichText, richType } from './rich-text'
+
+// Time travel for rich documents.
+//
+// Mark operations are only added, so an earlier version is a subset of them, until compaction drops some. Compaction
+// therefore raises the text's `floor`, below which `at` throws. A `richText` has no such record, and no history.
+
+type Rich = Crdt<RichTextState, unknown, unknown>
+
+function richHistory({ bottom, compact }: Rich): Pick<Rich, 'at' | 'compact'> {
+  return {
+    at(state, seen, isExact) {
+      // A delta would have to name the operations that were removed since.
+      if (isExact) throw new InvariantError('history', 'A rich document does not record its dropped marks.')
+      const text = sequenceAt(state[0], seen, false)
+      let marks = state[1]
+      for (const op of opsOf(marks)) if (!hasDot(seen, op)) marks = champDelete(marks, dotText(op))
+      return text === bottom[0] && marks === bottom[1] ? bottom : [text, marks]
+    },
+    compact(state, horizon) {
+      const kept = compact(state, horizon)
+      if (kept[1] === state[1]) return kept
+      let { floor } = kept[0]
+      for (const { id, counter } of opsOf(state[1]))
+        if (counter <= prefixOf(horizon, id) && counter > (getOf(floor, id) ?? 0)) floor = setOf(floor, id, counter)
+      const editor = edit(kept[0], null)
+      raiseFloor(editor, floor)
+      return [finish(editor), kept[1]]
+    },
+  }
+}
 
 /** Names with a one-byte code. The list is part of the format and never changes. */
 const coded: readonly string[] = ['block', 'embed', 'link', 'bold', 'italic', 'underline', 'strike', 'code']

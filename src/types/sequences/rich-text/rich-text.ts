@@ -1,19 +1,38 @@
 /** Collaborative rich text: a text with marks that stay attached to their characters. */
+
 import { InvariantError, show } from '../../../core/base/error'
 import { memoByIdentity } from '../../../core/base/memo'
-import type { Crdt } from '../../contract'
+import { champSlice } from '../../../core/collections/champ-part'
+import type { Crdt, Cutting } from '../../contract'
 import { productParts } from '../../product'
+import { textCutting } from '../cut'
 import { text } from '../text/text'
 import { isMarkName, listedNames, type MarkRules, marksPart, type NameCodec, type Rule } from './mark-op'
-import { succeeding } from './rich-cache'
 import { type RichChange, richChanges } from './rich-changes'
 import { compactRich } from './rich-compact'
-import { richCutting } from './rich-cut'
 import { type RichTextEdit, richEdit } from './rich-edit'
 import { reconcileRich, whyRich } from './rich-facets'
-import { type RichKind, type RichTextState, withNamesOf } from './rich-state'
+import { type RichKind, type RichTextState, succeeding, withNamesOf } from './rich-state'
 import { inverseRich } from './rich-undo'
 import { type MarksOf, type RichValue, viewRich } from './rich-view'
+
+/**
+ * Splits a large rich text for transfer: first the text, then the mark operations, where `at` is their offset. An empty
+ * part must be `bottom` itself, or decoders reject it.
+ */
+function richCutting(bottom: RichTextState): Cutting {
+  const [noText, noMarks] = bottom
+  return {
+    size: ([text, marks]: RichTextState) => textCutting.size(text) + marks.size,
+    isTangled: ([text]: RichTextState) => textCutting.isTangled(text),
+    next([text, marks]: RichTextState, at, most) {
+      if (typeof at === 'number')
+        return [[noText, champSlice(marks, at, at + most)], at + most < marks.size ? at + most : undefined]
+      const [part, next] = textCutting.next(text, at, most)
+      return [part === noText ? bottom : [part, noMarks], next ?? (marks.size > 0 ? 0 : undefined)]
+    },
+  }
+}
 
 /** The type that {@link richText} and {@link richDocument} return. */
 export interface RichText<Rules extends MarkRules>

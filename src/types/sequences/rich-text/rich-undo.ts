@@ -14,16 +14,15 @@ import { isLive } from '../../dot-fun'
 import { dotAtIndex } from '../span-tree'
 import { pathTo } from '../state'
 import type { TextState } from '../text/text'
-import { restoreSequence } from '../undo'
-import { type Copy, currentDot } from '../undo-copies'
-import { isInForce, opsLabelled, type Referrers, withReferrer } from './mark-labels'
-import { groupByConflict, layoutOf, probeOf } from './mark-layout'
+import { type Copy, currentDot, restoreSequence } from '../undo'
+import { groupByConflict, layoutOf, opsBetween, probeOf } from './mark-layout'
 import { formatsIn, indexOfAnchor } from './mark-lookup'
 import {
   type Anchor,
   anchorAt,
   compareRanks,
   endedBy,
+  isInForce,
   labelDot,
   labelOf,
   type MarkEntry,
@@ -31,9 +30,11 @@ import {
   type MarkState,
   markOp,
   opAt,
+  opsLabelled,
+  type Referrers,
+  rangeOf,
+  withReferrer,
 } from './mark-op'
-import { rangeOf } from './mark-range'
-import { opsBetween } from './mark-search'
 import { endMark } from './rich-edit'
 import { type RichKind, type RichTextState, textScope, writeOp } from './rich-state'
 
