@@ -32,7 +32,8 @@ checkCausal(history, 'CCv', { initial: 0 }).kind // => 'ok'
 timeStaleness(history, { initial: 0 }).lag // => 1
 
 const lines = historyText(history)
-lines.split('\n')[0] // => '{"process":"alice","key":"price","name":"write","input":12,"outcome":"ok","call":1,"return":2}'
+const records = lines.split('\n')
+records[0] // => '{"process":"alice","key":"price","name":"write","input":12,"outcome":"ok","call":1,"return":2}'
 checkRegister(parseHistory(lines), { initial: 0 }).kind // => 'violation'
 
 // #region model

@@ -146,7 +146,13 @@ const [sold] = draft(Shop, shop, shop => {
   shop.stock.value -= 2
   shop.unread = 0
 })
-view(Shop, sold) // => { consent: false, fastest: 9, mode: 'closed', stock: { value: 3, rights: { alice: 3 } }, unread: 0, visits: 1 }
+const after = view(Shop, sold)
+after.consent // => false
+after.fastest // => 9
+after.mode // => 'closed'
+after.stock // => { value: 3, rights: { alice: 3 } }
+after.unread // => 0
+after.visits // => 1
 rejectedAt(() => draft(Shop, sold, shop => Object.assign(shop, { visits: 0 }))) // => 'visits'
 rejectedAt(() => draft(Shop, sold, shop => Object.assign(shop, { fastest: 10 }))) // => 'fastest'
 rejectedAt(() => draft(Shop, sold, shop => void Object.assign(shop.stock, { value: -1 }))) // => 'stock'
@@ -207,7 +213,9 @@ const rows = [
   { id: 't4', title: 'salt' },
 ]
 const [listed] = reconcile(Board, two, { todos: rows }, { key: 'id' })
-view(Board, listed).todos // => { t4: { done: false, tags: [], title: 'salt' }, t1: { done: true, tags: ['loose', 'green'], title: 'tea' } }
+view(Board, listed).todos.size // => 2
+view(Board, listed).todos.get('t4') // => { done: false, tags: [], title: 'salt' }
+view(Board, listed).todos.get('t1') // => { done: true, tags: ['loose', 'green'], title: 'tea' }
 rejectedAt(() => reconcile(Board, two, { todos: [rows[0], rows[0]] }, { key: 'id' })) // => 'todos'
 rejectedAt(() => reconcile(Board, two, { todos: rows })) // => 'todos'
 

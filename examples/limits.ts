@@ -36,7 +36,8 @@ codeOf(() => dot('alice', counterMax + 1)) // => 'argument'
 
 const last = 2 ** 52 - 2 ** 50 - 1
 new Date(hlcParts(stamp(last)).wallMs).getUTCFullYear() // => 2074
-codeOf(() => change(Title, replica(Title, 'alice'), title => title.set('x'), { now: Date.UTC(2080, 0) })) // => 'clock-exhausted'
+const in2080 = { now: Date.UTC(2080, 0) }
+codeOf(() => change(Title, replica(Title, 'alice'), title => title.set('x'), in2080)) // => 'clock-exhausted'
 
 replicaId('a'.repeat(128)).length // => 128
 codeOf(() => replicaId('a'.repeat(129))) // => 'replica-id'

@@ -42,12 +42,14 @@ const [deleted] = change(Plan, alice, plan => plan.delete(2))
 view(Plan, merge(Plan, deleted, toMiddle)) // => ['shop', 'cook']
 
 // The elements as JSON.
-const elementsOf = (of: typeof alice): unknown => (toJson(Plan, of).state as readonly unknown[])[1]
+const elementsOf = (of: typeof alice) => (toJson(Plan, of).state as [unknown, unknown[]])[1]
 const [one] = change(Plan, replica(Plan, 'carol'), plan => plan.push('tea', 'jam'))
-elementsOf(one) // => [["1@carol", [[["1@carol"]], [["1@carol", 1]], [["1@carol", 1, "tea"]]]], ["2@carol", [[["2@carol"]], [["2@carol", 1]], [["2@carol", 1, "jam"]]]]]
+elementsOf(one)[0] // => ["1@carol", [[["1@carol"]], [["1@carol", 1]], [["1@carol", 1, "tea"]]]]
+elementsOf(one).slice(1) // => [["2@carol", [[["2@carol"]], [["2@carol", 1]], [["2@carol", 1, "jam"]]]]]
 const [two] = change(Plan, one, plan => plan.delete(0))
 const [three] = change(Plan, merge(Plan, replica(Plan, 'dave'), one), plan => plan.move(1, 0))
-elementsOf(three) // => [["1@carol", [[["1@carol"]], [["1@carol", 1]], [["1@carol", 1, "tea"]]]], ["2@carol", [[["2@carol"]], [["1@dave", 2]], [["2@carol", 1, "jam"]]]]]
+elementsOf(three)[0] // => ["1@carol", [[["1@carol"]], [["1@carol", 1]], [["1@carol", 1, "tea"]]]]
+elementsOf(three).slice(1) // => [["2@carol", [[["2@carol"]], [["1@dave", 2]], [["2@carol", 1, "jam"]]]]]
 elementsOf(two) // => [["2@carol", [[["2@carol"]], [["2@carol", 1]], [["2@carol", 1, "jam"]]]]]
 
 // Bytes for each element.

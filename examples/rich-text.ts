@@ -57,7 +57,8 @@ const [second] = change(Note, merge(Note, replica(Note, 'bob'), draft), note =>
   note.mark(4, 13, 'comment', 'Where to?'),
 )
 const remarks = merge(Note, first, second)
-view(Note, remarks).spans[1] // => { text: 'fox', marks: { comment: { '14@alice': 'Which one?', '1@bob': 'Where to?' } } }
+const commented = view(Note, remarks)
+commented.spans[1] // => { text: 'fox', marks: { comment: { '14@alice': 'Which one?', '1@bob': 'Where to?' } } }
 const [answered] = change(Note, remarks, note => note.removeMark('14@alice'))
 view(Note, answered).spans[1] // => { text: 'fox jumps', marks: { comment: { '1@bob': 'Where to?' } } }
 

@@ -45,7 +45,9 @@ toJson(Note, greenDelta).state // => [8, [['1@bob', 2, 'alice', 0, 6, 'green ']]
 const [plain, plainDelta] = change(Note, both, note => note.delete(9, 10))
 view(Note, plain) // => 'green tea'
 toJson(Note, plainDelta).state // => [4, [['alice', [], [13, 27, 19]]]]
-toJson(Note, plain).state // => [6, ['alice', 'bob'], [0, 1], [0, 0], [41, 17, 76], [2, 1], [], 0, 'green tea', ' with milk', [['alice', [], [0, 27, 19]]]]
+const columns = toJson(Note, plain).state as unknown[]
+columns.slice(0, 8) // => [6, ['alice', 'bob'], [0, 1], [0, 0], [41, 17, 76], [2, 1], [], 0]
+columns.slice(8) // => ['green tea', ' with milk', [['alice', [], [0, 27, 19]]]]
 
 // Insertions at one position do not interleave.
 const typed = (writer: string, words: readonly string[]) => {

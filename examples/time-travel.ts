@@ -65,7 +65,8 @@ shownAt(15) // => 'black tea'
 // Comparing two versions.
 import { textDelta } from 'meldkit'
 
-textDelta(Note, at(Note, third, monday), third) // => [{ insert: 'black' }, { delete: 5 }, { retain: 4 }, { insert: ' with milk' }]
+const past = at(Note, third, monday)
+textDelta(Note, past, third) // => [{ insert: 'black' }, { delete: 5 }, { retain: 4 }, { insert: ' with milk' }]
 
 // Leaving out a writer.
 const [bobs] = change(Note, merge(Note, replica(Note, 'bob'), third), edit => edit.insert(0, 'strong '))
@@ -112,8 +113,11 @@ const [short] = change(Note, third, edit => edit.delete(9, 10))
 const [compacted, delta] = compact(Note, short, versionOf(short.seen))
 view(Note, compacted) // => 'black tea'
 codeOf(() => at(Note, compacted, monday)) // => 'history'
-toJson(Note, short).state // => [6, ['alice'], [0, 2, 0], [37, 33, 26, 77], [0, 2, 2], [], 0, 'black tea', 'green with milk', [['alice', [], [0, 0, 12, 27, 17, 30]]]]
-toJson(Note, compacted).state // => [3, [['alice', 26]], ['alice'], [0, 2, 0], [37, 33, 26, 77], [0, 2, 2], [], 1, 'black tea']
+const columns = toJson(Note, short).state as unknown[]
+columns.slice(0, 7) // => [6, ['alice'], [0, 2, 0], [37, 33, 26, 77], [0, 2, 2], [], 0]
+columns.slice(7) // => ['black tea', 'green with milk', [['alice', [], [0, 0, 12, 27, 17, 30]]]]
+const json = toJson(Note, compacted)
+json.state // => [3, [['alice', 26]], ['alice'], [0, 2, 0], [37, 33, 26, 77], [0, 2, 2], [], 1, 'black tea']
 toJson(Note, delta).state // => [1, [['alice', 26]]]
 
 // Errors.

@@ -53,7 +53,10 @@ function text(nodes: readonly TreeNode<string>[]): string {
 import { toJson } from 'meldkit'
 
 fruit // => '1@alice'
-toJson(Outline, under).state // => [["1@alice", [[["1@alice", 1, 0, [], 0, 0], ["5@alice", 2, 2, "alice", 3, [], 0, 0]], [["2@alice", 1, "fruit"]]]], ["3@alice", [[["3@alice", 1, 0, [], 2, 0]], [["4@alice", 1, "tea"]]]]]
+const nodes = toJson(Outline, under).state as unknown[][]
+nodes[0]?.[0] // => '1@alice'
+nodes[0]?.[1] // => [[["1@alice", 1, 0, [], 0, 0], ["5@alice", 2, 2, "alice", 3, [], 0, 0]], [["2@alice", 1, "fruit"]]]
+nodes.slice(1) // => [["3@alice", [[["3@alice", 1, 0, [], 2, 0]], [["4@alice", 1, "tea"]]]]]
 
 // Unchanged nodes keep their identity.
 const [edited] = change(Outline, start, outline => {

@@ -60,4 +60,7 @@ const Name = lwwRegister('', { schema: z.string().trim().min(1) })
 view(Name, replica(Name, 'alice')) // => ''
 view(Name, change(Name, replica(Name, 'alice'), name => name.set('  Ann '))[0]) // => 'Ann'
 const Length = lwwRegister(0, { schema: z.string().transform(text => text.length) })
-messageOf(() => change(Length, replica(Length, 'alice'), length => length.set('abc' as never))) // => 'The schema rejects its own output 3: Invalid input: expected string, received number. Nothing was written.'
+const message = messageOf(() => change(Length, replica(Length, 'alice'), length => length.set('abc' as never)))
+const sentences = String(message).split('. ')
+sentences[0] // => 'The schema rejects its own output 3: Invalid input: expected string, received number'
+sentences.slice(1) // => ['Nothing was written.']

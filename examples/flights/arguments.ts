@@ -22,7 +22,8 @@ export const help = `Seven consistency guarantees on real records: three replica
   --input FILE   your own records: a JSON array of { date, delay, distance, origin, destination },
                  date as "YYYY/MM/DD HH:MM", delay in minutes, distance in miles
   --seed N       changes which process is killed, and when
-  --engines      keeps the data in etcd, NATS, memcached, Redis and PostgreSQL, and starts and stops them; uses fewer flights
+  --engines      keeps the data in etcd, NATS, memcached, Redis and PostgreSQL, and starts and stops them; \
+uses fewer flights
   --explore      a tour of drafts, undo, conflicts, lazy views and compaction on the first 2,000 records
   --help         prints this text
 

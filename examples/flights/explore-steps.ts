@@ -56,7 +56,8 @@ export function draftStep(scene: Scene): Step {
       `  airport.alert = ${!before.alert}; airport.departures += 2; airport.routes.add('MOON') })`,
     ],
     shown: [
-      `${hub} has ${number(after.departures)} departures, alert: ${after.alert}, flies to the moon: ${after.routes.has('MOON')}`,
+      `${hub} has ${number(after.departures)} departures, alert: ` +
+        `${after.alert}, flies to the moon: ${after.routes.has('MOON')}`,
       `a delta of ${encode(Board, delta).length} bytes, and the same view as with change()`,
     ],
     isRight:
@@ -159,7 +160,8 @@ export function lookStep(scene: Scene): Step {
     code: ['sortBy(airport => airport.departures, { descending: true })', 'sum(airport => airport.departures)'],
     shown: [
       `${line}; ${number(total(airports))} in all`,
-      `${number(callsOfAll)} calls for the first read of ${number(first.length)} airports, ${callsOfOne} after one more departure`,
+      `${number(callsOfAll)} calls for the first read of ${number(first.length)} airports, ` +
+        `${callsOfOne} after one more departure`,
     ],
     isRight:
       callsOfOne <= 2 &&

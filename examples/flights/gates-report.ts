@@ -60,7 +60,8 @@ export function gatesReport(run: GatesRun, where = 'on the three replicas'): Sec
     `Gates: ${number(gates)} registers ${where}, requested by ${number(bookings.length)} flights.`,
     ...(['during the cut', 'after the cut'] as const).flatMap(phase => phaseLines(bookings, phase)),
     `Retries resolved ${number(foundHeld)} unknown outcomes as assigned.`,
-    `Double bookings: ${number(twice.length)}${first === undefined ? '' : `; WRONG: ${first.gate} by flights ${first.flights.join(' and ')}`}.`,
+    `Double bookings: ${number(twice.length)}` +
+      `${first === undefined ? '' : `; WRONG: ${first.gate} by flights ${first.flights.join(' and ')}`}.`,
     verdict.kind === 'ok'
       ? `${number(history.length)} compare-and-sets are linearizable.`
       : `${verdict.kind === 'violation' ? 'WRONG: ' : ''}${verdictText(verdict)}`,

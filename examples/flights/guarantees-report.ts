@@ -34,7 +34,8 @@ function dispatcher({ shifts, refused, vanished }: StaffRun): Section {
   return {
     lines: [
       `Watch list: read and extended ${counted(shifts, 'time')}, each time on a different replica.`,
-      `${isRight ? 'No earlier flight was missing' : `WRONG: missing ${vanished[0]}`}. Reads that failed because the replica was behind: ${number(refused)}.`,
+      `${isRight ? 'No earlier flight was missing' : `WRONG: missing ${vanished[0]}`}. ` +
+        `Reads that failed because the replica was behind: ${number(refused)}.`,
     ],
     isRight,
   }
@@ -59,7 +60,8 @@ function briefings({ briefings: history }: StaffRun, where: string): Section {
   const isRight = verdict.kind !== 'violation'
   return {
     lines: [
-      `Briefing, ${where}: ${answered('write')}, ${answered('read')}; ${counted(unanswered, 'attempt')} found no majority.`,
+      `Briefing, ${where}: ${answered('write')}, ${answered('read')}; ` +
+        `${counted(unanswered, 'attempt')} found no majority.`,
       verdict.kind === 'ok'
         ? 'Every read returned the last version written, or a newer one.'
         : `${isRight ? '' : 'WRONG: '}${verdictText(verdict)}`,

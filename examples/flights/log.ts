@@ -36,7 +36,8 @@ export function logReport(before: Moment, after: Moment, end: Moment): Section {
   const causeless = [before, after, end].flatMap(moment => moment.causeless)
   return {
     lines: [
-      `Log: ${counted(merged.length, 'line')} when east reconnected. East was missing ${lacking(east)}, west and central ${lacking(west)}.`,
+      `Log: ${counted(merged.length, 'line')} when east reconnected. ` +
+        `East was missing ${lacking(east)}, west and central ${lacking(west)}.`,
       faults.length === 0
         ? 'All three have the same text. Each line appears once, intact and in order.'
         : `WRONG: ${faults[0]}.`,

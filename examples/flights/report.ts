@@ -59,7 +59,8 @@ function boardReport(run: Run): Section {
   const gone = new Set([...west, ...east].filter(path => !now.has(path))).size
   return {
     lines: [
-      `${number(total)} values compared with a plain computation: ${wrong.length === 0 ? 'all are correct' : `${number(wrong.length)} are WRONG`}.`,
+      `${number(total)} values compared with a plain computation: ` +
+        `${wrong.length === 0 ? 'all are correct' : `${number(wrong.length)} are WRONG`}.`,
       ...wrong
         .slice(0, differencesShown)
         .map(({ path, expected, shown }) => `  ${path}: expected ${expected}, got ${shown}`),

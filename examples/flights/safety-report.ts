@@ -15,7 +15,10 @@ function crashes({ deaths }: Run, isOnEngines: boolean): Section {
     const when = isCutOff ? ' while offline' : ''
     const has = isOnEngines ? 'after its restart it had' : 'its disk held'
     const verdict = found < acknowledged ? ' WRONG.' : ''
-    return `${region} was killed${when}; ${has} ${number(found)} of ${number(acknowledged)} acknowledged batches.${verdict}`
+    return (
+      `${region} was killed${when}; ${has} ${number(found)} of ` +
+      `${number(acknowledged)} acknowledged batches.${verdict}`
+    )
   })
   return {
     lines: lines.length === 0 ? ['No process was killed: there are too few records.'] : lines,
@@ -35,9 +38,14 @@ function receipts(run: Run, isOnEngines: boolean): Section {
   })
   return {
     lines: [
-      `Changes made while east was offline and already ${isOnEngines ? 'in the stream' : 'on a majority of disks'} then:`,
+      'Changes made while east was offline and already ' +
+        `${isOnEngines ? 'in the stream' : 'on a majority of disks'} then:`,
       `  ${safe.join(', ')}.`,
-      `At the end: ${number(changes)} changes in ${number(batches)} batches, ${late.length === 0 ? `all of them ${everywhere}` : `WRONG: not all of ${late.join(', ')} are known to be ${everywhere}`}.`,
+      `At the end: ${number(changes)} changes in ${number(batches)} batches, ` +
+        (late.length === 0
+          ? `all of them ${everywhere}`
+          : `WRONG: not all of ${late.join(', ')} are known to be ${everywhere}`) +
+        '.',
       ...(missing.length === 0
         ? []
         : [`WRONG: ${number(missing.length)} acknowledged batches are missing: ${missing[0]}.`]),

@@ -22,7 +22,9 @@ export function tableOf(
   })
   const offlineWidth = regions.length * cellWidth
   return [
-    `${' '.repeat(fieldWidth)}${'while east was offline'.padStart(offlineWidth)}${row('', ['afterwards', 'expected']).slice(fieldWidth)}`,
+    ' '.repeat(fieldWidth) +
+      'while east was offline'.padStart(offlineWidth) +
+      row('', ['afterwards', 'expected']).slice(fieldWidth),
     row('', [...regions, 'all three']),
     ...rows,
   ]

@@ -62,6 +62,7 @@ function EventPage({ room }: { room: string }) {
     return <button key={id} type="button" title={`${id} ${state}`} className={`${state} ${extra}`} onClick={click} />
   }
 
+  const free = seats.value && seatIds.length - seats.value.size
   return (
     <>
       <section>
@@ -70,8 +71,8 @@ function EventPage({ room }: { room: string }) {
           {seatIds.map(seatButton)}
         </fieldset>
         <p>
-          <i className="free" /> {seats.value && seatIds.length - seats.value.size} free <i className="held" /> held{' '}
-          <i className="sold" /> sold <i className="held mine" /> in your basket <i className="mine" /> yours
+          <i className="free" /> {free} free <i className="held" /> held <i className="sold" /> sold{' '}
+          <i className="held mine" /> in your basket <i className="mine" /> yours
         </p>
       </section>
       <aside>

@@ -109,7 +109,8 @@ test.each([
   ],
   [
     '<ul><li><label><input type=checkbox checked></label> a</ul>',
-    '<ul data-type="taskList"><li data-type="taskItem" data-checked="true"><input type="checkbox" disabled checked><p>a</p></li></ul>',
+    '<ul data-type="taskList"><li data-type="taskItem" data-checked="true">' +
+      '<input type="checkbox" disabled checked><p>a</p></li></ul>',
   ],
 ])('the HTML %j reads as %j', async (source, expected) => {
   const page = await pageWith()

@@ -59,10 +59,14 @@ test('a document that Tiptap wrote reads the same', async () => {
   const editor = new Editor({ extensions: [...extensions, ...own] })
   onTestFinished(() => editor.destroy())
   await tick()
-  editor.commands.setContent(`<h2>Trip</h2><p style="text-align: right"><b>a</b><br><a href="/b">b</a> <q id="1">c<q id="2">d</q></q></p>
-    <p><var id="ann"></var></p><p></p><img src="/a.png" alt="A"><hr><pre><code class="language-ts">a\n\nb</code></pre><pre>c</pre>
-    <ol start="3"><li><p>a</p><ul><li>b</li></ul></li></ol><ul data-type="taskList"><li data-type="taskItem" data-checked="true">c</li></ul>
-    <table><tr><th colspan="2">a</th></tr><tr><td></td><td><p>b</p><p>c</p></td></tr></table><blockquote>d</blockquote><p>End</p>`)
+  editor.commands.setContent(`<h2>Trip</h2>
+    <p style="text-align: right"><b>a</b><br><a href="/b">b</a> <q id="1">c<q id="2">d</q></q></p>
+    <p><var id="ann"></var></p><p></p><img src="/a.png" alt="A"><hr>
+    <pre><code class="language-ts">a\n\nb</code></pre><pre>c</pre>
+    <ol start="3"><li><p>a</p><ul><li>b</li></ul></li></ol>
+    <ul data-type="taskList"><li data-type="taskItem" data-checked="true">c</li></ul>
+    <table><tr><th colspan="2">a</th></tr><tr><td></td><td><p>b</p><p>c</p></td></tr></table>
+    <blockquote>d</blockquote><p>End</p>`)
   expect(JSON.stringify(doc.getXmlFragment('default').toJSON())).toContain('comment--')
   const store = await opened({ page })
   importYjs(store, Y.encodeStateAsUpdate(doc), { fields: { default: 'page' } })

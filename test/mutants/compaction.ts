@@ -26,8 +26,8 @@ export const compactionMutants: readonly Mutant[] = [
     }),
   ),
   mutant(
-    'compaction in silence',
-    'A replica drops what is stable and tells nobody, so what it writes next does not remove what the others still have.',
+    'compaction without a delta',
+    'A replica drops stable entries silently, so its next write does not remove them from its peers.',
     'convergence',
     withVerbs(removeWinsFixture, {
       compact(type, from, stable) {
@@ -37,7 +37,7 @@ export const compactionMutants: readonly Mutant[] = [
     }),
   ),
   mutant(
-    'compaction that forgets to say what went',
+    'compaction delta without removals',
     'The delta of a compaction has its dot and no removals, so only the author drops anything.',
     'inflation',
     withVerbs(lwwFixture, {
@@ -48,8 +48,8 @@ export const compactionMutants: readonly Mutant[] = [
     }),
   ),
   mutant(
-    'compaction that never rests',
-    'A compaction writes what shows anew, in place of all it sees, so it always finds something to do.',
+    'compaction that never finishes',
+    'Compaction rewrites the visible value, so it always finds more to do.',
     'compaction',
     withVerbs(lwwFixture, {
       compact: (type, from) =>
@@ -60,7 +60,7 @@ export const compactionMutants: readonly Mutant[] = [
   ),
   mutant(
     'tombstone dropped from under an enable',
-    'A stable tombstone goes though an enable beside it is not stable, so the enable shows that it had hidden.',
+    'A stable tombstone is dropped beside an unstable enable, which then becomes visible.',
     'compaction',
     broken(removeWinsFixture, () => ({
       compact(state: DotFun<boolean>, horizon: CausalContext) {

@@ -35,7 +35,7 @@ const disabling = (type: EnableWinsFlag, disable: (scope: Scope<DotSet>) => void
 export const contextMutants: readonly Mutant[] = [
   mutant(
     'context compacted over a gap',
-    'The context becomes a version vector though a delta is missing, so that delta is refused when it comes (js-delta-crdts).',
+    'The context becomes a version vector despite a gap, so the missing delta is ignored (js-delta-crdts).',
     'complete deltas',
     withVerbs(setFixture, {
       merge(type, target, source) {
@@ -46,7 +46,7 @@ export const contextMutants: readonly Mutant[] = [
   ),
   mutant(
     'delta with the whole version vector',
-    'A delta claims all that its author has seen and carries one change, so the receiver drops what it has not (set element vanishes).',
+    'A delta of one change claims all that its author has seen, so the receiver drops the other elements.',
     'fresh dots',
     withVerbs(setFixture, {
       change(type, from, recipe, options) {
@@ -68,7 +68,7 @@ export const contextMutants: readonly Mutant[] = [
   ),
   mutant(
     'set without contexts',
-    'Join is a union, so what one side has removed comes back from the other (set element resurrects).',
+    'Join is a union, so a removed element is resurrected by a replica that still has it.',
     'convergence',
     broken(setFixture, type => ({ join: (a, b) => type.join(a, b, emptyContext(), emptyContext(), null) })),
   ),
@@ -94,7 +94,7 @@ export const contextMutants: readonly Mutant[] = [
   ),
   mutant(
     'clear of unseen enables',
-    'Clearing takes the next dot of each writer along, so what comes later is gone before it arrives.',
+    'Clearing also removes the next dot of each writer, so a later enable is lost.',
     'observed remove',
     broken(flagFixture, () => ({
       clear: (state: DotSet) => {
@@ -131,7 +131,7 @@ export const contextMutants: readonly Mutant[] = [
   ),
   mutant(
     'change without a dot',
-    'A change claims nothing, so nobody can tell that it was missed.',
+    'A change takes no dot, so a replica cannot detect that it has missed it.',
     'fresh dots',
     withVerbs(counterFixture, {
       change(type, from, recipe, options) {

@@ -25,7 +25,7 @@ import { broken, brokenFacets, type Mutant, mutant } from './mutant'
 export const counterMutants: readonly Mutant[] = [
   mutant(
     'increments of the shared total',
-    'A writer adds to the total that it sees instead of to its own row, so counts of others are in two rows.',
+    'A writer adds to the total instead of to its own row, so the counts of its peers are doubled.',
     'oracle',
     broken(growingFixture, type => ({
       edit: (scope: Scope<CounterState>) => ({
@@ -39,7 +39,7 @@ export const counterMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'reset of all that comes',
+    'reset of unseen counts',
     'A reset sets the baseline one dot too far, so a count that it has not seen is lost.',
     'oracle',
     broken(resettableFixture, type => ({
@@ -64,7 +64,7 @@ export const counterMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'rights of everybody',
+    'spending the rights of all replicas',
     'A decrement looks at the value and not at the rights of its writer, so two replicas sell the last seat.',
     'oracle',
     broken(boundedFixture, type => ({
@@ -89,8 +89,8 @@ export const counterMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'spending without what was spent',
-    'A delta holds the row of its writer alone, so who has not heard of the transfer shows a value below the bound.',
+    'spending without its transfer',
+    'A delta has only its writer’s row, so a replica that lacks the transfer falls below the bound.',
     'round trip',
     broken(boundedFixtureTo(['west', 'central', 'east']), type => ({
       edit: (scope: Scope<BoundedCounterState>) =>

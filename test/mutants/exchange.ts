@@ -11,7 +11,7 @@ import { broken, type Mutant, mutant, withVerbs } from './mutant'
 export const exchangeMutants: readonly Mutant[] = [
   mutant(
     'difference without removals',
-    'A diff holds what was added and not what was removed, so a reader who asks for it keeps what is gone.',
+    'A diff has additions but no removals, so the receiver keeps removed entries.',
     'diff suffices',
     broken(flagFixture, type => ({ since: (newer, older, gap) => liveEntries(type.since(newer, older, gap)) })),
   ),
@@ -31,7 +31,7 @@ export const exchangeMutants: readonly Mutant[] = [
   ),
   mutant(
     'log cut short',
-    'The log gives its last delta to everyone, so a reader further behind misses the others.',
+    'The log returns only its last delta, so a reader that is further behind misses earlier ones.',
     'changes since',
     withVerbs(counterFixture, {
       changesSince(type, from, seen) {
@@ -52,7 +52,7 @@ export const exchangeMutants: readonly Mutant[] = [
   ),
   mutant(
     'log that claims too much',
-    'What the log gives says that all was sent, whatever was.',
+    'A delta from the log claims all dots, regardless of its content.',
     'changes since',
     withVerbs(flagFixture, {
       changesSince(type, from, seen: CausalContext) {

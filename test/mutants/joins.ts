@@ -31,7 +31,7 @@ export const joinMutants: readonly Mutant[] = [
   ),
   mutant(
     'register joined by last',
-    'What arrives wins, so replicas that hear in different orders differ.',
+    'The last value to arrive wins, so the result depends on the order of delivery.',
     'commutative',
     lattice((a, b) => (b === null || a === b ? a : b)),
   ),
@@ -66,7 +66,7 @@ export const joinMutants: readonly Mutant[] = [
   ),
   mutant(
     'join that throws on a conflict',
-    'Concurrent enables are refused, so replicas that have both can never meet.',
+    'Concurrent enables throw, so replicas that have them can never merge.',
     'totality',
     broken(flagFixture, type => ({
       join: (a: DotSet, b: DotSet, seenByA, seenByB, owner) => {

@@ -31,8 +31,8 @@ function withPending(state: ListState, parts: Partial<ListState['pending']>): Li
 
 export const listMutants: readonly Mutant[] = [
   mutant(
-    'edits of elements that are not there get lost',
-    'An edit that arrives before its element is dropped, so whoever hears in that order never shows it.',
+    'early edits are lost',
+    'An edit that arrives before its element is dropped.',
     'complete deltas',
     broken(counters, type => ({
       join: (a: ListState, b: ListState, ...rest: [never, never, never]) => withoutPatches(type.join(a, b, ...rest)),
@@ -40,7 +40,7 @@ export const listMutants: readonly Mutant[] = [
   ),
   mutant(
     'children joined by the first',
-    'Of what two replicas hold of one element the first is kept, so what is written into it never arrives.',
+    'The join keeps the local child of an element, so remote edits of it never arrive.',
     'oracle',
     childJoin(
       join => (a, b, seenByA, seenByB, owner) =>
@@ -61,8 +61,8 @@ export const listMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'clear of what shows only at the start',
-    'A removed key deletes just the first element of the list under it, so the others come back with the key.',
+    'clear of the first element only',
+    'Removing a key deletes only the first element of its list, so the rest returns with the key.',
     'observed remove',
     broken(listFixture as Fixture<List<number>, ListOp>, type => ({
       clear(state: ListState) {
@@ -75,8 +75,8 @@ export const listMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'a deleted child comes back empty',
-    'Undo inserts an element in the place of the one that was deleted, and forgets what it held.',
+    'undo restores an empty child',
+    'Undo reinserts a deleted element without its content.',
     'inverse',
     brokenFacets(counters, type => {
       const child = facetsOf(counterFixture.type)

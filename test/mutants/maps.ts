@@ -18,7 +18,7 @@ import { broken, type Mutant, mutant } from './mutant'
 export const mapMutants: readonly Mutant[] = [
   mutant(
     'delete without a stamp',
-    'A delete takes the dots that it has seen and leaves no mark, so a concurrent set with an older stamp comes back.',
+    'A delete leaves no tombstone, so a concurrent set with an older stamp wins.',
     'oracle',
     broken(lwwMapFixture, type => ({
       edit(scope: Scope<LwwMapState<Json>>) {
@@ -49,7 +49,7 @@ export const mapMutants: readonly Mutant[] = [
   ),
   mutant(
     'set beside what it replaces',
-    'A set does not name the values that it has seen, so a key collects siblings for ever.',
+    'A set does not remove the values that it has seen, so siblings pile up.',
     'oracle',
     broken(mvMapFixture, type => ({
       edit: (scope: Scope<MvMapState<number>>) => ({

@@ -31,19 +31,19 @@ import { broken, brokenFacets, type Mutant, mutant } from './mutant'
 export const meaningMutants: readonly Mutant[] = [
   mutant(
     're-add impossible',
-    'Removed elements stay in a set of tombstones for ever (2P-set).',
+    'Removed elements stay in a set of tombstones permanently (2P-set).',
     'oracle',
     twoPhaseSet(),
   ),
   mutant(
     'counter base returns',
-    'A counter under a key writes its running total under a fresh dot, so an increment concurrent with a remove brings the whole total back.',
+    'A nested counter writes its total under a new dot, so an increment during a remove restores all of it.',
     'oracle',
     mapFixture({ ...counterFixture, type: dotReplacingCounter() }),
   ),
   mutant(
     'wall clock alone',
-    'The larger wall time wins even over a write that has seen it, so a slow clock’s later write is lost (riak_dt issue 100).',
+    'Wall time beats causal order, so a slow clock’s later write is lost (riak_dt issue 100).',
     'oracle',
     wallClockRegister(),
   ),
@@ -103,7 +103,7 @@ export const meaningMutants: readonly Mutant[] = [
   ),
   mutant(
     'reconcile that only adds',
-    'What the next value lacks stays.',
+    'Entries that the new value lacks are kept.',
     'reconcile',
     brokenFacets(setFixture, type => ({
       reconcile: (scope, next) => {

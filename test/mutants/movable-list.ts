@@ -49,7 +49,7 @@ function withDeltas(change: (element: Element) => Element) {
 export const movableMutants: readonly Mutant[] = [
   mutant(
     'move as delete and insert',
-    'A move deletes the element and inserts a copy, so two who move it at a time make two of it.',
+    'A move deletes the element and inserts a copy, so concurrent moves duplicate it.',
     'oracle',
     withEdits((edit, values) => ({
       move(from: number, to: number) {
@@ -62,7 +62,7 @@ export const movableMutants: readonly Mutant[] = [
   ),
   mutant(
     'set as delete and insert',
-    'Writing an element replaces it by a new one, so who moves it meanwhile moves what is gone.',
+    'A set replaces the element, so a concurrent move of it is lost.',
     'oracle',
     withEdits(edit => ({
       set(index: number, value: number) {
@@ -82,8 +82,8 @@ export const movableMutants: readonly Mutant[] = [
     ]),
   ),
   mutant(
-    'a move brings back',
-    'A move says that the element is there, so what one deletes another revives by moving it at the same time.',
+    'move that resurrects',
+    'A move marks its element as present, which overrides a concurrent deletion.',
     'oracle',
     withDeltas(([presence, position, held]) => {
       const fresh = liveEntries(position).map(({ id, counter }) => dotEntry(id, counter, 0, undefined))
@@ -91,7 +91,7 @@ export const movableMutants: readonly Mutant[] = [
     }),
   ),
   mutant(
-    'compaction keeps the first place',
+    'compaction keeps a losing move',
     'Of concurrent moves compaction keeps one, but not the one that won, so the element jumps.',
     'compaction',
     broken(movableFixture, () => ({
@@ -103,8 +103,8 @@ export const movableMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'undo brings back the place alone',
-    'Undoing a delete gives the element its place, and forgets what it held.',
+    'undo restores only the position',
+    'Undoing a delete restores the element without its content.',
     'inverse',
     brokenFacets(movableFixture, type => ({
       inverse(scope, before, after, restored) {

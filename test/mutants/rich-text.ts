@@ -72,20 +72,20 @@ const withInnerAnchors: typeof richFixture = {
 
 export const richTextMutants: readonly Mutant[] = [
   mutant(
-    'formats letter by letter',
-    'A mark is kept with each letter that is there, so what others type inside a bold word at the same time is not bold.',
+    'marks stored on each character',
+    'Marks cover only existing characters, so text typed concurrently inside a bold word is plain.',
     'oracle',
     letterByLetter,
   ),
   mutant(
     'link that grows',
-    'What is typed behind a link belongs to it, as with bold.',
+    'Text typed after a link extends it, as with bold.',
     'oracle',
     ofOtherRules({ bold: {}, comment: { overlaps: true }, link: {} }),
   ),
   mutant(
     'bold that does not grow',
-    'Who types on at the end of a bold word gets plain letters.',
+    'Text typed at the end of a bold word is plain.',
     'oracle',
     ofOtherRules({ bold: { grows: 'none' }, comment: { overlaps: true }, link: { grows: 'none' } }),
   ),
@@ -104,8 +104,8 @@ export const richTextMutants: readonly Mutant[] = [
     withoutEdges,
   ),
   mutant(
-    'ends that a compaction drops',
-    'A tombstone goes although a mark ends there, and the mark with it.',
+    'compaction drops anchors',
+    'A tombstone is dropped although a mark ends there, so the mark disappears.',
     'compaction',
     broken(withInnerAnchors, forgetful),
   ),

@@ -101,13 +101,13 @@ function byDot(a: DotEntry<unknown>, b: DotEntry<unknown>): number {
 export const sequenceMutants: readonly Mutant[] = [
   mutant(
     'text in a register',
-    'A text is kept as one value, so of two who write at a time one loses all.',
+    'The text is one value, so one of two concurrent edits is lost.',
     'oracle',
     textOf(registerText()),
   ),
   mutant(
     'fractional positions',
-    'A letter stands at a number between those of its neighbours, so what two type at one place mixes letter by letter (Logoot).',
+    'Each character gets a number between those of its neighbours, so concurrent words interleave (Logoot).',
     'oracle',
     textOf(fractionalText()),
   ),

@@ -24,7 +24,7 @@ type Lengths = CausalLengthSetState<SetElement>
 export const setMutants: readonly Mutant[] = [
   mutant(
     'ban of an absent element ignored',
-    'A remove-wins set removes only what is present, so who bans first is overruled by a concurrent invitation.',
+    'A remove-wins set removes only present elements, so an early ban loses to a concurrent invitation.',
     'oracle',
     broken(removeWinsSetFixture, type => ({
       edit: scope => {
@@ -35,8 +35,8 @@ export const setMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'key kept by a mark of a removal',
-    'What compaction drops keeps a key of a map present, so compacting removes the key.',
+    'key kept by a tombstone',
+    'A tombstone keeps its map key present, so compaction removes the key.',
     'compaction',
     mapFixture(broken(removeWinsSetFixture, () => ({ alive: state => state.size > 0 }))),
   ),
@@ -56,7 +56,7 @@ export const setMutants: readonly Mutant[] = [
   ),
   mutant(
     'forgotten lengths',
-    'Compaction drops the lengths of removed elements, which no delta can say, so others still hold them.',
+    'Compaction drops the lengths of removed elements, which no delta can express, so peers keep them.',
     'compaction',
     broken(causalLengthFixture, () => ({
       compact: (state: Lengths, _: CausalContext) =>
@@ -67,8 +67,8 @@ export const setMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'presence of the last speaker',
-    'A set replaces every slot that it sees, so only the last to speak is here.',
+    'presence of the last writer',
+    'A set replaces every slot that it sees, so only the last writer is present.',
     'oracle',
     broken(presenceFixture, type => ({
       edit: (scope: Scope<DotFun<Json>>) => ({

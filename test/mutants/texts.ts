@@ -141,40 +141,40 @@ const onRoot = ({ id, counter, length, content }: Piece<string>) =>
 
 export const textMutants: readonly Mutant[] = [
   mutant(
-    'siblings the other way',
-    'What hangs on one side of a letter is sorted by id downwards, so replicas of two versions of the program show another order.',
+    'siblings in reverse order',
+    'Siblings are sorted by descending id, so two versions of the program disagree on the order.',
     'oracle',
     textOf(treeText({ ...fugueRules, siblings: (a, b) => -fugueRules.siblings(a, b) })),
   ),
   mutant(
     'always a right child',
-    'A letter hangs on the one before it, even where something hangs there already, so that comes before it or behind it by its id.',
+    'A character is always a right child of the previous one, so its id decides where it lands among siblings.',
     'oracle',
     textOf(treeText({ ...fugueRules, hangsOnNext: () => false })),
   ),
   mutant(
     'always a left child',
-    'A letter hangs on the one behind it, so what two write at one place forwards mixes letter by letter.',
+    'A character is always a left child of the next one, so concurrent forward typing interleaves.',
     'oracle',
     textOf(treeText({ ...fugueRules, hangsOnNext: (_, hasNext) => hasNext })),
   ),
   mutant(
     'insert in front of tombstones',
-    'New text goes in front of the tombstones at its position, so an undo brings a replaced word back behind what others appended.',
+    'New text goes before tombstones, so an undo restores a replaced word after text that was appended.',
     'oracle',
     textOf(treeText({ ...fugueRules, isBehindTombstones: false })),
   ),
   mutant(
     'live beats tombstone',
-    'Where one side has deleted an element and the other has not, it shows: what was deleted comes back with every old copy.',
+    'An element is visible if either state shows it, so every old copy resurrects deleted text.',
     'oracle',
     joinThen((joined, a, b) =>
       b.pending.pieces.length > 0 || spansOf(b).length === 0 ? joined : revived(joined, a, b),
     ),
   ),
   mutant(
-    'deletion forgotten until its letter comes',
-    'A deletion that arrives before what it deletes is not remembered, so that shows on this replica alone.',
+    'early deletions are lost',
+    'A deletion that arrives before its character is dropped, so one replica keeps the character.',
     'complete deltas',
     joinThen(joined => {
       const { byParent, pieces, gone, dropped, patches } = joined.pending
@@ -185,7 +185,7 @@ export const textMutants: readonly Mutant[] = [
   ),
   mutant(
     'piece without a parent dropped',
-    'What arrives before the letter on which it hangs is thrown away, though its dots count as seen.',
+    'An insertion that arrives before its parent is dropped, although its dots count as seen.',
     'complete deltas',
     joinThen(joined =>
       spansOf(joined).length === 0 || joined.pending.pieces.length === 0 ? joined : withPieces(joined, []),
@@ -193,7 +193,7 @@ export const textMutants: readonly Mutant[] = [
   ),
   mutant(
     'piece without a parent at the end',
-    'What arrives too early is shown at the end at once, and stays there when its parent comes.',
+    'An insertion that arrives before its parent is appended, and stays at the end.',
     'commutative',
     joinThen((joined, _a, _b, type) => {
       const pieces = piecesOf(joined.pending)
@@ -222,8 +222,8 @@ export const textMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'difference without what waits',
-    'A diff holds what has a place here, so what still waits for its parent is never passed on.',
+    'difference without pending insertions',
+    'A diff has only the elements in the tree, so pending insertions are never forwarded.',
     'diff suffices',
     broken(textFixture, type => ({
       since: (newer: TextState, older: TextState, gap) =>
@@ -231,20 +231,20 @@ export const textMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'compaction of the first tombstone of a row',
-    'The tombstone behind a letter that shows goes as well, on which somebody who still has it may hang what is typed next.',
+    'compaction of the first tombstone of a range',
+    'The tombstone after a visible character is dropped, although a peer may still use it as a parent.',
     'oracle',
     compactMore(true),
   ),
   mutant(
-    'compaction from under a letter',
-    'Whatever is deleted and stable goes, though letters that show hang on it.',
+    'compaction of parents',
+    'All stable tombstones are dropped, even the parents of visible characters.',
     'compaction',
     compactMore(false),
   ),
   mutant(
     'codec without the floor',
-    'What a compaction let go is not written, so a copy goes on to ask for what is gone.',
+    'The compacted version is not encoded, so a copy requests history that was dropped.',
     'round trip',
     broken(textFixture, type => ({
       write: (writer, { root, writerLogs, pending }: TextState) =>
@@ -252,8 +252,8 @@ export const textMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'reader that settles',
-    'A message in which a deleted letter shows, or one that has its place waits, is put right without complaint.',
+    'reader that normalizes',
+    'The decoder accepts a state with unapplied deletions or insertions, and applies them.',
     'strict reading',
     broken(textFixture, type => ({
       read: reader =>
@@ -266,7 +266,7 @@ export const textMutants: readonly Mutant[] = [
   ),
   mutant(
     'undo at the end',
-    'Text that an undo brings back goes to the end, since its index is not known any more.',
+    'An undo restores text at the end, because its index is no longer known.',
     'inverse',
     brokenFacets(textFixture, type => ({
       inverse(scope, before, after) {
@@ -278,8 +278,8 @@ export const textMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'half of a letter deleted',
-    'A delete takes just the units that it is told, and leaves half of a letter that nobody can read.',
+    'half of a surrogate pair deleted',
+    'A delete removes exactly the given units, and leaves a lone surrogate.',
     'oracle',
     editing((real, scope) => {
       const cut = (index: number, count: number) => {
@@ -293,7 +293,7 @@ export const textMutants: readonly Mutant[] = [
   ),
   mutant(
     'deletion without a dot',
-    'A deletion uses the last dot of its author again, so whoever has seen that never hears of it.',
+    'A deletion reuses its author’s last dot, so a replica that has seen that dot never receives it.',
     'convergence',
     editing((real, scope, type) => {
       const silent = type.edit(Object.assign(Object.create(scope) as typeof scope, { take: () => 1 }))
@@ -309,7 +309,7 @@ export const textMutants: readonly Mutant[] = [
   ),
   mutant(
     'indices that count tombstones',
-    'An insert counts deleted letters as well, so it lands before its place by as many as were deleted.',
+    'An insert counts deleted characters too, so it lands too early.',
     'oracle',
     editing((real, scope) => ({
       insert(index, text) {

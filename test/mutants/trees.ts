@@ -93,8 +93,8 @@ function compactToLatest(type: Tree<ReturnType<typeof lwwRegister>>): Partial<ty
 
 export const treeMutants: readonly Mutant[] = [
   mutant(
-    'tree that checks circles where a move is made',
-    'Each replica refuses circles of its own making only; two moves of the same time make one, and its nodes are nowhere.',
+    'tree that checks cycles only locally',
+    'Two concurrent moves form a cycle, and its nodes disappear.',
     'oracle',
     by({ replay: withCircles }),
   ),
@@ -111,8 +111,8 @@ export const treeMutants: readonly Mutant[] = [
     by({ between: fraction }),
   ),
   mutant(
-    'tree from which a deletion takes the moves seen',
-    'Deleting takes away the moves that were seen, so it loses against any move of the same time, also against an earlier one.',
+    'tree that deletes by removing moves',
+    'A deletion removes the moves that it has seen, so it loses to any concurrent move, even an earlier one.',
     'oracle',
     broken(intact, type => ({
       edit(scope: Parameters<typeof type.edit>[0]): Edit<typeof type> {

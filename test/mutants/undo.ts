@@ -47,7 +47,7 @@ export const countedBack = brokenFacets(counterFixture, type => ({
 export const undoMutants: readonly UndoMutant[] = [
   undoMutant(
     'undo that writes the old value',
-    'Undo sets a register to what it was, over whatever others have written since (an undo stack of values).',
+    'Undo writes the old value over later remote writes (an undo stack of values).',
     'spares',
     brokenFacets(lwwFixture, type => ({
       inverse: (scope, before) => type.edit(scope).set(type.view(before)),
@@ -55,7 +55,7 @@ export const undoMutants: readonly UndoMutant[] = [
   ),
   undoMutant(
     'undo that removes remote work',
-    'Undoing the creation of a key removes it with all that others have put under it.',
+    'Undoing the creation of a key also removes the remote edits under it.',
     'spares',
     brokenFacets(mapFixture(flagFixture), type => ({
       inverse(scope, before, after, restored) {
@@ -65,8 +65,8 @@ export const undoMutants: readonly UndoMutant[] = [
     })),
   ),
   undoMutant(
-    'undo that forgets what it brought back',
-    'A value that came back stands under a new dot, and the undo of the change before looks for the old one.',
+    'undo that forgets restored dots',
+    'A restored value has a new dot, and the next undo looks for the old one.',
     'walks',
     brokenFacets(lwwFixture, type => ({
       inverse: (scope, before, after) => facetsOf(type).inverse(scope, before, after, nothingRestored),
@@ -74,7 +74,7 @@ export const undoMutants: readonly UndoMutant[] = [
   ),
   undoMutant(
     'redo after a new change',
-    'A new change does not end what could be redone, so redo brings back what belongs to another line of work.',
+    'A new change does not clear the redo stack, so redo applies a change of an abandoned branch.',
     'walks',
     setFixture,
     {

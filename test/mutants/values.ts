@@ -67,8 +67,8 @@ export const valueMutants: readonly Mutant[] = [
     rememberedBySize(),
   ),
   mutant(
-    'view made anew',
-    'Each look makes another array, so an application renders without need.',
+    'view without a cache',
+    'Each read creates a new array, so an application renders needlessly.',
     'fresh views',
     broken(mvFixture, () => ({ view: (state: DotFun<Json>) => liveEntries(state).map(entry => entry.value) })),
   ),
@@ -124,7 +124,7 @@ export const valueMutants: readonly Mutant[] = [
   ),
   mutant(
     'codec without removals',
-    'Gone dots are not written, so a remove is lost on its way.',
+    'Tombstones are not encoded, so a remove is lost in transit.',
     'round trip',
     broken(flagFixture, () => ({
       write: (writer, state: DotSet) => writer.dots(liveEntries(state), false, () => undefined),
@@ -132,7 +132,7 @@ export const valueMutants: readonly Mutant[] = [
   ),
   mutant(
     'codec without stamps',
-    'Stamps are not written, so after a round trip the order of writes is another.',
+    'Stamps are not encoded, so a round trip changes the order of writes.',
     'round trip',
     broken(lwwFixture, type => ({
       write: (writer, state: DotFun<Json>) => writer.dots(state, false, entry => writer.value(entry.value)),
@@ -142,7 +142,7 @@ export const valueMutants: readonly Mutant[] = [
   ),
   mutant(
     'codec that takes bytes for numbers',
-    'A value that is bytes is written as a list, and comes back as one.',
+    'A binary value is encoded as a list, and decoded as one.',
     'round trip',
     broken(lwwFixture, () => ({
       write: (writer, state: DotFun<Json>) =>
@@ -150,8 +150,8 @@ export const valueMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'decoded copy with another past',
-    'What a replica knows to be removed ahead of its change is not restored, so after a restart it comes back.',
+    'decoded copy without early removals',
+    'A removal that arrived before its target is not decoded, so the target appears after a restart.',
     'round trip',
     withVerbs(flagFixture, {
       decode: (type, bytes) => ({ ...standardVerbs.decode(type, bytes), ahead: emptyContext() }),

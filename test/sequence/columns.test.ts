@@ -15,7 +15,8 @@ const Note: Text = text()
 
 const nameOf = (run: Run) => `${run.start}@${run.id}`
 const hangOf = (run: Run) =>
-  `${nameOf(run)} ${run.side === 0 ? 'left' : 'right'} of ${run.parent === rootRun ? 'root' : `${nameOf(run.parent!)}+${run.parentOffset}`}`
+  `${nameOf(run)} ${run.side === 0 ? 'left' : 'right'} of ` +
+  `${run.parent === rootRun ? 'root' : `${nameOf(run.parent!)}+${run.parentOffset}`}`
 
 /** Returns the runs of a state in order, with their actual and their implied parents. */
 function parentsOfRuns(state: SequenceState<string>) {

@@ -171,7 +171,7 @@ test('at any version of the past, a text is as it was', () => {
   )
 })
 
-test('at any vector, also one that nobody ever had, a text shows a part of the one order and merges as a part of it', () => {
+test('any version vector gives a subsequence of the total order, which adds nothing when merged', () => {
   fc.assert(
     fc.property(textHistories, fc.array(fc.nat(12), { minLength: 9, maxLength: 9 }), (steps, cuts) => {
       const world = textWorld(steps, { unique: true })

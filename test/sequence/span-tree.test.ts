@@ -40,11 +40,11 @@ function expectSound(node: Node<string>): void {
   expect(node.visible).toBe(visibleOf(spansIn(node)))
   const first = firstSpan(node)
   expect([node.run, node.offset]).toEqual([first.run, first.offset])
-  expect(node.height === 0 ? node.children.length : node.spans.length).toBe(0)
-  const { length } = node.height === 0 ? node.spans : node.children
+  expect(node.height === 0 ? node.kids.length : node.spans.length).toBe(0)
+  const { length } = node.height === 0 ? node.spans : node.kids
   expect(length).toBeGreaterThan(0)
   expect(length).toBeLessThanOrEqual(32)
-  for (const child of node.children) {
+  for (const child of node.kids) {
     expect(child.height).toBe(node.height - 1)
     expectSound(child)
   }
@@ -160,14 +160,14 @@ describe('a tree of spans', () => {
     const old = new Set<Node<string>>()
     const gather = (node: Node<string>): void => {
       old.add(node)
-      node.children.forEach(gather)
+      node.kids.forEach(gather)
     }
     gather(root)
     let copied = 0
     const count = (node: Node<string>): void => {
       if (old.has(node)) return
       copied++
-      node.children.forEach(count)
+      node.kids.forEach(count)
     }
     count(path.root)
     expect(copied).toBe(root.height + 1)

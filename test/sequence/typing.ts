@@ -42,10 +42,11 @@ export function applyPatch(text: string, [index, deleted, inserted]: Patch): str
   return text.slice(0, index) + inserted + text.slice(index + deleted)
 }
 
-const words =
-  'the harbour keeps its own time and every boat that leaves takes a copy of it along so when two of them meet again at sea they compare what each has seen tell the rest and sail on without asking who was first'.split(
-    ' ',
-  )
+const words = (
+  'the harbour keeps its own time and every boat that leaves takes a copy of it along so when two of them ' +
+  'meet again at sea they compare what each has seen tell the ' +
+  'rest and sail on without asking who was first'
+).split(' ')
 const pasted = [
   'Notes from the pier: wind from the west, two boats late.',
   '\n- ask the keeper about the lamp\n- mend the blue net\n',

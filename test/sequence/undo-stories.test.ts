@@ -84,7 +84,7 @@ describe.each<[string, AnyCrdt, (letters: string) => unknown]>([
     expect(ann.hear(bob).undo().view).toEqual(of('a cat mix.'))
   })
 
-  test('a key that two writers remove and restore appears once, keeps a late insertion, and can be removed again', () => {
+  test('a key restored by two writers appears once, keeps a late insertion, and can be removed again', () => {
     const Notes = orMap(type as never) as AnyCrdt
     const [ann, bob] = pair(Notes, { key: of('abd') })
     const cy = new User(Notes, 'cy').hear(ann).set({ key: of('abcd') })

@@ -48,7 +48,8 @@ export async function demonstrate(
         lineOf('', { ...(reconnected[i] as Finding), text: `Reconnected: ${reconnected[i]?.text}` }),
       ]),
       '',
-      `${mark(isEqual)} At the end the three replicas ${isEqual ? `are equal, byte for byte (${bytesAt('west').length / 2} bytes)` : 'differ'}.`,
+      `${mark(isEqual)} At the end the three replicas ` +
+        `${isEqual ? `are equal, byte for byte (${bytesAt('west').length / 2} bytes)` : 'differ'}.`,
     ],
     isRight: isEqual && [...offline, ...reconnected].every(({ isRight }) => isRight),
   }

@@ -57,7 +57,9 @@ function weak({ stores, day, until }: Stage): Scene {
     },
     async offline() {
       const isRight = await until(isExpired)
-      const text = `Aircraft positions expire after 1 s without updates: west saw ${shown('west')} of ${all}, east ${shown('east')}.`
+      const text =
+        'Aircraft positions expire after 1 s without updates: ' +
+        `west saw ${shown('west')} of ${all}, east ${shown('east')}.`
       return () => ({ text, isRight })
     },
     async reconnected() {
@@ -82,7 +84,9 @@ function eventual({ stores, day, until }: Stage): Scene {
       for (const region of regions) count(region, day.during)
       await until(() => shown('west') === before + during - east)
       return () => ({
-        text: `Departures, ${before} so far: east added ${east} and read ${shown('east')}; the rest added ${during - east} and read ${shown('west')}.`,
+        text:
+          `Departures, ${before} so far: east added ${east} and read ${shown('east')}; ` +
+          `the rest added ${during - east} and read ${shown('west')}.`,
         isRight: shown('west') === before + during - east && shown('east') === before + east,
       })
     },
@@ -122,7 +126,9 @@ function causal({ stores, day, until }: Stage): Scene {
       const isSame = () => new Set(regions.map(at => stores[at].log.value)).size === 1
       const isRight = await until(() => seenBy('east') === 2 && isSame())
       return {
-        text: `east saw ${seenBy('east')} lines, ${isTorn ? 'but saw the reply first' : 'and never saw the reply first'}.`,
+        text:
+          `east saw ${seenBy('east')} lines, ` +
+          `${isTorn ? 'but saw the reply first' : 'and never saw the reply first'}.`,
         isRight: isRight && !isTorn,
       }
     },
@@ -143,7 +149,9 @@ function session({ stores, day, offlineWait }: Stage): Scene {
       token = stores.west.watchlist.change(list => list.add(flight)).token
       const list = await readInEast(offlineWait)
       return () => ({
-        text: `Watch list: a user added ${flight} in west, then moved to east. Reading there ${list === undefined ? 'had to wait' : `returned ${list}`}.`,
+        text:
+          `Watch list: a user added ${flight} in west, then moved to east. ` +
+          `Reading there ${list === undefined ? 'had to wait' : `returned ${list}`}.`,
         isRight: list === undefined,
       })
     },
@@ -179,7 +187,9 @@ function bounded({ stores, day, until }: Stage): Scene {
       write(day.during)
       await until(isEach('stale'))
       return () => ({
-        text: `Average delay, stale after 1 s: east read ${average('east')}, ${kindAt('east')}; west read ${average('west')}, ${kindAt('west')}.`,
+        text:
+          `Average delay, stale after 1 s: east read ${average('east')}, ` +
+          `${kindAt('east')}; west read ${average('west')}, ${kindAt('west')}.`,
         isRight: isEach('stale')(),
       })
     },

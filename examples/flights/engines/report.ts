@@ -12,7 +12,8 @@ export function outagesReport(outages: readonly Outage[]): readonly string[] {
     'Servers killed and restarted from disk:',
     ...outages.map(
       ({ server, deadMs, batches, gates }) =>
-        `  ${server.padEnd(9)} down for ${(deadMs / 1000).toFixed(1)} s, while replicas saved ${number(batches)} batches and got ${counted(gates, 'answer')} about gates`,
+        `  ${server.padEnd(9)} down for ${(deadMs / 1000).toFixed(1)} s, ` +
+        `while replicas saved ${number(batches)} batches and got ${counted(gates, 'answer')} about gates`,
     ),
   ])
 }
@@ -25,7 +26,8 @@ export function ledgerReport({ expected, found, payments, resumed, audits, unbal
     lines: titled('ledger', [
       `Gate fees in PostgreSQL: ${number(payments)} payments between regions in ${number(audits)} transactions.`,
       `Unknown outcomes that were resumed: ${number(resumed)}.`,
-      `The accounts hold ${textOf(found)}: ${wrong.length === 0 ? 'each payment applied once' : `WRONG, expected ${textOf(expected)}`}.`,
+      `The accounts hold ${textOf(found)}: ` +
+        `${wrong.length === 0 ? 'each payment applied once' : `WRONG, expected ${textOf(expected)}`}.`,
       first === undefined
         ? 'Their sum was 0 in every read.'
         : `WRONG: in ${number(unbalanced.length)} reads their sum was not 0: ${textOf(first)}.`,

@@ -48,10 +48,8 @@ type Op = { readonly insert: unknown; readonly attributes?: Values }
 function opsOf(name: string, text: YText): Op[] {
   const ops: Op[] = text.toDelta()
   invariant(!ops.some(op => op.insert instanceof AbstractType), 'argument', () => {
-    return (
-      `${name}: cannot import a Y.Text that embeds shared types, as Lexical and Slate write it. ` +
-      'Copy it with the editor.'
-    )
+    return `${name}: cannot import a Y.Text that embeds shared types, as Lexical and Slate write it. \
+Copy it with the editor.`
   })
   return ops
 }
@@ -252,10 +250,8 @@ export function importYjs(
     if (!value) return []
     const field = storeFields.get(Object(store)[label ?? root]?.subscribe)
     invariant(field !== undefined, 'argument', () => {
-      return (
-        `importYjs: the store has no eventual or causal field ${show(label)}. ` +
-        `Name one for ${show(root)} in the option fields, or pass false there.`
-      )
+      return `importYjs: the store has no eventual or causal field ${show(label)}. \
+Name one for ${show(root)} in the option fields, or pass false there.`
     })
     return { field, recipe: recipeFor(field, value, names) }
   })

@@ -18,7 +18,7 @@ import { partOf } from './span'
 export interface Node<C> {
   readonly owner: object | null
   readonly height: number
-  readonly children: readonly Node<C>[]
+  readonly kids: readonly Node<C>[]
   readonly spans: readonly Span<C>[]
   /** The number of visible elements in this subtree. */
   readonly visible: number
@@ -28,15 +28,19 @@ export interface Node<C> {
 }
 
 class NodeRecord<C> implements Node<C> {
+  // The name is part of versions that applications copy as JSON.
+  declare readonly kids: readonly Node<C>[]
   constructor(
     readonly owner: object | null,
     readonly height: number,
-    readonly children: readonly Node<C>[],
+    children: readonly Node<C>[],
     readonly spans: readonly Span<C>[],
     readonly visible: number,
     readonly run: Run,
     readonly offset: number,
-  ) {}
+  ) {
+    this.kids = children
+  }
 }
 
 /** The maximum number of spans or children in a node. */
@@ -122,7 +126,7 @@ export function nextSpan<C>(path: Path<C>): Span<C> | undefined {
   const near = (path.nodes[path.depth] as Node<C>).spans[(path.at[path.depth] as number) + 1]
   if (near !== undefined) return near
   for (let level = path.depth - 1; level >= 0; level--) {
-    const child = (path.nodes[level] as Node<C>).children[(path.at[level] as number) + 1]
+    const child = (path.nodes[level] as Node<C>).kids[(path.at[level] as number) + 1]
     if (child !== undefined) return firstSpan(child)
   }
   return undefined
@@ -131,7 +135,7 @@ export function nextSpan<C>(path: Path<C>): Span<C> | undefined {
 /** The first span of a tree that is not empty. */
 export function firstSpan<C>(of: Node<C>): Span<C> {
   let node = of
-  while (node.height > 0) node = node.children[0] as Node<C>
+  while (node.height > 0) node = node.kids[0] as Node<C>
   return node.spans[0] as Span<C>
 }
 
@@ -176,7 +180,7 @@ export function splice<C>(
     }
     old = nodes[level] as Node<C>
     const i = path.at[level] as number
-    const { children } = old
+    const children = old.kids
     if (split !== undefined) slots = children.toSpliced(i, 1, node, split)
     else slots = owner !== null && old.owner === owner ? (children as Node<C>[]) : children.slice()
     slots[i] = node
@@ -187,7 +191,7 @@ export function splice<C>(
 /** Calls `visit` with every span in document order. */
 export function eachSpan<C>(node: Node<C>, visit: (span: Span<C>) => void): void {
   if (node.height === 0) for (const span of node.spans) visit(span)
-  else for (const child of node.children) eachSpan(child, visit)
+  else for (const child of node.kids) eachSpan(child, visit)
 }
 
 /** Points a path at the visible element with an index below `root.visible`. O(log n). */
@@ -197,7 +201,7 @@ export function seekIndex<C>(path: Path<C>, index: number): void {
   let rest = index
   let level = 0
   while (node.height > 0) {
-    const { children } = node
+    const children = node.kids
     let i = 0
     let child = children[0] as Node<C>
     while (rest >= child.visible) {
@@ -247,13 +251,13 @@ export function stepBack<C>(path: Path<C>, isInside: boolean): boolean {
     if (level < 0) return false
   } else {
     nodes[0] = root
-    at[0] = root.children.length + root.spans.length
+    at[0] = root.kids.length + root.spans.length
   }
   at[level] = (at[level] as number) - 1
   for (let node = nodes[level] as Node<C>; node.height > 0; ) {
-    node = node.children[at[level] as number] as Node<C>
+    node = node.kids[at[level] as number] as Node<C>
     nodes[++level] = node
-    at[level] = node.children.length + node.spans.length - 1
+    at[level] = node.kids.length + node.spans.length - 1
   }
   path.depth = level
   path.within = spanAt(path).length - 1
@@ -269,7 +273,7 @@ export function seekBefore<C extends Content>(path: Path<C>, run: Run, offset: n
   let node: Node<C> = path.root
   let level = 0
   while (node.height > 0) {
-    const { children } = node
+    const children = node.kids
     let low = 1
     let high = children.length
     while (low < high) {
@@ -309,7 +313,7 @@ export function seekElement<C extends Content>(path: Path<C>, run: Run, offset: 
 export function indexAtPath<C>(path: Path<C>): number {
   let index = spanAt(path).isLive ? path.within : 0
   for (let level = 0; level <= path.depth; level++) {
-    const { children, spans } = path.nodes[level] as Node<C>
+    const { kids: children, spans } = path.nodes[level] as Node<C>
     for (let i = (path.at[level] as number) - 1; i >= 0; i--) {
       if (level < path.depth) index += (children[i] as Node<C>).visible
       else if ((spans[i] as Span<C>).isLive) index += (spans[i] as Span<C>).length
@@ -342,7 +346,7 @@ export function dotAtIndex<C>({ root }: { readonly root: Node<C> }, index: numbe
 
 /** Visits the visible spans in order. Skips subtrees of tombstones, so a short list with a long history is cheap. */
 export function eachLiveSpan<C>(node: Node<C>, visit: (span: Span<C>) => void): void {
-  for (const child of node.children) if (child.visible > 0) eachLiveSpan(child, visit)
+  for (const child of node.kids) if (child.visible > 0) eachLiveSpan(child, visit)
   for (const span of node.spans) if (span.isLive) visit(span)
 }
 

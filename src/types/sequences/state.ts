@@ -201,8 +201,8 @@ export function parentDot(piece: Piece<unknown>): Dot {
 }
 
 const emptyWriterLog: WriterLog = /* @__PURE__ */ Object.freeze({
-  runs: /* @__PURE__ */ emptyRunIndex(),
-  deletes: /* @__PURE__ */ emptyDeleteLog(),
+  runs: emptyRunIndex(),
+  deletes: emptyDeleteLog(),
 })
 const nothing = /* @__PURE__ */ emptyReplicaMap<never>()
 const nothingPending: Pending<never> = /* @__PURE__ */ sharedBy(
@@ -212,7 +212,7 @@ const nothingPending: Pending<never> = /* @__PURE__ */ sharedBy(
 const nothingPlaced: Pending<never> = /* @__PURE__ */ new PendingRecord<never>(null, [], nothing, nothing, nothing, [])
 const bottom: SequenceState<never> = /* @__PURE__ */ sharedBy(
   StateRecord,
-  /* @__PURE__ */ makeState<never>(/* @__PURE__ */ emptyTree(), nothing, nothingPending, nothing),
+  /* @__PURE__ */ makeState<never>(emptyTree(), nothing, nothingPending, nothing),
 )
 
 export function noWriterLog(): WriterLog {

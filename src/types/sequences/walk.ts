@@ -152,10 +152,10 @@ function leave<C>(cursor: Cursor<C>): void {
   while (cursor.level >= 0) {
     const node = cursor.nodes[cursor.level] as Node<C>
     const at = (cursor.at[cursor.level] as number) + 1
-    if (at < (node.height === 0 ? node.spans.length : node.children.length)) {
+    if (at < (node.height === 0 ? node.spans.length : node.kids.length)) {
       cursor.at[cursor.level] = at
       if (node.height === 0) cursor.span = node.spans[at] as Span<C>
-      else cursor.node = node.children[at] as Node<C>
+      else cursor.node = node.kids[at] as Node<C>
       return
     }
     cursor.level--

@@ -27,10 +27,7 @@ import type { Content, Span } from './span'
 import { eachSpan, isEmptyTree, treeOf } from './span-tree'
 import { goneOf, type Piece, type SequenceState, type WriterLog } from './state'
 
-// Restores the one object per run in a sequence that was copied by JSON or `structuredClone`, so that it can be
-// written.
-
-/** Returns an equal state whose runs are unique and descend from `rootRun`. */
+/** Restores the one object for each run in a state that was copied by JSON or `structuredClone`. */
 export function relinked<C extends Content>(state: SequenceState<C>): SequenceState<C> {
   const made: Record<string, Run> = {}
   const own = ({ id, start, parent, parentOffset, side }: Run): Run => {
@@ -71,7 +68,7 @@ export function relinked<C extends Content>(state: SequenceState<C>): SequenceSt
 // deletions   [[id, other writers, numbers], …], with three or four columns: dots skipped, length, position. [13, 27,
 //             19] skips 13 dots, so it is dot 14. 27 = 3 × (10 - 1) is ten elements by one dot. 19 is -10: they start
 //             at dot 4. A whole state skips no dots, because the dots that inserted nothing are the deletions.
-// pieces      Elements outside the tree, as in a delta: [first dot, `parentModes`, parent's writer and distance for left and
+// pieces      Elements outside the tree, as in a delta: [first dot, mode, parent's writer and distance for left and
 //             right, length, content]. ["1@bob", 2, "alice", 0, 6, "green "] is six elements to the left of 1@alice.
 // lost        [[id, [from, to, …]], …]. Elements deleted without a dot, by the removal of an enclosing key.
 // dropped     The same form. Elements that a compaction removed.

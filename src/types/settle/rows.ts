@@ -1,5 +1,6 @@
 /**
- * Rebases the rows of maps and movable lists. `was` is a row with the rejected changes, and `now` without them.
+ * Rebases the rows of maps and movable lists, and the nodes of trees. `was` is a row with the rejected changes, and
+ * `now` without them.
  *
  * A row's *marks* record its creations, its deletions, and the edits that protect it from deletion.
  */
@@ -249,7 +250,10 @@ export function isTree(type: AnyCrdt): boolean {
   return slot !== undefined && partsOf(slot)?.[0]?.tag === movesType.tag
 }
 
-/** Returns undefined if the delta edits, moves or creates a node that needs a rejected change to be visible. */
+/**
+ * Returns undefined if the delta edits, moves or creates a node that needs a rejected change to be visible. Moves need
+ * no correction, because timestamps order them and positions are whole paths.
+ */
 export function rebaseTree(type: AnyCrdt, delta: TreeState, was: TreeState, now: TreeState, change: Rebasing): unknown {
   const [showsInWas, showsInNow] = [showsAfter(was, delta), showsAfter(now, delta)]
   const isRejected = (node: ParentRef): boolean =>

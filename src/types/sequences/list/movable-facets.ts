@@ -1,4 +1,4 @@
-/** Reconcile and `why` for movable lists. */
+/** Reconcile, undo and `why` for movable lists. */
 
 import type { Dot } from '../../../clocks/dot'
 import { valuesEqual } from '../../../codec/value'

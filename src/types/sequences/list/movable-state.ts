@@ -138,7 +138,7 @@ function withoutLosers(
   return [finish(editor), elements]
 }
 
-// Converts between the indices of a movable list's elements and those of its slots (see `movable-state.ts`).
+// Converts between the indices of a movable list's elements and those of its slots.
 //
 // They differ by the hidden slots, which belong to lost moves and deleted elements. These are cached in list order, and
 // each join updates the cache. A conversion is O(log h · log n) for h hidden slots.

@@ -1,5 +1,5 @@
 /**
- * Writes marks so that concurrent changes of different fields both survive. `mark-fields.ts` reads them.
+ * Writes marks so that concurrent changes of different fields both survive. `mark-lookup.ts` reads them.
  */
 import { dotText } from '../../../clocks/dot'
 import { checkValue } from '../../../codec/check-value'

@@ -75,7 +75,7 @@ function obsoleteOps(
     if (idle.has(op)) continue
     const [from, to] = extentOf(op)
     const { start, end, value } = op.value as MarkOp
-    // A note (see `mark-fields.ts`) refers to its unmark, so that must stay.
+    // A note (see `mark-lookup.ts`) refers to its unmark, so that must stay.
     const isFree = !hasNotes && value === null && isStable(op) && !start?.isAfter && !end?.isAfter
     // An operation with a missing anchor may cover anything.
     if (isFree && from < to && reach(below, to - 1) <= from) idle.add(op)

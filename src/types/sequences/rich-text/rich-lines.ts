@@ -26,7 +26,8 @@ import { type RichTextState, writeOp } from './rich-state'
 type Cut = readonly [from: number, at: number, step: Repair]
 
 /**
- * Marks the lines that changes delete from `before`. Returns the steps that insert or delete line feeds.
+ * Marks the lines that changes delete from `before`, so that text typed there concurrently keeps its own line. Returns
+ * the steps that insert or delete line feeds.
  *
  * @param present for an undo, the text that it started from. `before` is then an earlier version, whose lines count.
  */

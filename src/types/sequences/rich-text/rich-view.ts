@@ -156,8 +156,6 @@ export type MarksOf<Rules extends MarkRules> = {
     : Json
 }
 
-export type { RichSpan }
-
 /** The value of a rich text: its plain text and its formatted spans. */
 export interface RichValue<Marks = Readonly<Record<string, Json>>> {
   readonly text: string

@@ -28,7 +28,7 @@ export const wasRead = (root: Node<string>): boolean => texts.has(root)
 function textBelow(node: Node<string>, whole?: string): string | undefined {
   const known = texts.get(node)
   if (known !== undefined) return known
-  const { children } = node
+  const children = node.kids
   const text = whole ?? (children.some(child => texts.has(child)) ? undefined : joinedSpans(node))
   if (node.height === 0 && !isWellFormed(text as string)) return undefined
   let joined = ''
@@ -62,7 +62,7 @@ function sliceBelow(node: Node<string>, from: number, to: number): string | unde
     if (isLive) at += length
   }
   if (!isWellFormed(shown)) return undefined
-  for (const child of node.children) {
+  for (const child of node.kids) {
     const part = at < to && at + child.visible > from ? sliceBelow(child, from - at, to - at) : ''
     if (part === undefined) return undefined
     shown += part

@@ -94,13 +94,13 @@ function opOf(node: NodeId, { id, counter, stamp, value }: DotEntry<Move>): Op {
   return { id, counter, stamp, node, parent, position }
 }
 
-/** The CRDT of one node's moves. Compaction needs the whole tree, so it is in `tree-compact.ts`. */
+/** The CRDT of one node's moves. Compaction needs the whole tree, so it is in `tree.ts`. */
 export const movesType: Crdt<Moves, null, null, 'causal'> = {
   tag: 'tree.moves',
   version: 1,
   kind: 'causal',
   children: [],
-  bottom: /* @__PURE__ */ emptyDotFun(),
+  bottom: emptyDotFun(),
   join: joinLongDotFuns,
   view: () => null,
   edit: () => null,

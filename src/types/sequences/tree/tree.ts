@@ -87,7 +87,7 @@ export interface Tree<Child extends AnyCausalCrdt | null = null>
   extends Crdt<TreeState, TreeView<TreeValue<Child>>, TreeEdit<TreeChildEdit<Child>>, 'causal'> {}
 
 // Kleppmann, Mulligan, Gomes & Beresford, "A highly-available move operation for replicated trees" (IEEE TPDS 2021),
-// sections 3 and 4. We differ: a late move replays only the moves that it can affect (`tree-log.ts`). A state is a set
+// sections 3 and 4. We differ: a late move replays only the moves that it can affect (`replay`). A state is a set
 // of moves that can be joined and cleared like any other. Siblings are ordered by positions in Fugue trees (Weidner &
 // Kleppmann 2023).
 // Cost: an edit is O(m + d log n) for m moves of the node and depth d. A view after an edit copies the array of
