@@ -28,19 +28,16 @@ export interface Node<C> {
 }
 
 class NodeRecord<C> implements Node<C> {
-  // The name is part of versions that applications copy as JSON.
-  declare readonly kids: readonly Node<C>[]
   constructor(
     readonly owner: object | null,
     readonly height: number,
-    children: readonly Node<C>[],
+    // This name cannot change: applications copy versions as JSON.
+    readonly kids: readonly Node<C>[],
     readonly spans: readonly Span<C>[],
     readonly visible: number,
     readonly run: Run,
     readonly offset: number,
-  ) {
-    this.kids = children
-  }
+  ) {}
 }
 
 /** The maximum number of spans or children in a node. */
