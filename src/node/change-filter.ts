@@ -18,14 +18,13 @@ import {
 } from '../clocks/causal-context'
 import { authoredDots, isInitialWriter } from '../clocks/initial-writer'
 import { type ReplicaId, replicaIdParts } from '../clocks/replica-id'
-import type { DotWithStamp, Writer } from '../codec/format'
-import { sizeWriter } from '../codec/size-writer'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
 import { fieldView } from '../types/contract'
 import type { StructState } from '../types/struct'
 import { declaredField } from '../types/struct'
 import type { DataClass } from './node-message'
+import { scanningWriter } from './sync/item-size'
 import { fieldsAcross } from './sync/leaf-fields'
 
 /** A change from a peer, as `canApply` receives it. `Values` maps field names to their values. */
@@ -148,20 +147,10 @@ function namesDots({ tag, children }: AnyCrdt): boolean {
 export function dotsIn(type: AnyCrdt, state: unknown): { readonly dots: CausalContext; readonly namesAll: boolean } {
   let dots: CollectedDots
   if (state === type.bottom) return { dots: emptyContext(), namesAll: true }
-  const writer: Writer = Object.assign(sizeWriter(), {
-    dot(id: ReplicaId, counter: number) {
-      dots = collectDot(dots, id, counter)
-    },
-    gone(id: ReplicaId, from: number, to: number) {
-      dots = collectDot(dots, id, from, to)
-    },
-    dots<Entry extends DotWithStamp>(entries: readonly Entry[], _: boolean, write: (entry: Entry, to: Writer) => void) {
-      for (const entry of entries) {
-        dots = collectDot(dots, entry.id, entry.counter)
-        if (entry.stamp >= 0) write(entry, writer)
-      }
-    },
-  })
+  const add = (id: ReplicaId, from: number, to?: number): void => {
+    dots = collectDot(dots, id, from, to)
+  }
+  const writer = scanningWriter({ dot: add, gone: add }, entry => add(entry.id, entry.counter))
   type.write(writer, state)
   return { dots: contextOfDots(dots), namesAll: writer.needsForm === undefined }
 }

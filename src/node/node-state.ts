@@ -85,7 +85,7 @@ export interface Handover {
   /** Identifies the storage, and differs in a copy of it. See `StorageSession`. */
   readonly uncopiedId: string
   /** The writers of the previous instance. Set until the deletion of their record is on disk. */
-  readonly found: FoundWriters | undefined
+  readonly found?: FoundWriters | undefined
 }
 
 interface FoundWriters {

@@ -81,7 +81,8 @@ function machinesOf(first: readonly Part[], settings: ReplicatedSettings & NodeC
     ...added.flatMap(name => findPart(name) ?? []),
   ])
   const partsIn = ({ added }: NodeState): readonly Part[] => (added.length === 0 ? first : withAdded(added))
-  const initial: NodeState = Object.assign(emptyNode(settings), ...first.map(part => part.initial))
+  const empty = stateOf({ eventual: emptyClass(settings.eventual), causal: emptyClass(settings.causal) }, 0)
+  const initial: NodeState = Object.assign(empty, ...first.map(part => part.initial))
   const firstNames = namesOf(first)
   const copyPartStates = (target: object, source: object, parts: readonly Part[]): void => {
     for (const name of parts === first ? firstNames : namesOf(parts))
@@ -97,7 +98,7 @@ function machinesOf(first: readonly Part[], settings: ReplicatedSettings & NodeC
       dispatch(context, event)
       while (followUp(context));
       for (const part of context.parts) part.afterEvent?.(context, state)
-      const next = stateOf(context)
+      const next = stateOf(context, context.moment.wallMs - context.moment.monotonicMs)
       copyPartStates(next, context, context.parts)
       return { state: next, effects: permittedEffects(context, settings) }
     },
@@ -171,40 +172,6 @@ function followUp(context: StepContext): boolean {
   return false
 }
 
-function emptyNode(settings: ReplicatedSettings): NodeState {
-  return {
-    self: '',
-    aheadMs: 0,
-    life: 0,
-    clock: rightClock,
-    eventual: emptyClass(settings.eventual),
-    causal: emptyClass(settings.causal),
-    past: emptyContext(),
-    partial: emptyPartial(),
-    outbox: emptyOutboxState(),
-    schema: undefined,
-    handover: undefined,
-    members: nobody,
-    isRemoved: false,
-    voting: {
-      token: 0,
-      held: none,
-      runs: 0,
-      given: none,
-      transferred: none,
-      lost: new Map(),
-      renewed: 0,
-      deferred: undefined,
-    },
-    added: none,
-    isCompacting: false,
-    token: 0,
-    saved: 0,
-    damaged: none,
-    kept: none,
-  }
-}
-
 // This function and `stateOf` list every property, because a spread takes ten times as long.
 
 function beginStep(
@@ -247,29 +214,61 @@ function beginStep(
   }
 }
 
-function stateOf(context: StepContext): NodeState {
-  const aheadMs = context.moment.wallMs - context.moment.monotonicMs
+/** Copies the kernel's state out of a step. Missing properties get their initial values. */
+function stateOf(
+  {
+    self = '',
+    life = 0,
+    clock = rightClock,
+    eventual,
+    causal,
+    past = emptyContext(),
+    partial = emptyPartial(),
+    outbox = emptyOutboxState(),
+    schema,
+    handover,
+    members = nobody,
+    isRemoved = false,
+    voting = {
+      token: 0,
+      held: none,
+      runs: 0,
+      given: none,
+      transferred: none,
+      lost: new Map(),
+      renewed: 0,
+      deferred: undefined,
+    },
+    added = none,
+    isCompacting = false,
+    token = 0,
+    saved = 0,
+    damaged = none,
+    kept = none,
+  }: Partial<StepContext> & Pick<StepContext, 'eventual' | 'causal'>,
+  aheadMs: number,
+): NodeState {
   return {
-    self: context.self,
+    self,
     aheadMs,
-    life: context.life,
-    clock: context.clock,
-    eventual: context.eventual,
-    causal: context.causal,
-    past: context.past,
-    partial: context.partial,
-    outbox: context.outbox,
-    schema: context.schema,
-    handover: context.handover,
-    members: context.members,
-    isRemoved: context.isRemoved,
-    voting: context.voting,
-    added: context.added,
-    isCompacting: context.isCompacting,
-    token: context.token,
-    saved: context.saved,
-    damaged: context.damaged,
-    kept: context.kept,
+    life,
+    clock,
+    eventual,
+    causal,
+    past,
+    partial,
+    outbox,
+    schema,
+    handover,
+    members,
+    isRemoved,
+    voting,
+    added,
+    isCompacting,
+    token,
+    saved,
+    damaged,
+    kept,
   }
 }
 

@@ -142,8 +142,7 @@ const sortedView = /* @__PURE__ */ facadeMaker<Kept>({
     return this[source].tree.root.count
   },
   at(index: number) {
-    const whole = wholeOf(index)
-    return bTreeGet(this[source].tree, whole < 0 ? this.length + whole : whole)?.entry
+    return bTreeGet(this[source].tree, absolute(index, this.length))?.entry
   },
   slice(from = 0, to?: number) {
     const { length } = this
@@ -170,15 +169,15 @@ function* entriesOf({ tree }: Kept, from = 0, to = tree.root.count) {
   for (const { entry } of bTreeItems(tree, from, to)) yield entry
 }
 
-/** Converts an index as arrays do: NaN becomes 0, and fractions are dropped. */
-function wholeOf(index: number): number {
-  return Math.trunc(index) || 0
+/** Converts an index as arrays do: NaN becomes 0, fractions are dropped, and a negative one counts from the end. */
+function absolute(index: number, length: number): number {
+  const whole = Math.trunc(index) || 0
+  return whole < 0 ? length + whole : whole
 }
 
 /** Converts an index as `Array.prototype.slice` does. */
 function clamp(index: number, length: number): number {
-  const whole = wholeOf(index)
-  return whole < 0 ? Math.max(0, length + whole) : Math.min(whole, length)
+  return Math.max(0, Math.min(absolute(index, length), length))
 }
 
 /** A sort key: a scalar, or an array of scalars in which later items break ties. */

@@ -22,7 +22,8 @@ import { fieldsOf, lacksOf } from '../replicated/partial-state'
 import type { OldStorage } from '../replicated/peers'
 import { withFieldsOf } from '../replicated/without-fields'
 import { schemasOf } from '../schema/state'
-import { readBlobs, readText, withBlobs } from '../wire/blobs'
+import { readBlobs, withBlobs } from '../wire/blobs'
+import { texts } from '../wire/formats'
 import { unlessDamaged } from '../wire/members-codec'
 import { editionOf } from './edition'
 import { restoreWriters, withoutEdition } from './retired-writers'
@@ -32,6 +33,7 @@ import { restoreWriters, withoutEdition } from './retired-writers'
 // data is saved under `<class>/aside/<number>`.
 
 const retryMs = 2000
+const keyOf = (of: DataClass, number: number | ''): string => `${of}/aside/${number}`
 
 function setAside(
   context: StepContext,
@@ -41,10 +43,10 @@ function setAside(
 ): void {
   const number = lifeIn(context.moment)
   const record = withBlobs(to => {
-    to.head.list(lacks, name => to.head.value(name))
+    texts.write(to, lacks)
     to.blob(encode(type, version))
   })
-  if (!isVolatile) persist(context, `${of}/aside/${number}`, record)
+  if (!isVolatile) persist(context, keyOf(of, number), record)
   keep(context, of, [...context[of].aside, { number, version, lacks }])
 }
 
@@ -56,16 +58,16 @@ function keep(context: StepContext, of: DataClass, aside: readonly Aside[]): voi
 /** Loads the merges that an earlier start deferred. An unreadable record stays on disk. */
 function loadAside(context: StepContext, { of, type }: ClassSettings, { records }: NodeStart): void {
   const read = (number: number): Aside =>
-    readBlobs(records.get(`${of}/aside/${number}`) as Uint8Array, noLimits, from => ({
+    readBlobs(records.get(keyOf(of, number)) as Uint8Array, noLimits, from => ({
       number,
-      lacks: from.head.list(() => readText(from)),
+      lacks: texts.read(from),
       version: decode(type, from.blob(), { ...noLimits, schemas: schemasOf(context) }),
     }))
-  const numbers = numbersOf(`${of}/aside/`, [...records.keys()])
+  const numbers = numbersOf(keyOf(of, ''), [...records.keys()])
   keep(
     context,
     of,
-    numbers.flatMap(number => unlessDamaged(context, `${of}/aside/${number}`, () => read(number)) ?? []),
+    numbers.flatMap(number => unlessDamaged(context, keyOf(of, number), () => read(number)) ?? []),
   )
 }
 
@@ -94,7 +96,7 @@ function mergeAside(context: StepContext, settings: ClassSettings): void {
     // Delete the record in the same write, so that changes which the server rejects are not sent again.
     if (context[of].disk.writing ?? context.outbox[of].disk.writing) return true
     write(context, settings)
-    persist(context, `${of}/aside/${number}`, undefined)
+    persist(context, keyOf(of, number), undefined)
     return false
   }
   keep(context, of, context[of].aside.filter(stays))

@@ -8,7 +8,7 @@ import { mapReplicas } from '../../clocks/replica-map'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
-import { deltaOf, emptyDeltaLog, makeDelta, replicaOf } from '../../replica/replica'
+import { deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { CounterState } from '../../types/counter-rows'
 import { isFoldable, wholeRow } from '../../types/counter-rows'
@@ -33,14 +33,7 @@ export function withoutEdition(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<An
   for (const place of placesOf(type, state))
     if (isFoldable(place.type))
       state = withPlace(state, place, mapReplicas(kept(place.get(state) as CounterState), wholeRow))
-  return makeDelta<AnyCrdt>(
-    version.names,
-    kept(version.seen),
-    version.ahead,
-    kept(version.chains),
-    version.stamp,
-    state,
-  )
+  return deltaOf({ ...version, seen: kept(version.seen), chains: kept(version.chains), state })
 }
 
 /**

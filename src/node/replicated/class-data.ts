@@ -29,6 +29,9 @@ export type Told =
       : never
     : never
 
+/** A start that finds more records than this replaces them with a snapshot. */
+const recordsMax = 64
+
 /** Loads the stored data, and starts the sync machine with a new writer id. */
 export function startClass(
   context: StepContext,
@@ -47,7 +50,8 @@ export function startClass(
   }
   const loaded = load(type, of, records, damaged, schemasOf(context), settings.isOrdered)
   const own = replica(type, writer, withoutFields(type, loaded.version, lacksOf(context, settings)))
-  const disk = loaded.isScattered ? rewritten(loaded.disk, own) : loaded.disk
+  const isScattered = loaded.disk.records.length > recordsMax
+  const disk = isScattered ? rewritten(loaded.disk, own) : loaded.disk
   context[of] = { ...emptyClass(settings), disk }
   for (const key of loaded.marks) persist(context, key, new Uint8Array())
   for (const key of loaded.useless) persist(context, key, undefined)
@@ -57,7 +61,7 @@ export function startClass(
       note(context, `${of} record ${unread}`)
     }
   start(own)
-  if (loaded.isScattered) write(context, settings)
+  if (isScattered) write(context, settings)
 }
 
 /** Returns the writer id of a node instance. Its incarnation is even for eventual data and odd for causal data. */

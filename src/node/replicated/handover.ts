@@ -21,7 +21,7 @@ import { classes } from '../node-message'
 import type { LeftWriter } from '../node-state'
 import { setFollower, shownOf } from '../outbox/context'
 import type { StepContext } from '../part'
-import { readText, tryDecode } from '../wire/blobs'
+import { tryDecode } from '../wire/blobs'
 import { type Classes, setReplica, writerIn } from './class-data'
 import type { ClassSettings } from './class-settings'
 
@@ -34,7 +34,7 @@ const keptMs = 3_600_000
 /** Reads and deletes the record of the previous instance. */
 export function findWriters(context: StepContext, { records, uncopiedId, wallMs }: NodeStart): void {
   if (uncopiedId === undefined) return
-  context.handover = { uncopiedId, found: undefined }
+  context.handover = { uncopiedId }
   const record = records.get(writersRecord)
   // A later release may write another format. Its writers are not reused.
   const writers = record && tryDecode(() => decodeWriters(record, uncopiedId, wallMs))
@@ -47,7 +47,7 @@ export function findWriters(context: StepContext, { records, uncopiedId, wallMs 
 export function takeOver(context: StepContext, settings: Classes, token: number): void {
   const { uncopiedId, found } = context.handover ?? {}
   if (uncopiedId === undefined || found === undefined || found.token > token) return
-  context.handover = { uncopiedId, found: undefined }
+  context.handover = { uncopiedId }
   if (context.partial.lacks !== found.lacks) return
   for (const left of found.writers) {
     const replica = shownOf(context, left.of)
@@ -70,7 +70,7 @@ export function leaveWriters(context: StepContext, settings: Classes): void {
   const record = left.length > 0 ? encodeWriters(uncopiedId, context.moment.wallMs, left) : found?.record
   if (record === undefined) return
   persist(context, writersRecord, record)
-  context.handover = { uncopiedId, found: undefined }
+  context.handover = { uncopiedId }
   // A page may be restored after another tab has taken its storage.
   for (const { of } of left) writeAs(context, settings[of], writerIn(context, of, lifeIn(context.moment)))
 }
@@ -112,9 +112,9 @@ function encodeWriters(uncopiedId: string, wallMs: number, writers: readonly Lef
 /** Returns no writers if the record has expired, or if the storage is a copy. */
 function decodeWriters(record: Uint8Array, uncopiedId: string, wallMs: number): readonly LeftWriter[] {
   const head = byteReader(record, 0, record.length)
-  const isOther = readText({ head }) !== uncopiedId
+  if (head.value() !== uncopiedId) return []
   const ageMs = wallMs - Number(head.value())
-  if (isOther || !(ageMs >= 0 && ageMs <= keptMs)) return []
+  if (!(ageMs >= 0 && ageMs <= keptMs)) return []
   return head.list(() => {
     const of = classes[head.uint()] ?? head.refuse('a class of data', 'another')
     return { of, id: head.id(), counter: head.uint(), hash: head.uint() }

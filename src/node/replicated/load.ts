@@ -15,9 +15,6 @@ import type { DataClass } from '../node-message'
 import type { ClassDisk, DiskRecord } from './disk'
 import { diskOf, emptyDisk, recordKey, recordOf, weightOf } from './disk'
 
-/** A start that finds more records than this writes the whole state as one. */
-const recordsMax = 64
-
 export interface Loaded<T extends AnyCrdt> {
   readonly version: Delta<T>
   readonly disk: ClassDisk<T>
@@ -29,8 +26,6 @@ export interface Loaded<T extends AnyCrdt> {
   readonly useless: readonly string[]
   /** Keys of markers to write (see `markKey`). */
   readonly marks: readonly string[]
-  /** True if there are so many records that a snapshot should replace them. */
-  readonly isScattered: boolean
 }
 
 /**
@@ -95,7 +90,6 @@ export function load<T extends AnyCrdt>(
     kept: kept.map(keyOf),
     useless: [...damaged, ...useless, ...marksOf(marked.filter(number => !kept.includes(number)))],
     marks: isOrdered ? marksOf(kept.filter(number => !isMarked(number))) : [],
-    isScattered: found.length > recordsMax,
   }
 }
 

@@ -99,8 +99,9 @@ export const sizeOfVersion = ({ state, seen }: Delta<AnyCrdt>): number =>
   sizeOfPart(state as object) + historyBytes(seen)
 
 function fits(limits: HeldLimits, bytes: number, all: number, seen: CausalContext, elsewhere: number): boolean {
-  const { fieldBytesMax, storeBytesMax, writersMax } = limits
-  return bytes <= fieldBytesMax && all + elsewhere <= storeBytesMax && countReplicas(seen) <= writersMax
+  return (
+    bytes <= limits.fieldBytesMax && all + elsewhere <= limits.storeBytesMax && countReplicas(seen) <= limits.writersMax
+  )
 }
 
 /** Estimates the memory of a causal context and of the writers' hash chains. */

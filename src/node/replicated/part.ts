@@ -51,17 +51,17 @@ const changed = (operation?: OperationId): Outcome<NodeReply> => ok({ kind: 'cha
 
 /** Makes a change, unless its recipe throws or the result does not fit. */
 function edit(context: StepContext, settings: Replicated, asked: Edit): Outcome<NodeReply> {
-  const { of } = asked
+  const { of, kind } = asked
   const { type } = settings[of]
   if (context.life === 0) return failed('The node has not started.')
-  if (asked.kind === 'offer' && !fitsEdition(context[of].sync.replica, asked.ghost)) return failed(otherHistory)
+  if (kind === 'offer' && !fitsEdition(context[of].sync.replica, asked.ghost)) return failed(otherHistory)
   const before = shownOf(context, of)
   // Request the lazy module outside `try`, so that a missing module does not fail the change.
-  if (asked.kind === 'offer') settings.offer()
+  if (kind === 'offer') settings.offer()
   let made: readonly [Replica<AnyCrdt>, Delta<AnyCrdt>]
   try {
-    if (asked.kind === 'attest') made = attest(type, before)
-    else if (asked.kind === 'offer') made = settings.offer()(type, before, asked.ghost)
+    if (kind === 'attest') made = attest(type, before)
+    else if (kind === 'offer') made = settings.offer()(type, before, asked.ghost)
     else {
       const options = asked.now === undefined ? {} : { now: stampTime(context.clock, context.moment, asked.now) }
       made = change(type, before, asked.recipe as (edit: unknown) => unknown, options)
@@ -73,11 +73,11 @@ function edit(context: StepContext, settings: Replicated, asked: Edit): Outcome<
   const { 0: after, 1: delta } = made
   if (after === before) return changed()
   const problem =
-    (asked.kind === 'change' ? itemProblem(type, delta.state, settings.messageBytes) : undefined) ??
-    (asked.kind === 'attest' ? undefined : ownProblem(context, settings, of, delta, before, after))
+    (kind === 'change' ? itemProblem(type, delta.state, settings.messageBytes) : undefined) ??
+    (kind === 'attest' ? undefined : ownProblem(context, settings, of, delta, before, after))
   if (problem !== undefined) return failed(problem)
   if (context.outbox[of].follower === undefined) keepOwn(context, settings[of], after, delta)
-  else addChange(context, settings[of], after, delta, asked.kind === 'change' ? asked.undoes : undefined)
+  else addChange(context, settings[of], after, delta, kind === 'change' ? asked.undoes : undefined)
   const { id } = before
   const last = highestOf(after.seen, id)
   // The same text as `operationId`, whose checks a writer and its counter always pass.
@@ -176,13 +176,13 @@ export function requestReplicated(
   settings: Replicated,
   { operation, request: asked, isRetry }: RequestEvent<ReplicatedRequest>,
 ): void {
-  if (asked.kind === 'leave') leaveWriters(context, settings)
-  else if (asked.kind === 'save') for (const of of classes) write(context, settings[of])
-  else if (asked.kind === 'rewrite') rewrite(context, settings.eventual)
-  else if (asked.kind === 'flush')
-    for (const of of classes) tell(context, settings[of], { kind: 'timer', timer: 'batch' })
-  else if (asked.kind === 'join') reply(context, operation, join(context, settings, asked))
-  else if (isRetry === true) {
+  const { kind } = asked
+  if (kind === 'leave') leaveWriters(context, settings)
+  else if (kind === 'save') for (const of of classes) write(context, settings[of])
+  else if (kind === 'rewrite') rewrite(context, settings.eventual)
+  else if (kind === 'flush') for (const of of classes) tell(context, settings[of], { kind: 'timer', timer: 'batch' })
+  else if (kind === 'join') reply(context, operation, join(context, settings, asked))
+  else if (isRetry) {
     // Running it again could apply it twice. Its receipt shows if the first attempt succeeded.
     note(context, 'retried change')
     reply(context, operation, unknown(operation, 'A local change cannot be retried. Check its receipt.'))

@@ -81,15 +81,10 @@ function newCopy(context: StepContext, { of, type: whole, machineOf }: ClassSett
   const { sync, disk } = context[of]
   const part = (version: Delta<AnyCrdt>): Delta<AnyCrdt> => partOf(whole, { type, omitted }, version)
   const isStripped = lacksHistory({ of, hidden })
-  const log = [...(isStripped ? [] : loggedDeltas(sync.replica.log))].reduceRight(
-    (all, delta) => logDelta(all, part(delta)),
-    emptyDeltaLog<Delta<AnyCrdt>>(),
-  )
-  const replica = replicaOf(
-    sync.replica.id,
-    isStripped ? withoutHistory(type, part(sync.replica)) : part(sync.replica),
-    log,
-  )
+  const deltas = isStripped ? [] : [...loggedDeltas(sync.replica.log)]
+  const log = deltas.reduceRight((all, delta) => logDelta(all, part(delta)), emptyDeltaLog<Delta<AnyCrdt>>())
+  const version = part(sync.replica)
+  const replica = replicaOf(sync.replica.id, isStripped ? withoutHistory(type, version) : version, log)
   const machine = machineOf(type, sendsOnly)
   // Members read all fields, so they sync with the main machine.
   const start = { kind: 'start', replica, members: [], epoch: context.members.epoch, saved: disk.saved } as const

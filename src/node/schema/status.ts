@@ -62,10 +62,11 @@ const peersOf = /* @__PURE__ */ memoByIdentity((schema: SchemaState) => {
       known.made ??= compare(schema, peer)
       return { name, ...known.made }
     })
+  const namesWith = (sign: number) => others.flatMap(({ name, order }) => (order * sign > 0 ? name : []))
   return {
     version: schema.own.description.version,
-    olderWriters: others.filter(({ order }) => order < 0).map(({ name }) => name),
-    newerWriters: others.filter(({ order }) => order > 0).map(({ name }) => name),
+    olderWriters: namesWith(-1),
+    newerWriters: namesWith(1),
     conflicts: [...new Set(others.flatMap(({ conflicts }) => conflicts))].sort(),
   }
 })

@@ -9,12 +9,19 @@
 import { contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
 import { countReplicas } from '../../clocks/replica-map'
 import { memoByIdentity } from '../../core/base/memo'
-import { logItems } from '../../core/collections/log'
 import type { AnyCrdt } from '../../types/contract'
 import { type Brief, briefOf } from './brief'
 import { isFarBehind } from './catch-up'
 import type { Receiver, Step } from './extensions'
-import { type Interval, type OutboxEntry, outboxEnd, outboxFirst, outboxInterval, type Reader } from './outbox'
+import {
+  entriesFrom,
+  type Interval,
+  type OutboxEntry,
+  outboxEnd,
+  outboxFirst,
+  outboxInterval,
+  type Reader,
+} from './outbox'
 import { activePeer, editPeer, spacingMs } from './step'
 import {
   acknowledge,
@@ -91,7 +98,7 @@ export function broadcast(step: Step, isBatch: boolean): Iterable<string> {
   if (shared.next >= end || !(isBatch || nowMs - shared.sentMs >= Math.max(1, spacingMs(step))))
     return state.peers.keys()
   const isKept = shared.next >= outboxFirst(outbox) && end - shared.next <= entriesMax
-  const entries = isKept ? [...logItems(outbox.entries, shared.next - outboxFirst(outbox))] : []
+  const entries = isKept ? [...entriesFrom(outbox, shared.next)] : []
   // Encode lazily, because a client has no peer to forward to.
   let load: Payload | undefined
   const isWhole = (): boolean => {
@@ -134,7 +141,9 @@ function isInStep(step: Step, peer: Peer, out: OutStream): boolean {
   const { shared } = step.state
   if (out.isInStep) return !lags(out, shared)
   if (peer.transfer !== undefined) return false
-  if (out.next !== shared.next || out.at !== shared.next || out.isStopped || out.isSlow || out.retries > 0) return false
+  const isLevel = out.next === shared.next && out.at === shared.next
+  const isBlocked = out.isStopped || out.isSlow || out.retries > 0
+  if (!isLevel || isBlocked) return false
   return out.next >= out.singlyUpTo && !isByWriter(step, peer) && !isFarBehind(step, peer, out)
 }
 

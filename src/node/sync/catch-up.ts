@@ -21,11 +21,13 @@ import type { Lacking, Peer, Snapshot } from './sync-state'
 /** Returns true if a peer needs `catchUp`: the outbox does not reach back to it, or it has nothing of a large state. */
 export function isFarBehind(step: Step, peer: Peer, out: OutStream): boolean {
   if (out.next < outboxFirst(step.state.outbox)) return true
-  // Deltas that were rejected together are tried one by one: as a whole they would be rejected again.
-  if (out.flights.length > 0 || out.next < out.singlyUpTo) return false
+  if (mustUseOutbox(out)) return false
   if (peer.transfer?.kind === 'fragments') return true
   return needsSnapshot(step, peer, out) || lacksLargeState(step, peer)
 }
+
+/** True while messages are in flight, or rejected deltas are retried one by one. Together they would fail again. */
+const mustUseOutbox = (out: OutStream): boolean => out.flights.length > 0 || out.next < out.singlyUpTo
 
 function hasLargeState({ options, state }: Step): boolean {
   return isLarge(options.type, state.replica.state, options.largeEntries)
@@ -46,9 +48,10 @@ const fewChanges = 8
  * Returns true for a client that has nothing of this replica and lacks more than a few changes. O(writers of the
  * client).
  */
-function needsSnapshot(step: Step, peer: Peer, { next, flights, singlyUpTo }: OutStream): boolean {
+function needsSnapshot(step: Step, peer: Peer, out: OutStream): boolean {
   const { outbox } = step.state
-  if (!step.options.isReliable || peer.role !== 'client' || flights.length > 0 || next < singlyUpTo) return false
+  if (!step.options.isReliable || peer.role !== 'client' || mustUseOutbox(out)) return false
+  const { next } = out
   const isMuch = next < outboxFirst(outbox) || outboxEnd(outbox) - next > fewChanges
   return (isMuch || hasLargeState(step)) && hasNothing(step, peer)
 }

@@ -6,13 +6,12 @@
 import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { stampMax } from '../../clocks/hlc'
 import { countReplicas } from '../../clocks/replica-map'
-import type { DotWithStamp, Writer } from '../../codec/format'
-import { sizeWriter } from '../../codec/size-writer'
 import { once } from '../../core/base/memo'
 import type { Delta, Replica } from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'
 import type { PeerDraft, Step } from './extensions'
+import { scanningWriter } from './item-size'
 import type { Barred, Rejection, Span } from './rejection'
 import { note, refuse, send } from './step'
 import type { SyncSession } from './sync-message'
@@ -118,23 +117,10 @@ export const latestStampIn: (type: AnyCrdt, state: unknown) => number = /* @__PU
 /** Reuses one writer, because creating it takes longer than scanning a small change. */
 function stampFinder(): (type: AnyCrdt, state: unknown) => number {
   let latest = 0
-  const writer: () => Writer = once(() =>
-    Object.assign(sizeWriter(), {
-      stamp(stamp: number) {
-        latest = Math.max(latest, stamp)
-      },
-      dots<Entry extends DotWithStamp>(
-        entries: readonly Entry[],
-        isStamped: boolean,
-        write: (entry: Entry, to: Writer) => void,
-      ) {
-        for (const entry of entries) {
-          if (isStamped) latest = Math.max(latest, entry.stamp)
-          if (entry.stamp >= 0) write(entry, writer())
-        }
-      },
-    }),
-  )
+  const stamp = (value: number): void => {
+    latest = Math.max(latest, value)
+  }
+  const writer = once(() => scanningWriter({ stamp }, (entry, isStamped) => isStamped && stamp(entry.stamp)))
   return (type, state) => {
     latest = 0
     type.write(writer(), state)

@@ -5,7 +5,7 @@ import { emptyReplicaMap, mapDifferentReplicas } from '../../clocks/replica-map'
 import { joinVersions, type VersionVector } from '../../clocks/version-vector'
 import type { PeerDraft, Receiver, Step } from './extensions'
 import { outboxEnd } from './outbox'
-import { activePeer, editPeer, isMember, note, refuse, send, setRow, setTimer, streamOf } from './step'
+import { activePeer, currentPeer, editPeer, isMember, note, refuse, send, setRow, setTimer } from './step'
 import { copyStream } from './stream'
 import type { MessageOf } from './sync-message'
 import { none, type Peer, sessionUnit, unknownPeer } from './sync-state'
@@ -26,11 +26,10 @@ export const plainClientFactor = 4
  */
 export function scheduleAck(step: Step, peer: PeerDraft, patientBytes?: number): void {
   const { options, state, nowMs } = step
-  const { isReliable, batchMs, windowBytes } = options
+  const { isReliable, windowBytes } = options
   const ackMs = options.ackMs * (peer.isOnlySource ? plainClientFactor : 1)
   if (!isReliable) sendAck(step, peer)
-  else if (patientBytes === undefined || peer.role !== 'server' || isMember(step))
-    scheduleAckAt(step, peer, Math.min(peer.ackDueMs, nowMs + batchMs))
+  else if (patientBytes === undefined || peer.role !== 'server' || isMember(step)) scheduleAckAt(step, peer)
   else {
     // A server needs only the progress of its clients. The random session id adds jitter, so they do not all answer at
     // once.
@@ -42,8 +41,13 @@ export function scheduleAck(step: Step, peer: PeerDraft, patientBytes?: number):
   }
 }
 
-/** Later messages may postpone the acknowledgement until `latestMs`. */
-export function scheduleAckAt(step: Step, peer: PeerDraft, dueMs: number, latestMs: number = dueMs): void {
+/** By default, the acknowledgement is due within `batchMs`. Later messages may postpone it until `latestMs`. */
+export function scheduleAckAt(
+  step: Step,
+  peer: PeerDraft,
+  dueMs: number = Math.min(peer.ackDueMs, step.nowMs + step.options.batchMs),
+  latestMs: number = dueMs,
+): void {
   const { state } = step
   // If only this acknowledgement is pending, postpone the timer too, so that it does not fire too early.
   if (dueMs > peer.ackDueMs && state.pendingAcks.length === 1) state.ackTimerMs = Infinity
@@ -169,7 +173,7 @@ export function receiveAck(step: Step, name: string, ack: MessageOf<'ack'>): voi
   const { state } = step
   const { upTo, saved } = ack
   if (ack.session !== state.session) note(step, 'old session dropped')
-  else if (!streamOf(step, name, ack)) restartHandshake(step, name)
+  else if (!currentPeer(step, name, ack)) restartHandshake(step, name)
   else if (upTo > outboxEnd(state.outbox))
     refuse(step, name, 'The peer acknowledged changes that were never sent to it.')
   else {

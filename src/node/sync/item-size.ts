@@ -4,6 +4,7 @@
  * Maps, structs, texts and lists are split into fragments, so only an item that cannot be split can be too large.
  */
 
+import type { DotWithStamp, Writer } from '../../codec/format'
 import { sizeWriter } from '../../codec/size-writer'
 import { explained, show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
@@ -23,22 +24,17 @@ const entriesMax = 2500
 export function itemProblem(type: AnyCrdt, state: unknown, bytesMax = messageBytesDefault): string | undefined {
   if (bytesOf(type, state) <= bytesMax) return undefined
   let problem: string | undefined
+  const check = (bytes: number, ...path: unknown[]): void => {
+    if (bytes > bytesMax) problem ??= tooLarge(path.map(show).join(' in '), bytes, bytesMax)
+  }
   eachLeaf(type, state, (of, part, name) => {
-    if (part !== of.bottom) problem ??= leafProblem(of, part, name, bytesMax)
+    if (problem || part === of.bottom) return
+    if (!of.isKeyed) check(longestPart(of, part, bytesMax), name)
+    else
+      for (const [key, value] of champEntries(part as AnyChamp))
+        check(bytesOf(of, champSet(emptyChamp(), key, value)), key, name)
   })
   return problem
-}
-
-function leafProblem(type: AnyCrdt, state: unknown, name: string, bytesMax: number): string | undefined {
-  if (type.isKeyed !== true) {
-    const bytes = longestPart(type, state, bytesMax)
-    return bytes > bytesMax ? tooLarge(show(name), bytes, bytesMax) : undefined
-  }
-  for (const [key, value] of champEntries(state as AnyChamp)) {
-    const bytes = bytesOf(type, champSet(emptyChamp(), key, value))
-    if (bytes > bytesMax) return tooLarge(`${show(key)} in ${show(name)}`, bytes, bytesMax)
-  }
-  return undefined
 }
 
 /**
@@ -95,6 +91,22 @@ export function bytesOf(type: AnyCrdt, state: unknown): number {
   return bytes
 }
 
+/** Returns a writer that only walks a state. It calls `hooks`, and `visit` for each entry that has a dot. */
+export function scanningWriter(
+  hooks: Partial<Writer>,
+  visit: (entry: DotWithStamp, isStamped: boolean) => void,
+): Writer {
+  const dots: Writer['dots'] = (entries, isStamped, write) => {
+    for (const entry of entries) {
+      visit(entry, isStamped)
+      // A tombstone has a negative stamp and no value.
+      if (entry.stamp >= 0) write(entry, writer)
+    }
+  }
+  const writer: Writer = Object.assign(sizeWriter(), hooks, { dots })
+  return writer
+}
+
 /** A peer decodes this many entries, or this much memory, in about 15 ms. */
 const longEntries = 10_000
 const memoryMax = 2 * 1024 * 1024
@@ -108,7 +120,7 @@ export function isLong(type: AnyCrdt, state: unknown): boolean {
 export function isLarge(type: AnyCrdt, state: unknown, most: number): boolean {
   let entries = 0
   eachLeaf(type, state, (of, part) => {
-    entries += of.isKeyed === true ? (part as AnyChamp).size : (of.cutting?.size(part) ?? 0)
+    entries += of.isKeyed ? (part as AnyChamp).size : (of.cutting?.size(part) ?? 0)
   })
   return entries > most
 }

@@ -5,6 +5,7 @@
  */
 
 import { memoByIdentity } from '../../core/base/memo'
+import { countLeading } from '../../core/collections/search'
 import type { CarriedField, FieldKey } from '../../types/carried'
 import { carriedIn, combineCarried, compareFields, withCarried } from '../../types/carried'
 import { carriedField } from '../../types/carried-field'
@@ -80,14 +81,8 @@ export function eachLeaf(
 
 /** Uses binary search, because a peer controls the number of fields. */
 function carriedState(fields: readonly CarriedField[], key: FieldKey): unknown {
-  for (let low = 0, high = fields.length; low < high; ) {
-    const middle = (low + high) >> 1
-    const order = compareFields(fields[middle] as CarriedField, key)
-    if (order === 0) return fields[middle]?.state
-    if (order < 0) low = middle + 1
-    else high = middle
-  }
-  return key.type.bottom
+  const found = fields[countLeading(fields, field => compareFields(field, key) < 0)]
+  return found && compareFields(found, key) === 0 ? found.state : key.type.bottom
 }
 
 /** Identifies a leaf across all versions of a schema. */
@@ -141,7 +136,7 @@ export function withPlace(state: unknown, { within }: Place, part: unknown): unk
   const before = at >= 0 ? whole[at] : carriedState(carried, key)
   const next = withPlace(before, inner, part)
   if (next === before) return whole
-  const declared = whole.map((old, i) => (i === at ? next : old))
+  if (at >= 0) return withCarried(record, whole.with(at, next), carried)
   const pick = (field: FieldKey, old: unknown): unknown => (compareFields(field, key) === 0 ? next : old)
-  return withCarried(record, declared, at >= 0 ? carried : combineCarried(carried, [carriedField(key, next)], pick))
+  return withCarried(record, whole, combineCarried(carried, [carriedField(key, next)], pick))
 }

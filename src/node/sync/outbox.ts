@@ -99,6 +99,11 @@ export function outboxEnd({ entries }: Outbox<AnyCrdt>): number {
   return entries.dropped + entries.length + 1
 }
 
+/** Returns the kept entries from a position on. */
+export function entriesFrom<T extends AnyCrdt>({ entries }: Outbox<T>, position: number): Iterable<OutboxEntry<T>> {
+  return logItems(entries, Math.max(0, position - 1 - entries.dropped))
+}
+
 /**
  * Appends a delta to a replica's outbox. `before` is the causal context without it. A full outbox drops its oldest
  * eighth. O(delta) amortized.
@@ -172,33 +177,26 @@ export function outboxInterval<T extends AnyCrdt>(
   bytesMax: number,
   isOfOne = false,
 ): readonly [Interval<T> | undefined, Outbox<T>] {
-  const { entries, known } = outbox
-  const start = first - outboxFirst(outbox)
+  const { known } = outbox
   const parts: Part<T>[] = []
   let upTo = first
-  for (const entry of logItems(entries, start)) {
+  for (const entry of entriesFrom(outbox, first)) {
     const isKnown = has(reader, entry)
     if (!isKnown && isOfOne && parts[0] && !isOfSame(parts[0].entry, entry)) break
     upTo++
     if (!isKnown) parts.push({ entry, after: upTo })
   }
   if (parts.length === 0) return [undefined, outbox]
-  const isWhole = parts.length === entries.length - start
+  const isWhole = parts.length === outboxEnd(outbox) - first
   const found = isWhole ? known.find(interval => interval.first === first && interval.upTo === upTo) : undefined
   if (found !== undefined && (parts.length === 1 || sizeOf(found) <= bytesMax)) return [found, outbox]
   let count = bytesMax === 0 ? 1 : countWithin(type, parts, bytesMax)
-  const ofFirst = () =>
-    intervalOf(
-      type,
-      first,
-      parts.slice(0, count),
-      count < parts.length ? (parts[count - 1] as Part<T>).after : upTo,
-      known,
-    )
-  let interval = ofFirst()
-  while (sizeOf(interval) > bytesMax && count > 1) {
+  let interval: Interval<T>
+  for (;;) {
+    const end = count < parts.length ? (parts[count - 1] as Part<T>).after : upTo
+    interval = intervalOf(type, first, parts.slice(0, count), end, known)
+    if (count === 1 || sizeOf(interval) <= bytesMax) break
     count = Math.max(1, Math.floor((count * bytesMax) / sizeOf(interval)))
-    interval = ofFirst()
   }
   // A long delta is slow to encode, and other peers will need it too.
   const isKept = (isWhole && interval.upTo === upTo) || (count === 1 && sizeOf(interval) > longBytes)

@@ -1,10 +1,10 @@
 /**
  * Read-only queries on the state of a sync machine, for the node and the store.
  */
+
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
-import { logItems } from '../../core/collections/log'
 import type { AnyCrdt } from '../../types/contract'
-import { type OutboxEntry, outboxEnd, outboxFirst } from './outbox'
+import { entriesFrom, type OutboxEntry, outboxEnd, outboxFirst } from './outbox'
 import type { SyncView } from './sync'
 import type { SyncSession } from './sync-message'
 import type { SyncState } from './sync-state'
@@ -33,7 +33,5 @@ export function changesFrom(
   first: number,
 ): { readonly changes: Iterable<OutboxEntry<AnyCrdt>>; readonly isWhole: boolean; readonly next: number } {
   const { outbox } = view as SyncState<AnyCrdt>
-  const kept = outboxFirst(outbox)
-  const changes = logItems(outbox.entries, Math.max(0, first - kept))
-  return { changes, isWhole: first >= kept, next: outboxEnd(outbox) }
+  return { changes: entriesFrom(outbox, first), isWhole: first >= outboxFirst(outbox), next: outboxEnd(outbox) }
 }

@@ -4,21 +4,21 @@ import { applyBytes } from './apply-delta'
 import type { Sender, Step } from './extensions'
 import { restartHandshake, scheduleAck, sendHandshake } from './handshake'
 import { activePeer } from './step'
-import { advanced, emptyInbox } from './stream'
+import { advanceInbox, emptyInbox } from './stream'
 import type { MessageOf } from './sync-message'
 import type { Peer, SyncState } from './sync-state'
 
 /** Applies an interval, and acknowledges what is joined without a gap. */
 export function receiveChanges(step: Step, name: string, message: MessageOf<'changes'>): void {
-  const { session } = message
+  const { session, bytes, upTo } = message
   const peer = senderOf(step, name, message)
   if (peer === undefined) return
   if (message.from > peer.inbox.position) step.extensions.receiving().receiveEarly(step, peer, message)
   else {
-    if (applyBytes(step, peer, session, message.bytes, message.brief)) peer.inbox = advanced(peer.inbox, message.upTo)
+    if (applyBytes(step, peer, session, bytes, message.brief)) advanceInbox(peer, upTo)
     if (peer.inbox.early.length > 0) step.extensions.receiving().releaseAll(step, peer)
     // Row-by-row sync delivers its dots as an empty interval, which needs no acknowledgement.
-    if (message.upTo > 0) scheduleAck(step, peer, message.isPatient ? message.bytes.length : undefined)
+    if (upTo > 0) scheduleAck(step, peer, message.isPatient ? bytes.length : undefined)
   }
   // Our handshake makes an unknown session send its own.
   if (peer.out?.life !== session) sendHandshake(step, name)

@@ -11,18 +11,16 @@ import {
   joinContexts,
 } from '../../clocks/causal-context'
 import { authoredDots } from '../../clocks/initial-writer'
-import { logItems } from '../../core/collections/log'
 import type { AnyCrdt } from '../../types/contract'
 import { applyBytes } from './apply-delta'
 import { accepts } from './change-filter'
 import type { Receiver, ReceivingExtension, Sender, Step } from './extensions'
 import { sendAck } from './handshake'
 import { nonEmptyLeaves } from './leaf-fields'
-import { type Outbox, type OutboxEntry, outboxFirst } from './outbox'
-import { activePeer, note, streamOf } from './step'
-import { advanced, heldBytes, hold, rewind } from './stream'
+import { entriesFrom, type Outbox, type OutboxEntry, outboxEnd } from './outbox'
+import { activePeer, currentPeer, note } from './step'
+import { advanceInbox, heldBytes, hold, rewind } from './stream'
 import type { MessageOf } from './sync-message'
-import type { Peer } from './sync-state'
 
 /**
  * Joins the held intervals that are now in order. One without bytes was joined when it arrived. The peer resends one
@@ -34,8 +32,7 @@ export function releaseAll(step: Step, peer: Sender): void {
     const [first] = early
     if (first === undefined || first.from > position) return
     peer.inbox = { life, position, early: early.slice(1) }
-    if (first.bytes === undefined || applyBytes(step, peer, life, first.bytes))
-      peer.inbox = advanced(peer.inbox, first.upTo)
+    if (first.bytes === undefined || applyBytes(step, peer, life, first.bytes)) advanceInbox(peer, first.upTo)
   }
 }
 
@@ -62,11 +59,12 @@ function receiveEarly(step: Step, peer: Sender, { from, upTo, bytes, session }: 
 function receiveRejection(step: Step, name: string, message: MessageOf<'rejected'>): void {
   const { state } = step
   const { again, data, reason, word, wallMs } = message
-  const out = streamOf(step, name, message)
+  const known = currentPeer(step, name, message)
   const seen = authoredDots(message.seen)
-  if (out === undefined) note(step, 'old session dropped')
+  if (!known) note(step, 'old session dropped')
   // Ignore duplicates: the peer repeats its rejection for each retry.
-  if (out === undefined || out.isStopped || contextLeq(seen, (state.peers.get(name) as Peer).seen)) return
+  if (!known || known.out.isStopped || contextLeq(seen, known.seen)) return
+  const { out } = known
   const [flight] = out.flights
   const isSingle = out.base < out.singlyUpTo
   // Ignore a rejection of an earlier message. The one in flight gets its own answer.
@@ -109,10 +107,9 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
 
 /** Returns the entries from position `base` on that contain some of the dots, and the position after the last one. */
 function entriesWith(outbox: Outbox<AnyCrdt>, base: number, dots: CausalContext): [OutboxEntry<AnyCrdt>[], number] {
-  const start = Math.max(base, outboxFirst(outbox))
-  const entries = [...logItems(outbox.entries, start - outboxFirst(outbox))]
+  const entries = [...entriesFrom(outbox, base)]
   const matches = ({ delta }: OutboxEntry<AnyCrdt>): boolean => !contextsDisjoint(delta.seen, dots)
-  return [entries.filter(matches), start + entries.findLastIndex(matches) + 1]
+  return [entries.filter(matches), outboxEnd(outbox) - entries.length + entries.findLastIndex(matches) + 1]
 }
 
 function changedFields(type: AnyCrdt, entries: readonly OutboxEntry<AnyCrdt>[]): string[] {

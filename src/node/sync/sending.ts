@@ -36,7 +36,7 @@ function announceSaved(step: Step): void {
   for (const name of options.isReliable ? new Set([...members, ...authors, ...authorsBefore]) : peers.keys()) {
     const peer = peers.get(name)
     if (peer === undefined || peer.isLost || peer.announcedSaved === saved) continue
-    scheduleAckAt(step, editPeer(step, name), Math.min(peer.ackDueMs, step.nowMs + options.batchMs))
+    scheduleAckAt(step, editPeer(step, name))
   }
 }
 
@@ -256,11 +256,14 @@ function limitStrangers(step: Step, added: string): void {
   const { state } = step
   const { peers } = state
   if (peers.size <= state.members.length + strangersMax || peers.get(added)?.role !== undefined) return
-  let silent: readonly [string, number] | undefined
+  let oldest: string | undefined
+  let oldestMs = Infinity
   for (const [name, { heardMs = -Infinity, role }] of peers)
-    if (role === undefined && name !== added && !isMember(step, name) && (silent === undefined || heardMs < silent[1]))
-      silent = [name, heardMs]
-  if (silent !== undefined) state.peers = peers.without(silent[0])
+    if (role === undefined && name !== added && !isMember(step, name) && heardMs < oldestMs) {
+      oldest = name
+      oldestMs = heardMs
+    }
+  if (oldest !== undefined) state.peers = peers.without(oldest)
 }
 
 /**

@@ -9,7 +9,7 @@ import { matrixUpdate } from '../../clocks/matrix-clock'
 import { isReplicaId, type ReplicaId } from '../../clocks/replica-id'
 import { getOf, setOf } from '../../clocks/replica-map'
 import { type VersionVector, versionLeq } from '../../clocks/version-vector'
-import type { PeerDraft, Step } from './extensions'
+import type { PeerDraft, Receiver, Step } from './extensions'
 import type { OutStream } from './stream'
 import type { SyncMessage, SyncSession } from './sync-message'
 import { copyPeer, type Peer, unknownPeer } from './sync-state'
@@ -37,14 +37,14 @@ export function activePeer(step: Step, name: string, known?: Peer): PeerDraft {
   return peer
 }
 
-/** Returns the stream that a reply is about, or undefined if one of its sessions has ended. */
-export function streamOf(
+/** Returns the sender of a reply, or undefined if one of the two sessions that it names has ended. */
+export function currentPeer(
   { state }: Step,
   name: string,
   { session, by }: { readonly session: SyncSession; readonly by: SyncSession },
-): OutStream | undefined {
-  const out = state.peers.get(name)?.out
-  return session === state.session && by === out?.life ? out : undefined
+): (Peer & { readonly out: OutStream }) | undefined {
+  const peer = state.peers.get(name)
+  return session === state.session && by === peer?.out?.life ? (peer as Receiver) : undefined
 }
 
 export function isMember({ state }: Step, name = state.self): boolean {

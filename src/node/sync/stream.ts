@@ -49,10 +49,10 @@ export function hold(inbox: Inbox, interval: Early, bytesMax: number): Inbox {
   return isHeld || others.length >= earlyMax || heldBytes(next) > bytesMax ? inbox : next
 }
 
-/** The inbox after everything before `upTo` was joined. */
-export function advanced(inbox: Inbox, upTo: number): Inbox {
-  const { life, position, early } = inbox
-  return upTo <= position ? inbox : { life, position: upTo, early }
+/** Records that the peer's outbox is merged up to a position. */
+export function advanceInbox(peer: { inbox: Inbox }, upTo: number): void {
+  const { life, position, early } = peer.inbox
+  if (upTo > position) peer.inbox = { life, position: upTo, early }
 }
 
 /** A step's own copy of a value. */

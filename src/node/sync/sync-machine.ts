@@ -41,10 +41,9 @@ export function syncMachine<T extends AnyCrdt>(
     heldBytesMax: 4_194_304,
     largeEntries: 2000,
     limits: {},
-    canApply: undefined,
-    judge: undefined,
+
     clockAheadMs: Infinity,
-    fits: undefined,
+
     ...given,
   } as unknown as Settings
   const initial = copyState({
@@ -57,7 +56,8 @@ export function syncMachine<T extends AnyCrdt>(
     step(last, event) {
       if (last.session === 0 && event.kind !== 'start') return { state: last, effects: [] }
       const before = event.kind === 'start' ? initial : last
-      const mayLoad = event.kind === 'timer' && event.timer === 'batch'
+      const timer = event.kind === 'timer' && event.timer
+      const mayLoad = timer === 'batch'
       const isSending =
         before.isSending ||
         (mayLoad && needsSending(options, before)) ||
@@ -70,7 +70,7 @@ export function syncMachine<T extends AnyCrdt>(
       // An unused machine starts the handshakes that it left out, once it has its first data.
       if (startsUnused && isUnused(options, last) && !isUnused(options, state))
         for (const [name, { out }] of state.peers) if (out === undefined) sendHandshake(step, name)
-      const isAck = event.kind === 'timer' && event.timer === 'saved'
+      const isAck = timer === 'saved'
       if (sending === undefined && !isAck && needsSending(options, state)) scheduleBatch(step)
       // Every accepted message updates its sender's record, so unchanged peers mean that it was dropped.
       const isDropped = event.kind === 'message' && state.peers === last.peers && state.isSending === last.isSending
@@ -175,11 +175,12 @@ function onMembers(step: Step, { members, epoch }: EventOf<'members' | 'start'>)
 
 function onMessage(step: Step, { from, message }: EventOf<'message'>): void {
   const { extensions } = step
-  if (message.kind === 'changes') receiveChanges(step, from, message)
-  else if (message.kind === 'ack') receiveAck(step, from, message)
-  else if (message.kind === 'hello') receiveHandshake(step, from, message)
-  else if (message.kind === 'rejected') extensions.receiving().receiveRejection(step, from, message)
-  else if (message.kind === 'ask' || message.kind === 'answer') extensions.ranges().receive(step, from, message)
+  const { kind } = message
+  if (kind === 'changes') receiveChanges(step, from, message)
+  else if (kind === 'ack') receiveAck(step, from, message)
+  else if (kind === 'hello') receiveHandshake(step, from, message)
+  else if (kind === 'rejected') extensions.receiving().receiveRejection(step, from, message)
+  else if (kind === 'ask' || kind === 'answer') extensions.ranges().receive(step, from, message)
   else extensions.fragments().receive(step, from, message)
 }
 

@@ -123,34 +123,39 @@ const of = (memory: Memory, data: DataClass): Said => (memory[data] ??= silence(
 
 class StatefulCodec implements ConnectionCodec {
   readonly #sent: Memory = { eventual: undefined, causal: undefined }
-  readonly #came: Memory = { eventual: undefined, causal: undefined }
+  readonly #received: Memory = { eventual: undefined, causal: undefined }
 
-  constructor(
-    private readonly isShort: boolean,
-    private readonly last: LastShort,
-    private readonly codecs: Codecs,
-    private readonly tables: Tables,
-  ) {}
+  readonly #isShort: boolean
+  readonly #last: LastShort
+  readonly #codecs: Codecs
+  readonly #tables: Tables
+
+  constructor(isShort: boolean, last: LastShort, codecs: Codecs, tables: Tables) {
+    this.#isShort = isShort
+    this.#last = last
+    this.#codecs = codecs
+    this.#tables = tables
+  }
 
   changes(data: DataClass, message: Broadcast['message'], to: SyncSession): Uint8Array {
-    return this.isShort
-      ? encodeChanges(of(this.#sent, data), data, message, to, this.last)
-      : encodeMessage({ to: data, sync: { ...message, to } }, this.codecs)
+    return this.#isShort
+      ? encodeChanges(of(this.#sent, data), data, message, to, this.#last)
+      : encodeMessage({ to: data, sync: { ...message, to } }, this.#codecs)
   }
 
   encode(message: NodeMessage): Uint8Array {
-    if (this.isShort && 'sync' in message) {
+    if (this.#isShort && 'sync' in message) {
       const { to, sync } = message
-      if (sync.kind === 'changes' && sync.isPatient === true && (sync.brief ?? sync).bytes.length < longBytes)
+      if (sync.kind === 'changes' && sync.isPatient && (sync.brief ?? sync).bytes.length < longBytes)
         return this.changes(to, sync, sync.to)
       if (sync.kind === 'ack') return encodeAck(of(this.#sent, to), to, sync)
     }
-    if (this.tables === undefined) return encodeForEarlier(message, this.codecs, this.isShort)
-    const bytes = encodeMessage(message, this.codecs)
+    if (this.#tables === undefined) return encodeForEarlier(message, this.#codecs, this.#isShort)
+    const bytes = encodeMessage(message, this.#codecs)
     if ('sync' in message) {
       const { to, sync } = message
       const said = of(this.#sent, to)
-      return encodeCut(said, to, sync.kind === 'hello' ? sync.seen.ids : said.table, bytes, this.tables === 'kept')
+      return encodeCut(said, to, sync.kind === 'hello' ? sync.seen.ids : said.table, bytes, this.#tables === 'kept')
     }
     const { body } = message as Partial<OutboxMessage>
     return body?.kind === 'follow'
@@ -159,14 +164,14 @@ class StatefulCodec implements ConnectionCodec {
   }
 
   decode(bytes: Uint8Array, limits: Limits): NodeMessage {
-    if (bytes[0] !== 0) return decodeMessage(bytes, limits, this.codecs)
+    if (bytes[0] !== 0) return decodeMessage(bytes, limits, this.#codecs)
     const flags = bytes[1]
     if (flags === undefined) throw new DecodeError('truncated', 1, 'flags', 'the end')
     const to = flags & isCausal ? 'causal' : 'eventual'
-    const said = of(this.#came, to)
+    const said = of(this.#received, to)
     if ((flags & (isCut | isBrief)) === isCut) {
       const whole = lend(bytes, 2, bytes.length, limits, [], reader => decodeCut(said, flags, bytes, reader, limits))
-      return decodeMessage(whole, limits, this.codecs)
+      return decodeMessage(whole, limits, this.#codecs)
     }
     const read = (flags & (isAck | isBrief)) === isAck ? decodeAck : decodeChanges
     return lend(bytes, 2, bytes.length, limits, [], reader => ({ to, sync: read(said, flags, bytes, reader) }))

@@ -2,7 +2,7 @@
  * Building blocks that describe the bytes of a message once, for both writing and reading.
  */
 
-import { type BlobReader, type BlobWriter, readFlag } from './blobs'
+import { type BlobReader, type BlobWriter, readFlag, readText, writeText } from './blobs'
 
 /** Writes and reads one value. */
 export interface Format<Value> {
@@ -16,6 +16,8 @@ export const number: Format<number> = { write: (to, value) => to.head.uint(value
 
 export const bytes: Format<Uint8Array> = { write: (to, value) => to.blob(value), read: from => from.blob() }
 
+export const text: Format<string> = { write: writeText, read: readText }
+
 export const oneOf = <Value>(values: readonly Value[]): Format<Value> => ({
   write: (to, value) => to.head.uint(values.indexOf(value)),
   read({ head }) {
@@ -28,6 +30,8 @@ export const listOf = <Item>(item: Format<Item>): Format<readonly Item[]> => ({
   write: (to, items) => to.head.list(items, each => item.write(to, each)),
   read: from => from.head.list(() => item.read(from)),
 })
+
+export const texts: Format<readonly string[]> = /* @__PURE__ */ listOf(text)
 
 export type Formats<Value> = { readonly [Name in keyof Value]: Format<Value[Name]> }
 

@@ -8,15 +8,16 @@ import { membersOf, membersRecord, nobody } from '../members'
 import type { NodeStart } from '../node-event'
 import type { StepContext } from '../part'
 import type { BlobReader, BlobWriter } from './blobs'
-import { checked, opened, readFlag, readText, tryDecode, writeText } from './blobs'
+import { checked, opened, readFlag, tryDecode } from './blobs'
+import { flag, texts } from './formats'
 
 const namesMax = 1024
 const membersMark = 0x53a2
 
 export function writeMembers(to: BlobWriter, { epoch, members, next, removed }: Members): void {
   to.head.uint(epoch)
-  to.head.uint(next === undefined ? 0 : 1)
-  for (const names of [members, next ?? [], removed]) to.head.list(names, name => writeText(to, name))
+  flag.write(to, next !== undefined)
+  for (const names of [members, next ?? [], removed]) texts.write(to, names)
 }
 
 export function readMembers(from: BlobReader): Members {
@@ -24,7 +25,7 @@ export function readMembers(from: BlobReader): Members {
   const epoch = head.uint()
   const isJoint = readFlag(from)
   const names = () => {
-    const list = head.list(() => readText(from))
+    const list = texts.read(from)
     if (list.length > namesMax || new Set(list).size < list.length) head.refuse('names, each once', list.length)
     return list
   }

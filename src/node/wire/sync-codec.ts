@@ -11,8 +11,8 @@ import type { ClassMessage } from '../node-message'
 import { classes } from '../node-message'
 import type { MessageOf, SyncMessage } from '../sync/sync-message'
 import type { BlobReader, BlobWriter } from './blobs'
-import { readFlag, readText, writeText } from './blobs'
-import { bytes, type Format, flag, listOf, number, oneOf, optional, orNone, recordOf } from './formats'
+import { readFlag } from './blobs'
+import { bytes, type Format, flag, number, oneOf, optional, orNone, recordOf, text, texts } from './formats'
 
 type PlainMessage = Exclude<SyncMessage, { kind: 'rejected' | 'part' | 'had part' }>
 
@@ -24,10 +24,11 @@ const vector: Format<VersionVector> = {
   write: (to, value) => writeVector(to.head, value),
   read: from => readVector(from.head),
 }
-const text: Format<string> = { write: writeText, read: readText }
+
 const head = /* @__PURE__ */ optional(bytes)
 /** A session or a time is never 0. */
 const positive = /* @__PURE__ */ orNone(number, 0)
+const helloStart = /* @__PURE__ */ recordOf({ session: number, heard: positive, seen: dots })
 const addressed = { session: number, to: number }
 const progress = { session: number, by: number, upTo: number }
 const query = { ...addressed, begun: number, round: number }
@@ -35,15 +36,13 @@ const query = { ...addressed, begun: number, round: number }
 const formats: { readonly [Kind in PlainMessage['kind']]: Format<Omit<MessageOf<Kind>, 'kind'>> } = {
   hello: {
     write(to, message) {
-      to.head.uint(message.session)
-      positive.write(to, message.heard)
-      dots.write(to, message.seen)
+      helloStart.write(to, message)
       writeSaved(to, message)
-      to.head.uint(message.epoch)
+      number.write(to, message.epoch)
     },
     read(from) {
-      const [session, heard, seen] = [from.head.uint(), positive.read(from), dots.read(from)]
-      return { session, heard, seen, saved: readSaved(from, seen), epoch: from.head.uint() }
+      const start = helloStart.read(from)
+      return Object.assign(start, { saved: readSaved(from, start.seen), epoch: number.read(from) })
     },
   },
   changes: {
@@ -81,7 +80,7 @@ export const rejected: Format<ClassMessage> = /* @__PURE__ */ recordOf<ClassMess
     by: number,
     seen: dots,
     again: dots,
-    data: listOf(text),
+    data: texts,
     reason: text,
     word: orNone(text, ''),
     wallMs: positive,
@@ -91,7 +90,7 @@ export const rejected: Format<ClassMessage> = /* @__PURE__ */ recordOf<ClassMess
 /** The saved version usually equals the gapless part of `seen`, and is then written as a single 1. */
 function writeSaved(to: BlobWriter, { seen, saved }: Omit<MessageOf<'hello'>, 'kind'>): void {
   const isAll = compareVersions(saved, versionOf(seen)) === 'equal'
-  to.head.uint(isAll ? 1 : 0)
+  flag.write(to, isAll)
   if (!isAll) writeVector(to.head, saved)
 }
 

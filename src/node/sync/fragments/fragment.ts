@@ -29,48 +29,26 @@ import type { MessageOf } from '../sync-message'
 export type Fragment = MessageOf<'fragment'>
 export type Part = MessageOf<'part'>
 
-/** A longer fragment is sent in parts of this size. */
-const partBytesMax = 128 * 1024
-/** The limit on parts in flight. It is low, so that other messages wait little on a slow connection. */
-const inFlightMax = 4
-
 /** The progress of a fragment that is sent in parts. */
 export interface Sending {
   readonly fragment: Fragment
-  readonly partBytes: number
+
   readonly sent: number
 }
 
-/** Returns the first part and the progress after it, or undefined if the fragment is sent whole. */
-export function partsOf(fragment: Fragment, messageBytes: number): readonly [Part, Sending] | undefined {
-  const partBytes = Math.min(partBytesMax, messageBytes)
-  const { length } = fragment.bytes
-  // No peer accepts more than `sizeMaxDefault`. Left whole, the message is dropped and reported to the application.
-  if (length <= partBytes || length > sizeMaxDefault) return undefined
-  return [partOf(fragment, 0, partBytes), { fragment, partBytes, sent: partBytes }]
-}
-
-function partOf(fragment: Fragment, from: number, partBytes: number): Part {
+export function partOf(fragment: Fragment, from: number, partBytes: number): Part {
   const { bytes } = fragment
+  // With many writers the head is as long as a part, so only the first part has it.
+  const head = from === 0 ? fragment.head : undefined
   return {
     ...fragment,
     kind: 'part',
-    // With many writers, the head is as long as a part.
-    head: from === 0 ? fragment.head : undefined,
+    head,
     from,
     size: bytes.length,
     bytes: bytes.subarray(from, from + partBytes),
     whole: bytes,
   }
-}
-
-/** Returns the parts to send once the peer has `had` bytes, and the progress after them. */
-export function partsAfter({ fragment, partBytes, sent }: Sending, had: number): readonly [Part[], Sending] {
-  const parts: Part[] = []
-  const end = Math.min(fragment.bytes.length, had + inFlightMax * partBytes)
-  let from = Math.max(sent, had)
-  for (; from < end; from += partBytes) parts.push(partOf(fragment, from, partBytes))
-  return [parts, { fragment, partBytes, sent: Math.min(from, fragment.bytes.length) }]
 }
 
 /** The received part of a fragment. Versions share the buffer, and each reads only its first `had` bytes. */
@@ -167,7 +145,7 @@ function cut<T extends AnyCrdt>(cursor: Fragments<T>): readonly [part: unknown, 
     const { type: of, get } = here
     const whole = get(version.state)
     const cutting = of.cutting
-    if (of.isKeyed === true) {
+    if (of.isKeyed) {
       const upTo = Math.min(entry + left, (whole as AnyChamp).size)
       if (upTo > entry) part = withPlace(part, here, champSlice(whole as AnyChamp, entry, upTo))
       left -= upTo - entry

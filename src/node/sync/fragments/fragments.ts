@@ -12,8 +12,8 @@ import type { FragmentsExtension, Receiver, Sender, Step } from '../extensions'
 import { scheduleAck, sendAck } from '../handshake'
 import { senderOf } from '../receive-changes'
 import { releaseAll } from '../receiving'
-import { activePeer, send, streamOf } from '../step'
-import { advanced } from '../stream'
+import { activePeer, currentPeer, send } from '../step'
+import { advanceInbox } from '../stream'
 import type { MessageOf } from '../sync-message'
 import type { IncomingTransfer } from '../sync-state'
 import { assembled, assemblyOf, type Fragment, fragmentsHad, type Part, withFragment, withPart } from './fragment'
@@ -37,22 +37,23 @@ export const fragments: FragmentsExtension = {
 function receiveFragment(step: Step, peer: Sender, message: Fragment | Part): void {
   const { session, upTo } = message
   const reply = { session, by: step.state.session, upTo }
+  const reportProgress = (count: number): void => send(step, peer.name, { kind: 'had', ...reply, count })
   const known = peer.incoming?.life === session && peer.incoming.upTo === upTo ? peer.incoming : undefined
   // It has arrived before the head.
   if (known === undefined && message.head === undefined) {
-    send(step, peer.name, { kind: 'had', ...reply, count: 0 })
+    reportProgress(0)
     return
   }
   const incoming = catchInvalid(step, peer, () => assemble(step, known, message))
   if (incoming === undefined) return
   const { assembly, partial } = incoming
-  const whole = partial === undefined ? assembled(assembly) : undefined
-  peer.incoming = whole === undefined ? incoming : undefined
-  if (partial !== undefined)
-    send(step, peer.name, { kind: 'had part', ...reply, number: partial.number, had: partial.had })
-  else if (whole === undefined) send(step, peer.name, { kind: 'had', ...reply, count: fragmentsHad(assembly) })
+  const whole = assembled(assembly)
+  peer.incoming = incoming
+  if (partial) send(step, peer.name, { kind: 'had part', ...reply, number: partial.number, had: partial.had })
+  else if (whole === undefined) reportProgress(fragmentsHad(assembly))
   else {
-    if (catchInvalid(step, peer, () => applyDelta(step, peer, session, whole))) peer.inbox = advanced(peer.inbox, upTo)
+    peer.incoming = undefined
+    if (catchInvalid(step, peer, () => applyDelta(step, peer, session, whole))) advanceInbox(peer, upTo)
     releaseAll(step, peer)
     scheduleAck(step, peer)
   }
@@ -63,16 +64,16 @@ function assemble(step: Step, known: IncomingTransfer | undefined, message: Frag
   const { session: life, upTo, number, isLast, head } = message
   const limits = transferLimits(step)
   const assembly = known?.assembly ?? assemblyOf<AnyCrdt>(step.options.type, head as Uint8Array, limits)
-  if (message.kind === 'fragment')
-    return { life, upTo, assembly: withFragment(assembly, number, isLast, message.bytes, limits), partial: undefined }
-  const partial = withPart(known?.partial, message, limits)
-  if (partial.had < partial.size) return { life, upTo, assembly, partial }
-  return assemble(step, known, { ...message, kind: 'fragment', bytes: partial.bytes })
+  const partial = message.kind === 'part' ? withPart(known?.partial, message, limits) : undefined
+  if (partial && partial.had < partial.size) return { life, upTo, assembly, partial }
+  // The buffer of the parts has used up some of `limits`, so decoding starts over with a new budget.
+  if (partial) return assemble(step, known, { ...message, kind: 'fragment', bytes: partial.bytes })
+  return { life, upTo, assembly: withFragment(assembly, number, isLast, message.bytes, limits), partial }
 }
 
 /** Sends the next fragments or parts. */
 function receiveProgress(step: Step, name: string, message: MessageOf<'had' | 'had part'>): void {
-  const transfer = streamOf(step, name, message) && step.state.peers.get(name)?.transfer
+  const transfer = currentPeer(step, name, message)?.transfer
   if (transfer?.kind !== 'fragments' || transfer.upTo !== message.upTo) return
   const peer = activePeer(step, name) as Receiver
   if (message.kind === 'had') moreFragments(step, peer, transfer, message.count)

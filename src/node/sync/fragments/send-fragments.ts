@@ -2,6 +2,7 @@
  * Sends a large state or delta in fragments, a few per step, so that no step takes long.
  */
 
+import { sizeMaxDefault } from '../../../codec/format'
 import { memoByIdentity } from '../../../core/base/memo'
 import { merge } from '../../../replica/merge'
 import { type Delta, deltaOf, emptyDelta } from '../../../replica/replica'
@@ -12,7 +13,7 @@ import { note, send } from '../step'
 import { addFlight, type Draft, flightOf, restartWait } from '../stream'
 import type { MessageOf } from '../sync-message'
 import type { FragmentTransfer, Lacking } from '../sync-state'
-import { encodeHead, type Fragments, fragmentsOf, nextFragment, partsAfter, partsOf } from './fragment'
+import { encodeHead, type Fragments, fragmentsOf, nextFragment, partOf, type Sending } from './fragment'
 
 /** The limits on fragments in flight, in flight on a reliable connection, and encoded per step. */
 const inFlightMax = 6
@@ -77,10 +78,22 @@ export function moreParts(
   { number, had }: MessageOf<'had part'>,
 ): void {
   if (transfer.sending?.fragment.number !== number) return
-  const [parts, sending] = partsAfter(transfer.sending, had)
-  peer.transfer = { ...transfer, sending }
+  peer.transfer = { ...transfer, sending: sendParts(step, peer, transfer.sending, had, partsInFlightMax) }
   restartWait(peer.out, step.nowMs)
-  for (const part of parts) send(step, peer.name, part)
+}
+
+/** A longer fragment is sent in parts of this size. */
+const partSize = ({ options }: Step): number => Math.min(128 * 1024, options.messageBytes)
+/** Low, so that other messages wait little on a slow connection. */
+const partsInFlightMax = 4
+
+/** Sends the unsent parts among the `count` after the peer's first `had` bytes. Returns the new progress. */
+function sendParts(step: Step, peer: Receiver, { fragment, sent }: Sending, had: number, count: number): Sending {
+  const size = partSize(step)
+  const end = Math.min(fragment.bytes.length, had + count * size)
+  let from = Math.max(sent, had)
+  for (; from < end; from += size) send(step, peer.name, partOf(fragment, from, size))
+  return { fragment, sent: from }
 }
 
 /** Resends the first unacknowledged fragment. */
@@ -91,7 +104,7 @@ export function resendFragment(step: Step, peer: Receiver, transfer: FragmentTra
 
 /** Sends up to `most` fragments. Updates `transfer` in place, so it must be a fresh copy. */
 function sendFragments(step: Step, peer: Receiver, transfer: Draft<FragmentTransfer>, most: number): void {
-  const { windowBytes, messageBytes, isReliable } = step.options
+  const { windowBytes, isReliable } = step.options
   const { upTo, seen } = transfer
   const to = peer.out.life
   const end = Math.min(transfer.sent + most, transfer.had + (isReliable ? inFlightReliableMax : inFlightMax))
@@ -102,10 +115,11 @@ function sendFragments(step: Step, peer: Receiver, transfer: Draft<FragmentTrans
     const head = number === 0 ? sharedHead(start) : undefined
     const isLast = rest === undefined
     const fragment = { kind: 'fragment', session: step.state.session, to, upTo, number, isLast, head, bytes } as const
-    const [message = fragment, sending] = (isReliable && partsOf(fragment, messageBytes)) || []
-    send(step, peer.name, message)
+    // No peer accepts more than `sizeMaxDefault`. Left whole, the message is dropped and reported to the application.
+    if (isReliable && bytes.length > partSize(step) && bytes.length <= sizeMaxDefault)
+      transfer.sending = sendParts(step, peer, { fragment, sent: 0 }, 0, 1)
+    else send(step, peer.name, fragment)
     transfer.sent++
-    transfer.sending = sending
     if (isLast) transfer.count = number + 1
     else if (starts.length === number + 1) transfer.starts = [...starts, rest]
   }

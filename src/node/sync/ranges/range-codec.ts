@@ -67,7 +67,7 @@ export function encodeAsk(type: AnyCrdt, isFirst: boolean, ranges: readonly Aske
   const writer = byteWriter()
   writer.uint((isFirst ? 1 : 0) + (isNamed ? 2 : 0))
   writer.list(ranges, ({ place, prefix, holds }) => {
-    writePlace(writer, place, isNamed)
+    writeField(writer, place.names, typeIdOf(place, isNamed))
     writePrefix(writer, prefix)
     writer.uint(holds.kind === 'children' ? 1 : 0)
     writeHeld(writer, holds)
@@ -89,12 +89,12 @@ export function decodeAsk(type: AnyCrdt, bytes: Uint8Array, limits: Limits, stat
     const [isFirst, isNamed] = [flags % 2 === 1, flags >= 2]
     const places = placesOf(type, isNamed ? state : type.bottom)
     const ranges = reader.list((): AskedRange | UnknownRange => {
-      const { names, place, number, outline } = readPlace(places, reader, isNamed)
-      if (place) checkTypeNumber(reader, place, number)
+      const { names, place, typeId } = readPlace(places, reader, isNamed)
+      if (place) checkTypeNumber(reader, place, typeId)
       const prefix = readPrefix(reader)
       const holds: Children | Listed =
         reader.uint() === 1 ? readChildren(reader) : { kind: 'list', prints: reader.list(() => readPrint(reader)) }
-      return place === undefined ? { names, outline } : { place, prefix, holds }
+      return place === undefined ? { names, typeId: isNamed ? typeId : 0 } : { place, prefix, holds }
     })
     return { isFirst, isNamed, ranges }
   })
@@ -103,7 +103,7 @@ export function decodeAsk(type: AnyCrdt, bytes: Uint8Array, limits: Limits, stat
 /** A queried range of a field that this replica does not know. */
 export interface UnknownRange {
   readonly place?: undefined
-  readonly outline?: string | undefined
+  readonly typeId: TypeId
   readonly names: readonly string[]
 }
 
@@ -138,14 +138,12 @@ export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalCon
       const start = writer.offset()
       writer.uint(1)
       if (range.place === undefined) {
-        writer.value(range.names)
-        if (isNamed) writer.value(range.outline)
-        else writer.uint(0)
+        writeField(writer, range.names, range.typeId)
         writer.uint(kinds.indexOf('unknown'))
         return
       }
       const { place, prefix, holds } = range
-      writePlace(writer, place, isNamed)
+      writeField(writer, place.names, typeIdOf(place, isNamed))
       writer.uint(kinds.indexOf(holds.kind))
       writePrefix(writer, prefix)
       if (holds.kind === 'children') writeHeld(writer, holds)
@@ -201,16 +199,15 @@ export function decodeAnswer(
 function readAnswered(type: AnyCrdt, reader: Reader, isNamed: boolean): AnsweredRange | number {
   const {
     names,
-    number,
-    outline,
-    place = carriedPlace(type, reader, names, outline),
+    typeId,
+    place = carriedPlace(type, reader, names, typeId),
   } = readPlace(placesOf(type), reader, isNamed)
-  if (names.length === 0 && (number === 0 || number === 1)) return number + 1
+  if (names.length === 0 && (typeId === 0 || typeId === 1)) return typeId + 1
   if (place === undefined)
     return reader.refuse('known fields (the peer is newer: upgrade this application)', names.join('.'), 'upgrade')
   const kind = kinds[reader.uint()] ?? reader.refuse('what a range holds', names)
   if (kind === 'unknown') return { place, prefix: [], holds: { kind } }
-  checkTypeNumber(reader, place, number)
+  checkTypeNumber(reader, place, typeId)
   const form = formOf(place.type, isNamed)
   const codec =
     form === place.type ? form : ((reader.schemas as Schemas)().typeReader(place.type, fingerprintOf(form)) as AnyCrdt)
@@ -229,37 +226,38 @@ function readContent(reader: Reader, kind: (typeof kinds)[number], type: AnyCrdt
   return { kind, lacks, state: type.read(reader) }
 }
 
-function writePlace(writer: Writer, place: Place, isNamed: boolean): void {
-  writer.value(place.names)
-  if (isNamed) writer.value(outlineOf(place.type))
-  else writer.uint(typeNumber(place))
+/** A field's type on the wire: its outline in a named comparison, and otherwise a number. */
+type TypeId = string | number
+
+function typeIdOf({ type }: Place, isNamed = false): TypeId {
+  return isNamed ? outlineOf(type) : fingerprintOf(type) >>> 4
 }
 
-/** A decoded field reference. Its type is a number, or an outline in a named comparison. */
+function writeField(writer: Writer, names: readonly string[], typeId: TypeId): void {
+  writer.value(names)
+  if (typeof typeId === 'string') writer.value(typeId)
+  else writer.uint(typeId)
+}
+
+/** A decoded reference to a field, with the local leaf if there is one. */
 interface WrittenPlace {
   readonly names: readonly string[]
-  readonly number: number | undefined
-  readonly outline: string | undefined
+  readonly typeId: TypeId
   readonly place: Place | undefined
 }
 
 function readPlace(places: readonly Place[], reader: Reader, isNamed: boolean): WrittenPlace {
   const names = reader.value() as readonly string[]
   if (!Array.isArray(names)) reader.refuse('the names of fields', names)
-  const [number, outline] = isNamed ? [undefined, reader.value()] : [reader.uint(), undefined]
-  if (outline !== undefined && typeof outline !== 'string') reader.refuse('the outline of a type', outline)
-  const place = places.find(of => valuesEqual(of.names, names) && (!isNamed || outlineOf(of.type) === outline))
-  return { names, place, number, outline }
+  const typeId = isNamed ? (reader.value() as TypeId) : reader.uint()
+  if (isNamed && typeof typeId !== 'string') reader.refuse('the outline of a type', typeId)
+  const place = places.find(of => valuesEqual(of.names, names) && (!isNamed || outlineOf(of.type) === typeId))
+  return { names, place, typeId }
 }
 
 /** Returns the leaf for a field that this schema lacks, or undefined if its type is unknown. */
-function carriedPlace(
-  type: AnyCrdt,
-  reader: Reader,
-  names: readonly string[],
-  outline: string | undefined,
-): Place | undefined {
-  if (outline === undefined) return undefined
+function carriedPlace(type: AnyCrdt, reader: Reader, names: readonly string[], outline: TypeId): Place | undefined {
+  if (typeof outline === 'number') return undefined
   if (names.length === 0 || names.length > recordDepthMax || !names.every(isFieldName) || outline === recordOutline)
     reader.refuse('the path to a field', names)
   const { carrierOf } = (reader.schemas as Schemas)()
@@ -274,15 +272,11 @@ function carriedPlace(
   )
 }
 
-function typeNumber({ type }: Place): number {
-  return fingerprintOf(type) >>> 4
-}
-
 /** A named comparison has no number: there, the outline has selected the field. */
-function checkTypeNumber(reader: Reader, place: Place, received: number | undefined): void {
-  if (received !== undefined && received !== typeNumber(place))
+function checkTypeNumber(reader: Reader, place: Place, received: TypeId): void {
+  if (typeof received === 'number' && received !== typeIdOf(place))
     reader.refuse(
-      `the field "${place.names.join('.')}" to be of the type ${shapeOf(place.type)} (${typeNumber(place)})`,
+      `the field "${place.names.join('.')}" to be of the type ${shapeOf(place.type)} (${typeIdOf(place)})`,
       received,
       'type',
     )

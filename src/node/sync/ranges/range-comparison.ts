@@ -1,12 +1,11 @@
 /** Both sides of a range comparison, as pure functions. `ranges.ts` runs them over a connection. */
 
-import { type CausalContext, emptyContext } from '../../../clocks/causal-context'
 import type { Limits } from '../../../codec/format'
 import { type AnyChamp, champDelete, champEntries, champOf, champSet } from '../../../core/collections/champ'
 import { champUnder } from '../../../core/collections/champ-part'
 import type { Scalar } from '../../../core/collections/key'
 import { decode } from '../../../replica/encode'
-import { type Delta, makeDelta } from '../../../replica/replica'
+import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
 import { nonEmptyLeaves, type Place, placeId, placesOf, withPlace } from '../leaf-fields'
 import {
@@ -137,10 +136,9 @@ export interface RangeAsker<T extends AnyCrdt> {
   /** The ranges still to compare, in order. */
   readonly pending: readonly Range[]
   /** The causal context of the peer's version. */
-  readonly head: Delta<T> | undefined
-  readonly ahead: CausalContext
+  readonly head?: Delta<T>
   /** The fingerprint of the peer's whole state. */
-  readonly print: Fingerprint | undefined
+  readonly print?: Fingerprint
   /** The peer's state as reconstructed so far: ours, with the differences found. */
   readonly state: State<T>
   /** True if the comparison failed: the peer answered from another version, or too much differs. */
@@ -161,9 +159,7 @@ export function rangeAsker<T extends AnyCrdt>(type: T, own: Delta<T>, isNamed = 
     isNamed,
     round: 0,
     pending,
-    head: undefined,
-    ahead: emptyContext(),
-    print: undefined,
+
     state,
     isLost: false,
   }
@@ -224,15 +220,14 @@ export function withAnswer<T extends AnyCrdt>(
     else if (holds.kind === 'all') state = withPlace(state, place, holds.state)
   }
   const pending = [...more, ...asker.pending.slice(done)]
-  return { ...asker, round, pending, head: of, ahead, print, state: state as State<T> }
+  return { ...asker, round, pending, head: { ...of, ahead }, print, state: state as State<T> }
 }
 
 /** Returns the peer's version. Undefined if the comparison is unfinished, or the result has the wrong fingerprint. */
 export function reconciled<T extends AnyCrdt>(asker: RangeAsker<T>): Delta<T> | undefined {
-  const { type, head, ahead, print, state } = asker
-  if (asker.isLost || isAsking(asker) || head === undefined) return undefined
-  if (!samePrint(printOf(type, state, asker.isNamed), print)) return undefined
-  return makeDelta<T>(false, head.seen, ahead, head.chains, head.stamp, state)
+  const { type, head, print, state, pending, isLost, isNamed } = asker
+  if (isLost || pending.length > 0 || !head || !samePrint(printOf(type, state, isNamed), print)) return undefined
+  return deltaOf<T>({ ...head, names: false, state })
 }
 
 /** Applies an answered range to the reconstructed map, and adds the subranges that still differ to `more`. */

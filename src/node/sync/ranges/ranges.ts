@@ -16,7 +16,7 @@ import { transferLimits } from '../fragments/fragments'
 import { beginFragments } from '../fragments/send-fragments'
 import { restartHandshake, sendHandshake } from '../handshake'
 import { sendsOnly } from '../rejection'
-import { activePeer, editPeer, note, send, setTimer, streamOf } from '../step'
+import { activePeer, currentPeer, editPeer, note, send, setTimer } from '../step'
 import { addFlight, flightOf, restartWait, rewind } from '../stream'
 import type { MessageOf } from '../sync-message'
 import { warmFingerprints } from './fingerprint'
@@ -125,7 +125,7 @@ function receiveAnswer(
   name: string,
   { session, to, begun, round, head, bytes }: MessageOf<'answer'>,
 ): void {
-  const transfer = streamOf(step, name, { session: to, by: session }) && step.state.peers.get(name)?.transfer
+  const transfer = currentPeer(step, name, { session: to, by: session })?.transfer
   if (transfer?.kind !== 'ranges' || transfer.begun !== begun || transfer.asker.round !== round) return
   const peer = activePeer(step, name) as Receiver
   const asker = catchInvalid(step, peer, () => withAnswer(transfer.asker, bytes, head, transferLimits(step)))
