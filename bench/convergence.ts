@@ -32,14 +32,14 @@ export function convergence(library: Library, shapes: readonly string[]): Verdic
   const has = (shape: string): boolean => shapes.includes(shape)
   const { map, set, counter, text } = library
   const verdicts: Record<string, string> = {}
-  if (has('map') && map?.delete !== undefined) verdicts.map = judge(map, () => mapGame(map))
-  if (has('set') && set !== undefined) verdicts.set = judge(set, () => setGame(set))
-  if (has('counter') && counter !== undefined) verdicts.counter = judge(counter, () => counterGame(counter))
+  if (has('map') && map?.delete !== undefined) verdicts.map = verdictOf(map, () => mapGame(map))
+  if (has('set') && set !== undefined) verdicts.set = verdictOf(set, () => setGame(set))
+  if (has('counter') && counter !== undefined) verdicts.counter = verdictOf(counter, () => counterGame(counter))
   if (has('text') && text?.since !== undefined) {
     // A stream cannot handle lost or duplicated updates, so use the self-contained format.
-    const judged = text.standingAlone ?? text
-    verdicts.text = judge(judged, () => textGame(judged), 'updates')
-    verdicts['text, states'] = judge(judged, () => textGame(judged))
+    const checked = text.standingAlone ?? text
+    verdicts.text = verdictOf(checked, () => textGame(checked), 'updates')
+    verdicts['text, states'] = verdictOf(checked, () => textGame(checked))
   }
   return verdicts
 }
@@ -50,7 +50,7 @@ export function convergence(library: Library, shapes: readonly string[]): Verdic
  */
 type Exchange = 'lacking' | 'updates'
 
-function judge(type: Replicated<unknown>, game: () => Game, exchange: Exchange = 'lacking'): string {
+function verdictOf(type: Replicated<unknown>, game: () => Game, exchange: Exchange = 'lacking'): string {
   for (let i = 0; i < histories; i++) {
     try {
       const failed = play(type, game(), random(i), exchange)
@@ -78,8 +78,8 @@ function play(type: Replicated<unknown>, game: Game, next: Random, exchange: Exc
   const gathered = exchange === 'lacking' ? gatherInEveryOrder(type, history.docs) : []
   if (exchange === 'lacking') exchangeAll(type, history, next)
   else deliverAll(type, history)
-  const anew = exchange === 'lacking' ? [] : history.docs.map(doc => catchUp(type, type.create(replicas), doc))
-  const views = [...[...history.docs, ...anew].map(doc => plain(type.view(doc))), ...gathered]
+  const fresh = exchange === 'lacking' ? [] : history.docs.map(doc => catchUp(type, type.create(replicas), doc))
+  const views = [...[...history.docs, ...fresh].map(doc => plain(type.view(doc))), ...gathered]
   if (new Set(views).size > 1) {
     const reloaded = history.docs.map((doc, i) =>
       plain(type.view(type.decode?.(type.encode?.(doc) as Uint8Array, 50 + i))),

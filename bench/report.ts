@@ -64,16 +64,16 @@ export function lawTable(laws: Laws): string {
   const shapes = ['map', 'set', 'counter', 'text', 'text, states'].filter(shape =>
     [...laws.values()].some(verdicts => shape in verdicts),
   )
-  const judged = peers.filter(({ name }) => Object.keys(laws.get(name) ?? {}).length > 0)
+  const checked = peers.filter(({ name }) => Object.keys(laws.get(name) ?? {}).length > 0)
   const lawOf = (peer: Peer, shape: string): string | undefined => laws.get(peer.name)?.[shape]
-  const body = judged.map(peer => [
+  const body = checked.map(peer => [
     peer.title,
     ...shapes.map(shape => {
       const verdict = lawOf(peer, shape)
       return verdict === undefined || verdict === 'passed' ? (verdict ?? '–') : 'failed'
     }),
   ])
-  const failures = judged.flatMap(peer =>
+  const failures = checked.flatMap(peer =>
     shapes.flatMap(shape => {
       const verdict = lawOf(peer, shape)
       return verdict === undefined || verdict === 'passed' ? [] : [`- ${peer.title}, ${shape}: ${verdict}`]

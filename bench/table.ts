@@ -63,13 +63,13 @@ const waiting = wantedPeers.toReversed()
 await Promise.all(
   cpus().map(async () => {
     for (let peer = waiting.shift(); peer !== undefined; peer = waiting.shift()) {
-      const about = await ask<About>('about', peer, isJudged(peer) ? lawShapes.join(',') : '')
+      const about = await ask<About>('about', peer, isChecked(peer) ? lawShapes.join(',') : '')
       if (about !== null) abouts.set(peer.name, about)
     }
   }),
 )
 const laws = new Map(
-  wantedPeers.filter(isJudged).flatMap(({ name }) => {
+  wantedPeers.filter(isChecked).flatMap(({ name }) => {
     const verdicts = abouts.get(name)?.laws
     return verdicts === undefined ? [] : [[name, verdicts] as const]
   }),
@@ -97,7 +97,7 @@ if (options.write) {
     writePage(options, name, text)
 }
 
-function isJudged({ kind, name, internal }: Peer): boolean {
+function isChecked({ kind, name, internal }: Peer): boolean {
   return kind !== 'scale' && name !== 'meldkit-apart' && !internal
 }
 

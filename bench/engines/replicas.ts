@@ -175,9 +175,9 @@ export async function runReplica(): Promise<void> {
     while (!isSo()) await rest()
   }
   await until(() => Object.values(store.status().peers).filter(({ isConnected }) => isConnected).length === n - 1)
-  const heard = once(port, 'message')
+  const received = once(port, 'message')
   port.postMessage(0)
-  await heard
+  await received
   const begunMs = performance.now()
   let writes = 0
   while (performance.now() - begunMs < forMs) {

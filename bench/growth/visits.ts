@@ -32,8 +32,8 @@ function group(size: number, isTyping: boolean): Data {
   let data = replica(type, 'nobody')
   for (let i = 0; i < size; i++) {
     const now = Date.now()
-    const life = 2 * (1 + Math.floor(Math.random() * 2 ** 31))
-    data = replica(type, replicaId(`browser-${crypto.randomUUID()}`, life), data)
+    const incarnation = 2 * (1 + Math.floor(Math.random() * 2 ** 31))
+    data = replica(type, replicaId(`browser-${crypto.randomUUID()}`, incarnation), data)
     ;[data] = change(type, data, ({ visits }) => visits.increment(), { now })
     if (isTyping) [data] = change(type, data, ({ notes }) => notes.insert(notes.length, 'x'), { now })
   }

@@ -34,11 +34,11 @@ export function wire(): Wire {
 
   server.on('connection', socket => {
     open.add(socket)
-    let heard = 0
+    let bytesSeen = 0
     const write = socket.write.bind(socket) as (...args: unknown[]) => boolean
     socket.write = ((...args: unknown[]) => {
-      if (socket.bytesRead > heard) turnsOf.set(socket, (turnsOf.get(socket) ?? 0) + 1)
-      heard = socket.bytesRead
+      if (socket.bytesRead > bytesSeen) turnsOf.set(socket, (turnsOf.get(socket) ?? 0) + 1)
+      bytesSeen = socket.bytesRead
       return write(...args)
     }) as typeof socket.write
     socket.on('error', () => {})

@@ -150,7 +150,9 @@ export function dotsIn(type: AnyCrdt, state: unknown): { readonly dots: CausalCo
   const add = (id: ReplicaId, from: number, to?: number): void => {
     dots = collectDot(dots, id, from, to)
   }
-  const writer = scanningWriter({ dot: add, gone: add }, entry => add(entry.id, entry.counter))
+  const writer = scanningWriter({ dot: (id, counter) => add(id, counter), gone: add }, entry =>
+    add(entry.id, entry.counter),
+  )
   type.write(writer, state)
   return { dots: contextOfDots(dots), namesAll: writer.needsForm === undefined }
 }

@@ -31,11 +31,11 @@ export function made<Whole>(make: () => Whole): Whole | undefined {
 /** Returns the joint epoch that starts a change to the `next` members. Removed names cannot be reused. */
 export function jointMembers({ epoch, members, removed }: Members, next: readonly string[]): Members {
   invariant(next.length > 0, 'argument', () => 'Members: at least one must stay. Add another member first.')
-  const back = next.find(name => removed.includes(name))
+  const reused = next.find(name => removed.includes(name))
   invariant(
-    back === undefined,
+    reused === undefined,
     'argument',
-    () => `Members: ${back} was removed before. Open that store with a new replica name.`,
+    () => `Members: ${reused} was removed before. Open that store with a new replica name.`,
   )
   const joint = membersOf(epoch + 1, members, next, removed)
   // Throws if they form no quorum system. After agreement it would be too late.
@@ -45,6 +45,6 @@ export function jointMembers({ epoch, members, removed }: Members, next: readonl
 
 /** Returns the epoch that follows a joint one, with only the next members. */
 export function settledMembers({ epoch, members, next = members, removed }: Members): Members {
-  const gone = members.filter(name => !next.includes(name))
-  return membersOf(epoch + 1, next, undefined, [...removed, ...gone])
+  const leaving = members.filter(name => !next.includes(name))
+  return membersOf(epoch + 1, next, undefined, [...removed, ...leaving])
 }

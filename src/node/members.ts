@@ -28,7 +28,7 @@ export function membersOf(
 }
 
 /** The value before any members are known. */
-export const nobody: Members = /* @__PURE__ */ membersOf(0, [])
+export const noMembers: Members = /* @__PURE__ */ membersOf(0, [])
 
 /** Returns the members that vote. In a joint epoch, these are both the current and the next members. */
 export function votersOf({ members, next }: Members): readonly string[] {

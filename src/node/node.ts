@@ -9,7 +9,7 @@ import type { Outcome } from '../core/base/outcome'
 import { unknown } from '../core/base/outcome'
 import type { Moment, Self } from '../core/base/protocol'
 import { lifeIn, partFor, releaseAnswers, reply } from './effects'
-import { nobody } from './members'
+import { noMembers } from './members'
 import type {
   CancelRequest,
   NodeEffect,
@@ -227,7 +227,7 @@ function stateOf(
     outbox = emptyOutboxState(),
     schema,
     handover,
-    members = nobody,
+    members = noMembers,
     isRemoved = false,
     voting = {
       token: 0,

@@ -7,8 +7,7 @@
 import { memoByIdentity } from '../core/base/memo'
 import { type AnyChamp, dataLength } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
-import { type Entries, perSeries } from './incremental'
-import { resultsOf } from './rows'
+import { type Entries, perSeries, resultsOf } from './incremental'
 
 /**
  * A monoid for `fold`: `of` maps an entry, and `plus` combines results. `plus` must be associative, with `zero` as its

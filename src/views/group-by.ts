@@ -2,8 +2,7 @@
 import { invariant, show as showValue } from '../core/base/error'
 import { type AnyChamp, type Champ, champUpdate, emptyChamp } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
-import { type Entries, incremental, perSeries } from './incremental'
-import { eachChange, newSeries, rowOf } from './rows'
+import { type Entries, eachChange, incremental, newSeries, perSeries, rowOf } from './incremental'
 
 /** The rows of one group. It has at least one. */
 export interface Group {

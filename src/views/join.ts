@@ -3,8 +3,19 @@ import { memoByIdentity } from '../core/base/memo'
 import { type AnyChamp, type Champ, champEach, champGet, champUpdate, emptyChamp } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
 import { checkedKey, editGrouping, type Grouping, moveRow } from './group-by'
-import { type AnyShow, type Entries, incremental, inputOf, type KeyOfEntries } from './incremental'
-import { type Cell, cellReader, cellReplacer, eachChange, newSeries, updateResults } from './rows'
+import {
+  type AnyShow,
+  type Cell,
+  cellReader,
+  cellReplacer,
+  type Entries,
+  eachChange,
+  incremental,
+  inputOf,
+  type KeyOfEntries,
+  newSeries,
+  updateResults,
+} from './incremental'
 
 interface Joined {
   readonly cells: Champ<Scalar, Cell>

@@ -1,8 +1,18 @@
 /** Views that keep the keys of their input: `mapValues` and `filter`. Their results are valid inputs of other views. */
 import { type AnyChamp, type Champ, emptyChamp } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
-import { type Entries, incremental, perSeries } from './incremental'
-import { type Cell, cellReader, cellReplacer, newSeries, resultsOf, rowOf, updateResults } from './rows'
+import {
+  type Cell,
+  cellReader,
+  cellReplacer,
+  type Entries,
+  incremental,
+  newSeries,
+  perSeries,
+  resultsOf,
+  rowOf,
+  updateResults,
+} from './incremental'
 
 /**
  * Creates a function that maps the values of a replicated map, and computes each entry when it is first read.

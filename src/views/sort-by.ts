@@ -12,8 +12,7 @@ import { bTreeEditor } from '../core/collections/b-tree-editor'
 import { bTreeBisect, bTreeItems } from '../core/collections/b-tree-search'
 import { type AnyChamp, type Champ, champEach, champGet, emptyChamp } from '../core/collections/champ'
 import { compareKeys, type Scalar } from '../core/collections/key'
-import { type Entries, incremental, type KeyOfEntries, perSeries } from './incremental'
-import { updateResults } from './rows'
+import { type Entries, incremental, type KeyOfEntries, perSeries, updateResults } from './incremental'
 
 /** The result of `sortBy`: an immutable, array-like list of `[key, value]` entries. */
 export interface Sorted<Key extends Scalar, Value> extends Iterable<readonly [Key, Value]> {

@@ -67,7 +67,7 @@ describe('a client', () => {
       for (const name of ['server', 'ann', 'bob']) expect(shown(net, name).title).toBe('bob')
       expect(isEqual(net, 'server', 'ann', 'bob')).toBe(true)
       expect(stampMs(net, 'server') - nowMs).toBeLessThan(hourMs)
-      expect(net.told).toEqual([])
+      expect(net.rejections).toEqual([])
     },
   )
 

@@ -52,35 +52,32 @@ function drawMessage(draw: (below: number) => number): NodeMessage {
  * Returns the expected result. A compact change loses its full bytes. Long messages, and those to earlier releases,
  * lose the newer properties.
  */
-function said({ to, sync }: Extract<NodeMessage, { sync: SyncMessage }>, came: NodeMessage): NodeMessage {
+function expectedOf({ to, sync }: Extract<NodeMessage, { sync: SyncMessage }>, came: NodeMessage): NodeMessage {
   if (sync.kind !== 'changes' || !('sync' in came) || came.sync.kind !== 'changes') return { to, sync }
   const { brief, isPatient, ...plain } = sync
   if (came.sync.isPatient !== true) return { to, sync: plain }
   return { to, sync: { ...plain, isPatient, ...(brief && { brief, bytes: new Uint8Array(0) }) } }
 }
 
-test.each([true, false])(
-  'messages round-trip in connection order (compressed: %s)',
-  isShort => {
-    for (let seed = 1; seed <= byDepth(6, 200, 5000); seed++) {
-      const draw = dice(seed)
-      const last = lastShort()
-      // Several connections of one node share what they send.
-      const ends = [0, 1].map(() => [connectionCodec(isShort, last), connectionCodec(isShort, lastShort())] as const)
-      for (let i = 0; i < 30; i++) {
-        const message = drawMessage(draw) as Extract<NodeMessage, { sync: SyncMessage }>
-        for (const [here, there] of ends) {
-          const bytes =
-            message.sync.kind === 'changes' && draw(2) === 0
-              ? here.changes(message.to, message.sync, message.sync.to)
-              : here.encode(message)
-          const came = there.decode(bytes, {})
-          expect(came).toEqual(said(message, came))
-        }
+test.each([true, false])('messages round-trip in connection order (compressed: %s)', isShort => {
+  for (let seed = 1; seed <= byDepth(6, 200, 5000); seed++) {
+    const draw = dice(seed)
+    const last = lastShort()
+    // Several connections of one node share what they send.
+    const ends = [0, 1].map(() => [connectionCodec(isShort, last), connectionCodec(isShort, lastShort())] as const)
+    for (let i = 0; i < 30; i++) {
+      const message = drawMessage(draw) as Extract<NodeMessage, { sync: SyncMessage }>
+      for (const [here, there] of ends) {
+        const bytes =
+          message.sync.kind === 'changes' && draw(2) === 0
+            ? here.changes(message.to, message.sync, message.sync.to)
+            : here.encode(message)
+        const came = there.decode(bytes, {})
+        expect(came).toEqual(expectedOf(message, came))
       }
     }
-  },
-)
+  }
+})
 
 test('delaying a long message after encoding does not affect later messages', () => {
   const [here, there] = [connectionCodec(true, lastShort()), connectionCodec(true, lastShort())]

@@ -36,10 +36,10 @@ const put = (stock: number): NodeRequest => ({
 const change = (add: readonly string[], remove: readonly string[]): NodeRequest => ({ kind: 'members', add, remove })
 const read: NodeRequest = { kind: 'read', key: 'stock' }
 const name: AskName = { operation: operationId('eve', 1), attempt: 7, call: 1 }
-const says = (net: Network, to: string, from: string, message: NodeMessage) =>
+const deliver = (net: Network, to: string, from: string, message: NodeMessage) =>
   net.happen(to, { kind: 'message', from, message })
 const asks = (net: Network, from: string, key: string, ask: StrongAsk) =>
-  says(net, 'ann', from, { to: 'strong', kind: 'ask', epoch: 1, key, name, ask })
+  deliver(net, 'ann', from, { to: 'strong', kind: 'ask', epoch: 1, key, name, ask })
 const membersAt = (net: Network, at: string) => [...votersOf(net.state(at).members)].sort()
 
 /** Asks for a change of the members, and waits until it is carried out. */
@@ -54,7 +54,7 @@ describe('a newer member list', () => {
 
   test('from a client is checked with the members first', () => {
     const net = started()
-    says(net, 'ann', 'eve', { to: 'members', members: later })
+    deliver(net, 'ann', 'eve', { to: 'members', members: later })
     net.run(5000)
     expect(membersAt(net, 'ann')).toEqual(three)
     expect(net.sent.some(({ from, to, message }) => from === 'ann' && to === 'bob' && 'epoch' in message)).toBe(true)
@@ -62,7 +62,7 @@ describe('a newer member list', () => {
 
   test('is ignored if it forms no quorum system', () => {
     const net = started(() => undefined)
-    for (const from of ['bob', 'eve']) says(net, 'ann', from, { to: 'members', members: { ...later, members: [] } })
+    for (const from of ['bob', 'eve']) deliver(net, 'ann', from, { to: 'members', members: { ...later, members: [] } })
     expect(membersAt(net, 'ann')).toEqual(three)
     expect(net.ask('ann', read)).toMatchObject({ kind: 'ok' })
   })
@@ -172,14 +172,14 @@ describe('votes', () => {
     for (const from of ['eve', 'eva', 'evi']) {
       if (isStrong) {
         const answer = { kind: 'promised', accepted: ballot, value } as const
-        says(net, 'ann', from, { to: 'strong', kind: 'answer', name: asked, answer })
-        says(net, 'ann', from, { to: 'strong', kind: 'proxy offer', name: asked })
-        says(net, 'ann', from, { to: 'strong', kind: 'denied', name: asked, reason: 'No.' })
-        says(net, 'ann', from, { to: 'strong', kind: 'refusal', name: asked })
+        deliver(net, 'ann', from, { to: 'strong', kind: 'answer', name: asked, answer })
+        deliver(net, 'ann', from, { to: 'strong', kind: 'proxy offer', name: asked })
+        deliver(net, 'ann', from, { to: 'strong', kind: 'denied', name: asked, reason: 'No.' })
+        deliver(net, 'ann', from, { to: 'strong', kind: 'refusal', name: asked })
       } else {
-        says(net, 'ann', from, { to: 'quorum', kind: 'nothing', name: asked })
-        says(net, 'ann', from, { to: 'quorum', kind: 'denied', name: asked, reason: 'No.' })
-        says(net, 'ann', from, { to: 'quorum', kind: 'refusal', name: asked })
+        deliver(net, 'ann', from, { to: 'quorum', kind: 'nothing', name: asked })
+        deliver(net, 'ann', from, { to: 'quorum', kind: 'denied', name: asked, reason: 'No.' })
+        deliver(net, 'ann', from, { to: 'quorum', kind: 'refusal', name: asked })
       }
     }
     expect(net.reply('reader')).toBe(undefined)
@@ -193,7 +193,7 @@ test('a client cannot exhaust the versions of a quorum register', () => {
   const net = started(() => undefined)
   const copyOf = (seq: number) => copiesOf(register('')).encode({ version: { seq, writer: 'eve/1' }, value: 'mine' })
   for (const seq of [Number.MAX_SAFE_INTEGER, 7])
-    says(net, 'ann', 'eve', { to: 'quorum', kind: 'write', name, epoch: 1, key: 'motto', copy: copyOf(seq) })
+    deliver(net, 'ann', 'eve', { to: 'quorum', kind: 'write', name, epoch: 1, key: 'motto', copy: copyOf(seq) })
   net.run(100)
   const answers = net.sent.filter(({ to }) => to === 'eve').map(({ message }) => 'kind' in message && message.kind)
   expect(answers).toEqual(['refusal', 'stored'])

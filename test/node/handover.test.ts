@@ -21,7 +21,7 @@ function started(records: Records = new Map()) {
   let state = machine.initial
   const disk = new Map(records)
   let waiting: Extract<NodeEffect, { kind: 'persist' }>[] = []
-  const tell = (happening: Happening) => {
+  const dispatch = (happening: Happening) => {
     const event = { ...happening, wallMs: 1000, monotonicMs: 1000, random: ++random } as NodeEvent<
       typeof Data,
       typeof Data
@@ -30,20 +30,20 @@ function started(records: Records = new Map()) {
     state = step.state
     waiting = [...waiting, ...step.effects.filter(effect => effect.kind === 'persist')]
   }
-  const ask = (request: object) => tell({ kind: 'request', operation: 'local/1', request } as unknown as Happening)
-  tell({ kind: 'start', members: [], epoch: 0, records, damaged: [], uncopiedId: 'disk' })
+  const ask = (request: object) => dispatch({ kind: 'request', operation: 'local/1', request } as unknown as Happening)
+  dispatch({ kind: 'start', members: [], epoch: 0, records, damaged: [], uncopiedId: 'disk' })
   return {
     disk,
     writer: () => state.eventual.sync.replica.id,
     change: () =>
       ask({ kind: 'change', of: 'eventual', recipe: ({ items }: { items: Set<number> }) => items.add(random) }),
     leave: () => ask({ kind: 'leave' }),
-    write: () => tell({ kind: 'timer', timer: '', detail: ['eventual', 'disk'] }),
+    write: () => dispatch({ kind: 'timer', timer: '', detail: ['eventual', 'disk'] }),
     save() {
       for (const { key, value, token } of waiting.splice(0)) {
         if (value === undefined) disk.delete(key)
         else disk.set(key, value)
-        tell({ kind: 'persisted', token })
+        dispatch({ kind: 'persisted', token })
       }
     },
   }

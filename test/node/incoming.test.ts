@@ -22,7 +22,7 @@ import { incomingOf } from '../../src/node/change-filter'
 
 const Board = openStruct({ likes: pnCounter(), notes: text(), tags: addWinsSet<string>() })
 const empty = replica(Board, 'server')
-const judged = (from: string, delta: Parameters<typeof merge<typeof Board>>[2], before = empty) =>
+const touchedBy = (from: string, delta: Parameters<typeof merge<typeof Board>>[2], before = empty) =>
   incomingOf('eventual', from, Board, before, merge(Board, before, delta), delta)
 
 describe('removing an element that the server has not received yet', () => {
@@ -30,7 +30,7 @@ describe('removing an element that the server has not received yet', () => {
   const [removed, removal] = change(Board, replica(Board, 'reader', added), board => board.tags.remove('tea'))
 
   test('touches the field, sent as one change', () => {
-    expect(judged('reader', merge(Board, add, removal))).toMatchObject({
+    expect(touchedBy('reader', merge(Board, add, removal))).toMatchObject({
       writers: ['author', 'reader'],
       data: ['tags'],
     })
@@ -40,21 +40,21 @@ describe('removing an element that the server has not received yet', () => {
     ['a full state', decode(Board, encode(Board, removed))],
     ['a difference', diff(Board, removed, empty)],
   ])('touches all fields, sent as %s, since none is named', (_, delta) => {
-    expect(judged('reader', delta).data).toEqual(['likes', 'notes', 'tags'])
+    expect(touchedBy('reader', delta).data).toEqual(['likes', 'notes', 'tags'])
   })
 })
 
 test('an element that its own writer removed touches no field', () => {
   const [added] = change(Board, replica(Board, 'author'), board => board.tags.add('tea'))
   const [removed] = change(Board, added, board => board.tags.remove('tea'))
-  expect(judged('author', decode(Board, encode(Board, removed))).data).toEqual([])
+  expect(touchedBy('author', decode(Board, encode(Board, removed))).data).toEqual([])
 })
 
 test('a forwarded value that its own writer overwrote touches no other field', () => {
   const [first] = change(Board, replica(Board, 'author'), board => board.tags.add('tea'))
   const [second] = change(Board, first, board => board.tags.remove('tea'))
   const [third] = change(Board, second, board => board.tags.add('milk'))
-  expect(judged('edge', decode(Board, encode(Board, third)))).toMatchObject({ writers: ['author'], data: ['tags'] })
+  expect(touchedBy('edge', decode(Board, encode(Board, third)))).toMatchObject({ writers: ['author'], data: ['tags'] })
 })
 
 test('a row of a counter in a map shows its writer', () => {
@@ -72,11 +72,11 @@ test('visible changes of other writers touch their own fields', () => {
     board.notes.insert(0, 'hello')
   })
   const [bob] = change(Board, replica(Board, replicaId('bob', 3), ann), board => board.likes.increment())
-  expect(judged('bob', decode(Board, encode(Board, bob)))).toMatchObject({
+  expect(touchedBy('bob', decode(Board, encode(Board, bob)))).toMatchObject({
     writers: ['ann', 'bob'],
     data: ['likes', 'notes', 'tags'],
   })
-  expect(judged('bob', decode(Board, encode(Board, bob)), merge(Board, empty, ann)).data).toEqual(['likes'])
+  expect(touchedBy('bob', decode(Board, encode(Board, bob)), merge(Board, empty, ann)).data).toEqual(['likes'])
 })
 
 describe('a change that is forwarded together with a change of the sender', () => {

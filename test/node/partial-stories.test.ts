@@ -44,12 +44,12 @@ const link = (client: string, hidden: readonly string[], server = 'hub') => {
   hiddenNow = hidden
   net.cutPairs.add(way)
   if (net.state(client) === undefined) net.start(client, ['hub'])
-  net.tellAll([
+  net.deliverAll([
     [server, { kind: 'disconnected', peer: client }],
     [client, { kind: 'disconnected', peer: server }],
   ])
   net.cutPairs.delete(way)
-  net.tellAll([
+  net.deliverAll([
     [server, { kind: 'connected', peer: client, role: 'client', hidden, hasOutbox: true }],
     [client, { kind: 'connected', peer: server, role: 'server', hidden, denied: hidden, hasOutbox: true }],
   ])
@@ -130,15 +130,16 @@ describe('a server', () => {
   })
 
   test('neither sends nor accepts hidden weak data', () => {
-    const say = (name: string, datum: string) => net.ask(name, { kind: 'say', datum, content: `${datum} of ${name}` })
-    const heard = (name: string, at: number) => net.state(name).weak.data[at]!.slots.size
-    for (const datum of ['here', 'rounds']) say('hub', datum)
+    const publish = (name: string, field: string) =>
+      net.ask(name, { kind: 'say', datum: field, content: `${field} of ${name}` })
+    const writersAt = (name: string, at: number) => net.state(name).weak.data[at]!.slots.size
+    for (const field of ['here', 'rounds']) publish('hub', field)
     link('ann', ['rounds'])
-    for (const datum of ['here', 'rounds']) say('ann', datum)
+    for (const field of ['here', 'rounds']) publish('ann', field)
     net.run(100)
     expect(sentTo('ann')).toContain('here of hub')
     expect(sentTo('ann')).not.toContain('rounds of hub')
-    expect([heard('hub', 0), heard('hub', 1)]).toEqual([2, 1])
+    expect([writersAt('hub', 0), writersAt('hub', 1)]).toEqual([2, 1])
   })
 })
 
@@ -174,9 +175,9 @@ describe('a client', () => {
     add('ann', 'plans', 'dropped')
     link('ann', ['plans'])
     expect([words('hub', 'chat'), words('hub', 'plans')]).toEqual([['kept'], []])
-    const { effect } = net.told[0]!
+    const { effect } = net.rejections[0]!
     expect(effect).toMatchObject({ peer: 'hub', of: 'eventual', data: ['plans'] })
-    expect(net.told.length).toBe(1)
+    expect(net.rejections.length).toBe(1)
   })
 
   test('explains why it cannot change a field that it cannot read', () => {
@@ -281,7 +282,7 @@ test('fields of non-text types are hidden too', () => {
       recipe: edit => (edit as Record<string, { set(value: number): void }>)[field]?.set(value),
     })
   set('hub', 'cost', 7)
-  shop.tellAll([
+  shop.deliverAll([
     ['hub', { kind: 'connected', peer: 'ann', role: 'client', hidden: ['cost'], hasOutbox: true }],
     ['ann', { kind: 'connected', peer: 'hub', role: 'server', hidden: ['cost'], hasOutbox: true }],
   ])

@@ -151,7 +151,7 @@ describe('hostile copies', () => {
   const start = { kind: 'start', members: all, epoch: 1, records: new Map(), damaged: [] } as const
   const { state } = machine.step(machine.initial, { ...now, ...start } as NodeEvent)
   const name = { operation: operationId('app', 1), attempt: 1, call: 1 }
-  const heard = (key: string, copy: Uint8Array): readonly NodeEffect[] => {
+  const effectsOf = (key: string, copy: Uint8Array): readonly NodeEffect[] => {
     const message: NodeMessage = { to: 'quorum', kind: 'write', name, epoch: 1, key, copy }
     return machine.step(state, { ...now, kind: 'message', from: 'bob', message } as NodeEvent).effects
   }
@@ -161,18 +161,18 @@ describe('hostile copies', () => {
     const [ada] = change(Old, replica(Old, 'ada'), ({ tags }) => tags.add('tea'))
     const copies = copiesOf(Old)
     const bytes = copies.encode(ada)
-    expect(kinds(heard('board', bytes))).toContain('persist')
+    expect(kinds(effectsOf('board', bytes))).toContain('persist')
     const dice = diceFrom(seed)
     for (let i = 0; i < byDepth(60, 300, 20_000); i++) {
       const damaged = bytes.slice()
       damaged[dice(damaged.length)]! ^= 1 + dice(255)
-      const effects = kinds(heard('board', damaged))
+      const effects = kinds(effectsOf('board', damaged))
       expect(effects).not.toContain('persist')
       // A flipped fingerprint, version or length may be that of a newer program.
       expect(effects.at(-1)).toBe('send')
     }
-    expect(kinds(heard('door', new Uint8Array([1, 2, 3])))).toContain('disconnect')
-    expect(kinds(heard('nowhere', bytes))).toEqual(['send'])
+    expect(kinds(effectsOf('door', new Uint8Array([1, 2, 3])))).toContain('disconnect')
+    expect(kinds(effectsOf('nowhere', bytes))).toEqual(['send'])
   })
 
   test('that fork the stored history are refused', () => {
@@ -186,7 +186,7 @@ describe('hostile copies', () => {
 
   test('a copy of a newer schema is refused, and the connection stays', () => {
     const [ada] = change(New, replica(New, 'ada'), ({ likes }) => likes.increment())
-    expect(kinds(heard('board', copiesOf(New).encode(ada)))).toEqual(['note', 'send'])
+    expect(kinds(effectsOf('board', copiesOf(New).encode(ada)))).toEqual(['note', 'send'])
   })
 })
 

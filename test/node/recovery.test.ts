@@ -11,10 +11,10 @@ import { decodeMessage, encodeMessage } from './support/full-node'
 const starts = (maxLength: number) => fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength })
 
 /** The history after each write. */
-function historiesOf(writes: readonly number[], from = noWrites, firstLife = 1) {
+function historiesOf(writes: readonly number[], from = noWrites, firstInstance = 1) {
   let history = from
   return writes.flatMap((count, at) =>
-    Array.from({ length: count }, () => (history = withWrite(history, firstLife + at))),
+    Array.from({ length: count }, () => (history = withWrite(history, firstInstance + at))),
   )
 }
 const lastOf = ({ lives }: typeof noWrites) => lives.at(-1) as Mark

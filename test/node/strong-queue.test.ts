@@ -39,7 +39,7 @@ const onlyReads: ChangeFilter = ({ from }) => (from === 'eve' ? 'It may only rea
 
 /** Sends a request from all clients at once, and runs the network. */
 const askAll = (net: Network, clients: readonly string[], number: number) =>
-  net.tellAll(clients.map(name => [name, { kind: 'request', operation: operationId(name, number), request: add }]))
+  net.deliverAll(clients.map(name => [name, { kind: 'request', operation: operationId(name, number), request: add }]))
 
 const resultsOf = (net: Network, clients: readonly string[]) =>
   clients.map(name => {
@@ -141,7 +141,7 @@ test('a client that may only read gets no turn to write', () => {
 test('a change by a member waits for the current turn, and nothing is lost', () => {
   const net = started(three, names)
   askAll(net, names, 1)
-  net.tellAll(
+  net.deliverAll(
     [...names, ...three].map(name => [name, { kind: 'request', operation: operationId(name, 2), request: add }]),
   )
   net.run(3000)
@@ -187,8 +187,8 @@ test('with a change filter, the clients of all members share one queue, which no
 })
 
 test('a member checks a change against the state that it sent, not the base that the client claims', () => {
-  const told: unknown[] = []
-  const net = started(three, ['kim', 'eve'], ({ from, data }) => void told.push([from, data]))
+  const filtered: unknown[] = []
+  const net = started(three, ['kim', 'eve'], ({ from, data }) => void filtered.push([from, data]))
   for (const name of ['kim', 'eve'])
     for (const member of ['ann', 'cy']) net.cutPairs.add([member, name].sort().join(' '))
   net.ask('kim', add, { id: 'kim' })
@@ -210,11 +210,11 @@ test('a member checks a change against the state that it sent, not the base that
   expect(ask(2, { kind: 'accept', ballot, value: made })).toMatchObject({ answer: { kind: 'refused' } })
   const found = ask(3, { kind: 'prepare', ballot }) as unknown as { answer: { value: { rows: [] } } }
   const { rows } = found.answer.value
-  told.length = 0
+  filtered.length = 0
   expect(ask(4, { kind: 'accept', ballot, value: { ...made, rows: [...rows, row] } })).toMatchObject({
     answer: { kind: 'accepted' },
   })
-  expect(told).toEqual([['eve', ['stock']]])
+  expect(filtered).toEqual([['eve', ['stock']]])
 })
 
 test('clients continue when the member with the queue is down', () => {

@@ -19,7 +19,7 @@ const data: readonly WeakTimes[] = [
 ]
 
 /** These values are refreshed only every few minutes. */
-const lasting = { weak: data.map(datum => ({ ...datum, expireMs: 600_000 })) }
+const lasting = { weak: data.map(field => ({ ...field, expireMs: 600_000 })) }
 
 function room(more: Partial<Parameters<typeof network>[0]> = {}): Network {
   return network({ eventual: Nothing, causal: Nothing, strong: [], weak: data, compactMs: 1e9, ...more })
@@ -62,12 +62,12 @@ function find(net: Network, a: string, b: string): void {
   net.tell(b, { kind: 'connected', peer: a })
 }
 
-const say = (net: Network, name: string, content: Json | undefined, datum = 'here') =>
-  net.tell(name, { kind: 'request', operation: 'test/1' as never, request: { kind: 'say', datum, content } })
+const publish = (net: Network, name: string, content: Json | undefined, field = 'here') =>
+  net.tell(name, { kind: 'request', operation: 'test/1' as never, request: { kind: 'say', datum: field, content } })
 
-function shown(net: Network, name: string, datum = 'here'): { readonly [writer: string]: Json } {
+function shown(net: Network, name: string, field = 'here'): { readonly [writer: string]: Json } {
   const { weak } = net.state(name)
-  const slots = shownOf(weak.data[data.findIndex(each => each.name === datum)] as WeakDatum, net.nowMs()).slots
+  const slots = shownOf(weak.data[data.findIndex(each => each.name === field)] as WeakDatum, net.nowMs()).slots
   return Object.fromEntries(slots.map(({ writer, content }) => [writer, content]))
 }
 
@@ -82,12 +82,12 @@ describe('a weak value', () => {
   test('reaches all nodes, also indirectly, and is not echoed to its writer or sender', () => {
     const net = star(['ann', 'bob', 'cy'])
     const count = countSent(net, () => {
-      say(net, 'ann', 'hi')
+      publish(net, 'ann', 'hi')
       net.run(50)
     })
     for (const name of ['hub', 'ann', 'bob', 'cy']) expect(shown(net, name)).toEqual({ ann: 'hi' })
     expect(count).toBe(3)
-    say(net, 'ann', undefined)
+    publish(net, 'ann', undefined)
     net.run(50)
     for (const name of ['hub', 'ann', 'bob', 'cy']) expect(shown(net, name)).toEqual({})
   })
@@ -95,11 +95,11 @@ describe('a weak value', () => {
   test('is forwarded only the first time in a full mesh', () => {
     const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
     const net = mesh(names)
-    for (const name of names) say(net, name, 0)
+    for (const name of names) publish(net, name, 0)
     net.run(50)
     for (let i = 1; i <= 20; i++) {
       const count = countSent(net, () => {
-        say(net, 'c', i)
+        publish(net, 'c', i)
         net.run(1)
       })
       expect(count).toBe(names.length - 1)
@@ -109,10 +109,10 @@ describe('a weak value', () => {
 
   test('is forwarded again when the direct connection to its writer is lost', () => {
     const net = mesh(['ann', 'bob', 'cy'])
-    for (const name of ['ann', 'bob', 'cy']) say(net, name, 0)
+    for (const name of ['ann', 'bob', 'cy']) publish(net, name, 0)
     net.run(50)
     lose(net, 'ann', 'bob')
-    say(net, 'ann', 1)
+    publish(net, 'ann', 1)
     net.run(50)
     expect(shown(net, 'bob').ann).toBe(1)
   })
@@ -121,10 +121,10 @@ describe('a weak value', () => {
     const net = mesh(['ann', 'bob'])
     const count = countSent(net, () => {
       for (let i = 0; i < 10; i++) {
-        say(net, 'ann', i, 'spot')
+        publish(net, 'ann', i, 'spot')
         net.run(10)
       }
-      say(net, 'ann', 'x')
+      publish(net, 'ann', 'x')
       net.run(100)
     })
     expect(count).toBeLessThanOrEqual(3)
@@ -134,10 +134,10 @@ describe('a weak value', () => {
   test('is forwarded with those of many writers in one shared message', () => {
     const names = Array.from({ length: 30 }, (_, i) => `user ${i}`)
     const net = star(names)
-    for (const name of names) say(net, name, 0)
+    for (const name of names) publish(net, name, 0)
     net.run(500)
     const before = weakSent(net).length
-    for (const name of names) say(net, name, { at: name })
+    for (const name of names) publish(net, name, { at: name })
     net.run(500)
     const sent = weakSent(net).slice(before)
     // The first is sent immediately, and the rest as a batch.
@@ -149,7 +149,7 @@ describe('a weak value', () => {
 
   test('lasts while its writer refreshes it, with three or four messages per peer and expiry period', () => {
     const net = mesh(['ann', 'bob'])
-    say(net, 'ann', 'hi')
+    publish(net, 'ann', 'hi')
     net.run(50)
     const count = countSent(net, () => net.run(120_000))
     expect(count).toBeGreaterThanOrEqual(24)
@@ -164,7 +164,7 @@ describe('a weak value', () => {
 
   test('is sent with its age to a peer that connects later', () => {
     const net = star(['ann'])
-    say(net, 'ann', 'here', 'spot')
+    publish(net, 'ann', 'here', 'spot')
     net.run(10_000)
     net.start('bob', ['hub'])
     net.run(500)
@@ -176,8 +176,8 @@ describe('a weak value', () => {
 
 test('after sleep, a node neither shows nor sends expired values, although its monotonic clock stopped', () => {
   const net = star(['ann', 'bob', 'laptop'])
-  say(net, 'ann', 'hi')
-  say(net, 'laptop', 'mine')
+  publish(net, 'ann', 'hi')
+  publish(net, 'laptop', 'mine')
   net.run(50)
   const sleepMs = 8 * 3_600_000
   // Meanwhile ann has left, and nobody remembers her.
@@ -194,11 +194,11 @@ test('after sleep, a node neither shows nor sends expired values, although its m
 
 test('the live values of a field can be exported as bytes, and imported by an unconnected node', () => {
   const net = star(['ann', 'bob'])
-  say(net, 'ann', 'hi')
-  say(net, 'bob', 'there')
-  say(net, 'bob', 'not this', 'spot')
+  publish(net, 'ann', 'hi')
+  publish(net, 'bob', 'there')
+  publish(net, 'bob', 'not this', 'spot')
   net.run(200)
-  const kept = encodeNews(liveNews(net.state('hub'), net.nowMs(), datum => datum === 'here'))
+  const kept = encodeNews(liveNews(net.state('hub'), net.nowMs(), field => field === 'here'))
   const other = star(['cy'])
   other.tell('hub', {
     kind: 'request',
@@ -225,8 +225,8 @@ describe('a writer that disconnects without notice', () => {
 
   test('is shown for five seconds, then nowhere, long before it expires', () => {
     const net = star(['ann', 'bob', 'cy'])
-    say(net, 'ann', 'hi')
-    say(net, 'ann', 'there', 'spot')
+    publish(net, 'ann', 'hi')
+    publish(net, 'ann', 'there', 'spot')
     net.run(200)
     net.stop('ann')
     net.tell('hub', { kind: 'disconnected', peer: 'ann' })
@@ -240,7 +240,7 @@ describe('a writer that disconnects without notice', () => {
 
   test('does not flicker when it reconnects in time', () => {
     const net = star(['ann', 'bob'])
-    say(net, 'ann', 'hi')
+    publish(net, 'ann', 'hi')
     net.run(50)
     for (let i = 0; i < 5; i++) {
       lose(net, 'hub', 'ann')
@@ -252,7 +252,7 @@ describe('a writer that disconnects without notice', () => {
 
   test('reappears immediately with its current value when it reconnects later', () => {
     const net = star(['ann', 'bob'])
-    say(net, 'ann', 'hi')
+    publish(net, 'ann', 'hi')
     net.run(50)
     lose(net, 'hub', 'ann')
     net.run(9000)
@@ -264,7 +264,7 @@ describe('a writer that disconnects without notice', () => {
 
   test('stays while another peer is connected to it, and then disappears everywhere', () => {
     const net = mesh(['ann', 'bob', 'cy'])
-    for (const name of ['ann', 'bob', 'cy']) say(net, name, 0)
+    for (const name of ['ann', 'bob', 'cy']) publish(net, name, 0)
     net.run(50)
     lose(net, 'ann', 'bob')
     expect(watch(net, 'bob', 'ann', 20_000)).not.toContain(false)
@@ -277,7 +277,7 @@ describe('a writer that disconnects without notice', () => {
 
   test('does not flicker even if it rarely refreshes its value', () => {
     const net = mesh(['ann', 'bob', 'cy'], lasting)
-    say(net, 'ann', 0)
+    publish(net, 'ann', 0)
     net.run(50)
     lose(net, 'ann', 'bob')
     expect(watch(net, 'bob', 'ann', 20_000)).not.toContain(false)
@@ -290,7 +290,7 @@ describe('a writer that disconnects without notice', () => {
       net.start(name, ['one'])
       net.connect(name, 'one')
     }
-    say(net, 'ann', 'hi')
+    publish(net, 'ann', 'hi')
     net.run(50)
     lose(net, 'one', 'ann')
     net.run(300)
@@ -303,7 +303,7 @@ describe('a writer that disconnects without notice', () => {
     net.skewMs.set('ann', todayMs)
     net.start('ann', ['bob'])
     net.connect('ann', 'bob')
-    say(net, 'ann', 'hi')
+    publish(net, 'ann', 'hi')
     net.run(50)
     expect(shown(net, 'cy')).toEqual({ ann: 'hi' })
     net.connect('ann', 'hub')
@@ -318,7 +318,7 @@ describe('a writer that disconnects without notice', () => {
 
   test('disappears after five seconds, even if two peers lose it at once', () => {
     const net = mesh(['ann', 'bob', 'cy'])
-    for (const name of ['ann', 'bob', 'cy']) say(net, name, 0)
+    for (const name of ['ann', 'bob', 'cy']) publish(net, name, 0)
     net.run(50)
     net.stop('ann')
     for (const name of ['bob', 'cy']) net.tell(name, { kind: 'disconnected', peer: 'ann' })
@@ -336,13 +336,13 @@ test('a stopped writer soon disappears everywhere, despite messages still in fli
     for (const a of names) for (const b of names) if (a < b) net.latencyMs.set(`${a} ${b}`, 1 + draw(40))
     for (let i = draw(6); i > 0; i--) {
       const [a, b] = [names[draw(4)]!, names[draw(4)]!]
-      say(net, a, i)
+      publish(net, a, i)
       if (a !== b) lose(net, a, b)
       net.run(draw(100))
       if (a !== b) find(net, a, b)
       net.run(draw(100))
     }
-    for (const name of names) say(net, name, 'last')
+    for (const name of names) publish(net, name, 'last')
     net.run(draw(60))
     net.stop('ann')
     for (const peer of names.slice(1)) {
@@ -359,14 +359,14 @@ test('a stopped writer soon disappears everywhere, despite messages still in fli
 describe('a restarted writer', () => {
   test('is shown immediately, even if its clock was set back by a year', () => {
     const net = star(['ann', 'bob', 'cy'])
-    say(net, 'ann', 'old')
+    publish(net, 'ann', 'old')
     net.run(50)
     net.stop('ann')
     net.skewMs.set('ann', todayMs - yearMs)
     net.start('ann', ['hub'])
     // It writes before it has received anything.
     net.cut.add('ann')
-    say(net, 'ann', 'new')
+    publish(net, 'ann', 'new')
     net.cut.delete('ann')
     net.run(2000)
     for (const name of ['ann', 'hub', 'bob', 'cy']) expect(shown(net, name)).toEqual({ ann: 'new' })
@@ -374,7 +374,7 @@ describe('a restarted writer', () => {
 
   test('that writes nothing is not shown with its old value', () => {
     const net = star(['ann', 'bob'])
-    say(net, 'ann', 'hi')
+    publish(net, 'ann', 'hi')
     net.run(50)
     net.stop('ann')
     net.start('ann', ['hub'])
@@ -384,7 +384,7 @@ describe('a restarted writer', () => {
 
   test('reaches a peer that remembers its old value, through one that does not', () => {
     const net = star(['ann', 'bob'])
-    say(net, 'ann', 'old')
+    publish(net, 'ann', 'old')
     net.run(50)
     for (const name of ['ann', 'hub']) net.stop(name)
     net.run(13_000)
@@ -392,14 +392,14 @@ describe('a restarted writer', () => {
     net.skewMs.set('ann', todayMs - yearMs)
     net.start('hub', ['hub'])
     net.start('ann', ['hub'])
-    say(net, 'ann', 'new')
+    publish(net, 'ann', 'new')
     net.run(3000)
     expect(shown(net, 'bob')).toEqual({ ann: 'new' })
   })
 
   test('does not refresh the value of its previous instance, although it sees it', () => {
     const net = star(['ann', 'bob'])
-    say(net, 'ann', 'old')
+    publish(net, 'ann', 'old')
     net.run(50)
     net.stop('ann')
     net.start('ann', ['hub'])
@@ -417,17 +417,17 @@ describe('a hostile peer', () => {
     from: string,
     to: string,
     slots: WeakMessage['news'][number]['slots'],
-    datum = 'here',
+    field = 'here',
   ) => {
-    const lives = [net.state(from), net.state(to)].map(({ eventual }) => eventual.sync.session)
+    const sessions = [net.state(from), net.state(to)].map(({ eventual }) => eventual.sync.session)
     const message: WeakMessage = {
       to: 'weak',
-      session: lives[0]!,
-      by: lives[1]!,
+      session: sessions[0]!,
+      by: sessions[1]!,
       number: ++number,
       spare: [],
       need: [],
-      news: [{ datum, slots }],
+      news: [{ datum: field, slots }],
     }
     net.tell(to, { kind: 'message', from, message })
   }
@@ -436,19 +436,19 @@ describe('a hostile peer', () => {
 
   test('cannot write in the name of a connected writer', () => {
     const net = star(['ann', 'eve', 'bob'])
-    say(net, 'ann', 'hi')
+    publish(net, 'ann', 'hi')
     net.run(50)
     hostile(net, 'eve', 'hub', [{ ...slot, writer: 'ann', stamp: 1024 * (todayMs + yearMs) }])
     net.run(50)
     for (const name of ['hub', 'ann', 'bob']) expect(shown(net, name)).toEqual({ ann: 'hi' })
-    say(net, 'ann', 'still here')
+    publish(net, 'ann', 'still here')
     net.run(50)
     for (const name of ['hub', 'ann', 'bob']) expect(shown(net, name)).toEqual({ ann: 'still here' })
   })
 
   test('cannot keep a value alive by forging a later write', () => {
     const net = star(['ann', 'eve', 'bob'])
-    say(net, 'ann', 'here', 'spot')
+    publish(net, 'ann', 'here', 'spot')
     net.run(10_000)
     hostile(net, 'eve', 'hub', [{ ...slot, writer: 'ann', stamp: 1024 * (todayMs + yearMs) }], 'spot')
     net.run(1000)
@@ -465,14 +465,14 @@ describe('a hostile peer', () => {
     const stamp = 1024 * (todayMs + 9 * yearMs)
     hostile(net, 'eve', 'hub', [{ ...slot, writer: 'ghost', stamp }])
     net.run(50)
-    say(net, 'ann', 'later')
+    publish(net, 'ann', 'later')
     net.run(50)
     const slots = shownOf(net.state('hub').weak.data[0] as WeakDatum, net.nowMs()).slots
     expect(latestOf(slots, undefined)).toBe('later')
     // After that value has expired, timestamps follow the clock again.
-    say(net, 'ann', undefined)
+    publish(net, 'ann', undefined)
     net.run(30_000)
-    say(net, 'ann', 'now')
+    publish(net, 'ann', 'now')
     expect(shownOf(net.state('ann').weak.data[0] as WeakDatum, net.nowMs()).slots[0]?.stamp).toBeLessThan(stamp)
   })
 
@@ -487,7 +487,7 @@ describe('a hostile peer', () => {
     expect(net.state('hub').weak.data[0]?.slots.size).toBe(50)
     expect(net.notes).toContain('weak field full')
     hostile(net, 'eve', 'hub', [{ ...slot, writer: 'ghost 7', stamp: 2, content: undefined as never }])
-    say(net, 'ann', 'hi')
+    publish(net, 'ann', 'hi')
     net.run(50)
     expect(shown(net, 'hub').ann).toBe('hi')
     expect(net.state('hub').weak.data[0]?.slots.size).toBe(50)
@@ -537,12 +537,12 @@ test('memory and messages do not grow with the number of changes and restarts', 
     return { slots: data[0]?.slots.size ?? 0, news: data[0]?.news.size ?? 0, peers: peers.size }
   }
   let most = 0
-  for (let life = 0; life < byDepth(200, 1000, 1000); life++) {
-    const name = `tab ${life}`
+  for (let instance = 0; instance < byDepth(200, 1000, 1000); instance++) {
+    const name = `tab ${instance}`
     net.start(name, ['hub'])
     net.run(100)
     const count = countSent(net, () => {
-      for (let i = 0; i < 100; i++) say(net, name, i)
+      for (let i = 0; i < 100; i++) publish(net, name, i)
       net.run(1)
     })
     // One message to the hub, and one to each connected peer.
@@ -561,7 +561,7 @@ test('memory and messages do not grow with the number of changes and restarts', 
 
 test('unknown fields are limited in number, slots and time, and leave room for declared ones', () => {
   const net = star(['ann'])
-  say(net, 'ann', 1, 'spot')
+  publish(net, 'ann', 1, 'spot')
   net.run(200)
   const sent = weakSent(net).findLast(({ to }) => to === 'hub')?.message as WeakMessage
   let { number } = sent
@@ -574,7 +574,7 @@ test('unknown fields are limited in number, slots and time, and leave room for d
       content: i,
     }))
     const timings = names.map(name => ({ name, expireMs: yearMs, gatherMs: 0, repeatDelayMs: 0, isRepeated: false }))
-    const news = names.map(datum => ({ datum, slots }))
+    const news = names.map(field => ({ datum: field, slots }))
     net.tell('hub', { kind: 'message', from: 'ann', message: { ...sent, number: ++number, news, timings } })
   }
   const carried = () =>

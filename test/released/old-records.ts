@@ -5,7 +5,7 @@ import { rangeContext } from '../../src/clocks/causal-context'
 import { emptyReplicaMap, getOf, mapReplicas, type ReplicaMap, setOf } from '../../src/clocks/replica-map'
 import { isSummary } from '../../src/node/old-storage/edition'
 import { recordKey } from '../../src/node/replicated/disk'
-import { placesOf, withPlace } from '../../src/node/sync/leaf-fields'
+import { leafFieldsOf, withPlace } from '../../src/node/sync/leaf-fields'
 import { withBlobs } from '../../src/node/wire/blobs'
 import { makeDelta } from '../../src/replica/replica'
 import { type CounterState, countOf, isFoldable, makeRow } from '../../src/types/counter-rows'
@@ -21,7 +21,7 @@ export interface Edition {
 }
 
 function withCounts(type: AnyCrdt, state: unknown, from: unknown, rowsOf: (rows: CounterState) => CounterState) {
-  return placesOf(type, from).reduce(
+  return leafFieldsOf(type, from).reduce(
     (all, place) => (isFoldable(place.type) ? withPlace(all, place, rowsOf(place.get(from) as CounterState)) : all),
     state,
   )
@@ -71,7 +71,7 @@ export function recordsOf(type: AnyCrdt, version: Version, editions: readonly Ed
 }
 
 /** Returns the value of a record `eventual/aside/<number>`. `lacks` are the fields that its store could not read. */
-export const asideRecord = (type: AnyCrdt, version: Version, lacks: readonly string[] = []): Uint8Array =>
+export const deferredRecord = (type: AnyCrdt, version: Version, lacks: readonly string[] = []): Uint8Array =>
   withBlobs(to => {
     to.head.list(lacks, name => to.head.value(name))
     to.blob(encode(type, version))

@@ -22,7 +22,7 @@ import { planOf } from '../../src/store/make-plan'
 import { loadAllTypes } from '../../src/store/type-code'
 import { type AnyEdit, type Story, story, transports } from '../outbox/stories'
 import { disk } from '../outbox/world/disk'
-import { asideRecord, recordsOf, retire, withReturned } from './old-records'
+import { deferredRecord, recordsOf, retire, withReturned } from './old-records'
 
 // A storage without a record of its schema needs them, and an import takes real time.
 beforeAll(loadAllTypes)
@@ -136,7 +136,7 @@ describe.each(transports)('an old client, %s', (_, hasRoles) => {
     'sends a version with %s that it had set aside, and deletes the record',
     story(hasRoles, async (world, name: keyof typeof versions) => {
       const records = recordsOf(type, name === 'the last edition' ? first.version : second.version)
-      records.set('eventual/aside/7', asideRecord(type, versions[name]))
+      records.set('eventual/aside/7', deferredRecord(type, versions[name]))
       const options = { replica: 'ann', disk: disk(world, 2, records) }
       // The record survives a start without a server.
       const offline = await world.open(schema, { ...options, peers: [world.at.line()] })
@@ -158,7 +158,7 @@ describe.each(transports)('an old client, %s', (_, hasRoles) => {
       const { state, ...rest } = edited(first.version, writer('ann', 4), ({ visits }) => visits.increment(100))
       const at = type.children.findIndex(([name]) => name === 'tags')
       const lacking = { ...rest, state: (state as unknown[]).with(at, (type.bottom as unknown[])[at]) }
-      const records = recordsOf(type, second.version).set('eventual/aside/7', asideRecord(type, lacking, ['tags']))
+      const records = recordsOf(type, second.version).set('eventual/aside/7', deferredRecord(type, lacking, ['tags']))
       const server = await serve(world)
       const ann = await world.open(schema, { replica: 'ann', disk: disk(world, 2, records), peers: [world.at.line()] })
       await world.pass(10_000)

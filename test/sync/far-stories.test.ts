@@ -18,7 +18,7 @@ import {
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { byDepth } from '../support/depth'
-import { type Letter, network } from './support/by-hand'
+import { type Envelope, network } from './support/by-hand'
 import { same } from './support/same'
 
 const Board = openStruct({ likes: pnCounter(), tags: addWinsSet<string>(), todos: lwwMap<string>() })
@@ -28,7 +28,7 @@ const full: Delta<typeof Board> = change(Board, replica(Board, 'maker'), ({ todo
 })[0]
 
 /** Starts Alice and Bob from their disks, on a network that drops the messages matching `isLost`. */
-function meeting(disks: readonly (Delta<typeof Board> | undefined)[], isLost?: (letter: Letter) => boolean) {
+function meeting(disks: readonly (Delta<typeof Board> | undefined)[], isLost?: (letter: Envelope) => boolean) {
   const net = network(Board, [], 'causal')
   const names = ['alice', 'bob']
   names.forEach((name, i) => net.start(name, disks[i], names))
@@ -73,13 +73,13 @@ describe('a peer that has nothing', () => {
   })
 
   /** Starts a transfer, and holds back the messages of one kind. */
-  function heldBack(kind: Letter['message']['kind']) {
+  function heldBack(kind: Envelope['message']['kind']) {
     const net = network(Board, [], 'causal')
     net.start('alice', full, ['alice', 'bob'])
     net.start('bob', undefined, ['alice', 'bob'])
-    const held: Letter[] = []
+    const held: Envelope[] = []
     net.run(letter => letter.message.kind === kind && held.push(letter) > 0)
-    return { net, first: held[0] as Letter }
+    return { net, first: held[0] as Envelope }
   }
 
   test('refuses a fragment that it has no memory for', () => {
@@ -92,7 +92,7 @@ describe('a peer that has nothing', () => {
   test('does not advance a transfer with the progress of another one', () => {
     const { net, first } = heldBack('had')
     const before = net.state('alice')
-    net.deliver({ ...first, message: { ...first.message, upTo: 99 } as Letter['message'] })
+    net.deliver({ ...first, message: { ...first.message, upTo: 99 } as Envelope['message'] })
     expect(net.state('alice') === before).toBe(true)
     net.deliver(first)
     expect(net.state('alice') === before).toBe(false)

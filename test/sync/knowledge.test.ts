@@ -2,7 +2,7 @@
 
 import { counterOf, pnCounter, type ReplicaId, stableVector, view } from 'meldkit'
 import { expect, test } from 'vitest'
-import { type Letter, network } from './support/by-hand'
+import { type Envelope, network } from './support/by-hand'
 
 const Likes = pnCounter()
 const members = ['alice', 'bob'] as readonly string[] as readonly ReplicaId[]
@@ -79,7 +79,7 @@ test('a member that restarts with less data counts only for that data', () => {
   net.pass(5)
   expect(stable()).toBe(1)
   net.start('bob')
-  net.run(({ message }: Letter) => message.kind === 'changes')
+  net.run(({ message }: Envelope) => message.kind === 'changes')
   expect(stable()).toBe(0)
   net.pass(2000)
   net.saved('bob')

@@ -4,7 +4,7 @@ import { pnCounter, versionOf, view } from 'meldkit'
 import { expect, test } from 'vitest'
 import { countDots } from '../../src/clocks/causal-context'
 import type { SyncState } from '../../src/node/sync/sync-state'
-import { type Letter, network } from './support/by-hand'
+import { type Envelope, network } from './support/by-hand'
 
 test('clients acknowledge the same message at different times', () => {
   const net = network(pnCounter(), ['server'], 'arrival', { isReliable: true })
@@ -54,7 +54,7 @@ function streaming(isOnlySource = true) {
   net.step('client', { kind: 'connected', peer: 'server', role: 'server', isOnlySource })
   net.pass(100)
   const countAt = (name: string) => countDots(net.replica(name).seen)
-  const stream = (count: number, gapMs: number, isLost?: (letter: Letter) => boolean) => {
+  const stream = (count: number, gapMs: number, isLost?: (letter: Envelope) => boolean) => {
     let behind = 0
     for (let i = 0; i < count; i++) {
       net.change('server', edit => edit.increment(1))
@@ -88,7 +88,7 @@ test('a client acknowledges a fast stream before the server has to stop it', () 
 
 test('a server waits for a postponed acknowledgement, but eventually resends', () => {
   const net = streaming()
-  const isAck = ({ message }: Letter) => message.kind === 'ack'
+  const isAck = ({ message }: Envelope) => message.kind === 'ack'
   net.stream(190, 100, isAck)
   expect(net.notes('server')).not.toContain('sent again')
   net.stream(10, 100, isAck)

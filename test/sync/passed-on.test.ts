@@ -16,12 +16,12 @@ test('a snapshot that fills a gap is forwarded with the removals of the changes 
   const net = network(Last, ['alice', 'bob'], 'arrival')
   net.run()
   const [session, to] = [inner(net.state('bob')).session, inner(net.state('alice')).session]
-  const hear = (bytes: Uint8Array, upTo: number) =>
+  const receive = (bytes: Uint8Array, upTo: number) =>
     net.deliver({ from: 'bob', to: 'alice', message: { kind: 'changes', session, to, from: 0, upTo, bytes } })
-  hear(encode(Last, twelve), 2)
+  receive(encode(Last, twelve), 2)
   // The first change of cy is missing.
-  hear(encode(Last, eleven), 3)
-  const news = hear(encode(Last, later), 4).find(({ kind }) => kind === 'joined')
+  receive(encode(Last, eleven), 3)
+  const news = receive(encode(Last, later), 4).find(({ kind }) => kind === 'joined')
   if (news?.kind !== 'joined') throw new Error('Nothing was joined.')
 
   const reader = merge(Last, merge(Last, replica(Last, 'dan'), ben), cy)

@@ -3,7 +3,7 @@
 import { change, lwwMap, openStruct, replica } from 'meldkit'
 import type { Storable } from 'meldkit/rows'
 import { expect, test } from 'vitest'
-import { placesOf } from '../../src/node/sync/leaf-fields'
+import { leafFieldsOf } from '../../src/node/sync/leaf-fields'
 import { answerWriter, decodeAnswer } from '../../src/node/sync/ranges/range-codec'
 import { resealed } from '../codec/support'
 
@@ -15,7 +15,7 @@ test.each([
 ])('a range with %s is read only behind its own mark', (_, value, last) => {
   const [{ state, seen, ahead }] = change(type, replica(type, 'ann'), ({ rows }) => rows.set('a', value))
   const writer = answerWriter(type, { low: 0, high: 0 }, ahead)
-  writer.add({ place: placesOf(type)[0]!, prefix: [], holds: { kind: 'all', state: state[0] } })
+  writer.add({ leaf: leafFieldsOf(type)[0]!, prefix: [], holds: { kind: 'all', state: state[0] } })
   const bytes = writer.end(1)
   expect(decodeAnswer(type, bytes, seen, {}).ranges[0]?.holds).toMatchObject({ state: { slots: ['a', [{ value }]] } })
   const mark = Buffer.from(bytes).indexOf(Uint8Array.of(1, 7, 0, last), 10)

@@ -17,16 +17,16 @@ import { network } from './support/by-hand'
 import { inner } from './support/checks'
 
 const Tags = addWinsSet<string>()
-type Judge = NonNullable<SyncOptions<typeof Tags>['judge']>
-const noBad: Judge = (_, { before, after }) =>
+type Rule = NonNullable<SyncOptions<typeof Tags>['judge']>
+const noBad: Rule = (_, { before, after }) =>
   [...view(Tags, after)].some(tag => tag.startsWith('bad') && !view(Tags, before).has(tag))
     ? { reason: 'bad words', data: ['tags'] }
     : undefined
 
 /** Only alice has a change filter. Bob writes. */
 function trio(delivery: 'causal' | 'arrival', options: Partial<SyncOptions<typeof Tags>> = {}) {
-  const judge: Judge = (from, ...change) => (from === 'bob' ? noBad(from, ...change) : undefined)
-  const net = network(Tags, ['alice', 'bob'], delivery, { judge, ...options })
+  const rule: Rule = (from, ...change) => (from === 'bob' ? noBad(from, ...change) : undefined)
+  const net = network(Tags, ['alice', 'bob'], delivery, { judge: rule, ...options })
   net.run()
   const rejected = (name: string) => net.effects(name).flatMap(effect => (effect.kind === 'rejected' ? [effect] : []))
   const add = (name: string, tag: string) => net.change(name, tags => tags.add(tag))

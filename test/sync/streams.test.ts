@@ -2,17 +2,17 @@
 
 import { addWinsSet, pnCounter, type SyncMessage, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { type Letter, network } from './support/by-hand'
+import { type Envelope, network } from './support/by-hand'
 
 const Likes = pnCounter()
 const Tags = addWinsSet<string>()
 type Changes = Extract<SyncMessage, { kind: 'changes' }>
 type Ack = Extract<SyncMessage, { kind: 'ack' }>
 
-const isChanges = ({ message }: Letter): boolean => message.kind === 'changes'
-const changesIn = (letters: readonly Letter[]): Changes[] =>
+const isChanges = ({ message }: Envelope): boolean => message.kind === 'changes'
+const changesIn = (letters: readonly Envelope[]): Changes[] =>
   letters.flatMap(({ message }) => (message.kind === 'changes' ? [message] : []))
-const acksIn = (letters: readonly Letter[]): Ack[] =>
+const acksIn = (letters: readonly Envelope[]): Ack[] =>
   letters.flatMap(({ message }) => (message.kind === 'ack' ? [message] : []))
 const like = (
   net: { change: (name: string, recipe: (likes: { increment: (by: number) => unknown }) => unknown) => unknown },
@@ -97,7 +97,7 @@ describe('changes', () => {
   })
 
   test('are forwarded to peers that cannot reach their author', () => {
-    const apart = ({ from, to }: Letter) => [from, to].sort().join() === 'alice,carol'
+    const apart = ({ from, to }: Envelope) => [from, to].sort().join() === 'alice,carol'
     const net = network(Tags, ['alice', 'bob', 'carol'], 'causal')
     net.run(apart)
     net.change('alice', tags => tags.add('a'))
@@ -114,7 +114,7 @@ describe('an early interval', () => {
     // A counter's delta has the sum of its writer.
     like(net, 'alice', 10)
     net.advance(5)
-    const [first, second] = net.letters.splice(0) as [Letter, Letter]
+    const [first, second] = net.letters.splice(0) as [Envelope, Envelope]
     net.deliver(second)
     const shown = view(Likes, net.replica('bob'))
     const acks = acksIn(net.letters).map(({ upTo }) => upTo)
@@ -140,7 +140,7 @@ describe('an early interval', () => {
     like(net)
     like(net)
     net.advance(5)
-    net.deliver(net.letters.splice(0)[1] as Letter)
+    net.deliver(net.letters.splice(0)[1] as Envelope)
     expect(net.notes('bob')).toContain('early interval dropped')
     net.pass(1000)
     expect(view(Likes, net.replica('bob'))).toBe(2)
@@ -183,7 +183,7 @@ describe('a peer', () => {
   test('drops messages for its previous session', () => {
     const net = pair()
     like(net)
-    const [old] = net.letters.splice(0) as [Letter]
+    const [old] = net.letters.splice(0) as [Envelope]
     net.start('bob')
     net.run()
     net.deliver(old)
@@ -195,8 +195,8 @@ describe('a peer', () => {
   test('is not advanced by an acknowledgement to or from another session', () => {
     const net = pair()
     like(net)
-    net.deliver(net.letters.shift() as Letter)
-    const old = net.letters.shift() as Letter
+    net.deliver(net.letters.shift() as Envelope)
+    const old = net.letters.shift() as Envelope
     expect(old.message.kind).toBe('ack')
     net.start('bob')
     net.run(isChanges)

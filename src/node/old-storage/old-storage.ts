@@ -16,7 +16,7 @@ import { isFollowing } from '../outbox/roles'
 import type { StepContext } from '../part'
 import { keepOwn, write } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
-import type { Aside } from '../replicated/disk'
+import type { DeferredMerge } from '../replicated/disk'
 import { noLimits, numbersOf } from '../replicated/load'
 import { fieldsOf, lacksOf } from '../replicated/partial-state'
 import type { OldStorage } from '../replicated/peers'
@@ -35,7 +35,7 @@ import { restoreWriters, withoutEdition } from './retired-writers'
 const retryMs = 2000
 const keyOf = (of: DataClass, number: number | ''): string => `${of}/aside/${number}`
 
-function setAside(
+function deferMerge(
   context: StepContext,
   { of, type, isVolatile }: ClassSettings,
   version: Delta<AnyCrdt>,
@@ -47,24 +47,24 @@ function setAside(
     to.blob(encode(type, version))
   })
   if (!isVolatile) persist(context, keyOf(of, number), record)
-  keep(context, of, [...context[of].aside, { number, version, lacks }])
+  setDeferred(context, of, [...context[of].deferred, { number, version, lacks }])
 }
 
-function keep(context: StepContext, of: DataClass, aside: readonly Aside[]): void {
-  context[of] = { ...context[of], aside }
-  if (aside.length > 0) setTimer(context, [of, 'aside'], retryMs)
+function setDeferred(context: StepContext, of: DataClass, versions: readonly DeferredMerge[]): void {
+  context[of] = { ...context[of], deferred: versions }
+  if (versions.length > 0) setTimer(context, [of, 'aside'], retryMs)
 }
 
 /** Loads the merges that an earlier start deferred. An unreadable record stays on disk. */
-function loadAside(context: StepContext, { of, type }: ClassSettings, { records }: NodeStart): void {
-  const read = (number: number): Aside =>
+function loadDeferred(context: StepContext, { of, type }: ClassSettings, { records }: NodeStart): void {
+  const read = (number: number): DeferredMerge =>
     readBlobs(records.get(keyOf(of, number)) as Uint8Array, noLimits, from => ({
       number,
       lacks: texts.read(from),
       version: decode(type, from.blob(), { ...noLimits, schemas: schemasOf(context) }),
     }))
   const numbers = numbersOf(keyOf(of, ''), [...records.keys()])
-  keep(
+  setDeferred(
     context,
     of,
     numbers.flatMap(number => unlessDamaged(context, keyOf(of, number), () => read(number)) ?? []),
@@ -75,10 +75,10 @@ function loadAside(context: StepContext, { of, type }: ClassSettings, { records 
  * Merges the versions like imports, once the store has all that its server has. A record is deleted when the result is
  * saved.
  */
-function mergeAside(context: StepContext, settings: ClassSettings): void {
+function mergeDeferred(context: StepContext, settings: ClassSettings): void {
   const { of, type } = settings
   const isReady = context.outbox.role !== 'follower' || (isFollowing(context) && isConfirmedSynced(context, of))
-  const stays = ({ number, version, lacks }: Aside): boolean => {
+  const stays = ({ number, version, lacks }: DeferredMerge): boolean => {
     const { replica } = context[of].sync
     const edition = editionOf(replica.seen)
     if (!isReady || (edition !== '' && edition !== editionOf(version.seen))) return true
@@ -99,7 +99,7 @@ function mergeAside(context: StepContext, settings: ClassSettings): void {
     persist(context, keyOf(of, number), undefined)
     return false
   }
-  keep(context, of, context[of].aside.filter(stays))
+  setDeferred(context, of, context[of].deferred.filter(stays))
 }
 
-export const oldStorage: OldStorage = { restoreWriters, loadAside, setAside, mergeAside }
+export const oldStorage: OldStorage = { restoreWriters, loadDeferred, setAside: deferMerge, mergeDeferred }

@@ -18,7 +18,7 @@ import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { noLimits } from '../replicated/load'
 import { schemasOf } from '../schema/state'
-import { placesOf, withPlace } from '../sync/leaf-fields'
+import { leafFieldsOf, withPlace } from '../sync/leaf-fields'
 import { unlessDamaged } from '../wire/members-codec'
 import { editionOf, isSummary } from './edition'
 
@@ -30,9 +30,9 @@ export function withoutEdition(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<An
   const kept = <Value>(map: ReplicaMap<Value>): ReplicaMap<Value> =>
     mapReplicas(map, (value, id) => (isSummary(id) ? undefined : value))
   let { state } = version
-  for (const place of placesOf(type, state))
-    if (isFoldable(place.type))
-      state = withPlace(state, place, mapReplicas(kept(place.get(state) as CounterState), wholeRow))
+  for (const leaf of leafFieldsOf(type, state))
+    if (isFoldable(leaf.type))
+      state = withPlace(state, leaf, mapReplicas(kept(leaf.get(state) as CounterState), wholeRow))
   return deltaOf({ ...version, seen: kept(version.seen), chains: kept(version.chains), state })
 }
 

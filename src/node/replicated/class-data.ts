@@ -22,7 +22,7 @@ import { lacksOf, partialWith } from './partial-state'
 import { withoutFields } from './without-fields'
 
 /** A sync event without its clock readings and random number. */
-export type Told =
+export type SyncInput =
   SyncEvent<AnyCrdt> extends infer Event
     ? Event extends unknown
       ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'>
@@ -65,8 +65,8 @@ export function startClass(
 }
 
 /** Returns the writer id of a node instance. Its incarnation is even for eventual data and odd for causal data. */
-export function writerIn({ self }: StepContext, of: DataClass, life: number): ReplicaId {
-  return replicaId(self, 2 * life + (of === 'causal' ? 1 : 0))
+export function writerIn({ self }: StepContext, of: DataClass, instanceId: number): ReplicaId {
+  return replicaId(self, 2 * instanceId + (of === 'causal' ? 1 : 0))
 }
 
 function followsServer({ outbox }: StepContext, name: string): boolean {
@@ -76,25 +76,25 @@ function followsServer({ outbox }: StepContext, name: string): boolean {
 
 /** The state of a class before the start. */
 export function emptyClass({ machine }: ClassSettings): StepContext['eventual'] {
-  return { sync: machine.initial as SyncView<AnyCrdt>, disk: emptyDisk(), compactedDots: 0, aside: [] }
+  return { sync: machine.initial as SyncView<AnyCrdt>, disk: emptyDisk(), compactedDots: 0, deferred: [] }
 }
 
 /** Runs the sync machine at the step's time. Mutates the input, so pass a fresh object. */
-export function tell(context: StepContext, settings: ClassSettings, told: Told): void {
-  hear(context, settings, Object.assign(told, context.moment) as SyncEvent<AnyCrdt>)
+export function tell(context: StepContext, settings: ClassSettings, input: SyncInput): void {
+  stepSync(context, settings, Object.assign(input, context.moment) as SyncEvent<AnyCrdt>)
 }
 
 /** Runs the sync machine on a complete event, and applies its effects. */
-export function hear(context: StepContext, settings: ClassSettings, event: SyncEvent<AnyCrdt>): void {
+export function stepSync(context: StepContext, settings: ClassSettings, event: SyncEvent<AnyCrdt>): void {
   const { of, machine } = settings
   const { sync, disk } = context[of]
   if (event.kind === 'start') noteCarried(context, settings, event.replica)
   const step = machine.step(sync, event)
   setDisk(context, of, disk, step.state)
   for (const effect of step.effects) {
-    if (effect.kind === 'joined') keep(context, settings, effect.delta, effect.bytes)
+    if (effect.kind === 'joined') queueWrite(context, settings, effect.delta, effect.bytes)
     else if (effect.kind === 'rejected') settings.peers().reportRejection(context, of, effect)
-    else carryOut(context, of, 'sync', effect)
+    else applyEffect(context, of, 'sync', effect)
   }
 }
 
@@ -104,7 +104,7 @@ export function setReplica(context: StepContext, settings: ClassSettings, replic
 }
 
 /** Turns an effect of a sync machine into one of the node. `machine` routes timers back to that machine. */
-export function carryOut(
+export function applyEffect(
   context: StepContext,
   of: DataClass,
   machine: MachineName,
@@ -138,12 +138,12 @@ function setDisk(
   disk: ClassState<AnyCrdt>['disk'],
   sync = context[of].sync,
 ): void {
-  const { compactedDots, aside } = context[of]
-  context[of] = { sync, disk, compactedDots, aside }
+  const { compactedDots, deferred: aside } = context[of]
+  context[of] = { sync, disk, compactedDots, deferred: aside }
 }
 
 /** Queues a merged delta for the next group commit, which follows the running write if there is one. */
-function keep(
+function queueWrite(
   context: StepContext,
   settings: ClassSettings,
   delta: Delta<AnyCrdt>,
@@ -165,7 +165,7 @@ function keep(
     setDisk(context, of, savedAt(disk, seen))
     const { wallMs, monotonicMs, random } = context.moment
     // Receipts count only members, so a client need not report what it has saved.
-    if (follower === undefined) hear(context, settings, { kind: 'saved', seen, wallMs, monotonicMs, random })
+    if (follower === undefined) stepSync(context, settings, { kind: 'saved', seen, wallMs, monotonicMs, random })
     return
   }
   if (isIdle) setTimer(context, [of, 'disk'], groupMs)
@@ -189,7 +189,7 @@ export function keepOwn(
   settings: ClassSettings,
   next: StepContext['eventual']['sync']['replica'],
   delta: Delta<AnyCrdt>,
-  { from, bytes, canWait }: Pick<Extract<Told, { kind: 'made' }>, 'from' | 'bytes' | 'canWait'> = {},
+  { from, bytes, canWait }: Pick<Extract<SyncInput, { kind: 'made' }>, 'from' | 'bytes' | 'canWait'> = {},
 ): void {
   const { of } = settings
   const { id, seen } = next
@@ -201,14 +201,14 @@ export function keepOwn(
     setFollower(context, of, { unverified: joinContexts(follower.unverified, news) })
     markDirty(context, settings, true)
     setReplica(context, settings, next)
-    keep(context, settings, delta, undefined, true)
+    queueWrite(context, settings, delta, undefined, true)
     return
   }
   // An import does not count: no change of this writer depends on it yet.
   if (of === 'causal' && highestOf(seen, id) > highestOf(context.causal.sync.replica.seen, id)) context.past = seen
   const { wallMs, monotonicMs, random } = context.moment
-  hear(context, settings, { kind: 'made', replica: next, delta, bytes, from, canWait, wallMs, monotonicMs, random })
-  keep(context, settings, delta, bytes)
+  stepSync(context, settings, { kind: 'made', replica: next, delta, bytes, from, canWait, wallMs, monotonicMs, random })
+  queueWrite(context, settings, delta, bytes)
 }
 
 /** Replaces all records with a snapshot, unless a write is running. */

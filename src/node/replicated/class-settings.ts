@@ -15,7 +15,7 @@ import type { SyncMachine, SyncOptions, Versions } from '../sync/sync'
 const smallBytes = 1024
 
 /** Returns the reason and the fields at fault, or undefined if the change is allowed. */
-export function judge(
+export function filterDelta(
   filter: ChangeFilter,
   of: DataClass,
   type: AnyCrdt,
@@ -65,7 +65,7 @@ export interface ClassSettings {
     | ((from: string, versions: Versions<AnyCrdt>, delta?: Delta<AnyCrdt>) => Rejection | undefined)
     | undefined
   /** Throws while that code is not loaded. */
-  readonly peers: () => { readonly judge: typeof judge; readonly reportRejection: typeof reportRejection }
+  readonly peers: () => { readonly judge: typeof filterDelta; readonly reportRejection: typeof reportRejection }
   readonly groupMs: number
   /** True if there is no disk. */
   readonly isVolatile: boolean

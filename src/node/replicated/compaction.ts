@@ -21,7 +21,7 @@ import type { ClassSettings } from './class-settings'
 import type { ReplicatedSettings } from './settings'
 
 /** After this much silence from the compacting member, the next one takes over. */
-const heardWithinMs = 10_000
+const activeWithinMs = 10_000
 
 /** How long deletions and losing writes wait for the changes of offline clients: 30 days. */
 const keptMs = 2_592_000_000
@@ -36,7 +36,7 @@ export function compactClass(
   const { members } = context
   const { sync, compactedDots } = context[of]
   // During a membership change, a new member may have no data yet.
-  if (members.next !== undefined || !isFirst(context, sync, isReliable)) return
+  if (members.next !== undefined || !isCompactor(context, sync, isReliable)) return
   const stable = stableVector(sync.matrix, { epoch: members.epoch, members: members.members as readonly ReplicaId[] })
   const stableDots = countDots(contextOf(stable))
   if (stableDots < compactedDots + dotsMin) return
@@ -58,7 +58,7 @@ export function keepingTombstones(type: AnyCrdt, nowMs: number): AnyCrdt {
 }
 
 /** Returns true if this node has the smallest name among the reachable members. */
-function isFirst(
+function isCompactor(
   { self, members: { members }, moment }: StepContext,
   sync: SyncView<AnyCrdt>,
   isReliable: boolean,
@@ -66,6 +66,6 @@ function isFirst(
   const isActive = (name: string): boolean =>
     isReliable
       ? isReachable(sync, name)
-      : (sync.peers.get(name)?.heardMs ?? -Infinity) >= moment.monotonicMs - heardWithinMs
+      : (sync.peers.get(name)?.heardMs ?? -Infinity) >= moment.monotonicMs - activeWithinMs
   return members.includes(self) && !members.some(name => name < self && isActive(name))
 }

@@ -21,11 +21,11 @@ export interface ClassState<T extends AnyCrdt> {
   readonly disk: ClassDisk<T>
   /** The number of dots that all members had saved at this instance's last compaction. */
   readonly compactedDots: number
-  readonly aside: readonly Aside[]
+  readonly deferred: readonly DeferredMerge[]
 }
 
 /** A version that cannot be merged yet, and the fields that it lacks. See `old-storage/old-storage.ts`. */
-export interface Aside {
+export interface DeferredMerge {
   readonly number: number
   readonly version: Delta<AnyCrdt>
   readonly lacks: readonly string[]
@@ -80,7 +80,7 @@ const mergedMax = 65_536
 /** A smaller record is soon merged again, so it is not worth compressing. */
 const shortLivedMax = 512
 /** A `size` that marks a record whose content is already part of the next write. */
-const held = -1
+const supersededSize = -1
 
 /** The only constructor on the path of a change, so that all states share a hidden class. A spread is much slower. */
 export function diskOf<T extends AnyCrdt>(
@@ -134,7 +134,7 @@ export function nextRecord<T extends AnyCrdt>(
   // A much larger record is not merged, so each byte is written O(log n) times.
   for (; from > 0; from--) {
     const neighbour = records[from - 1] as DiskRecord<T>
-    if (neighbour.size === held) continue
+    if (neighbour.size === supersededSize) continue
     if (neighbour.delta === undefined || neighbour.size > 2 * size || neighbour.size + size > mergedMax) break
     delta = merge(type, neighbour.delta, delta)
     size += neighbour.size
@@ -218,5 +218,5 @@ export function replaced<T extends AnyCrdt>(disk: ClassDisk<T>, version: Delta<T
 }
 
 function withoutContent<T extends AnyCrdt>({ number, isWhole }: DiskRecord<T>): DiskRecord<T> {
-  return recordOf(number, held, undefined, isWhole)
+  return recordOf(number, supersededSize, undefined, isWhole)
 }

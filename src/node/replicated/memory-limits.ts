@@ -50,8 +50,8 @@ const bytesPerChange = 2048
  * Removals leave tombstones until a compaction. So they may exceed a limit by this factor, and then by these bytes
  * each.
  */
-const marksShare = 1.25
-const marksBytes = 4096
+const removalFactor = 1.25
+const removalSlackBytes = 4096
 /** Decoding a message may always take this much memory, so that a full store can receive removals. */
 const removalBytes = 4 * 1024 * 1024
 /** Each unknown field outside maps and lists slows down every change, however small it is. */
@@ -121,7 +121,7 @@ function problemOf(limits: HeldLimits, growth: Growth, bytes: number): string | 
   for (const [subject, holder, option, had, has] of usages) {
     const most = limits[option]
     if (has <= most || has <= had) continue
-    const mayBeTombstones = has <= marksShare * most || has <= had + marksBytes
+    const mayBeTombstones = has <= removalFactor * most || has <= had + removalSlackBytes
     if (mayBeTombstones && isRemoval(growth)) break
     return (
       `${subject} would take ${has} bytes of memory, and ${holder} holds at most ${most}. Nothing was changed. ` +

@@ -26,7 +26,17 @@ import type { StepContext } from '../part'
 import { versionOfPeer } from '../schema/state'
 import { stampTime, timeSpan } from '../steady-clock'
 import { itemProblem } from '../sync/item-size'
-import { hear, keepOwn, type MachineName, rewrite, saved, startClass, type Told, tell, write } from './class-data'
+import {
+  keepOwn,
+  type MachineName,
+  rewrite,
+  type SyncInput,
+  saved,
+  startClass,
+  stepSync,
+  tell,
+  write,
+} from './class-data'
 import { leaveWriters, takeOver } from './handover'
 import { decodeLacks, joinable, lacksRecord } from './lacks'
 import { elsewhere, memoryFor, sizeProblem } from './memory-limits'
@@ -38,9 +48,9 @@ import { heldOf } from './without-fields'
 // Changes and imports that the application asks for. Each one is applied whole or not at all, in the step of its
 // request.
 
-type Asked<Kind> = Extract<ReplicatedRequest, { readonly kind: Kind }>
+type RequestOf<Kind> = Extract<ReplicatedRequest, { readonly kind: Kind }>
 
-type Edit = Asked<'change' | 'offer' | 'attest'>
+type Edit = RequestOf<'change' | 'offer' | 'attest'>
 
 const otherHistory = explained(
   'history',
@@ -50,21 +60,21 @@ const otherHistory = explained(
 const changed = (operation?: OperationId): Outcome<NodeReply> => ok({ kind: 'changed', operation })
 
 /** Makes a change, unless its recipe throws or the result does not fit. */
-function edit(context: StepContext, settings: Replicated, asked: Edit): Outcome<NodeReply> {
-  const { of, kind } = asked
+function edit(context: StepContext, settings: Replicated, request: Edit): Outcome<NodeReply> {
+  const { of, kind } = request
   const { type } = settings[of]
   if (context.life === 0) return failed('The node has not started.')
-  if (kind === 'offer' && !fitsEdition(context[of].sync.replica, asked.ghost)) return failed(otherHistory)
+  if (kind === 'offer' && !fitsEdition(context[of].sync.replica, request.ghost)) return failed(otherHistory)
   const before = shownOf(context, of)
   // Request the lazy module outside `try`, so that a missing module does not fail the change.
   if (kind === 'offer') settings.offer()
   let made: readonly [Replica<AnyCrdt>, Delta<AnyCrdt>]
   try {
     if (kind === 'attest') made = attest(type, before)
-    else if (kind === 'offer') made = settings.offer()(type, before, asked.ghost)
+    else if (kind === 'offer') made = settings.offer()(type, before, request.ghost)
     else {
-      const options = asked.now === undefined ? {} : { now: stampTime(context.clock, context.moment, asked.now) }
-      made = change(type, before, asked.recipe as (edit: unknown) => unknown, options)
+      const options = request.now === undefined ? {} : { now: stampTime(context.clock, context.moment, request.now) }
+      made = change(type, before, request.recipe as (edit: unknown) => unknown, options)
     }
   } catch (error) {
     return failed(`The change threw: ${String(error)}`)
@@ -77,7 +87,7 @@ function edit(context: StepContext, settings: Replicated, asked: Edit): Outcome<
     (kind === 'attest' ? undefined : ownProblem(context, settings, of, delta, before, after))
   if (problem !== undefined) return failed(problem)
   if (context.outbox[of].follower === undefined) keepOwn(context, settings[of], after, delta)
-  else addChange(context, settings[of], after, delta, kind === 'change' ? asked.undoes : undefined)
+  else addChange(context, settings[of], after, delta, kind === 'change' ? request.undoes : undefined)
   const { id } = before
   const last = highestOf(after.seen, id)
   // The same text as `operationId`, whose checks a writer and its counter always pass.
@@ -85,15 +95,15 @@ function edit(context: StepContext, settings: Replicated, asked: Edit): Outcome<
 }
 
 /** Merges an export, unless it is a fork or exceeds a limit. Peers receive it like a change. */
-export function join(context: StepContext, settings: Replicated, asked: Asked<'join'>): Outcome<NodeReply> {
-  const { of, isOwn, without = [], exported } = asked
+export function join(context: StepContext, settings: Replicated, request: RequestOf<'join'>): Outcome<NodeReply> {
+  const { of, isOwn, without = [], exported } = request
   const { type } = settings[of]
-  if (!fitsEdition(context[of].sync.replica, asked.delta)) {
+  if (!fitsEdition(context[of].sync.replica, request.delta)) {
     if (!isOwn) return failed(otherHistory)
-    settings.oldStorage().setAside(context, settings[of], asked.delta, without)
+    settings.oldStorage().setAside(context, settings[of], request.delta, without)
     return changed()
   }
-  const delta = joinable(context, settings, asked)
+  const delta = joinable(context, settings, request)
   const { replica: before } = context[of].sync
   const shown = shownOf(context, of)
   try {
@@ -156,7 +166,7 @@ export function loadClasses(context: StepContext, settings: Replicated, event: N
   for (const of of classes) {
     startClass(context, settings[of], records, damaged)
     if ([...records.keys()].some(key => key.startsWith(`${of}/aside/`)))
-      settings.oldStorage().loadAside(context, settings[of], event)
+      settings.oldStorage().loadDeferred(context, settings[of], event)
   }
 }
 
@@ -174,19 +184,19 @@ export function joinsOf(state: NodeState): readonly ReplicatedRequest[] {
 export function requestReplicated(
   context: StepContext,
   settings: Replicated,
-  { operation, request: asked, isRetry }: RequestEvent<ReplicatedRequest>,
+  { operation, request, isRetry }: RequestEvent<ReplicatedRequest>,
 ): void {
-  const { kind } = asked
+  const { kind } = request
   if (kind === 'leave') leaveWriters(context, settings)
   else if (kind === 'save') for (const of of classes) write(context, settings[of])
   else if (kind === 'rewrite') rewrite(context, settings.eventual)
   else if (kind === 'flush') for (const of of classes) tell(context, settings[of], { kind: 'timer', timer: 'batch' })
-  else if (kind === 'join') reply(context, operation, join(context, settings, asked))
+  else if (kind === 'join') reply(context, operation, join(context, settings, request))
   else if (isRetry) {
     // Running it again could apply it twice. Its receipt shows if the first attempt succeeded.
     note(context, 'retried change')
     reply(context, operation, unknown(operation, 'A local change cannot be retried. Check its receipt.'))
-  } else reply(context, operation, edit(context, settings, asked as Edit))
+  } else reply(context, operation, edit(context, settings, request as Edit))
 }
 
 /** For a message without data. */
@@ -207,7 +217,7 @@ export function hearMessage(
   const { wallMs, monotonicMs, random } = context.moment
   const schemas = version?.schemas ?? context.schema?.ofSilent
   const readsNames = version !== undefined
-  const told = {
+  const input = {
     kind: 'message',
     from,
     message,
@@ -221,17 +231,21 @@ export function hearMessage(
     random,
   } as const
   const copy = copyFor(context, of, from)
-  if (copy === undefined) hear(context, part, told)
-  else settings.peers().tellCopy(context, copy, told)
+  if (copy === undefined) stepSync(context, part, input)
+  else settings.peers().notifyCopy(context, copy, input)
   if (of === 'eventual') for (const each of context.parts) each.peerHeard?.(context, from)
 }
 
 /** Passes an event to the machines that sync with a peer. */
-export function tellMachines(context: StepContext, settings: Replicated, told: Extract<Told, { peer: string }>): void {
+export function tellMachines(
+  context: StepContext,
+  settings: Replicated,
+  input: Extract<SyncInput, { peer: string }>,
+): void {
   for (const of of classes) {
-    const copy = copyFor(context, of, told.peer)
-    if (copy === undefined) tell(context, settings[of], { ...told })
-    else settings.peers().tellCopy(context, copy, told)
+    const copy = copyFor(context, of, input.peer)
+    if (copy === undefined) tell(context, settings[of], { ...input })
+    else settings.peers().notifyCopy(context, copy, input)
   }
 }
 
@@ -247,21 +261,22 @@ export function replicatedTimerOut(context: StepContext, settings: Replicated, t
     // The copy may have ended since it set the timer.
     const copy = context.partial.copies.get(name as number)
     if (name === 'sync') tell(context, settings[of], input)
-    else if (copy !== undefined) settings.peers().tellCopy(context, copy, input)
-  } else if (name === 'aside') settings.oldStorage().mergeAside(context, settings[of])
+    else if (copy !== undefined) settings.peers().notifyCopy(context, copy, input)
+  } else if (name === 'aside') settings.oldStorage().mergeDeferred(context, settings[of])
   else if (name === 'disk' && isOfflineBurst(context, of)) setTimer(context, [of, 'burst'], burstMs)
   else write(context, settings[of])
 }
 
-function tellCopies(context: StepContext, settings: Replicated, of: DataClass, told: Told): void {
-  for (const copy of context.partial.copies.values()) if (copy.of === of) settings.peers().tellCopy(context, copy, told)
+function notifyCopies(context: StepContext, settings: Replicated, of: DataClass, input: SyncInput): void {
+  for (const copy of context.partial.copies.values())
+    if (copy.of === of) settings.peers().notifyCopy(context, copy, input)
 }
 
 export function savedUpTo(context: StepContext, settings: Replicated, token: number): void {
   for (const of of classes) {
     const { disk } = context[of]
     saved(context, settings[of], token)
-    if (context[of].disk !== disk) tellCopies(context, settings, of, { kind: 'saved', seen: context[of].disk.saved })
+    if (context[of].disk !== disk) notifyCopies(context, settings, of, { kind: 'saved', seen: context[of].disk.saved })
   }
   takeOver(context, settings, token)
 }
@@ -271,7 +286,7 @@ export function tellMembers(context: StepContext, settings: Replicated): void {
   for (const of of classes) {
     tell(context, settings[of], { kind: 'members', members: votersOf(context.members), epoch })
     // Members read all fields, so partial copies have none.
-    tellCopies(context, settings, of, { kind: 'members', members: [], epoch })
+    notifyCopies(context, settings, of, { kind: 'members', members: [], epoch })
   }
 }
 

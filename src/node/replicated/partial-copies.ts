@@ -38,8 +38,8 @@ import { namesHeld } from '../sync/leaf-fields'
 import { sendsOnly } from '../sync/rejection'
 import type { SyncEvent, SyncView } from '../sync/sync'
 import { withoutOldSnapshot, withoutPast } from '../sync/without-past'
-import type { Told } from './class-data'
-import { carryOut } from './class-data'
+import type { SyncInput } from './class-data'
+import { applyEffect } from './class-data'
 import type { ClassSettings } from './class-settings'
 import { reportRejection } from './class-settings'
 import type { PartialCopy } from './partial-state'
@@ -51,7 +51,7 @@ export function joinCopy(
   context: StepContext,
   settings: ClassSettings,
   hidden: FieldSet,
-  told: Extract<Told, { kind: 'connected' }>,
+  input: Extract<SyncInput, { kind: 'connected' }>,
 ): void {
   const { copies } = context.partial
   const known = [...copies.values()].find(copy => copy.of === settings.of && sameFields(copy.hidden, hidden))
@@ -59,7 +59,7 @@ export function joinCopy(
   const joined = known !== undefined && lacksHistory(known) ? strippedAgain(context, known) : copy
   // Rows that travel separately are up to date. With an old snapshot, they would wait for the changes after it.
   const sync = copy.omitted === copy.hidden ? joined.sync : withoutOldSnapshot(joined.sync)
-  tellCopy(context, { ...joined, sync, peers: new Set(copy.peers).add(told.peer) }, told)
+  notifyCopy(context, { ...joined, sync, peers: new Set(copy.peers).add(input.peer) }, input)
 }
 
 const lacksHistory = ({ of, hidden }: Pick<PartialCopy, 'of' | 'hidden'>): boolean => hasField(hidden, historyOf(of))
@@ -67,7 +67,7 @@ const lacksHistory = ({ of, hidden }: Pick<PartialCopy, 'of' | 'hidden'>): boole
 /** Removes the text that was deleted since the last peer joined, so that a new peer does not receive it. */
 function strippedAgain(context: StepContext, copy: PartialCopy): PartialCopy {
   // Otherwise peers that wait for a batch would need a snapshot.
-  tellCopy(context, copy, { kind: 'timer', timer: 'batch' })
+  notifyCopy(context, copy, { kind: 'timer', timer: 'batch' })
   const { sync } = context.partial.copies.get(copy.number) as PartialCopy
   return { ...copy, sync: withoutPast(copy.type, sync) }
 }
@@ -118,16 +118,17 @@ function partOf(
 }
 
 /** Passes an event to the machine of a copy. The copy ends with its last peer. */
-export function tellCopy(context: StepContext, copy: PartialCopy, told: Told): void {
+export function notifyCopy(context: StepContext, copy: PartialCopy, input: SyncInput): void {
   const { of, number, machine } = copy
-  const step = machine.step(copy.sync, Object.assign({}, told, context.moment) as SyncEvent<AnyCrdt>)
-  const peers = told.kind === 'disconnected' ? new Set([...copy.peers].filter(name => name !== told.peer)) : copy.peers
+  const step = machine.step(copy.sync, Object.assign({}, input, context.moment) as SyncEvent<AnyCrdt>)
+  const peers =
+    input.kind === 'disconnected' ? new Set([...copy.peers].filter(name => name !== input.peer)) : copy.peers
   const copies = new Map(context.partial.copies).set(number, { ...copy, peers, sync: step.state as SyncView<AnyCrdt> })
   if (peers.size === 0) copies.delete(number)
   context.partial = partialWith(context.partial, { copies })
   for (const effect of step.effects)
     if (effect.kind === 'rejected') reportRejection(context, of, effect)
-    else if (effect.kind !== 'joined') carryOut(context, of, number, effect)
+    else if (effect.kind !== 'joined') applyEffect(context, of, number, effect)
 }
 
 function hasNoEffect({ type, sync: { replica } }: PartialCopy, part: Delta<AnyCrdt>): boolean {
@@ -186,7 +187,7 @@ export function growCopies(
       const next = revives ? { ...copy, hasRevivals: true } : copy
       // One patch has the rows of the whole step, so one message must have the other fields.
       const canWait = copy.omitted !== copy.hidden && context.gained.some(later => later.of === of)
-      tellCopy(context, next, { kind: 'made', replica: merge(copy.type, before, delta), delta, canWait })
+      notifyCopy(context, next, { kind: 'made', replica: merge(copy.type, before, delta), delta, canWait })
     }
   }
   return stale

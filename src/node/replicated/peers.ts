@@ -7,20 +7,20 @@ import type { StepContext } from '../part'
 import type { SyncExtensions } from '../sync/extensions'
 import { receiving } from '../sync/receiving'
 import type { ClassSettings } from './class-settings'
-import { judge, reportRejection } from './class-settings'
+import { filterDelta, reportRejection } from './class-settings'
 import { compactClass } from './compaction'
 import type { offerAgain } from './offer'
-import { growCopies, joinCopy, tellCopy } from './partial-copies'
+import { growCopies, joinCopy, notifyCopy } from './partial-copies'
 import type { ReplicatedSettings } from './settings'
 import { needsReset } from './visible-news'
 
 export const peers = {
   compactClass,
   receiving,
-  judge,
+  judge: filterDelta,
   reportRejection,
   joinCopy,
-  tellCopy,
+  notifyCopy,
   growCopies,
   needsReset,
 } as const
@@ -28,9 +28,9 @@ export const peers = {
 /** Opens the storages of release 0ea9a66 that have retired writers. */
 export interface OldStorage {
   restoreWriters(context: StepContext, settings: ClassSettings, start: NodeStart): void
-  loadAside(context: StepContext, settings: ClassSettings, start: NodeStart): void
+  loadDeferred(context: StepContext, settings: ClassSettings, start: NodeStart): void
   setAside(context: StepContext, settings: ClassSettings, version: Delta<AnyCrdt>, lacks: readonly string[]): void
-  mergeAside(context: StepContext, settings: ClassSettings): void
+  mergeDeferred(context: StepContext, settings: ClassSettings): void
 }
 
 /**

@@ -41,21 +41,21 @@ interface Code {
 
 export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Code): ReplicatedSettings {
   const { eventual, causal, groupMs = 0, isVolatile = false, compactMs = 60_000, compactDots = 1000 } = options
-  const { sync: how = {}, changeFilter } = options
-  const isReliable = how.isReliable === true
+  const { sync: syncOptions = {}, changeFilter } = options
+  const isReliable = syncOptions.isReliable === true
   const limits = heldLimits(options.limits)
   const ruleFor = (of: DataClass, type: AnyCrdt): ClassSettings['judge'] =>
     changeFilter && ((from, versions, delta) => peers().judge(changeFilter, of, type, from, versions, delta))
   const classOf = (of: DataClass, type: AnyCrdt, isOrdered = false): ClassSettings => {
     const machineOf: ClassSettings['machineOf'] = (type, canApply) => {
-      const judge = ruleFor(of, type)
+      const rule = ruleFor(of, type)
       const fits: SyncOptions<AnyCrdt>['fits'] = (delta, { before, after }, elsewhere) =>
         sizeProblem(limits, { type, before, after, delta, elsewhere })
       return syncMachine(
         {
-          ...how,
+          ...syncOptions,
           ...(canApply && { canApply }),
-          ...(judge && { judge }),
+          ...(rule && { judge: rule }),
           fits,
           type,
           delivery: isOrdered ? 'causal' : 'arrival',
@@ -83,10 +83,10 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
     compactMs,
     compactDots,
     isReliable,
-    messageBytes: how.messageBytes,
-    batchMs: how.batchMs ?? 5,
-    clockAheadMs: how.clockAheadMs ?? Infinity,
-    decodeLimits: how.limits ?? {},
+    messageBytes: syncOptions.messageBytes,
+    batchMs: syncOptions.batchMs ?? 5,
+    clockAheadMs: syncOptions.clockAheadMs ?? Infinity,
+    decodeLimits: syncOptions.limits ?? {},
     changeFilter,
     limits,
     ownLimits: { ...limits, writersMax: Infinity },

@@ -25,7 +25,13 @@ import { note, refuse } from './step'
 import type { SyncSession } from './sync-message'
 
 /** Decodes and applies a delta of a peer's session. Returns true if the replica has it now. */
-export function applyBytes(step: Step, peer: PeerDraft, life: SyncSession, bytes: Uint8Array, brief?: Brief): boolean {
+export function applyBytes(
+  step: Step,
+  peer: PeerDraft,
+  session: SyncSession,
+  bytes: Uint8Array,
+  brief?: Brief,
+): boolean {
   const { type, limits: given } = step.options
   const { room, schemas } = step.event
   const { replica } = step.state
@@ -41,14 +47,14 @@ export function applyBytes(step: Step, peer: PeerDraft, life: SyncSession, bytes
   const apply = (): boolean => {
     if (brief === undefined || bytes.length > 0) {
       const whole = decode(type, bytes, limits)
-      return applyDelta(step, peer, life, whole, bytes, isTranslated)
+      return applyDelta(step, peer, session, whole, bytes, isTranslated)
     }
     let delta = deltaOfBrief(type, replica, brief, limits)
     if (isTranslated && delta !== undefined && 'state' in delta)
       delta = withWritersHash(delta, replica, brief, limitsOf({ limits: given, room, schemas }))
     if (delta === undefined) note(step, 'change before it is missing')
-    else if ('state' in delta) return applyDelta(step, peer, life, delta)
-    else addSeen(step, peer, life, delta.seen, replica)
+    else if ('state' in delta) return applyDelta(step, peer, session, delta)
+    else addSeen(step, peer, session, delta.seen, replica)
     return delta !== undefined
   }
   return catchInvalid(step, peer, apply) ?? false
@@ -60,7 +66,7 @@ export function applyBytes(step: Step, peer: PeerDraft, life: SyncSession, bytes
 export function applyDelta(
   step: Step,
   peer: PeerDraft,
-  life: SyncSession,
+  session: SyncSession,
   delta: Delta<AnyCrdt>,
   encoded?: Uint8Array,
   isTranslated = false,
@@ -78,21 +84,27 @@ export function applyDelta(
   if (after !== before) {
     const isTrusted = peer.role === 'server' && judge === undefined && canApply === undefined
     const needsCheck = !isTrusted || fits?.(delta, { before, after }, step.event.elsewhere ?? 0) !== undefined
-    if (needsCheck && !step.extensions.receiving().accepts(step, peer, life, delta, after)) return false
+    if (needsCheck && !step.extensions.receiving().accepts(step, peer, session, delta, after)) return false
     const isWhole = delta.names || contextsDisjoint(delta.seen, seen) || step.sending?.isVague(type, delta, encoded)
     const added = isWhole ? delta : newsFor(type, after, before)
     const bytes = isWhole && !isTranslated ? encoded : undefined
-    record(step, after, { delta: added, bytes, from, life }, peer)
+    record(step, after, { delta: added, bytes, from, life: session }, peer)
     step.effects.push({ kind: 'joined', delta: added, bytes, from })
   }
-  addSeen(step, peer, life, delta.seen, before)
+  addSeen(step, peer, session, delta.seen, before)
   return true
 }
 
 /** Records that a peer has the changes that it has sent. */
-function addSeen(step: Step, peer: PeerDraft, life: SyncSession, seen: CausalContext, before: Replica<AnyCrdt>): void {
+function addSeen(
+  step: Step,
+  peer: PeerDraft,
+  session: SyncSession,
+  seen: CausalContext,
+  before: Replica<AnyCrdt>,
+): void {
   const all = step.state.replica.seen
-  if (peer.out?.life === life)
+  if (peer.out?.life === session)
     peer.seen = peer.seen === before.seen ? all : sharedContext(joinContexts(peer.seen, seen), all)
   step.sending?.addAuthors(step, peer.name, seen)
 }

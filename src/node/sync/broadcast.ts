@@ -20,7 +20,7 @@ import {
   outboxEnd,
   outboxFirst,
   outboxInterval,
-  type Reader,
+  type Recipient,
 } from './outbox'
 import { activePeer, editPeer, spacingMs } from './step'
 import {
@@ -64,7 +64,7 @@ const briefIn = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
 export function payloadOf(
   { options, state }: Step,
   first: number,
-  reader: Reader,
+  reader: Recipient,
   isOfOne = false,
   bytesMax = options.windowBytes,
 ): Payload | undefined {
@@ -100,14 +100,14 @@ export function broadcast(step: Step, isBatch: boolean): Iterable<string> {
   const isKept = shared.next >= outboxFirst(outbox) && end - shared.next <= entriesMax
   const entries = isKept ? [...entriesFrom(outbox, shared.next)] : []
   // Encode lazily, because a client has no peer to forward to.
-  let load: Payload | undefined
+  let payload: Payload | undefined
   const isWhole = (): boolean => {
-    load ??= payloadOf(step, shared.next, nobody)
-    return load?.isWhole === true && load.flight.upTo === end && load.bytes !== undefined
+    payload ??= payloadOf(step, shared.next, emptyRecipient)
+    return payload?.isWhole === true && payload.flight.upTo === end && payload.bytes !== undefined
   }
   const builder = {}
   const to: string[] = []
-  const lives: SyncSession[] = []
+  const sessions: SyncSession[] = []
   const others: string[] = []
   for (const name of state.peers.keys()) {
     const peer = state.peers.get(name) as Peer
@@ -116,25 +116,25 @@ export function broadcast(step: Step, isBatch: boolean): Iterable<string> {
     if (isKept && isInStep(step, peer, out) && lacksAll(name, peer, entries) && isWhole()) {
       if (!out.isInStep) (editPeer(step, name, builder) as Receiver).out.isInStep = true
       to.push(name)
-      lives.push(out.life)
+      sessions.push(out.life)
     } else {
       if (out.isInStep) detach(step, name, builder)
       others.push(name)
     }
   }
-  if (load?.bytes === undefined || to.length === 0) {
+  if (payload?.bytes === undefined || to.length === 0) {
     skipToEnd(step)
     return others
   }
-  const { flight, bytes, brief } = load
+  const { flight, bytes, brief } = payload
   const message = { kind: 'changes', session, from: shared.next, upTo: end, bytes, brief, isPatient: true } as const
   state.shared = withBroadcast(shared, { ...flight, sentMs: nowMs }, step.options.windowBytes)
-  step.effects.push({ kind: 'broadcast', to, lives, message })
+  step.effects.push({ kind: 'broadcast', to, lives: sessions, message })
   return others
 }
 
 /** A recipient that has no changes, so that none are omitted. */
-const nobody = { peer: '', life: 0, seen: emptyContext() }
+const emptyRecipient = { peer: '', life: 0, seen: emptyContext() }
 
 /** Returns true if the last message to a peer ended at the shared position. */
 function isInStep(step: Step, peer: Peer, out: OutStream): boolean {

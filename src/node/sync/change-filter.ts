@@ -23,7 +23,7 @@ import type { SyncSession } from './sync-message'
 export function accepts(
   step: Step,
   peer: PeerDraft,
-  life: SyncSession,
+  peerSession: SyncSession,
   delta: Delta<AnyCrdt>,
   after: Replica<AnyCrdt>,
 ): boolean {
@@ -43,7 +43,7 @@ export function accepts(
       emptyContext(),
     )
     note(step, 'change rejected')
-    send(step, name, { kind: 'rejected', session: life, by: session, seen, again, reason, data, word, wallMs })
+    send(step, name, { kind: 'rejected', session: peerSession, by: session, seen, again, reason, data, word, wallMs })
     return false
   }
   const forgery = role === 'server' ? undefined : seedingOf(type)?.forgery(type, delta, after)

@@ -82,7 +82,7 @@ export interface SendingExtension {
   /** A peer may wait to learn what is saved here: it has sent the changes `seen`, or else was sent a handshake. */
   addAuthors(step: Step, name: string, seen?: CausalContext): void
   /** A peer has reported its version in a handshake. */
-  greeted(step: Step, peer: Receiver): void
+  onHello(step: Step, peer: Receiver): void
   acknowledged(step: Step, peer: Receiver, upTo: number): void
   /** Sends a peer what it lacks, unless it must wait. */
   sendTo(step: Step, name: string): void
@@ -109,7 +109,7 @@ export interface FragmentsExtension {
 /** Handles what a trusted server never sends: changes to check, rejections, and intervals out of order. */
 export interface ReceivingExtension {
   /** Returns true if a valid delta may be joined. Otherwise it reports the reason. */
-  accepts(step: Step, peer: PeerDraft, life: SyncSession, delta: Delta<AnyCrdt>, after: Replica<AnyCrdt>): boolean
+  accepts(step: Step, peer: PeerDraft, session: SyncSession, delta: Delta<AnyCrdt>, after: Replica<AnyCrdt>): boolean
   readonly receiveRejection: Receive<'rejected'>
   receiveEarly(step: Step, peer: Sender, message: MessageOf<'changes'>): void
   /** Joins the held intervals that are now in order. */

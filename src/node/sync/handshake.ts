@@ -126,11 +126,11 @@ export function receiveHandshake(step: Step, name: string, hello: Hello): void {
   const { session } = hello
   const known = state.peers.get(name) ?? unknownPeer
   const { unanswered, out } = known
-  const isUnheard = hello.heard !== state.session
-  const isMeeting = isUnheard && isHandshakeInFlight(step, known, hello)
+  const isUnknownToPeer = hello.heard !== state.session
+  const hasCrossed = isUnknownToPeer && isHandshakeInFlight(step, known, hello)
   const isNew = out?.life !== session
   const peer = activePeer(step, name)
-  if (isMeeting) peer.unanswered = unanswered
+  if (hasCrossed) peer.unanswered = unanswered
   peer.readsNames = step.event.readsNames ?? false
   peer.seen = sharedContext(isNew ? hello.seen : joinContexts(peer.seen, hello.seen), state.replica.seen)
   peer.saved = isNew ? hello.saved : joinVersions(peer.saved, hello.saved)
@@ -145,12 +145,12 @@ export function receiveHandshake(step: Step, name: string, hello: Hello): void {
     peer.needsUpgrade = false
   }
   // Earlier releases repeat their handshake, and forget a silent peer.
-  const isRepeated = !isUnheard && !isNew
+  const isRepeated = !isUnknownToPeer && !isNew
   // Saves since our own handshake were not reported yet, because the peer's session was unknown.
   const hasSavedMore = peer.announcedSaved !== state.saved && isMember(step)
-  if (isUnheard && !isMeeting) sendHandshake(step, name)
+  if (isUnknownToPeer && !hasCrossed) sendHandshake(step, name)
   else if (options.isReliable && (isRepeated || hasSavedMore)) scheduleAck(step, peer)
-  step.sending?.greeted(step, peer as Receiver)
+  step.sending?.onHello(step, peer as Receiver)
 }
 
 /**

@@ -15,28 +15,28 @@ import type { ProductState } from '../../types/product'
 import { isStruct } from '../../types/shape'
 
 /** A leaf field of a struct, or the whole state of any other type. */
-export interface Place {
+export interface LeafField {
   /** Its path. */
   readonly names: readonly string[]
   readonly type: AnyCrdt
   get(whole: unknown): unknown
   /** The first step of its path. Absent for the whole state. */
-  readonly within?: { readonly record: AnyCrdt; readonly key: FieldKey; readonly at: number; readonly inner: Place }
+  readonly within?: { readonly record: AnyCrdt; readonly key: FieldKey; readonly at: number; readonly inner: LeafField }
 }
 
 /**
  * Returns the declared leaves in encoding order, and then those that any of `states` carries. Only declared leaves keep
  * their identity between calls, so compare carried ones with `leafId`.
  */
-export function placesOf(type: AnyCrdt, ...states: readonly unknown[]): readonly Place[] {
-  const declared = declaredPlaces(type)
+export function leafFieldsOf(type: AnyCrdt, ...states: readonly unknown[]): readonly LeafField[] {
+  const declared = declaredLeaves(type)
   if (!states.some(state => carries(type, state))) return declared
   const carried = states.flatMap(state => pathsIn(type, state, false)).map(path => placeAlong(type, path))
-  return [...declared, ...new Map(carried.map(place => [placeId(place), place])).values()]
+  return [...declared, ...new Map(carried.map(leaf => [leafId(leaf), leaf])).values()]
 }
 
-export function nonEmptyLeaves(type: AnyCrdt, state: unknown): Place[] {
-  return placesOf(type, state).filter(leaf => leaf.get(state) !== leaf.type.bottom)
+export function nonEmptyLeaves(type: AnyCrdt, state: unknown): LeafField[] {
+  return leafFieldsOf(type, state).filter(leaf => leaf.get(state) !== leaf.type.bottom)
 }
 
 /** A top-level field, with its part of each of some states. */
@@ -61,7 +61,8 @@ export function namesHeld(record: AnyCrdt, state: unknown): readonly string[] {
 }
 
 /**
- * Calls `visit` with each leaf field of a state, in the order of `placesOf`. Unlike that, it needs no code for paths.
+ * Calls `visit` with each leaf field of a state, in the order of `leafFieldsOf`. Unlike that, it needs no code for
+ * paths.
  */
 export function eachLeaf(
   type: AnyCrdt,
@@ -86,11 +87,11 @@ function carriedState(fields: readonly CarriedField[], key: FieldKey): unknown {
 }
 
 /** Identifies a leaf across all versions of a schema. */
-export function placeId({ names, type }: Place): string {
+export function leafId({ names, type }: LeafField): string {
   return JSON.stringify([...names, outlineOf(type)])
 }
 
-const declaredPlaces = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly Place[] =>
+const declaredLeaves = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly LeafField[] =>
   pathsIn(type, type.bottom, true).map(path => placeAlong(type, path)),
 )
 
@@ -115,7 +116,7 @@ function pathsIn(type: AnyCrdt, state: unknown, isAll: boolean): readonly (reado
 }
 
 /** Returns the leaf at the end of a path. A step that the type does not declare is a carried field. */
-export function placeAlong(record: AnyCrdt, [key, ...rest]: readonly FieldKey[]): Place {
+export function placeAlong(record: AnyCrdt, [key, ...rest]: readonly FieldKey[]): LeafField {
   if (key === undefined) return { names: [], type: record, get: whole => whole }
   const at = record.children.findIndex(([name, type]) => compareFields({ name, type }, key) === 0)
   const inner = placeAlong(record.children[at]?.[1] ?? key.type, rest)
@@ -128,7 +129,7 @@ export function placeAlong(record: AnyCrdt, [key, ...rest]: readonly FieldKey[])
 }
 
 /** Returns a state with one leaf replaced. */
-export function withPlace(state: unknown, { within }: Place, part: unknown): unknown {
+export function withPlace(state: unknown, { within }: LeafField, part: unknown): unknown {
   if (within === undefined) return part
   const { record, key, at, inner } = within
   const whole = state as ProductState

@@ -60,7 +60,7 @@ export interface Outbox<T extends AnyCrdt> {
 }
 
 /** The recipient of an interval, with the changes that it has. */
-export interface Reader {
+export interface Recipient {
   readonly peer: string
   readonly life: SyncSession
   readonly seen: CausalContext
@@ -173,7 +173,7 @@ export function outboxInterval<T extends AnyCrdt>(
   type: T,
   outbox: Outbox<T>,
   first: number,
-  reader: Reader,
+  recipient: Recipient,
   bytesMax: number,
   isOfOne = false,
 ): readonly [Interval<T> | undefined, Outbox<T>] {
@@ -181,8 +181,8 @@ export function outboxInterval<T extends AnyCrdt>(
   const parts: Part<T>[] = []
   let upTo = first
   for (const entry of entriesFrom(outbox, first)) {
-    const isKnown = has(reader, entry)
-    if (!isKnown && isOfOne && parts[0] && !isOfSame(parts[0].entry, entry)) break
+    const isKnown = has(recipient, entry)
+    if (!isKnown && isOfOne && parts[0] && !haveSameWriters(parts[0].entry, entry)) break
     upTo++
     if (!isKnown) parts.push({ entry, after: upTo })
   }
@@ -205,7 +205,7 @@ export function outboxInterval<T extends AnyCrdt>(
 
 const sizeOf = ({ bytes }: Interval<AnyCrdt>): number => bytes?.length ?? Infinity
 
-function isOfSame({ delta: a }: OutboxEntry<AnyCrdt>, { delta: b }: OutboxEntry<AnyCrdt>): boolean {
+function haveSameWriters({ delta: a }: OutboxEntry<AnyCrdt>, { delta: b }: OutboxEntry<AnyCrdt>): boolean {
   return countReplicas(a.seen) === countReplicas(b.seen) && valuesEqual(a.seen.ids, b.seen.ids)
 }
 
@@ -250,7 +250,7 @@ function intervalOf<T extends AnyCrdt>(
   return { first, upTo, delta, bytes, isWhole: parts.length === upTo - first }
 }
 
-function has({ peer, life, seen }: Reader, entry: OutboxEntry<AnyCrdt>): boolean {
+function has({ peer, life, seen }: Recipient, entry: OutboxEntry<AnyCrdt>): boolean {
   if (entry.from === undefined) return false
   return (entry.from === peer && entry.life === life) || contextLeq(entry.delta.seen, seen)
 }

@@ -81,11 +81,11 @@ function sendNext(step: Step, peer: Receiver): void {
     return
   }
   const bytesMax = next < out.singlyUpTo ? 0 : options.windowBytes
-  const load = payloadOf(step, next, { peer: name, life, seen }, isByWriter(step, peer), bytesMax)
+  const payload = payloadOf(step, next, { peer: name, life, seen }, isByWriter(step, peer), bytesMax)
   const last = flights.at(-1)
-  if (load === undefined) out.next = outboxEnd(state.outbox)
-  else if (load.bytes !== undefined) {
-    const { flight, bytes } = load
+  if (payload === undefined) out.next = outboxEnd(state.outbox)
+  else if (payload.bytes !== undefined) {
+    const { flight, bytes } = payload
     // With nothing in flight, the peer has acknowledged all earlier changes, so the interval starts at 0.
     const message = {
       kind: 'changes',
@@ -96,12 +96,13 @@ function sendNext(step: Step, peer: Receiver): void {
       bytes,
     } as const
     // Use the full encoding for retries and during a transfer, when the peer may lack the previous change.
-    const brief = out.retries === 0 && peer.transfer === undefined ? load.brief : undefined
+    const brief = out.retries === 0 && peer.transfer === undefined ? payload.brief : undefined
     send(step, name, options.isReliable ? { ...message, isPatient: true, brief } : message)
     addFlight(out, flight, step.nowMs)
   }
   // A delta that is longer than a message, such as an import, goes in fragments once nothing else is in flight.
-  else if (last === undefined) startFragments(step, peer, { upTo: load.flight.upTo, delta: load.delta, isChange: true })
+  else if (last === undefined)
+    startFragments(step, peer, { upTo: payload.flight.upTo, delta: payload.delta, isChange: true })
   // Until then the window counts as full, so nothing is tried before the acknowledgement.
   else out.flights = [...flights.slice(0, -1), { ...last, bytes: options.windowBytes }]
 }

@@ -186,7 +186,7 @@ export const sending: SendingExtension = {
     const out = sender?.transfer === undefined ? sender?.out : undefined
     if (out?.life === entry.life && !out.isInStep && out.next === outboxEnd(before)) out.next = outboxEnd(outbox)
   },
-  greeted(step, peer) {
+  onHello(step, peer) {
     advance(step, peer)
     sendOrBatch(step, peer.name)
   },

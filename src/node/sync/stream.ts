@@ -33,8 +33,8 @@ export interface Inbox {
 /** The maximum number of early intervals. */
 const earlyMax = 256
 
-export function emptyInbox(life: SyncSession): Inbox {
-  return { life, position: 0, early: [] }
+export function emptyInbox(session: SyncSession): Inbox {
+  return { life: session, position: 0, early: [] }
 }
 
 export function heldBytes({ early }: Inbox): number {
@@ -51,8 +51,8 @@ export function hold(inbox: Inbox, interval: Early, bytesMax: number): Inbox {
 
 /** Records that the peer's outbox is merged up to a position. */
 export function advanceInbox(peer: { inbox: Inbox }, upTo: number): void {
-  const { life, position, early } = peer.inbox
-  if (upTo > position) peer.inbox = { life, position: upTo, early }
+  const { life: session, position, early } = peer.inbox
+  if (upTo > position) peer.inbox = { life: session, position: upTo, early }
 }
 
 /** A step's own copy of a value. */
@@ -113,7 +113,7 @@ export interface OutStream {
 
 /** Copies a stream. By default, nothing was sent yet. */
 export function copyStream({
-  life,
+  life: session,
   base = 0,
   next = 0,
   at = 0,
@@ -126,7 +126,7 @@ export function copyStream({
   isStopped = false,
   isSlow = false,
 }: Partial<OutStream> & Pick<OutStream, 'life'>): Draft<OutStream> {
-  return { life, base, next, at, isInStep, flights, retries, sinceMs, sentMs, singlyUpTo, isStopped, isSlow }
+  return { life: session, base, next, at, isInStep, flights, retries, sinceMs, sentMs, singlyUpTo, isStopped, isSlow }
 }
 
 /** Returns a message in flight whose acknowledgement confirms only the changes `seen`. */

@@ -9,7 +9,7 @@ import type { VersionVector } from '../../clocks/version-vector'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { Assembly, Fragments, PartialFragment, Sending } from './fragments/fragment'
+import type { Assembly, Fragments, PartialFragment, PartProgress } from './fragments/fragment'
 import type { Outbox } from './outbox'
 import type { RangeAsker } from './ranges/range-comparison'
 import type { Barred, Copied } from './rejection'
@@ -39,7 +39,7 @@ type Transfer =
       /** True for a single large change, which newer changes may overtake. */
       readonly isChange: boolean
       /** The fragment that is sent in parts; no other follows before the peer has it. */
-      readonly sending: Sending | undefined
+      readonly sending: PartProgress | undefined
     }
   /** A range comparison is looking for the difference. */
   | { readonly kind: 'ranges'; readonly begun: number; readonly asker: RangeAsker<AnyCrdt> }

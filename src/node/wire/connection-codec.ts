@@ -53,7 +53,7 @@ export function lastShort(): LastShort {
 
 const isCausal = 1
 /** The sessions of both ends follow. */
-const hasLives = 2
+const hasSessions = 2
 /** An acknowledgement. With `hasSaved`, the saved version follows. */
 const isAck = 4
 const hasSaved = 8
@@ -83,7 +83,7 @@ const isKept = 8
 const tableMin = 8
 
 /** The values of earlier messages, kept for each direction and for eventual and causal data. */
-interface Said {
+interface Previous {
   own: number
   other: number
   upTo: number
@@ -94,9 +94,16 @@ interface Said {
   table: WriterTable | undefined
 }
 
-type Memory = Record<DataClass, Said | undefined>
+type Memory = Record<DataClass, Previous | undefined>
 
-const silence = (): Said => ({ own: 0, other: 0, upTo: 0, writer: undefined, brief: undefined, table: undefined })
+const noPrevious = (): Previous => ({
+  own: 0,
+  other: 0,
+  upTo: 0,
+  writer: undefined,
+  brief: undefined,
+  table: undefined,
+})
 
 type Ack = Extract<SyncMessage, { kind: 'ack' }>
 
@@ -119,7 +126,7 @@ export type Tables = 'once' | 'kept' | undefined
 export const connectionCodec = (isShort: boolean, last: LastShort, codecs: Codecs, tables?: Tables): ConnectionCodec =>
   new StatefulCodec(isShort, last, codecs, tables)
 
-const of = (memory: Memory, data: DataClass): Said => (memory[data] ??= silence())
+const of = (memory: Memory, data: DataClass): Previous => (memory[data] ??= noPrevious())
 
 class StatefulCodec implements ConnectionCodec {
   readonly #sent: Memory = { eventual: undefined, causal: undefined }
@@ -154,12 +161,18 @@ class StatefulCodec implements ConnectionCodec {
     const bytes = encodeMessage(message, this.#codecs)
     if ('sync' in message) {
       const { to, sync } = message
-      const said = of(this.#sent, to)
-      return encodeCut(said, to, sync.kind === 'hello' ? sync.seen.ids : said.table, bytes, this.#tables === 'kept')
+      const previous = of(this.#sent, to)
+      return encodeCut(
+        previous,
+        to,
+        sync.kind === 'hello' ? sync.seen.ids : previous.table,
+        bytes,
+        this.#tables === 'kept',
+      )
     }
     const { body } = message as Partial<OutboxMessage>
     return body?.kind === 'follow'
-      ? encodeCut(silence(), 'eventual', body.claims.eventual.seen.ids, bytes, false)
+      ? encodeCut(noPrevious(), 'eventual', body.claims.eventual.seen.ids, bytes, false)
       : bytes
   }
 
@@ -168,75 +181,89 @@ class StatefulCodec implements ConnectionCodec {
     const flags = bytes[1]
     if (flags === undefined) throw new DecodeError('truncated', 1, 'flags', 'the end')
     const to = flags & isCausal ? 'causal' : 'eventual'
-    const said = of(this.#received, to)
+    const previous = of(this.#received, to)
     if ((flags & (isCut | isBrief)) === isCut) {
-      const whole = lend(bytes, 2, bytes.length, limits, [], reader => decodeCut(said, flags, bytes, reader, limits))
+      const whole = lend(bytes, 2, bytes.length, limits, [], reader =>
+        decodeCut(previous, flags, bytes, reader, limits),
+      )
       return decodeMessage(whole, limits, this.#codecs)
     }
     const read = (flags & (isAck | isBrief)) === isAck ? decodeAck : decodeChanges
-    return lend(bytes, 2, bytes.length, limits, [], reader => ({ to, sync: read(said, flags, bytes, reader) }))
+    return lend(bytes, 2, bytes.length, limits, [], reader => ({ to, sync: read(previous, flags, bytes, reader) }))
   }
 }
 
 const lend = /* @__PURE__ */ readerLender()
 
-function encodeCut(said: Said, to: DataClass, table: Said['table'], bytes: Uint8Array, keeps: boolean): Uint8Array {
+function encodeCut(
+  previous: Previous,
+  to: DataClass,
+  table: Previous['table'],
+  bytes: Uint8Array,
+  keeps: boolean,
+): Uint8Array {
   if (table === undefined || table.length < tableMin) return bytes
-  const isNew = table !== said.table
+  const isNew = table !== previous.table
   const head = byteWriter()
   if (isNew) writeTable(head, table)
-  if (keeps) said.table = table
+  if (keeps) previous.table = table
   const rest = cutIds(head, bytes, table)
   const flags = classFlag(to) | isCut | (isNew ? hasTable : 0) | (keeps ? isKept : 0)
   return withFlags(flags, head.done(), rest)
 }
 
-function decodeCut(said: Said, flags: number, bytes: Uint8Array, reader: ByteReader, limits: Limits): Uint8Array {
-  const table = flags & hasTable ? readTable(reader) : (said.table ?? [])
-  if (flags & isKept) said.table = table
+function decodeCut(
+  previous: Previous,
+  flags: number,
+  bytes: Uint8Array,
+  reader: ByteReader,
+  limits: Limits,
+): Uint8Array {
+  const table = flags & hasTable ? readTable(reader) : (previous.table ?? [])
+  if (flags & isKept) previous.table = table
   return withIds(reader, bytes, table, limits.sizeMax ?? sizeMaxDefault)
 }
 
 /** Records the sessions of a message. If they have changed, resets the remembered values and returns true. */
-function isOther(said: Said, own: number, other: number): boolean {
-  if (said.own === own && said.other === other) return false
-  said.own = own
-  said.other = other
-  said.upTo = 0
-  said.writer = undefined
-  said.brief = undefined
+function switchSessions(previous: Previous, own: number, other: number): boolean {
+  if (previous.own === own && previous.other === other) return false
+  previous.own = own
+  previous.other = other
+  previous.upTo = 0
+  previous.writer = undefined
+  previous.brief = undefined
   return true
 }
 
 function encodeChanges(
-  said: Said,
+  previous: Previous,
   of: DataClass,
   message: Broadcast['message'],
   to: SyncSession,
   last: LastShort,
 ): Uint8Array {
   const { session, from, upTo, bytes, brief } = message
-  const isNew = isOther(said, session, to)
-  const before = said.upTo
-  const isNamed = brief !== undefined && brief.writer !== said.writer
-  const known = brief && said.brief
+  const isNew = switchSessions(previous, session, to)
+  const before = previous.upTo
+  const isNamed = brief !== undefined && brief.writer !== previous.writer
+  const known = brief && previous.brief
   const flags =
     classFlag(of) |
-    (isNew ? hasLives : 0) |
+    (isNew ? hasSessions : 0) |
     (from === 0 ? isFromStart : from === before ? 0 : hasFrom) |
     (upTo === before + 1 ? 0 : hasEnd) |
     (brief === undefined ? 0 : known === undefined ? isBrief : isBrief | isAck) |
     (isNamed ? hasWriter : 0)
-  said.upTo = upTo
-  said.table = undefined
-  if (isNamed) said.writer = brief.writer
+  previous.upTo = upTo
+  previous.table = undefined
+  if (isNamed) previous.writer = brief.writer
   const body = brief?.bytes ?? bytes
-  if (brief !== undefined) said.brief = remembered(body)
+  if (brief !== undefined) previous.brief = remembered(body)
   if (
     last.body === body &&
     last.before === known &&
     last.flags === flags &&
-    (flags & (hasLives | hasFrom | hasEnd | hasWriter)) === 0
+    (flags & (hasSessions | hasFrom | hasEnd | hasWriter)) === 0
   )
     return last.bytes
   const head = byteWriter()
@@ -298,12 +325,12 @@ function withFlags(flags: number, head: Uint8Array, body: Uint8Array): Uint8Arra
   return bytes
 }
 
-function encodeAck(said: Said, of: DataClass, { session, by, upTo, saved, epoch }: Ack): Uint8Array {
-  const isNew = isOther(said, by, session)
+function encodeAck(previous: Previous, of: DataClass, { session, by, upTo, saved, epoch }: Ack): Uint8Array {
+  const isNew = switchSessions(previous, by, session)
   const isSaved = countReplicas(saved) > 0
   const head = byteWriter()
   head.uint(0)
-  head.uint(classFlag(of) | (isNew ? hasLives : 0) | isAck | (isSaved ? hasSaved : 0))
+  head.uint(classFlag(of) | (isNew ? hasSessions : 0) | isAck | (isSaved ? hasSaved : 0))
   if (isNew) {
     head.uint(by)
     head.uint(session)
@@ -316,39 +343,39 @@ function encodeAck(said: Said, of: DataClass, { session, by, upTo, saved, epoch 
   return head.done()
 }
 
-function readLives(said: Said, flags: number, reader: ByteReader): void {
-  if (flags & hasLives) isOther(said, reader.uint(), reader.uint())
-  else if (said.own === 0) reader.refuse('the sessions of both ends', flags)
+function readSessions(previous: Previous, flags: number, reader: ByteReader): void {
+  if (flags & hasSessions) switchSessions(previous, reader.uint(), reader.uint())
+  else if (previous.own === 0) reader.refuse('the sessions of both ends', flags)
 }
 
-function decodeChanges(said: Said, flags: number, bytes: Uint8Array, reader: ByteReader): SyncMessage {
-  readLives(said, flags, reader)
-  const { own: session, other: to, upTo: before } = said
+function decodeChanges(previous: Previous, flags: number, bytes: Uint8Array, reader: ByteReader): SyncMessage {
+  readSessions(previous, flags, reader)
+  const { own: session, other: to, upTo: before } = previous
   const from = flags & isFromStart ? 0 : flags & hasFrom ? reader.uint() : before
   const upTo = flags & hasEnd ? reader.uint() : before + 1
   if (upTo < from) reader.refuse(`a position from ${from} on`, upTo)
-  said.upTo = upTo
-  said.table = undefined
+  previous.upTo = upTo
+  previous.table = undefined
   const left = (): Uint8Array => partOfBytes(bytes, reader.offset())
   if ((flags & isBrief) === 0) return { kind: 'changes', session, to, from, upTo, bytes: left(), isPatient: true }
   if (flags & hasWriter) {
     const id = reader.value()
-    said.writer = typeof id === 'string' && isReplicaId(id) ? id : reader.refuse('a replica id', id)
+    previous.writer = typeof id === 'string' && isReplicaId(id) ? id : reader.refuse('a replica id', id)
   }
-  const writer = said.writer ?? reader.refuse('a writer', undefined)
+  const writer = previous.writer ?? reader.refuse('a writer', undefined)
   const shared = flags & isAck ? reader.uint() : 0
   const whole =
     shared === 0
       ? left()
-      : (withShared(left(), shared, said.brief) ?? reader.refuse('a prefix of the previous change', shared))
-  said.brief = remembered(whole)
+      : (withShared(left(), shared, previous.brief) ?? reader.refuse('a prefix of the previous change', shared))
+  previous.brief = remembered(whole)
   const brief = { writer, bytes: whole }
   return { kind: 'changes', session, to, from, upTo, bytes: noBytes, brief, isPatient: true }
 }
 
-function decodeAck(said: Said, flags: number, bytes: Uint8Array, reader: ByteReader): SyncMessage {
-  readLives(said, flags, reader)
-  const { own: by, other: session } = said
+function decodeAck(previous: Previous, flags: number, bytes: Uint8Array, reader: ByteReader): SyncMessage {
+  readSessions(previous, flags, reader)
+  const { own: by, other: session } = previous
   const upTo = reader.uint()
   const isSaved = (flags & hasSaved) !== 0
   const epoch = isSaved ? reader.uint() : 0

@@ -4,7 +4,7 @@
 
 import { note, votingWith } from '../effects'
 import type { Members } from '../members'
-import { membersOf, membersRecord, nobody } from '../members'
+import { membersOf, membersRecord, noMembers } from '../members'
 import type { NodeStart } from '../node-event'
 import type { StepContext } from '../part'
 import type { BlobReader, BlobWriter } from './blobs'
@@ -56,7 +56,8 @@ export function unlessDamaged<Whole>(context: StepContext, record: string, decod
 export function loadMembers(context: StepContext, { records, damaged, members: given }: NodeStart): void {
   const bytes = records.get(membersRecord)
   if (damaged.includes(membersRecord)) context.damaged = [membersRecord]
-  if (bytes !== undefined) context.members = unlessDamaged(context, membersRecord, () => decodeMembers(bytes)) ?? nobody
+  if (bytes !== undefined)
+    context.members = unlessDamaged(context, membersRecord, () => decodeMembers(bytes)) ?? noMembers
   else if (given.length > 0) context.members = membersOf(1, given)
   context.isRemoved = context.members.removed.includes(context.self)
   if (given.length > 0) context.voting = votingWith(context.voting, { given })

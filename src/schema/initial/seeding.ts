@@ -16,7 +16,7 @@ import { valuesEqual } from '../../codec/value'
 import { invariant, named, pathText } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { champSingle } from '../../core/collections/champ'
-import { type Place, placesOf, withPlace } from '../../node/sync/leaf-fields'
+import { type LeafField, leafFieldsOf, withPlace } from '../../node/sync/leaf-fields'
 import { merge } from '../../replica/merge'
 import { reconcile } from '../../replica/reconcile'
 import { type Delta, makeDelta, makeReplica, replica } from '../../replica/replica'
@@ -27,14 +27,14 @@ import { namedRecords } from '../../types/named-fields'
 import { memoIfObject } from '../../views/view'
 
 /** A seed with its writer and its field. */
-interface PlacedSeed extends Seed {
+interface FieldSeed extends Seed {
   readonly id: ReplicaId
-  readonly place: Place
+  readonly leaf: LeafField
 }
 
 /** Returns the seed of a leaf field of `root`, or undefined if the content is empty. Throws for invalid content. */
-function seedOf(root: AnyCrdt, place: Place, template: Template): PlacedSeed | undefined {
-  const { type, names } = place
+function seedOf(root: AnyCrdt, leaf: LeafField, template: Template): FieldSeed | undefined {
+  const { type, names } = leaf
   const name = initialName(names[0] ?? '')
   const trial = named(
     () => (names.length === 0 ? 'Initial content' : `${pathText(names)}: Initial content`),
@@ -52,9 +52,9 @@ function seedOf(root: AnyCrdt, place: Place, template: Template): PlacedSeed | u
   const chains = { ids: [id], values: [[{ counter, hash, stamp }]] }
   return {
     id,
-    place,
-    delta: makeDelta(true, seen, ahead, chains, stamp, withPlace(root.bottom, place, part)),
-    isUntouched: whole => place.get(whole) === type.bottom,
+    leaf,
+    delta: makeDelta(true, seen, ahead, chains, stamp, withPlace(root.bottom, leaf, part)),
+    isUntouched: whole => leaf.get(whole) === type.bottom,
   }
 }
 
@@ -98,14 +98,14 @@ function markerOf({ kind, tag, bottom, cell }: AnyCrdt & { readonly cell?: AnyCr
   return entry && champSingle(dotText(dot), entry)
 }
 
-const seedsOf = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly PlacedSeed[] =>
-  placesOf(type).flatMap(place => (place.type.template && seedOf(type, place, place.type.template)) ?? []),
+const seedsOf = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly FieldSeed[] =>
+  leafFieldsOf(type).flatMap(leaf => (leaf.type.template && seedOf(type, leaf, leaf.type.template)) ?? []),
 )
 
 function filled(type: AnyCrdt, state: unknown): unknown {
   return seedsOf(type).reduce(
-    (whole, { isUntouched, place, delta }) =>
-      isUntouched(whole) ? withPlace(whole, place, place.get(delta.state)) : whole,
+    (whole, { isUntouched, leaf, delta }) =>
+      isUntouched(whole) ? withPlace(whole, leaf, leaf.get(delta.state)) : whole,
     state,
   )
 }
@@ -118,11 +118,11 @@ function shown(type: AnyCrdt, state: unknown): unknown {
 }
 
 /** A version that has the real seed does not change when it is joined into that seed. */
-function isGenuine({ id, place, delta, isUntouched }: PlacedSeed, { seen, chains, state }: Delta<AnyCrdt>): boolean {
+function isGenuine({ id, leaf, delta, isUntouched }: FieldSeed, { seen, chains, state }: Delta<AnyCrdt>): boolean {
   if (!valuesEqual([getOf(seen, id), getOf(chains, id)], [delta.seen.values[0], delta.chains.values[0]])) return false
   // A replica has the dots of fields that are hidden from it.
   if (isUntouched(state)) return true
-  const { type, get } = place
+  const { type, get } = leaf
   const hash = (part: unknown): number => hashOf(type, type.withoutHistory?.(part) ?? part)
   return hash(type.join(get(delta.state), get(state), delta.seen, seen, null)) === hash(get(state))
 }
@@ -146,6 +146,6 @@ export const seeding: Seeding = {
   },
   forgery(type, delta, merged) {
     const forged = seedsOf(type).find(seed => getOf(delta.seen, seed.id) && !isGenuine(seed, merged))
-    return forged && `The change has forged initial content for ${pathText(forged.place.names) || 'this data'}.`
+    return forged && `The change has forged initial content for ${pathText(forged.leaf.names) || 'this data'}.`
   },
 }

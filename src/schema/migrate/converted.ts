@@ -1,6 +1,4 @@
-/**
- * The lenses that convert values: `mapped` for registers, and `retyped` between any two types.
- */
+/** The lenses that compute values: `mapped` for registers, `retyped` between any two types, and derived defaults. */
 
 import { emptyContext } from '../../clocks/causal-context'
 import { replicaId } from '../../clocks/replica-id'
@@ -9,12 +7,105 @@ import { isDate } from '../../codec/date-values'
 import { frozenMap } from '../../codec/frozen-map'
 import { isPlainObject, valuesEqual } from '../../codec/value'
 import { InvariantError, show } from '../../core/base/error'
-import { type AnyCrdt, type Contribution, type Scope, shownType } from '../../types/contract'
+import { type AnyCrdt, type Contribution, emitClear, type Scope, shownType } from '../../types/contract'
 import { facetsOf } from '../../types/facets'
 import { layoutOf, outlineOf } from '../../types/layout'
+import { refuse, storedValue } from '../../types/plain'
 import { memoIfObject } from '../../views/view'
-import { copyInstead, impossible, lensType, messageOf, orElse, storedType } from './lens'
+import {
+  copyInstead,
+  impossible,
+  lensType,
+  messageOf,
+  orElse,
+  type Slot,
+  storedType,
+  type TypedState,
+  withSurface,
+} from './lens'
 import type { Conversion } from './steps'
+
+// Defaults derived from older fields. They are computed on reading and never written, so two replicas cannot both add
+// one.
+
+/** Returns the parts of a slot whose default is `initial` of its sources. */
+export function derivedSlot(
+  type: AnyCrdt,
+  sources: readonly Slot[],
+  initial: (values: never) => unknown,
+): Pick<Slot, 'type' | 'sources' | 'typeWith'> {
+  const isCounter = type.tag === 'pnCounter' || type.tag === 'gCounter'
+  if (type.lens !== undefined || !(isCounter || type.tag === 'lwwRegister'))
+    impossible(
+      `only lwwRegister, pnCounter and gCounter can have a derived default, got ${type.tag}. ` +
+        'Use one of them, or convert the old field with retyped(…).',
+    )
+  const withDefault = isCounter ? counterFrom(type) : registerFrom(type)
+  const plain = withDefault(type.view(type.bottom))
+  const typeWith = memoByStates(parts => {
+    const values = Object.fromEntries(parts.map(([type, state], i) => [sources[i]?.label, type.view(state)]))
+    return orElse(() => withDefault(checkValue(initial(values as never))), plain)
+  })
+  return { type: plain, sources, typeWith }
+}
+
+/** A counter shows its default plus all counts. */
+function counterFrom(stored: AnyCrdt): (start: unknown) => AnyCrdt {
+  return given => {
+    const start = Number.isFinite(given) ? Math.round(given as number) : refuse('a number', given)
+    return lensType(
+      { stored, shape: stored },
+      {
+        view: state => start + stored.view(state),
+        edit: stored.edit,
+        facetsFrom: facetsOf => ({
+          ...facetsOf(stored),
+          reconcile: (scope, next, keyOf) =>
+            facetsOf(stored).reconcile(scope, typeof next === 'number' ? next - start : next, keyOf),
+        }),
+      },
+    )
+  }
+}
+
+/** A register shows its default until it is written. */
+function registerFrom(type: AnyCrdt): (initial: unknown) => AnyCrdt {
+  const surface = (initial: unknown): Parameters<typeof lensType>[1] => {
+    const view = (state: unknown): unknown => (type.alive(state) ? type.view(state) : initial)
+    return {
+      view,
+      edit: type.edit,
+      facetsFrom: facetsOf => ({
+        ...facetsOf(type),
+        reconcile(scope, next, keyOf) {
+          const now = view(scope.peek())
+          const wanted = storedValue(keyOf, next, now)
+          if (next === undefined && initial === undefined) emitClear(scope, type)
+          else if (!valuesEqual(now, wanted)) type.edit(scope).set(wanted)
+        },
+      }),
+    }
+  }
+  // A node replays changes by value, so "never written" must differ from a write of the register's own initial value.
+  const stored = withSurface(type, surface(undefined))
+  return initial => lensType({ stored, shape: type }, surface(initial))
+}
+
+interface Memo {
+  readonly next: (key: unknown) => Memo
+  made?: AnyCrdt
+}
+
+/** Keeps a default the same reference until one of its sources changes. */
+function memoByStates(make: (parts: readonly TypedState[]) => AnyCrdt): typeof make {
+  const newMemo = (): Memo => ({ next: memoIfObject(newMemo) })
+  const root = newMemo()
+  return parts => {
+    const memo = parts.reduce((memo, [type, state]) => memo.next(type).next(state), root)
+    memo.made ??= make(parts)
+    return memo.made
+  }
+}
 
 /** Edits a scope until it shows a plain value. */
 function assign(type: AnyCrdt, scope: Scope<unknown>, value: unknown): void {

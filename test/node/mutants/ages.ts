@@ -86,9 +86,9 @@ export const ageMutants: readonly AgeMutant[] = [
           if (event.kind !== 'message' || event.message.to !== 'age' || event.message.kind !== 'answer') return next
           const { of } = event.message
           const age = next.state.ages[of]
-          const said = age.members.get(event.from)
-          if (said === undefined) return next
-          const members = new Map(othersIn(next.state).map(name => [name, said]))
+          const reported = age.members.get(event.from)
+          if (reported === undefined) return next
+          const members = new Map(othersIn(next.state).map(name => [name, reported]))
           return { ...next, state: withAges(next.state, of, { ...age, members }) }
         },
       }),

@@ -54,10 +54,10 @@ const stepping =
 const remembering = (change: (state: NodeState, event: NodeEvent, before: NodeState) => NodeState): Wrap =>
   stepping(({ state, effects }, event, before) => ({ state: change(state, event, before), effects }))
 
-type Told = Omit<Extract<SyncMessage, { kind: 'changes' }>, 'to'>
+type ChangesMessage = Omit<Extract<SyncMessage, { kind: 'changes' }>, 'to'>
 
 /** Alters the compact encoding of outgoing changes. */
-const telling = (change: (message: Told) => Told['brief']): Wrap =>
+const withBrief = (change: (message: ChangesMessage) => ChangesMessage['brief']): Wrap =>
   stepping(({ state, effects }) => ({
     state,
     effects: effects.map((effect): NodeEffect => {
@@ -97,13 +97,13 @@ export const connectionMutants: readonly ConnectionMutant[] = [
     name: 'a peer stays in step although it was sent something else',
     within: 40,
     wrap: stepping(({ state, effects }) => {
-      const told = new Set(
+      const sent = new Set(
         effects.flatMap(each =>
           each.kind === 'send' && 'sync' in each.message && each.message.sync.kind === 'changes' ? [each.to] : [],
         ),
       )
       const next = withPeers(state, (peer, name) =>
-        told.has(name) && peer.out?.isInStep === false ? { ...peer, out: { ...peer.out, isInStep: true } } : peer,
+        sent.has(name) && peer.out?.isInStep === false ? { ...peer, out: { ...peer.out, isInStep: true } } : peer,
       )
       return { state: next, effects }
     }),
@@ -120,7 +120,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
   {
     name: 'several changes are encoded as one compact change',
     within: 40,
-    wrap: telling(({ bytes, brief }) => {
+    wrap: withBrief(({ bytes, brief }) => {
       const delta = brief === undefined && bytes.length > 0 ? decode(Page, bytes) : undefined
       const [id, marks] = [delta?.seen.ids[0], delta?.chains.values[0]]
       const [before, mark] = [marks?.[0], marks?.at(-1)]
@@ -135,7 +135,7 @@ export const connectionMutants: readonly ConnectionMutant[] = [
   {
     name: 'a compact change is decoded against the wrong predecessor',
     within: 40,
-    wrap: telling(({ brief }) => {
+    wrap: withBrief(({ brief }) => {
       if (brief === undefined) return undefined
       const reader = byteReader(brief.bytes, 0, brief.bytes.length)
       const counter = reader.uint()

@@ -89,9 +89,10 @@ const mistakes: readonly Wrong[] = [
     after: step => ({
       ...step,
       effects: step.effects.map(effect => {
-        const told = answerIn(effect)
-        if (effect.kind !== 'send' || told?.answer.kind !== 'refused' || guardedMembers.includes(told.to)) return effect
-        const { name } = told
+        const reply = answerIn(effect)
+        if (effect.kind !== 'send' || reply?.answer.kind !== 'refused' || guardedMembers.includes(reply.to))
+          return effect
+        const { name } = reply
         return { ...effect, message: { to: 'strong', kind: 'answer', name, answer: { kind: 'accepted' } } }
       }),
     }),

@@ -23,13 +23,13 @@ type Message = Extract<NodeEvent, { kind: 'message' }>
 
 /** Alters the messages that a member receives from non-members. */
 const wrong =
-  (told: (event: Message, state: NodeState) => { readonly event?: NodeEvent; readonly state?: NodeState }): Wrap =>
+  (altered: (event: Message, state: NodeState) => { readonly event?: NodeEvent; readonly state?: NodeState }): Wrap =>
   (machine, id) => ({
     initial: machine.initial,
     step(state, event) {
       if (!guardedMembers.includes(id) || event.kind !== 'message' || guardedMembers.includes(event.from))
         return machine.step(state, event)
-      const other = told(event, state)
+      const other = altered(event, state)
       return machine.step(other.state ?? state, other.event ?? event)
     },
   })

@@ -30,8 +30,8 @@ export function changed(about: {
   return machine => ({
     initial: machine.initial,
     step(state, event) {
-      const told = eventOf(event, state)
-      return stepOf(machine.step(state, told), state, told)
+      const altered = eventOf(event, state)
+      return stepOf(machine.step(state, altered), state, altered)
     },
   })
 }

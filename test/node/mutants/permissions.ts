@@ -19,17 +19,17 @@ const asked =
   }
 
 /** Allows all changes of one kind. */
-const unjudged = (of: IncomingChange['of']): ChangeFilter => asked(change => (change.of === of ? undefined : {}))
+const unfiltered = (of: IncomingChange['of']): ChangeFilter => asked(change => (change.of === of ? undefined : {}))
 
 type Machine = NodeMachine<typeof Fields, typeof Fields>
 
 export const permissionMutants: readonly (Found & PermissionOptions)[] = [
-  { name: 'eventual data is not filtered', within: 20, changeFilter: unjudged('eventual') },
-  { name: 'causal data is not filtered', within: 20, changeFilter: unjudged('causal') },
-  { name: 'weak data is not filtered', within: 20, changeFilter: unjudged('weak') },
-  { name: 'strong data is not filtered', within: 20, changeFilter: unjudged('strong') },
-  { name: 'quorum data is not filtered', within: 20, changeFilter: unjudged('quorum') },
-  { name: 'membership changes are not filtered', within: 20, changeFilter: unjudged('members') },
+  { name: 'eventual data is not filtered', within: 20, changeFilter: unfiltered('eventual') },
+  { name: 'causal data is not filtered', within: 20, changeFilter: unfiltered('causal') },
+  { name: 'weak data is not filtered', within: 20, changeFilter: unfiltered('weak') },
+  { name: 'strong data is not filtered', within: 20, changeFilter: unfiltered('strong') },
+  { name: 'quorum data is not filtered', within: 20, changeFilter: unfiltered('quorum') },
+  { name: 'membership changes are not filtered', within: 20, changeFilter: unfiltered('members') },
   {
     name: 'a forged import is attributed to the writers that it names',
     within: 60,
@@ -48,8 +48,9 @@ export const permissionMutants: readonly (Found & PermissionOptions)[] = [
     machine: (machine: Machine, id: string): Machine => ({
       initial: machine.initial,
       step(state, event) {
-        const isTold = event.kind === 'message' && event.message.to === 'outbox' && event.message.body.kind === 'voids'
-        return isTold && !isServer(id) ? { state, effects: [] } : machine.step(state, event)
+        const isVerdict =
+          event.kind === 'message' && event.message.to === 'outbox' && event.message.body.kind === 'voids'
+        return isVerdict && !isServer(id) ? { state, effects: [] } : machine.step(state, event)
       },
     }),
   },

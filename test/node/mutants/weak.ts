@@ -26,14 +26,14 @@ function changed(about: {
   return machine => ({
     initial: machine.initial,
     step(state, event) {
-      const told = eventOf(event, state)
-      return stepOf(machine.step(state, told), state, told)
+      const altered = eventOf(event, state)
+      return stepOf(machine.step(state, altered), state, altered)
     },
   })
 }
 
 /** Alters incoming messages of weak data. */
-const hears = (change: (message: WeakMessage, from: string, state: NodeState) => WeakMessage): Wrap =>
+const alterMessages = (change: (message: WeakMessage, from: string, state: NodeState) => WeakMessage): Wrap =>
   changed({
     event: (event, state) =>
       event.kind === 'message' && event.message.to === 'weak'
@@ -42,10 +42,13 @@ const hears = (change: (message: WeakMessage, from: string, state: NodeState) =>
   })
 
 /** Alters each incoming slot (the value of one writer). */
-const hearsSlots = (change: (slot: WeakMessage['news'][number]['slots'][number], from: string) => typeof slot): Wrap =>
-  hears((message, from) => ({
+const alterSlots = (change: (slot: WeakMessage['news'][number]['slots'][number], from: string) => typeof slot): Wrap =>
+  alterMessages((message, from) => ({
     ...message,
-    news: message.news.map(({ datum, slots }) => ({ datum, slots: slots.map(slot => change(slot, from)) })),
+    news: message.news.map(({ datum: field, slots }) => ({
+      datum: field,
+      slots: slots.map(slot => change(slot, from)),
+    })),
   }))
 
 /** Alters the weak state after each step. */
@@ -54,7 +57,7 @@ const keeps = (change: (weak: WeakState, before: WeakState) => WeakState): Wrap 
     step: (step, before) => ({ ...step, state: { ...step.state, weak: change(step.state.weak, before.weak) } }),
   })
 
-const withData = (weak: WeakState, change: (datum: WeakDatum) => WeakDatum): WeakState => ({
+const withData = (weak: WeakState, change: (field: WeakDatum) => WeakDatum): WeakState => ({
   ...weak,
   data: weak.data.map(change),
 })
@@ -65,15 +68,15 @@ const blind: Wrap = machine => ({
   step(state, event) {
     if (event.kind !== 'request') return machine.step(state, event)
     const { self, weak } = state
-    const alone = withData(weak, datum => {
-      const own = champGet(datum.slots, self)
-      return { ...datum, slots: champOf(own === undefined ? [] : [[self, own]]) }
+    const alone = withData(weak, field => {
+      const own = champGet(field.slots, self)
+      return { ...field, slots: champOf(own === undefined ? [] : [[self, own]]) }
     })
     const step = machine.step({ ...state, weak: alone }, event)
-    const data = step.state.weak.data.map((datum, at) => {
-      const own = champGet(datum.slots, self)
+    const data = step.state.weak.data.map((field, at) => {
+      const own = champGet(field.slots, self)
       const { slots } = weak.data[at] as WeakDatum
-      return { ...datum, slots: own === undefined ? slots : champSet(slots, self, own) }
+      return { ...field, slots: own === undefined ? slots : champSet(slots, self, own) }
     })
     return { ...step, state: { ...step.state, weak: { ...step.state.weak, data } } }
   },
@@ -84,8 +87,8 @@ const selfish: Wrap = changed({
   step(step) {
     const effects = step.effects.map(effect => {
       if (effect.kind !== 'send' || effect.message.to !== 'weak') return effect
-      const news = effect.message.news.map(({ datum, slots }) => ({
-        datum,
+      const news = effect.message.news.map(({ datum: field, slots }) => ({
+        datum: field,
         slots: slots.filter(({ writer }) => writer === step.state.self),
       }))
       return { ...effect, message: { ...effect.message, news } }
@@ -100,7 +103,7 @@ export const weakMutants: readonly WeakMutant[] = [
   {
     name: 'a value is not refreshed',
     within: 50,
-    machine: keeps(weak => withData(weak, datum => ({ ...datum, repeatMs: never }))),
+    machine: keeps(weak => withData(weak, field => ({ ...field, repeatMs: never }))),
   },
   {
     name: 'values are not forwarded',
@@ -112,7 +115,7 @@ export const weakMutants: readonly WeakMutant[] = [
     name: 'a forwarded value is attributed to its forwarder',
     within: 50,
     ...star,
-    machine: hearsSlots((slot, from) => ({ ...slot, writer: from })),
+    machine: alterSlots((slot, from) => ({ ...slot, writer: from })),
   },
   {
     name: 'messages are accepted out of order and from any session',
@@ -120,7 +123,7 @@ export const weakMutants: readonly WeakMutant[] = [
     isRare: true,
     ...strict,
     faults: ['replay', 'crash'],
-    machine: hears((message, from, { weak, eventual }) => {
+    machine: alterMessages((message, from, { weak, eventual }) => {
       const { life = 0, heard = 0 } = champGet(weak.peers, from) ?? {}
       return { ...message, session: life, by: eventual.sync.session, number: heard + 1 }
     }),
@@ -131,7 +134,7 @@ export const weakMutants: readonly WeakMutant[] = [
     isRare: true,
     ...strict,
     faults: ['crash', 'join'],
-    machine: hearsSlots(slot => ({ ...slot, ageMs: 0 })),
+    machine: alterSlots(slot => ({ ...slot, ageMs: 0 })),
   },
   {
     name: 'expiry is counted by the wall clock',
@@ -166,19 +169,19 @@ export const weakMutants: readonly WeakMutant[] = [
     machine: changed({
       event(event, { self }) {
         if (event.kind !== 'message' || event.message.to !== 'weak') return event
-        const news = event.message.news.map(({ datum, slots }) => ({
-          datum,
+        const news = event.message.news.map(({ datum: field, slots }) => ({
+          datum: field,
           slots: slots.filter(({ writer }) => writer !== self),
         }))
         return { ...event, message: { ...event.message, news } }
       },
       step(step, before) {
-        const data = step.state.weak.data.map((datum, at) => {
-          let { slots } = datum
+        const data = step.state.weak.data.map((field, at) => {
+          let { slots } = field
           champEach((before.weak.data[at] as WeakDatum).slots, (slot, writer) => {
             if (champGet(slots, writer) === undefined) slots = champSet(slots, writer, { ...slot, content: undefined })
           })
-          return { ...datum, slots }
+          return { ...field, slots }
         })
         return { ...step, state: { ...step.state, weak: { ...step.state.weak, data } } }
       },

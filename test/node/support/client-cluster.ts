@@ -20,7 +20,7 @@ import { checkedWire } from './checked-wire'
 import { type ClientData, clientData, Last, type Policy } from './client-data'
 import type { NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
 import { node } from './full-node'
-import type { Judge } from './judges'
+import type { GuaranteeChecker } from './judges'
 import { connection } from './node-cluster'
 
 type ClientRequest = { readonly write: number } | { readonly read: true }
@@ -47,7 +47,7 @@ interface ClientState {
 export interface ClientOptions {
   /** The guarantee of the data. */
   readonly of: Policy
-  readonly judge: Judge
+  readonly judge: GuaranteeChecker
   readonly faults?: readonly FaultKind[]
   readonly operations?: number
   /** A mutant's changes to the data and to the node. */
@@ -133,7 +133,7 @@ function clientNode(
 ): Machine<ClientState, Event, Effect> {
   const data = { ...clientData[of], ...other }
   const machine = wrap(node({ eventual: Last, causal: Last, strong: [], ...data.options })({ id }))
-  const heard = (event: Exclude<Event, { kind: 'request' }>, state: ClientState['node']) => {
+  const nodeEventOf = (event: Exclude<Event, { kind: 'request' }>, state: ClientState['node']) => {
     if (event.kind === 'members') return connection(event, state as never) as NodeEvent<typeof Last, typeof Last>
     // Bounded data needs a fixed member list, without later joiners. Other data uses the reachable nodes.
     return event.kind === 'start' && of === 'bounded' ? { ...event, members } : event
@@ -149,7 +149,7 @@ function clientNode(
         const token = tokens.get(operationIdParts(operation).replica)
         asked = [...asked, { id: operation, request, isRetry, token, untilMs: monotonicMs + patienceMs }]
       } else {
-        const next = machine.step(state.node, heard(event, state.node))
+        const next = machine.step(state.node, nodeEventOf(event, state.node))
         desk.node = next.state
         desk.effects.push(...(next.effects.filter(({ kind }) => kind !== 'disconnect') as Effect[]))
       }

@@ -117,9 +117,9 @@ export function connections({
   }
 
   const carry = (name: string, running: Running, effect: NodeEffect) => {
-    const { timers, state, life } = running
+    const { timers, state, life: instanceId } = running
     const ifAlive = (run: () => void) => () => {
-      if (nodes.get(name)?.life === life) run()
+      if (nodes.get(name)?.life === instanceId) run()
     }
     if (effect.kind === 'send') {
       const { to, message } = effect
@@ -130,8 +130,8 @@ export function connections({
     } else if (effect.kind === 'broadcast') {
       const { of, message } = effect
       for (const [i, to] of effect.to.entries()) {
-        const life = effect.lives[i] as number
-        send(running, name, to, codec => codec.changes(of, message, life), [of, message, life])
+        const instanceId = effect.lives[i] as number
+        send(running, name, to, codec => codec.changes(of, message, instanceId), [of, message, instanceId])
       }
     } else if (effect.kind === 'timer') {
       const token = {}
@@ -243,11 +243,11 @@ export function connections({
   }
 
   const endOf = (name: string, to: string, role: Role): End => {
-    const { life, last } = nodes.get(name)!
+    const { life: instanceId, last } = nodes.get(name)!
     return {
       name,
       role,
-      life,
+      life: instanceId,
       codec: codec(name, to, !isEarlier(name) && !isEarlier(to), last),
       lastMs: 0,
       isMet: false,
@@ -276,9 +276,9 @@ export function connections({
     },
     /** Stops a node immediately. Its last messages may still arrive. */
     stop(name: string) {
-      const life = nodes.get(name)?.life
+      const instanceId = nodes.get(name)?.life
       nodes.delete(name)
-      for (const wire of wires) if (wire.ends.some(end => end.life === life && end.isOpen)) world.end(wire, name)
+      for (const wire of wires) if (wire.ends.some(end => end.life === instanceId && end.isOpen)) world.end(wire, name)
     },
     /** Deletes the disk of a node that is stopped. */
     wipe: (name: string) => disks.delete(name),
@@ -311,7 +311,10 @@ export function connections({
     /** Returns true if two nodes are connected or connecting. */
     isLinked: (one: string, other: string) =>
       wires.some(({ ends }) =>
-        ends.every(({ name, life, isOpen }) => isOpen && [one, other].includes(name) && nodes.get(name)?.life === life),
+        ends.every(
+          ({ name, life: instanceId, isOpen }) =>
+            isOpen && [one, other].includes(name) && nodes.get(name)?.life === instanceId,
+        ),
       ),
     /** Lets time pass. Returns whether something is still to come. */
     run(ms: number): boolean {

@@ -30,16 +30,16 @@ export function attacking(machine: NodeMachine, id: string, kind: 'strong' | 'qu
   return {
     initial: machine.initial,
     step(state: Attacking, event) {
-      const { told = [] } = state
+      const { told: values = [] } = state
       const step = machine.step(state, event)
       const message = event.kind === 'message' && event.message.to === 'strong' ? event.message : undefined
-      const heard =
+      const received =
         message?.kind === 'answer' && message.answer.kind === 'promised' && message.answer.value !== undefined
-          ? [...told.slice(-3), message.answer.value]
-          : told
+          ? [...values.slice(-3), message.answer.value]
+          : values
       const effects: readonly NodeEffect[] =
-        event.kind === 'start' || event.random % 6 > 0 ? [] : [attackOf(kind, event, step.state, heard)]
-      return { state: { ...step.state, told: heard } as NodeState, effects: [...step.effects, ...effects] }
+        event.kind === 'start' || event.random % 6 > 0 ? [] : [attackOf(kind, event, step.state, received)]
+      return { state: { ...step.state, told: received } as NodeState, effects: [...step.effects, ...effects] }
     },
   }
 }
@@ -48,7 +48,7 @@ function attackOf(
   kind: 'strong' | 'quorum',
   { random }: NodeEvent,
   { members, self }: NodeState,
-  told: readonly Known[],
+  values: readonly Known[],
 ): NodeEffect {
   // Splits one random number into several draws.
   const draw = (shift: number, count: number) => Math.floor(random / 6 / 7 ** shift) % count
@@ -65,7 +65,7 @@ function attackOf(
   }
   const ballot = { counter: draw(4, 3) === 0 ? 2 ** 50 : 1 + draw(4, 60), proposer: 'z' }
   const next = { ...ballot, counter: ballot.counter + 1 }
-  const old = told[draw(5, Math.max(1, told.length))]
+  const old = values[draw(5, Math.max(1, values.length))]
   const { version = 0, places = 0, rows = [], value: held = {} } = old ?? {}
   const row = {
     writer: self,

@@ -21,7 +21,7 @@ export interface End {
   readonly bytes: string | Uint8Array
 }
 
-export interface Judge {
+export interface GuaranteeChecker {
   readonly check?: (history: History) => Verdict
   /** Returns the problem with the final states, if any. */
   readonly end?: (ends: readonly End[], history: History) => string | undefined
@@ -81,7 +81,7 @@ export const judges = {
   session: { check: history => checkSessions(history) },
   bounded: { check: history => checkTimeStaleness(writersOf(history), staleUsMax) },
   quorum: { check: history => checkRegular(writersOf(history), 'weak') },
-} satisfies { readonly [guarantee: string]: Judge }
+} satisfies { readonly [guarantee: string]: GuaranteeChecker }
 
 /** The allowed and the observed staleness of reads. */
 export interface AgeBound {
@@ -100,4 +100,4 @@ export const boundedAge: AgeBound = {
 }
 
 /** Checks only convergence, since a lost disk takes its unreplicated changes with it. */
-export const convergence: Judge = { end: apart }
+export const convergence: GuaranteeChecker = { end: apart }

@@ -113,11 +113,11 @@ function clusterNode(
   return {
     initial: { node: machine.initial, pending: [] },
     step(state, event) {
-      const told =
+      const input =
         hasMap && event.kind === 'request' && 'strong' in event.request
           ? { ...event, request: mapRequestOf(event.request) }
-          : toldOf(event, state.node, first)
-      const step = machine.step(state.node, told)
+          : nodeEventOf(event, state.node, first)
+      const step = machine.step(state.node, input)
       const effects: Effect[] = []
       let pending = event.kind === 'start' ? [] : state.pending
       for (const effect of lossy<NodeEffect>(step.effects)) {
@@ -140,7 +140,7 @@ function clusterNode(
 }
 
 /** Converts a simulator event to a node event. A change of the node list becomes a connection event. */
-function toldOf(event: Event, state: State, first: readonly string[] | undefined): ClusterEvent {
+function nodeEventOf(event: Event, state: State, first: readonly string[] | undefined): ClusterEvent {
   if (event.kind === 'request') return { ...event, request: requestOf(event.request, state) }
   if (event.kind === 'start' && first !== undefined) return { ...event, members: first }
   return event.kind === 'members' ? connection(event, state) : event

@@ -37,7 +37,7 @@ export interface Network {
   /** Queues an event behind the messages in flight to a node. */
   readonly later: (name: string, event: Happening) => void
   /** Delivers events to several nodes at once, and runs their consequences. */
-  readonly tellAll: (events: readonly (readonly [string, Happening])[]) => void
+  readonly deliverAll: (events: readonly (readonly [string, Happening])[]) => void
   readonly state: (name: string) => NodeState
   readonly disk: (name: string) => Map<string, Uint8Array>
   readonly nowMs: () => number
@@ -51,7 +51,7 @@ export interface Network {
   readonly latencyMs: Map<string, number>
   readonly sent: { readonly from: string; readonly to: string; readonly message: NodeMessage }[]
   /** The rejections that nodes have reported to their applications. */
-  readonly told: { readonly by: string; readonly effect: Extract<NodeEffect, { kind: 'rejected' }> }[]
+  readonly rejections: { readonly by: string; readonly effect: Extract<NodeEffect, { kind: 'rejected' }> }[]
   /** Set `areDone` to false to stall all disk writes. */
   readonly writes: { areDone: boolean }
 }
@@ -78,7 +78,7 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
   const queue: { to: string; event: Happening; at: number }[] = []
   const replies = new Map<string, Outcome<NodeReply>>()
   const [cut, notes, sent] = [new Set<string>(), [] as string[], [] as Network['sent'][number][]]
-  const told: Network['told'] = []
+  const rejections: Network['rejections'] = []
   const writes = { areDone: true }
   const skewMs = new Map<string, number>()
   const cutPairs = new Set<string>()
@@ -122,7 +122,7 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
       queue.push({ to: name, event: { kind: 'persisted', token: effect.token }, at: now })
     } else if (effect.kind === 'reply') replies.set(effect.operation, effect.outcome)
     else if (effect.kind === 'note') notes.push(effect.note)
-    else if (effect.kind === 'rejected') told.push({ by: name, effect })
+    else if (effect.kind === 'rejected') rejections.push({ by: name, effect })
   }
 
   const drain = () => {
@@ -197,7 +197,7 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
       drain()
     },
     later: (to, event) => queue.push({ to, event, at: now }),
-    tellAll(events) {
+    deliverAll(events) {
       for (const [name, event] of events) happen(name, event)
       drain()
     },
@@ -210,7 +210,7 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
     skewMs,
     latencyMs,
     sent,
-    told,
+    rejections,
     writes,
   }
 }

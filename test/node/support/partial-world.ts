@@ -88,9 +88,9 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
     for (; looked < net.sent.length; looked++) {
       const { from, to, message } = net.sent[looked]!
       if (!links.has(pair(from, to))) continue
-      const told = textOf(message)
+      const content = textOf(message)
       for (const field of fields)
-        if (isHidden(from, to, field) && told.includes(`<${field}`)) leaks.push(`${field} from ${from} to ${to}`)
+        if (isHidden(from, to, field) && content.includes(`<${field}`)) leaks.push(`${field} from ${from} to ${to}`)
     }
   }
   const opened = (name: Name, peer: Name) => {
@@ -104,7 +104,7 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
     look()
     if (!links.delete(pair(one, other))) return
     net.cutPairs.add(pair(one, other))
-    net.tellAll([
+    net.deliverAll([
       [one, { kind: 'disconnected', peer: other }],
       [other, { kind: 'disconnected', peer: one }],
     ])
@@ -117,7 +117,7 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
     if ([one, other].includes(liar as Name) && !isServer(one) && !isServer(other)) return
     links.add(pair(one, other))
     net.cutPairs.delete(pair(one, other))
-    net.tellAll([opened(one, other), opened(other, one)])
+    net.deliverAll([opened(one, other), opened(other, one)])
     look()
   }
   const linked = (name: Name) => [...servers, ...clients].filter(other => links.has(pair(name, other)))
@@ -164,7 +164,7 @@ export function partialWorld({ wrap, isFar = false, liar }: WorldOptions = {}): 
         net.later(client, { kind: 'disconnected', peer: server })
         const [name, event] = opened(client, server)
         net.later(name, event)
-        net.tellAll([[server, { kind: 'disconnected', peer: client }], opened(server, client)])
+        net.deliverAll([[server, { kind: 'disconnected', peer: client }], opened(server, client)])
       }
       // Other clients cannot know at once what the server has decided.
       look((from, to, field) => lacks(to).includes(field) && (isServer(from as Name) || before.includes(field)))

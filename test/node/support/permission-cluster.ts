@@ -62,9 +62,9 @@ export const rule: ChangeFilter = ({ of, from, writers, data }: IncomingChange) 
 }
 
 /** The kinds of write that clients try. */
-const ways = ['add', 'add', 'both', 'remove', 'import', 'weak', 'strong', 'quorum', 'members'] as const
+const writeKinds = ['add', 'add', 'both', 'remove', 'import', 'weak', 'strong', 'quorum', 'members'] as const
 type Request = {
-  readonly way: (typeof ways)[number]
+  readonly way: (typeof writeKinds)[number]
   readonly of: DataClass
   readonly side: Side
   readonly number: number
@@ -184,16 +184,16 @@ function permissionNode(
   })({ id })
   const machine = wrap(right, id)
   /** Passes an event to the node, within the current step. */
-  let tell: (event: Untimed<NodeEvent<Data, Data>>) => void
+  let dispatch: (event: Untimed<NodeEvent<Data, Data>>) => void
   let epoch = 0
   const connections = links({
     connected(peer) {
       // Clients connect to servers, and not to each other.
       const role = isServer(peer) ? (isServer(id) ? undefined : 'server') : 'client'
-      tell({ kind: 'connected', peer, role, hasOutbox: true })
+      dispatch({ kind: 'connected', peer, role, hasOutbox: true })
     },
-    disconnected: peer => tell({ kind: 'disconnected', peer }),
-    message: (from, message) => tell({ kind: 'message', from, message }),
+    disconnected: peer => dispatch({ kind: 'disconnected', peer }),
+    message: (from, message) => dispatch({ kind: 'message', from, message }),
   })
   return {
     initial: { node: machine.initial, disk: emptySnapshot, waiting: [], nowMs: 0 },
@@ -220,9 +220,9 @@ function permissionNode(
         waiting = [...waiting, { asked: operation, operation: changed, answer: { made: text, of, side } }]
       }
 
-      tell = told => {
+      dispatch = input => {
         random = (Math.imul(random, 1_664_525) + 1_013_904_223) >>> 0
-        const next = machine.step(state, Object.assign({}, told, { wallMs, monotonicMs, random }))
+        const next = machine.step(state, Object.assign({}, input, { wallMs, monotonicMs, random }))
         state = next.state
         for (const effect of next.effects.flatMap(unicasts)) {
           if (effect.kind === 'send') connections.send(effect.to, effect.message)
@@ -237,14 +237,14 @@ function permissionNode(
       if (event.kind === 'request') {
         if (['strong', 'quorum', 'members'].includes(event.request.way))
           effects.push({ kind: 'reply', operation: event.operation, outcome: ok(null) })
-        tell({ ...event, request: requestOf(asked(event.request, id), id, state) })
+        dispatch({ ...event, request: requestOf(asked(event.request, id), id, state) })
       } else if (event.kind === 'start') {
         connections.restart()
         disk = latestIn(event.records)
-        tell({ ...event, members: servers, records: disk.records, damaged: damagedIn(event.damaged) })
+        dispatch({ ...event, members: servers, records: disk.records, damaged: damagedIn(event.damaged) })
       } else if (event.kind === 'message') connections.receive(event.from, event.message)
       else if (event.kind === 'timer' && event.timer === linkTimer) connections.tick()
-      else if (event.kind !== 'members') tell(event)
+      else if (event.kind !== 'members') dispatch(event)
       // A list of an earlier epoch may arrive late.
       if (event.kind === 'start' || (event.kind === 'members' && event.epoch > epoch)) {
         epoch = event.epoch
@@ -294,8 +294,8 @@ export function forbiddenAt(
       }
     }
   }
-  const said = state.weak.data.flatMap(datum => shownOf(datum, nowMs).slots)
-  const wrong = said.find(
+  const weakSlots = state.weak.data.flatMap(field => shownOf(field, nowMs).slots)
+  const wrong = weakSlots.find(
     ({ writer, content }) => writer !== state.self && !mayChange(String(content).split(':')[0] as string, 'here'),
   )
   if (wrong !== undefined) return `${self} hears ${JSON.stringify(wrong.content)} said by ${wrong.writer}`
@@ -338,9 +338,9 @@ export function permissionCluster(
       clients: 5,
       timeoutMs: 700,
       request(random, number) {
-        const [way, next] = randomInt(random, ways.length)
+        const [way, next] = randomInt(random, writeKinds.length)
         const [which, last] = randomInt(next, 4)
-        return [{ way: ways[way]!, of: classes[which % 2]!, side: which < 2 ? 'left' : 'right', number }, last]
+        return [{ way: writeKinds[way]!, of: classes[which % 2]!, side: which < 2 ? 'left' : 'right', number }, last]
       },
       operation: ({ way, of, side, number }) => ({ name: way, key: `${of} ${side}`, input: number }),
     },

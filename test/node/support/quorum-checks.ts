@@ -38,13 +38,13 @@ export function checkMonotonic(history: History): Verdict {
 export function checkJoined(history: History): Verdict {
   const adds = history.filter(({ name }) => name === 'add')
   const guarantee = 'joined quorum data'
-  for (const told of history) {
-    if ((told.name !== 'look' && told.name !== 'add') || told.outcome !== 'ok') continue
-    const { items, count } = told.output as Shown
+  for (const entry of history) {
+    if ((entry.name !== 'look' && entry.name !== 'add') || entry.outcome !== 'ok') continue
+    const { items, count } = entry.output as Shown
     const lost = adds.find(
-      add => add.outcome === 'ok' && add.return! < told.call && !items.includes(add.input as number),
+      add => add.outcome === 'ok' && add.return! < entry.call && !items.includes(add.input as number),
     )
-    const possible = adds.filter(add => add.outcome !== 'failed' && add.call < told.return!)
+    const possible = adds.filter(add => add.outcome !== 'failed' && add.call < entry.return!)
     const invented = items.find(item => !possible.some(({ input }) => input === item))
     const anomaly =
       lost !== undefined
@@ -55,7 +55,7 @@ export function checkJoined(history: History): Verdict {
             ? 'change counted twice'
             : undefined
     if (anomaly === undefined) continue
-    const operations: readonly Operation[] = lost === undefined ? [told] : [lost, told]
+    const operations: readonly Operation[] = lost === undefined ? [entry] : [lost, entry]
     const explanation = `${anomaly}: ${operations.map(operationText).join(', then ')}`
     return { kind: 'violation', guarantee, steps: history.length, anomaly, operations, explanation }
   }

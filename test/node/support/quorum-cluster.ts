@@ -128,7 +128,7 @@ function clusterNode(id: string, about: QuorumClusterOptions): Machine<NodeState
   return {
     initial: machine.initial,
     step(state, event) {
-      const step = machine.step(state, toldOf(event, state, about.members))
+      const step = machine.step(state, nodeEventOf(event, state, about.members))
       const effects = lossy(step.effects).flatMap((effect): Effect[] => {
         if (effect.kind === 'disconnect' || effect.kind === 'rejected')
           throw new Error(`A right node was refused: ${effect.reason}`)
@@ -143,7 +143,7 @@ function clusterNode(id: string, about: QuorumClusterOptions): Machine<NodeState
 
 const plain = (value: unknown): unknown => (typeof value === 'object' && value !== null ? shownOf(value) : value)
 
-function toldOf(event: Event, state: NodeState, first: readonly string[] | undefined): NodeEvent {
+function nodeEventOf(event: Event, state: NodeState, first: readonly string[] | undefined): NodeEvent {
   if (event.kind === 'request') return { ...event, request: requestOf(event.request) }
   if (event.kind === 'start' && first !== undefined) return { ...event, members: first }
   if (event.kind !== 'members') return event

@@ -269,8 +269,8 @@ function twice(wires: readonly Wire[]): string | undefined {
       const isOwn = seenIn(message).ids.every(id => id.startsWith(`${from}#`))
       const before = sent.slice(0, i).filter(other => other.from === from && other.life === life)
       if (!isOwn) before.push(...heard.filter(other => other.life === message.session))
-      const told = before.filter(other => other.of === of).map(other => seenIn(other.message))
-      if (contextLeq(seenIn(message), told.reduce(joinContexts, emptyContext())))
+      const earlierDots = before.filter(other => other.of === of).map(other => seenIn(other.message))
+      if (contextLeq(seenIn(message), earlierDots.reduce(joinContexts, emptyContext())))
         return `${from} sends ${to} ${of} changes that went over this connection before`
     }
   return undefined

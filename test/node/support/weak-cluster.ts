@@ -50,8 +50,10 @@ export const weakAge: AgeBound = {
   boundMs: times.expireMs,
   allowedMs: strict.goneMs,
   oldestIn(history) {
-    const saidAt = new Map(history.flatMap(({ name, input, return: end }) => (name === 'write' ? [[input, end]] : [])))
-    const ages = history.map(({ name, output, call }) => (name === 'read' ? call - (saidAt.get(output) ?? call) : 0))
+    const writtenAt = new Map(
+      history.flatMap(({ name, input, return: end }) => (name === 'write' ? [[input, end]] : [])),
+    )
+    const ages = history.map(({ name, output, call }) => (name === 'read' ? call - (writtenAt.get(output) ?? call) : 0))
     return Math.max(0, ...ages) / 1000
   },
 }
@@ -98,7 +100,7 @@ function weakNode(
   const machine = wrap(node({ eventual: Nothing, causal: Nothing, strong: [], weak: data })({ id }) as never, id)
 
   /** Converts a simulator event to a node event, if there is one. */
-  function toldOf(event: Event, state: NodeState): NodeEvent | undefined {
+  function nodeEventOf(event: Event, state: NodeState): NodeEvent | undefined {
     const { wallMs, monotonicMs, random } = event
     const moment = { wallMs, monotonicMs, random }
     const isNear = (name: string) => !isStar || id === 'n1' || name === 'n1'
@@ -114,8 +116,8 @@ function weakNode(
     const { request, operation } = event
     if ('read' in request) return undefined
     const content = 'leave' in request ? undefined : { by: id, number: request.say }
-    const datum = 'leave' in request ? request.leave : request.datum
-    return { kind: 'request', operation, request: { kind: 'say', datum, content }, ...moment }
+    const field = 'leave' in request ? request.leave : request.datum
+    return { kind: 'request', operation, request: { kind: 'say', datum: field, content }, ...moment }
   }
 
   return {
@@ -127,8 +129,8 @@ function weakNode(
         const outcome = unknown(event.operation, 'It may have been said.')
         return { state, effects: [{ kind: 'reply', operation: event.operation, outcome }] }
       }
-      const told = toldOf(event, state.node)
-      const step = told === undefined ? { state: state.node, effects: [] } : machine.step(state.node, told)
+      const input = nodeEventOf(event, state.node)
+      const step = input === undefined ? { state: state.node, effects: [] } : machine.step(state.node, input)
       const next = { node: step.state, nowMs }
       const effects: Effect[] = []
       for (const effect of lossy(step.effects)) {
@@ -217,11 +219,11 @@ export function weakCluster(
       request(random, number) {
         const [which, next] = randomInt(random, names.length)
         const [what, last] = randomInt(next, 10)
-        const datum = names[which] as WeakName
-        if (what < 5) return [{ say: number + 1, datum }, last]
-        if (what === 5) return [{ leave: datum }, last]
+        const field = names[which] as WeakName
+        if (what < 5) return [{ say: number + 1, datum: field }, last]
+        if (what === 5) return [{ leave: field }, last]
         const [writer, end] = randomInt(last, nodes)
-        return [{ read: datum, of: `n${writer + 1}` }, end]
+        return [{ read: field, of: `n${writer + 1}` }, end]
       },
       operation(request) {
         if ('say' in request) return { name: 'write', key: request.datum, input: request.say }

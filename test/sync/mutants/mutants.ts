@@ -14,7 +14,7 @@ import {
 import type { OutboxEntry } from '../../../src/node/sync/outbox'
 import type { SyncState } from '../../../src/node/sync/sync-state'
 import type { SyncScenarioOptions } from '../support/scenarios'
-import { hearing, saying, type Tampering, tampered } from './tampering'
+import { onReceive, onSend, type Tampering, tampered } from './tampering'
 
 export interface SyncMutant {
   readonly name: string
@@ -93,7 +93,7 @@ export const syncMutants: readonly SyncMutant[] = [
   mutant(
     'a peer that is far behind never catches up',
     'Only the outbox is sent, even if it does not reach back far enough.',
-    saying('changes', (message, _, effects) => (isFallback(effects) ? undefined : message)),
+    onSend('changes', (message, _, effects) => (isFallback(effects) ? undefined : message)),
     { known: [2634, 2531] },
   ),
   mutant(
@@ -134,9 +134,9 @@ export const syncMutants: readonly SyncMutant[] = [
   mutant(
     'an acknowledgement of another session counts',
     'The acknowledging session is not checked.',
-    hearing('ack', (ack, state, from) => {
-      const life = state.peers.get(from)?.out?.life
-      return life === undefined ? ack : { ...ack, session: state.session, by: life }
+    onReceive('ack', (ack, state, from) => {
+      const peerSession = state.peers.get(from)?.out?.life
+      return peerSession === undefined ? ack : { ...ack, session: state.session, by: peerSession }
     }),
     {
       within: 400,
@@ -146,12 +146,12 @@ export const syncMutants: readonly SyncMutant[] = [
   mutant(
     'changes for another session are merged',
     'An interval tailored to the previous session is merged after a restart.',
-    hearing('changes', (changes, state) => ({ ...changes, to: state.session })),
+    onReceive('changes', (changes, state) => ({ ...changes, to: state.session })),
   ),
   mutant(
     'early intervals are joined as they come',
     'Under causal delivery, held bytes are joined before what precedes them.',
-    hearing('changes', changes => ({ ...changes, from: 0 })),
+    onReceive('changes', changes => ({ ...changes, from: 0 })),
   ),
   mutant('saved is told before it is saved', 'What was joined counts as saved.', {
     besides: (state, event) => {
@@ -201,7 +201,7 @@ export const syncMutants: readonly SyncMutant[] = [
   mutant(
     'the restart of a peer goes unnoticed',
     'A handshake is attributed to the known session.',
-    hearing('hello', (hello, state, from) => ({
+    onReceive('hello', (hello, state, from) => ({
       ...hello,
       session: state.peers.get(from)?.out?.life ?? hello.session,
     })),
@@ -253,7 +253,7 @@ export const syncMutants: readonly SyncMutant[] = [
     },
   ),
   mutant('a hello claims what was only promised', 'Who says hello claims what it heard that others have.', {
-    say: (message, state) => {
+    send: (message, state) => {
       if (message.kind !== 'hello') return message
       let seen = message.seen
       for (const { saved } of state.peers.values()) seen = joined(seen, contextOf(saved))

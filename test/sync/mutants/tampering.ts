@@ -6,12 +6,12 @@ import { inner } from '../support/checks'
 
 type Machine<T extends AnyCrdt> = SyncMachine<T, SyncView<T>>
 type Send = Extract<SyncEffect<AnyCrdt>, { kind: 'send' }>
-type Heard = Extract<SyncEvent<AnyCrdt>, { kind: 'message' }>
+type Incoming = Extract<SyncEvent<AnyCrdt>, { kind: 'message' }>
 type Of<Kind extends SyncMessage['kind']> = Extract<SyncMessage, { kind: Kind }>
 
 export interface Tampering {
   /** Replaces or drops an incoming message. */
-  readonly hear?: (state: SyncState<AnyCrdt>, message: SyncMessage, from: string) => SyncMessage | undefined
+  readonly receive?: (state: SyncState<AnyCrdt>, message: SyncMessage, from: string) => SyncMessage | undefined
   /** Replaces an event. */
   readonly event?: (state: SyncState<AnyCrdt>, event: SyncEvent<AnyCrdt>) => SyncEvent<AnyCrdt>
   /** Adds events after each event. */
@@ -27,7 +27,7 @@ export interface Tampering {
     before: SyncState<AnyCrdt>,
   ) => SyncState<AnyCrdt>
   /** Replaces an outgoing message. */
-  readonly say?: (
+  readonly send?: (
     message: SyncMessage,
     state: SyncState<AnyCrdt>,
     event: SyncEvent<AnyCrdt>,
@@ -41,16 +41,16 @@ export interface Tampering {
 export function tampered(tampering: Tampering): <T extends AnyCrdt>(machine: Machine<T>) => Machine<T> {
   return given => {
     const machine = given as unknown as Machine<AnyCrdt>
-    const once = (view: SyncView<AnyCrdt>, heard: SyncEvent<AnyCrdt>): ReturnType<Machine<AnyCrdt>['step']> => {
+    const once = (view: SyncView<AnyCrdt>, received: SyncEvent<AnyCrdt>): ReturnType<Machine<AnyCrdt>['step']> => {
       const before = inner(view)
-      const event = changed(tampering, before, heard)
+      const event = changed(tampering, before, received)
       if (event === undefined) return { state: view, effects: [] }
       const step = machine.step(view, event)
       const after = inner(step.state)
       const state = tampering.state?.(after, event, before) ?? after
       const effects = step.effects.flatMap(effect => {
-        if (effect.kind !== 'send' || tampering.say === undefined) return [effect]
-        const message = tampering.say(effect.message, after, event, effect.to, step.effects)
+        if (effect.kind !== 'send' || tampering.send === undefined) return [effect]
+        const message = tampering.send(effect.message, after, event, effect.to, step.effects)
         return message === undefined ? [] : [{ ...effect, message }]
       })
       return { state, effects: [...effects, ...(tampering.more?.(event, before, after) ?? [])] }
@@ -72,28 +72,28 @@ export function tampered(tampering: Tampering): <T extends AnyCrdt>(machine: Mac
 }
 
 function changed(
-  { hear, event }: Tampering,
+  { receive: hear, event }: Tampering,
   before: SyncState<AnyCrdt>,
   given: SyncEvent<AnyCrdt>,
 ): SyncEvent<AnyCrdt> | undefined {
   if (event !== undefined) return event(before, given)
   if (hear === undefined || given.kind !== 'message') return given
   const message = hear(before, given.message, given.from)
-  return message && ({ ...given, message } satisfies Heard)
+  return message && ({ ...given, message } satisfies Incoming)
 }
 
 /** Alters incoming messages of one kind. */
-export function hearing<Kind extends SyncMessage['kind']>(
+export function onReceive<Kind extends SyncMessage['kind']>(
   kind: Kind,
   change: (message: Of<Kind>, state: SyncState<AnyCrdt>, from: string) => SyncMessage | undefined,
 ): Tampering {
   return {
-    hear: (state, message, from) => (message.kind === kind ? change(message as Of<Kind>, state, from) : message),
+    receive: (state, message, from) => (message.kind === kind ? change(message as Of<Kind>, state, from) : message),
   }
 }
 
 /** Alters outgoing messages of one kind. */
-export function saying<Kind extends SyncMessage['kind']>(
+export function onSend<Kind extends SyncMessage['kind']>(
   kind: Kind,
   change: (
     message: Of<Kind>,
@@ -102,7 +102,7 @@ export function saying<Kind extends SyncMessage['kind']>(
   ) => SyncMessage | undefined,
 ): Tampering {
   return {
-    say: (message, state, _event, _to, effects) =>
+    send: (message, state, _event, _to, effects) =>
       message.kind === kind ? change(message as Of<Kind>, state, effects) : message,
   }
 }

@@ -18,7 +18,7 @@ import {
   sync,
 } from 'meldkit'
 
-export interface Letter {
+export interface Envelope {
   readonly from: string
   readonly to: string
   readonly message: SyncMessage
@@ -42,9 +42,9 @@ export function network<T extends AnyCrdt>(
 ) {
   const machine: Machine<SyncView<T>, SyncEvent<T>, SyncEffect<T>> = machineOf({ type, delivery, ...options })
   const nodes = new Map<string, NodeByHand<T>>()
-  const letters: Letter[] = []
+  const letters: Envelope[] = []
   let nowMs = 0
-  let lives = 0
+  let starts = 0
 
   const nodeOf = (name: string): NodeByHand<T> => {
     const node = nodes.get(name)
@@ -54,7 +54,7 @@ export function network<T extends AnyCrdt>(
 
   const step = (name: string, event: Happening<T>): readonly SyncEffect<T>[] => {
     const node = nodeOf(name)
-    const moment = { wallMs: nowMs, monotonicMs: nowMs, random: lives }
+    const moment = { wallMs: nowMs, monotonicMs: nowMs, random: starts }
     const { state, effects } = machine.step(node.state, { ...moment, ...event } as SyncEvent<T>)
     node.state = state
     for (const effect of effects) {
@@ -69,18 +69,19 @@ export function network<T extends AnyCrdt>(
     return effects
   }
 
-  const deliver = ({ from, to, message }: Letter) => (nodes.has(to) ? step(to, { kind: 'message', from, message }) : [])
+  const deliver = ({ from, to, message }: Envelope) =>
+    nodes.has(to) ? step(to, { kind: 'message', from, message }) : []
 
   /** Starts a node, or starts it again with what its disk holds. */
   const start = (name: string, disk?: Delta<T>, members = names, epoch = 1) => {
-    lives++
+    starts++
     nodes.set(name, { state: machine.initial, timers: new Map(), effects: [] })
-    const held: Replica<T> = replica(type, replicaId(name, lives), disk)
+    const held: Replica<T> = replica(type, replicaId(name, starts), disk)
     return step(name, { kind: 'start', replica: held, members, epoch })
   }
 
   /** Delivers messages in order until none is left, dropping those that match `isLost`. */
-  const run = (isLost: (letter: Letter) => boolean = () => false) => {
+  const run = (isLost: (letter: Envelope) => boolean = () => false) => {
     for (let letter = letters.shift(); letter !== undefined; letter = letters.shift())
       if (!isLost(letter)) deliver(letter)
   }
@@ -94,7 +95,7 @@ export function network<T extends AnyCrdt>(
   }
 
   /** Lets time pass, timers and messages included. */
-  const pass = (ms: number, isLost?: (letter: Letter) => boolean) => {
+  const pass = (ms: number, isLost?: (letter: Envelope) => boolean) => {
     const endMs = nowMs + ms
     for (;;) {
       run(isLost)

@@ -139,9 +139,9 @@ export function clusterProtocol<T extends AnyCrdt, Op>(
     const { writing } = state
     if (writing === undefined || event.token !== state.written) return { state, effects: [] }
     const durable = { ...state, writing: undefined, durable: writing.replica }
-    const told = feed(durable, event, { kind: 'saved', seen: writing.replica.seen })
+    const notified = feed(durable, event, { kind: 'saved', seen: writing.replica.seen })
     const replies = writing.operations.map(operation => replied(state, operation))
-    return flush({ state: told.state, effects: [...replies, ...told.effects] })
+    return flush({ state: notified.state, effects: [...replies, ...notified.effects] })
   }
 
   const step = (state: NodeState<T>, event: Event<Op>): Next<T> => {

@@ -18,7 +18,7 @@ import type { AnyCrdt, State } from '../../../types/contract'
 import { namedForm } from '../../../types/named-fields'
 import { fingerprintOf, shapeOf } from '../../../types/shape'
 import { bytesOf, noBytes } from '../item-size'
-import { placesOf, withPlace } from '../leaf-fields'
+import { leafFieldsOf, withPlace } from '../leaf-fields'
 import type { MessageOf } from '../sync-message'
 
 // The bytes of a long fragment are split into *parts*, so that a single large value does not block other messages.
@@ -30,7 +30,7 @@ export type Fragment = MessageOf<'fragment'>
 export type Part = MessageOf<'part'>
 
 /** The progress of a fragment that is sent in parts. */
-export interface Sending {
+export interface PartProgress {
   readonly fragment: Fragment
 
   readonly sent: number
@@ -98,7 +98,7 @@ export interface Fragments<T extends AnyCrdt> {
   readonly type: T
   readonly version: Delta<T>
   /** The index of the next leaf field, and of the next entry in it. */
-  readonly place: number
+  readonly leaf: number
   readonly entry: number
   /** The type's own cursor inside a long text or list. Undefined at its start. */
   readonly within: unknown
@@ -107,7 +107,7 @@ export interface Fragments<T extends AnyCrdt> {
 }
 
 export function fragmentsOf<T extends AnyCrdt>(type: T, version: Delta<T>): Fragments<T> {
-  return { type, version, place: 0, entry: 0, within: undefined, entries: entriesFirst }
+  return { type, version, leaf: 0, entry: 0, within: undefined, entries: entriesFirst }
 }
 
 /** Encodes a version's causal context, without its state. */
@@ -137,11 +137,11 @@ export function nextFragment<T extends AnyCrdt>(
  */
 function cut<T extends AnyCrdt>(cursor: Fragments<T>): readonly [part: unknown, rest: Fragments<T> | undefined] {
   const { type, version } = cursor
-  const places = placesOf(type, version.state)
+  const leaves = leafFieldsOf(type, version.state)
   let part: unknown = type.bottom
-  let { place, entry, within, entries: left } = cursor
-  while (place < places.length && left > 0) {
-    const here = places[place] as (typeof places)[number]
+  let { leaf, entry, within, entries: left } = cursor
+  while (leaf < leaves.length && left > 0) {
+    const here = leaves[leaf] as (typeof leaves)[number]
     const { type: of, get } = here
     const whole = get(version.state)
     const cutting = of.cutting
@@ -165,10 +165,10 @@ function cut<T extends AnyCrdt>(cursor: Fragments<T>): readonly [part: unknown, 
       part = withPlace(part, here, whole)
       if (whole !== of.bottom) left--
     }
-    place++
+    leaf++
     entry = 0
   }
-  return [part, place < places.length ? { ...cursor, place, entry, within } : undefined]
+  return [part, leaf < leaves.length ? { ...cursor, leaf, entry, within } : undefined]
 }
 
 /** Wraps the written bytes in an envelope with the type's fingerprint and a checksum. */

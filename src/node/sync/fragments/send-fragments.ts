@@ -13,7 +13,7 @@ import { note, send } from '../step'
 import { addFlight, type Draft, flightOf, restartWait } from '../stream'
 import type { MessageOf } from '../sync-message'
 import type { FragmentTransfer, Lacking } from '../sync-state'
-import { encodeHead, type Fragments, fragmentsOf, nextFragment, partOf, type Sending } from './fragment'
+import { encodeHead, type Fragments, fragmentsOf, nextFragment, type PartProgress, partOf } from './fragment'
 
 /** The limits on fragments in flight, in flight on a reliable connection, and encoded per step. */
 const inFlightMax = 6
@@ -88,7 +88,13 @@ const partSize = ({ options }: Step): number => Math.min(128 * 1024, options.mes
 const partsInFlightMax = 4
 
 /** Sends the unsent parts among the `count` after the peer's first `had` bytes. Returns the new progress. */
-function sendParts(step: Step, peer: Receiver, { fragment, sent }: Sending, had: number, count: number): Sending {
+function sendParts(
+  step: Step,
+  peer: Receiver,
+  { fragment, sent }: PartProgress,
+  had: number,
+  count: number,
+): PartProgress {
   const size = partSize(step)
   const end = Math.min(fragment.bytes.length, had + count * size)
   let from = Math.max(sent, had)

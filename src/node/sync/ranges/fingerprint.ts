@@ -15,7 +15,7 @@ import type { Scalar } from '../../../core/collections/key'
 import type { AnyCrdt } from '../../../types/contract'
 import { layoutOf } from '../../../types/layout'
 import { namedForm } from '../../../types/named-fields'
-import { nonEmptyLeaves, placeId, placesOf } from '../leaf-fields'
+import { leafFieldsOf, leafId, nonEmptyLeaves } from '../leaf-fields'
 
 /** 64 bits as two halves. */
 export interface Fingerprint {
@@ -96,9 +96,9 @@ export const fingerprinterOf: (type: AnyCrdt) => Fingerprinter = /* @__PURE__ */
 /** Returns the fingerprint of a whole state. */
 export function printOf(type: AnyCrdt, state: unknown, isNamed = false): Fingerprint {
   const writer = hashWriter(3)
-  const places = nonEmptyLeaves(type, state)
-  if (isNamed) places.sort((a, b) => (placeId(a) < placeId(b) ? -1 : 1))
-  for (const { names, type: of, get } of places) {
+  const leaves = nonEmptyLeaves(type, state)
+  if (isNamed) leaves.sort((a, b) => (leafId(a) < leafId(b) ? -1 : 1))
+  for (const { names, type: of, get } of leaves) {
     const part = get(state)
     for (const name of names) writer.value(name)
     const prints = fingerprinterOf(formOf(of, isNamed))
@@ -113,7 +113,7 @@ export function printOf(type: AnyCrdt, state: unknown, isNamed = false): Fingerp
  */
 export function warmFingerprints(type: AnyCrdt, state: unknown, entries: number, isNamed = false): boolean {
   let left = entries
-  for (const { type: of, get } of placesOf(type, state)) {
+  for (const { type: of, get } of leafFieldsOf(type, state)) {
     if (of.isKeyed) left = fingerprinterOf(formOf(of, isNamed)).warm(get(state) as AnyChamp, left)
     if (left === 0) return false
   }

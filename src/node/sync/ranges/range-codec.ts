@@ -17,7 +17,7 @@ import type { AnyCrdt, Schemas } from '../../../types/contract'
 import { isFieldName, outlineOf, recordDepthMax, recordOutline } from '../../../types/layout'
 import { fingerprintOf, shapeOf } from '../../../types/shape'
 import { sealFor, unsealFor } from '../fragments/fragment'
-import { type Place, placeAlong, placesOf } from '../leaf-fields'
+import { type LeafField, leafFieldsOf, placeAlong } from '../leaf-fields'
 import type { Children, Fingerprint } from './fingerprint'
 import { formOf, writePrint } from './fingerprint'
 
@@ -31,15 +31,15 @@ export interface Listed {
 }
 
 /** A queried range, with the fingerprints of the querying replica. */
-export interface AskedRange {
-  readonly place: Place
+export interface QueriedRange {
+  readonly leaf: LeafField
   readonly prefix: Prefix
   readonly holds: Children | Listed
 }
 
 /** The content of the answering replica in a range. */
 export interface AnsweredRange {
-  readonly place: Place
+  readonly leaf: LeafField
   readonly prefix: Prefix
   readonly holds:
     | Children
@@ -63,38 +63,48 @@ export interface RangeAnswer {
   readonly ranges: readonly AnsweredRange[]
 }
 
-export function encodeAsk(type: AnyCrdt, isFirst: boolean, ranges: readonly AskedRange[], isNamed = false): Uint8Array {
+export function encodeQuery(
+  type: AnyCrdt,
+  isFirst: boolean,
+  ranges: readonly QueriedRange[],
+  isNamed = false,
+): Uint8Array {
   const writer = byteWriter()
   writer.uint((isFirst ? 1 : 0) + (isNamed ? 2 : 0))
-  writer.list(ranges, ({ place, prefix, holds }) => {
-    writeField(writer, place.names, typeIdOf(place, isNamed))
+  writer.list(ranges, ({ leaf, prefix, holds }) => {
+    writeField(writer, leaf.names, typeIdOf(leaf, isNamed))
     writePrefix(writer, prefix)
     writer.uint(holds.kind === 'children' ? 1 : 0)
-    writeHeld(writer, holds)
+    writePrints(writer, holds)
   })
   return sealFor(type, writer)
 }
 
 /** A decoded query. */
-export interface RangeAsk {
+export interface RangeQuery {
   readonly isFirst: boolean
   readonly isNamed: boolean
-  readonly ranges: readonly (AskedRange | UnknownRange)[]
+  readonly ranges: readonly (QueriedRange | UnknownRange)[]
 }
 
 /** Throws like `decode`. */
-export function decodeAsk(type: AnyCrdt, bytes: Uint8Array, limits: Limits, state: unknown = type.bottom): RangeAsk {
+export function decodeQuery(
+  type: AnyCrdt,
+  bytes: Uint8Array,
+  limits: Limits,
+  state: unknown = type.bottom,
+): RangeQuery {
   return unsealFor(type, bytes, limits, reader => {
     const flags = reader.uint()
     const [isFirst, isNamed] = [flags % 2 === 1, flags >= 2]
-    const places = placesOf(type, isNamed ? state : type.bottom)
-    const ranges = reader.list((): AskedRange | UnknownRange => {
-      const { names, place, typeId } = readPlace(places, reader, isNamed)
-      if (place) checkTypeNumber(reader, place, typeId)
+    const leaves = leafFieldsOf(type, isNamed ? state : type.bottom)
+    const ranges = reader.list((): QueriedRange | UnknownRange => {
+      const { names, leaf, typeId } = readField(leaves, reader, isNamed)
+      if (leaf) checkTypeNumber(reader, leaf, typeId)
       const prefix = readPrefix(reader)
       const holds: Children | Listed =
         reader.uint() === 1 ? readChildren(reader) : { kind: 'list', prints: reader.list(() => readPrint(reader)) }
-      return place === undefined ? { names, typeId: isNamed ? typeId : 0 } : { place, prefix, holds }
+      return leaf === undefined ? { names, typeId: isNamed ? typeId : 0 } : { leaf, prefix, holds }
     })
     return { isFirst, isNamed, ranges }
   })
@@ -102,7 +112,7 @@ export function decodeAsk(type: AnyCrdt, bytes: Uint8Array, limits: Limits, stat
 
 /** A queried range of a field that this replica does not know. */
 export interface UnknownRange {
-  readonly place?: undefined
+  readonly leaf?: undefined
   readonly typeId: TypeId
   readonly names: readonly string[]
 }
@@ -137,19 +147,19 @@ export function answerWriter(type: AnyCrdt, print: Fingerprint, ahead: CausalCon
     add(range) {
       const start = writer.offset()
       writer.uint(1)
-      if (range.place === undefined) {
+      if (range.leaf === undefined) {
         writeField(writer, range.names, range.typeId)
         writer.uint(kinds.indexOf('unknown'))
         return
       }
-      const { place, prefix, holds } = range
-      writeField(writer, place.names, typeIdOf(place, isNamed))
+      const { leaf, prefix, holds } = range
+      writeField(writer, leaf.names, typeIdOf(leaf, isNamed))
       writer.uint(kinds.indexOf(holds.kind))
       writePrefix(writer, prefix)
-      if (holds.kind === 'children') writeHeld(writer, holds)
+      if (holds.kind === 'children') writePrints(writer, holds)
       if (holds.kind === 'changes')
         writer.list(holds.lacks, (at, i) => writer.after((holds.lacks[i - 1] ?? -1) + 1, at))
-      if ('state' in holds) formOf(place.type, isNamed).write(writer, holds.state)
+      if ('state' in holds) formOf(leaf.type, isNamed).write(writer, holds.state)
       if (!isNamed) writer.markBytes(start, bytesMark, dateMark)
     },
     end(done) {
@@ -200,18 +210,18 @@ function readAnswered(type: AnyCrdt, reader: Reader, isNamed: boolean): Answered
   const {
     names,
     typeId,
-    place = carriedPlace(type, reader, names, typeId),
-  } = readPlace(placesOf(type), reader, isNamed)
+    leaf = carriedLeaf(type, reader, names, typeId),
+  } = readField(leafFieldsOf(type), reader, isNamed)
   if (names.length === 0 && (typeId === 0 || typeId === 1)) return typeId + 1
-  if (place === undefined)
+  if (leaf === undefined)
     return reader.refuse('known fields (the peer is newer: upgrade this application)', names.join('.'), 'upgrade')
   const kind = kinds[reader.uint()] ?? reader.refuse('what a range holds', names)
-  if (kind === 'unknown') return { place, prefix: [], holds: { kind } }
-  checkTypeNumber(reader, place, typeId)
-  const form = formOf(place.type, isNamed)
+  if (kind === 'unknown') return { leaf, prefix: [], holds: { kind } }
+  checkTypeNumber(reader, leaf, typeId)
+  const form = formOf(leaf.type, isNamed)
   const codec =
-    form === place.type ? form : ((reader.schemas as Schemas)().typeReader(place.type, fingerprintOf(form)) as AnyCrdt)
-  return { place, prefix: readPrefix(reader), holds: readContent(reader, kind, codec) }
+    form === leaf.type ? form : ((reader.schemas as Schemas)().typeReader(leaf.type, fingerprintOf(form)) as AnyCrdt)
+  return { leaf, prefix: readPrefix(reader), holds: readContent(reader, kind, codec) }
 }
 
 function readContent(reader: Reader, kind: (typeof kinds)[number], type: AnyCrdt): AnsweredRange['holds'] {
@@ -229,7 +239,7 @@ function readContent(reader: Reader, kind: (typeof kinds)[number], type: AnyCrdt
 /** A field's type on the wire: its outline in a named comparison, and otherwise a number. */
 type TypeId = string | number
 
-function typeIdOf({ type }: Place, isNamed = false): TypeId {
+function typeIdOf({ type }: LeafField, isNamed = false): TypeId {
   return isNamed ? outlineOf(type) : fingerprintOf(type) >>> 4
 }
 
@@ -240,23 +250,23 @@ function writeField(writer: Writer, names: readonly string[], typeId: TypeId): v
 }
 
 /** A decoded reference to a field, with the local leaf if there is one. */
-interface WrittenPlace {
+interface FieldReference {
   readonly names: readonly string[]
   readonly typeId: TypeId
-  readonly place: Place | undefined
+  readonly leaf: LeafField | undefined
 }
 
-function readPlace(places: readonly Place[], reader: Reader, isNamed: boolean): WrittenPlace {
+function readField(leaves: readonly LeafField[], reader: Reader, isNamed: boolean): FieldReference {
   const names = reader.value() as readonly string[]
   if (!Array.isArray(names)) reader.refuse('the names of fields', names)
   const typeId = isNamed ? (reader.value() as TypeId) : reader.uint()
   if (isNamed && typeof typeId !== 'string') reader.refuse('the outline of a type', typeId)
-  const place = places.find(of => valuesEqual(of.names, names) && (!isNamed || outlineOf(of.type) === typeId))
-  return { names, place, typeId }
+  const leaf = leaves.find(of => valuesEqual(of.names, names) && (!isNamed || outlineOf(of.type) === typeId))
+  return { names, leaf, typeId }
 }
 
 /** Returns the leaf for a field that this schema lacks, or undefined if its type is unknown. */
-function carriedPlace(type: AnyCrdt, reader: Reader, names: readonly string[], outline: TypeId): Place | undefined {
+function carriedLeaf(type: AnyCrdt, reader: Reader, names: readonly string[], outline: TypeId): LeafField | undefined {
   if (typeof outline === 'number') return undefined
   if (names.length === 0 || names.length > recordDepthMax || !names.every(isFieldName) || outline === recordOutline)
     reader.refuse('the path to a field', names)
@@ -273,10 +283,10 @@ function carriedPlace(type: AnyCrdt, reader: Reader, names: readonly string[], o
 }
 
 /** A named comparison has no number: there, the outline has selected the field. */
-function checkTypeNumber(reader: Reader, place: Place, received: TypeId): void {
-  if (typeof received === 'number' && received !== typeIdOf(place))
+function checkTypeNumber(reader: Reader, leaf: LeafField, received: TypeId): void {
+  if (typeof received === 'number' && received !== typeIdOf(leaf))
     reader.refuse(
-      `the field "${place.names.join('.')}" to be of the type ${shapeOf(place.type)} (${typeIdOf(place)})`,
+      `the field "${leaf.names.join('.')}" to be of the type ${shapeOf(leaf.type)} (${typeIdOf(leaf)})`,
       received,
       'type',
     )
@@ -293,7 +303,7 @@ function readPrefix(reader: Reader): Prefix {
   })
 }
 
-function writeHeld(writer: Writer, holds: Children | Listed): void {
+function writePrints(writer: Writer, holds: Children | Listed): void {
   if (holds.kind === 'children') writer.uint(holds.bits >>> 0)
   else writer.uint(holds.prints.length)
   for (const print of holds.prints) writePrint(writer, print)

@@ -7,7 +7,7 @@ import type { Scalar } from '../../../core/collections/key'
 import { decode } from '../../../replica/encode'
 import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
-import { nonEmptyLeaves, type Place, placeId, placesOf, withPlace } from '../leaf-fields'
+import { type LeafField, leafFieldsOf, leafId, nonEmptyLeaves, withPlace } from '../leaf-fields'
 import {
   childrenOf,
   eachDifferentChild,
@@ -22,13 +22,13 @@ import {
 import {
   type AnsweredRange,
   type AnswerWriter,
-  type AskedRange,
   answerWriter,
   decodeAnswer,
-  decodeAsk,
-  encodeAsk,
+  decodeQuery,
+  encodeQuery,
   type Listed,
   type Prefix,
+  type QueriedRange,
   type UnknownRange,
 } from './range-codec'
 
@@ -52,13 +52,13 @@ export function answerRanges<T extends AnyCrdt>(
   ask: Uint8Array,
   limits: Limits = {},
 ): Uint8Array {
-  const { isFirst, isNamed, ranges } = decodeAsk(type, ask, limits, version.state)
+  const { isFirst, isNamed, ranges } = decodeQuery(type, ask, limits, version.state)
   const answer = answerWriter(type, printOf(type, version.state, isNamed), version.ahead, isNamed)
   if (isFirst) addUnasked(type, version.state, ranges, answer)
   let done = 0
   for (const range of ranges) {
-    if (range.place === undefined) answer.add(range)
-    else answerRange(range, range.place.get(version.state), answer)
+    if (range.leaf === undefined) answer.add(range)
+    else answerRange(range, range.leaf.get(version.state), answer)
     done++
     if (answer.size() > answerBytesMax) break
   }
@@ -72,20 +72,20 @@ export function answerRanges<T extends AnyCrdt>(
 function addUnasked(
   type: AnyCrdt,
   state: unknown,
-  ranges: readonly (AskedRange | UnknownRange)[],
+  ranges: readonly (QueriedRange | UnknownRange)[],
   answer: AnswerWriter,
 ): void {
-  const asked = new Set(ranges.map(({ place }) => place && placeId(place)))
-  for (const place of nonEmptyLeaves(type, state))
-    if (!asked.has(placeId(place))) answer.add({ place, prefix: [], holds: { kind: 'want' } })
+  const asked = new Set(ranges.map(({ leaf }) => leaf && leafId(leaf)))
+  for (const leaf of nonEmptyLeaves(type, state))
+    if (!asked.has(leafId(leaf))) answer.add({ leaf, prefix: [], holds: { kind: 'want' } })
 }
 
-function answerRange({ place, prefix, holds }: AskedRange, state: unknown, answer: AnswerWriter): void {
-  const prints = fingerprinterOf(formOf(place.type, answer.isNamed))
-  const add = (content: AnsweredRange['holds'], at = prefix): void => answer.add({ place, prefix: at, holds: content })
-  if (!place.type.isKeyed) {
+function answerRange({ leaf, prefix, holds }: QueriedRange, state: unknown, answer: AnswerWriter): void {
+  const prints = fingerprinterOf(formOf(leaf.type, answer.isNamed))
+  const add = (content: AnsweredRange['holds'], at = prefix): void => answer.add({ leaf, prefix: at, holds: content })
+  if (!leaf.type.isKeyed) {
     const { length, 0: theirs } = holds.prints
-    const isSame = state === place.type.bottom ? length === 0 : length === 1 && samePrint(prints.whole(state), theirs)
+    const isSame = state === leaf.type.bottom ? length === 0 : length === 1 && samePrint(prints.whole(state), theirs)
     if (!isSame) add({ kind: 'all', state })
     return
   }
@@ -146,12 +146,12 @@ export interface RangeAsker<T extends AnyCrdt> {
 }
 
 interface Range {
-  readonly place: Place
+  readonly leaf: LeafField
   readonly prefix: Prefix
 }
 
 export function rangeAsker<T extends AnyCrdt>(type: T, own: Delta<T>, isNamed = false): RangeAsker<T> {
-  const pending = placesOf(type, isNamed ? own.state : type.bottom).map(place => ({ place, prefix: [] }))
+  const pending = leafFieldsOf(type, isNamed ? own.state : type.bottom).map(leaf => ({ leaf, prefix: [] }))
   const state = own.state as State<T>
   return {
     type,
@@ -172,7 +172,7 @@ export function isAsking({ pending, head, isLost }: RangeAsker<AnyCrdt>): boolea
 
 /** Encodes the current query, deterministically. O(ranges) once the fingerprints of `own` are cached. */
 export function askRanges<T extends AnyCrdt>({ type, own, isNamed, round, pending }: RangeAsker<T>): Uint8Array {
-  return encodeAsk(
+  return encodeQuery(
     type,
     round === 0,
     pending.slice(0, rangesMax).map(range => ({ ...range, holds: fingerprintsIn(range, own.state, isNamed) })),
@@ -180,10 +180,10 @@ export function askRanges<T extends AnyCrdt>({ type, own, isNamed, round, pendin
   )
 }
 
-function fingerprintsIn({ place, prefix }: Range, state: unknown, isNamed: boolean): AskedRange['holds'] {
-  const prints = fingerprinterOf(formOf(place.type, isNamed))
-  const part = place.get(state)
-  if (!place.type.isKeyed) return { kind: 'list', prints: part === place.type.bottom ? [] : [prints.whole(part)] }
+function fingerprintsIn({ leaf, prefix }: Range, state: unknown, isNamed: boolean): QueriedRange['holds'] {
+  const prints = fingerprinterOf(formOf(leaf.type, isNamed))
+  const part = leaf.get(state)
+  if (!leaf.type.isKeyed) return { kind: 'list', prints: part === leaf.type.bottom ? [] : [prints.whole(part)] }
   const node = champUnder(part as AnyChamp, prefix)
   if (node.size > listMax) return childrenOf(prints, node, prefix.length)
   return { kind: 'list', prints: Array.from(champEntries(node), ([key, value]) => prints.entry(key, value)) }
@@ -212,12 +212,12 @@ export function withAnswer<T extends AnyCrdt>(
   let state: unknown = asker.state
   const more: Range[] = []
   for (const range of ranges) {
-    const { place, prefix, holds } = range
-    if (holds.kind === 'want') more.push({ place, prefix })
-    else if (holds.kind === 'unknown') state = withPlace(state, place, place.type.bottom)
-    else if (place.type.isKeyed)
-      state = withPlace(state, place, withRange(asker, range, place.get(state) as AnyChamp, more))
-    else if (holds.kind === 'all') state = withPlace(state, place, holds.state)
+    const { leaf, prefix, holds } = range
+    if (holds.kind === 'want') more.push({ leaf, prefix })
+    else if (holds.kind === 'unknown') state = withPlace(state, leaf, leaf.type.bottom)
+    else if (leaf.type.isKeyed)
+      state = withPlace(state, leaf, withRange(asker, range, leaf.get(state) as AnyChamp, more))
+    else if (holds.kind === 'all') state = withPlace(state, leaf, holds.state)
   }
   const pending = [...more, ...asker.pending.slice(done)]
   return { ...asker, round, pending, head: { ...of, ahead }, print, state: state as State<T> }
@@ -233,18 +233,18 @@ export function reconciled<T extends AnyCrdt>(asker: RangeAsker<T>): Delta<T> | 
 /** Applies an answered range to the reconstructed map, and adds the subranges that still differ to `more`. */
 function withRange(
   { own, isNamed }: RangeAsker<AnyCrdt>,
-  { place, prefix, holds }: AnsweredRange,
+  { leaf, prefix, holds }: AnsweredRange,
   known: AnyChamp,
   more: Range[],
 ): AnyChamp {
-  const node = champUnder(place.get(own.state) as AnyChamp, prefix)
+  const node = champUnder(leaf.get(own.state) as AnyChamp, prefix)
   let map = known
   const remove = (entries: Iterable<readonly [Scalar, unknown] | undefined>): void => {
     for (const entry of entries) if (entry) map = champDelete(map, entry[0])
   }
   if (holds.kind === 'children')
-    eachDifferentChild(fingerprinterOf(formOf(place.type, isNamed)), node, prefix, holds, (under, child, theirs) => {
-      if (theirs) more.push({ place, prefix: under })
+    eachDifferentChild(fingerprinterOf(formOf(leaf.type, isNamed)), node, prefix, holds, (under, child, theirs) => {
+      if (theirs) more.push({ leaf, prefix: under })
       else remove(champEntries(child))
     })
   else if ('state' in holds) {
