@@ -1,5 +1,5 @@
 /**
- * The cache behind all lazy views: a result is derived from the result for a similar input.
+ * The core of all lazy views: a result is derived from the cached result for a similar input, row by row.
  *
  * Inputs form *series*: the versions of one map, of one group, or of one view's result. All maps of a series share one
  * `Show` object, which identifies it. A view keeps a separate cache for each series, so it can serve many groups.

@@ -66,7 +66,12 @@ function holds(type: AnyCrdt, own: Delta<AnyCrdt>, other: Delta<AnyCrdt>, steps:
 const mutants: readonly (readonly [name: string, steps: Partial<RangeSteps>])[] = [
   [
     'removals ahead of what they remove are forgotten',
-    { take: (...args) => ({ ...rightSteps.take(...args), ahead: emptyContext() }) },
+    {
+      take(...args) {
+        const next = rightSteps.take(...args)
+        return { ...next, head: { ...next.head!, ahead: emptyContext() } }
+      },
+    },
   ],
   [
     'entries that the peer has removed are kept',

@@ -138,8 +138,8 @@ function setDisk(
   disk: ClassState<AnyCrdt>['disk'],
   sync = context[of].sync,
 ): void {
-  const { compactedDots, deferred: aside } = context[of]
-  context[of] = { sync, disk, compactedDots, deferred: aside }
+  const { compactedDots, deferred } = context[of]
+  context[of] = { sync, disk, compactedDots, deferred }
 }
 
 /** Queues a merged delta for the next group commit, which follows the running write if there is one. */

@@ -65,7 +65,7 @@ export interface ClassSettings {
     | ((from: string, versions: Versions<AnyCrdt>, delta?: Delta<AnyCrdt>) => Rejection | undefined)
     | undefined
   /** Throws while that code is not loaded. */
-  readonly peers: () => { readonly judge: typeof filterDelta; readonly reportRejection: typeof reportRejection }
+  readonly peers: () => { readonly filterDelta: typeof filterDelta; readonly reportRejection: typeof reportRejection }
   readonly groupMs: number
   /** True if there is no disk. */
   readonly isVolatile: boolean

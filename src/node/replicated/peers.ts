@@ -17,7 +17,7 @@ import { needsReset } from './visible-news'
 export const peers = {
   compactClass,
   receiving,
-  judge: filterDelta,
+  filterDelta,
   reportRejection,
   joinCopy,
   notifyCopy,

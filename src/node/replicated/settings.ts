@@ -45,7 +45,7 @@ export function settingsOf(options: NodeOptions, { sync: extensions, peers }: Co
   const isReliable = syncOptions.isReliable === true
   const limits = heldLimits(options.limits)
   const ruleFor = (of: DataClass, type: AnyCrdt): ClassSettings['judge'] =>
-    changeFilter && ((from, versions, delta) => peers().judge(changeFilter, of, type, from, versions, delta))
+    changeFilter && ((from, versions, delta) => peers().filterDelta(changeFilter, of, type, from, versions, delta))
   const classOf = (of: DataClass, type: AnyCrdt, isOrdered = false): ClassSettings => {
     const machineOf: ClassSettings['machineOf'] = (type, canApply) => {
       const rule = ruleFor(of, type)

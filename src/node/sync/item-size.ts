@@ -1,5 +1,5 @@
 /**
- * Measures states, and finds items that are too large for any message.
+ * Measures and scans states, finds items too large for any message, and limits the memory of decoding.
  *
  * Maps, structs, texts and lists are split into fragments, so only an item that cannot be split can be too large.
  */

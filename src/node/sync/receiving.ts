@@ -1,6 +1,6 @@
 /**
- * The code that checks changes, and handles rejections and intervals out of order. A client that receives only from its
- * server needs none.
+ * Handles rejections and intervals that arrive out of order, and bundles the change filter. A client that receives only
+ * from its server never loads this code.
  */
 
 import {

@@ -7,6 +7,7 @@ import type { NodeEffect } from '../support/full-node'
 import { handing } from '../support/handing'
 import type { ClusterEvent, ClusterMachine, ClusterOptions, Parts } from '../support/node-cluster'
 import { memberScenario } from '../support/scenarios'
+import { alter } from './alter'
 
 export interface NodeMutant extends ClusterOptions {
   readonly name: string
@@ -21,20 +22,7 @@ export interface NodeMutant extends ClusterOptions {
 type State = ClusterMachine['initial']
 type Step = ReturnType<ClusterMachine['step']>
 
-/** Alters the events and the steps of a machine. */
-export function changed(about: {
-  readonly event?: (event: ClusterEvent, state: State) => ClusterEvent
-  readonly step?: (step: Step, before: State, event: ClusterEvent) => Step
-}): NonNullable<Parts['machine']> {
-  const { event: eventOf = same => same, step: stepOf = same => same } = about
-  return machine => ({
-    initial: machine.initial,
-    step(state, event) {
-      const altered = eventOf(event, state)
-      return stepOf(machine.step(state, altered), state, altered)
-    },
-  })
-}
+export const changed = alter<State, ClusterEvent, NodeEffect>
 
 /** Treats writes as saved before they are on disk. */
 function hasty(isHasty: (key: string) => boolean): NonNullable<Parts['machine']> {

@@ -3,8 +3,9 @@
 import { champEach, champGet, champOf, champSet, champUpdate } from 'meldkit'
 import type { WeakMessage } from '../../../src/guarantees/weak/codec'
 import { never, type WeakDatum, type WeakState } from '../../../src/guarantees/weak/state'
-import type { NodeEvent, NodeMachine, NodeState } from '../support/full-node'
+import type { NodeEffect, NodeEvent, NodeState } from '../support/full-node'
 import { strict, type WeakClusterOptions } from '../support/weak-cluster'
+import { alter } from './alter'
 
 export interface WeakMutant extends WeakClusterOptions {
   readonly name: string
@@ -14,23 +15,9 @@ export interface WeakMutant extends WeakClusterOptions {
   readonly isRare?: boolean
 }
 
-type Step = ReturnType<NodeMachine['step']>
 type Wrap = NonNullable<WeakClusterOptions['machine']>
 
-/** Alters the events and the steps of a machine. */
-function changed(about: {
-  readonly event?: (event: NodeEvent, state: NodeState) => NodeEvent
-  readonly step?: (step: Step, before: NodeState, event: NodeEvent) => Step
-}): Wrap {
-  const { event: eventOf = same => same, step: stepOf = same => same } = about
-  return machine => ({
-    initial: machine.initial,
-    step(state, event) {
-      const altered = eventOf(event, state)
-      return stepOf(machine.step(state, altered), state, altered)
-    },
-  })
-}
+const changed = alter<NodeState, NodeEvent, NodeEffect>
 
 /** Alters incoming messages of weak data. */
 const alterMessages = (change: (message: WeakMessage, from: string, state: NodeState) => WeakMessage): Wrap =>

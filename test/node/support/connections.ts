@@ -130,8 +130,8 @@ export function connections({
     } else if (effect.kind === 'broadcast') {
       const { of, message } = effect
       for (const [i, to] of effect.to.entries()) {
-        const instanceId = effect.lives[i] as number
-        send(running, name, to, codec => codec.changes(of, message, instanceId), [of, message, instanceId])
+        const session = effect.lives[i] as number
+        send(running, name, to, codec => codec.changes(of, message, session), [of, message, session])
       }
     } else if (effect.kind === 'timer') {
       const token = {}
