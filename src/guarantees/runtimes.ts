@@ -22,9 +22,11 @@ export const strongCode = /* @__PURE__ */ lazy('strong data', () =>
   import('./strong/handle').then(code => code.ready()),
 )
 
+const local: RuntimeEntry = { code: /* @__PURE__ */ present({ runtime: localRuntime }) }
+
 export const runtimes: { readonly [Name in Guarantee]: RuntimeEntry } = {
-  eventual: { code: /* @__PURE__ */ present({ runtime: localRuntime }) },
-  causal: { code: /* @__PURE__ */ present({ runtime: localRuntime }) },
+  eventual: local,
+  causal: local,
   session: { code: /* @__PURE__ */ lazy('session data', () => import('./session/handle')) },
   weak: { code: /* @__PURE__ */ lazy('weak data', () => import('./weak/handle')), part: 'weak' },
   strong: { code: strongCode, part: 'strong', isAgreed: true },

@@ -139,7 +139,11 @@ export function refusePromise(given: unknown, message: string): void {
 
 /** `call` is what was called, such as `note.change`. */
 export function checkFunction(call: string, given: unknown): void {
-  invariant(typeof given === 'function', 'argument', () => {
-    return `${call} needs a function, such as ${call}(${call.endsWith('change') ? 'edit' : 'value'} => …), got ${show(given)}.`
-  })
+  invariant(
+    typeof given === 'function',
+    'argument',
+    () =>
+      `${call} needs a function, such as ${call}(${call.endsWith('change') ? 'edit' : 'value'} => …), ` +
+      `got ${show(given)}.`,
+  )
 }

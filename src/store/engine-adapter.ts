@@ -284,9 +284,13 @@ export interface Engines {
  */
 export function engineName(store: string, part: 'strong' | 'stream' | 'weak', name = ''): string {
   const key = name === '' ? `${store}/${part}` : `${store}/${part}/${name}`
-  invariant(utf8Length(key) <= engineKeyBytesMax, 'argument', () => {
-    return `Engine: the store name and the field name can have at most ${engineKeyBytesMax - 10} bytes together, got ${show(key)}. Shorten one of them.`
-  })
+  invariant(
+    utf8Length(key) <= engineKeyBytesMax,
+    'argument',
+    () =>
+      `Engine: the store name and the field name can have at most ${engineKeyBytesMax - 10} bytes together, ` +
+      `got ${show(key)}. Shorten one of them.`,
+  )
   return key
 }
 

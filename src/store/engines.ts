@@ -15,8 +15,7 @@ export interface StoreEngines {
   readonly strong: EngineStrong | undefined
   readonly relay: EngineRelay | undefined
   readonly status: () => EnginesStatus
-  /** The engine whose stream was read to its end. */
-  readonly caughtUpWith: () => string | undefined
+
   /** Closes the strong and cache engines, after the node has stopped. The relay is closed separately. */
   readonly close: () => Promise<void>
   /** Calls `begin`, which starts the node, and then starts the engines. Rejects if they hold other types. */
@@ -59,7 +58,7 @@ export function enginesOf(
       ...(relay && { relay: relay.status() }),
       ...(engine.cache && { cache: { label: engine.cache.label } }),
     }),
-    caughtUpWith: () => (relay?.status().isCaughtUp === true ? relay.status().label : undefined),
+
     async close() {
       await Promise.all([engine.strong?.close(), weak?.end()])
     },

@@ -100,12 +100,12 @@ export type { PageEvent, PageEvents } from './persistence/page-events'
 export type { Clock } from './platform'
 export type { AskOptions, ReachedOptions, Receipt } from './receipt'
 export type { Rows, RowsHandle } from './rows'
-export type { FirstSync } from './status/first-sync'
 export { type PendingChange, pendingChanges } from './status/pending'
 export type {
   DatumStatus,
   EnginesStatus,
   FieldStatus,
+  FirstSync,
   PeerStatus,
   RelayStatus,
   ServerStatus,

@@ -41,7 +41,8 @@ export function lazy<Module extends object>(what: string, fetch: () => Promise<M
       (cause: unknown) => {
         loading = undefined
         throw new Error(
-          `Store: cannot load the code for ${what} (${String(cause)}). Serve all chunks of the build, and cache them for offline use.`,
+          `Store: cannot load the code for ${what} (${String(cause)}). ` +
+            'Serve all chunks of the build, and cache them for offline use.',
           { cause },
         )
       },

@@ -124,7 +124,10 @@ function checkField(name: string, field: Guaranteed | undefined): void {
 /** Returns advice on how to turn an invalid field into a guarantee with a data type. */
 function adviceFor(name: string, given: unknown): string {
   if (isType(given))
-    return `Schema: ${show(name)} has no guarantee. Wrap it: eventual(${given.tag}(${given.children.length > 0 || withArguments.includes(given.tag) ? '…' : ''})).`
+    return (
+      `Schema: ${show(name)} has no guarantee. Wrap it: ` +
+      `eventual(${given.tag}(${given.children.length > 0 || withArguments.includes(given.tag) ? '…' : ''})).`
+    )
   if (typeof given === 'function')
     return Object.hasOwn(runtimes, given.name)
       ? `Schema: ${show(name)} has no data type. Add one: ${given.name}(register(0)).`

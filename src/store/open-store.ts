@@ -25,9 +25,9 @@ import type { StoreOptions } from './options'
 import { type PageEvents, pageEvents } from './persistence/page-events'
 import { labelOf, type Plan } from './plan'
 import { type Clock, soon, systemClock, systemRandom } from './platform'
-import { type FirstSync, FirstSyncWatch } from './status/first-sync'
+import { FirstSyncWatch } from './status/first-sync'
 import { type Report, type ReportSource, report } from './status/report'
-import type { StoreStatus } from './status/status'
+import type { FirstSync, StoreStatus } from './status/status'
 import { Supervisor } from './supervisor'
 import { versionsOf } from './versions'
 import { Waiters } from './waiters'
@@ -151,7 +151,7 @@ export class OpenStore implements StoreContext, ReportSource {
   }
 
   firstSync(): FirstSync {
-    return this.#caughtUp.look(this.state(), this.engines)
+    return this.#caughtUp.look(this.state(), this.relay?.status())
   }
 
   status(): StoreStatus {

@@ -221,18 +221,26 @@ export function checkOptions(options: StoreOptions): void {
   invariant(Array.isArray(peers) && peers.every(peer => typeof peer?.start === 'function'), 'argument', () => {
     return `Store: peers must be an array of transports, such as [webSocket(url)], got ${show(peers)}.`
   })
-  invariant(storage === undefined || typeof storage.open === 'function', 'argument', () => {
-    return `Store: storage must come from meldkit/storage/…, such as indexedDbStorage(name), got ${showUncalled(storage)}.`
-  })
+  invariant(
+    storage === undefined || typeof storage.open === 'function',
+    'argument',
+    () =>
+      'Store: storage must come from meldkit/storage/…, such as indexedDbStorage(name), ' +
+      `got ${showUncalled(storage)}.`,
+  )
 }
 
 /** Refuses engines that lack the capability that they are given for. It is loaded with the engines. */
 export function checkEngines({ engine = {} }: StoreOptions): void {
   for (const capability of ['strong', 'relay', 'cache'] as const) {
     const given = engine[capability]
-    invariant(given === undefined || given.capability === capability, 'argument', () => {
-      return `Engine: engine.${capability} needs a ${capability} engine, got one for ${show(given?.capability)}. Use ${engineNames[capability]}.`
-    })
+    invariant(
+      given === undefined || given.capability === capability,
+      'argument',
+      () =>
+        `Engine: engine.${capability} needs a ${capability} engine, got one for ${show(given?.capability)}. ` +
+        `Use ${engineNames[capability]}.`,
+    )
   }
 }
 
@@ -240,9 +248,13 @@ export function checkEngines({ engine = {} }: StoreOptions): void {
 export function checkNames(names: readonly string[]): void {
   invariant(Array.isArray(names), 'argument', () => `Store: members must be an array of names, got ${show(names)}.`)
   names.forEach((name, at) => {
-    invariant(isName(name), 'replica-id', () => {
-      return `Store: replica and members must be names of 1 to ${nameLengthMax} characters, without "@" and "#", got ${show(name)}.`
-    })
+    invariant(
+      isName(name),
+      'replica-id',
+      () =>
+        `Store: replica and members must be names of 1 to ${nameLengthMax} characters, without "@" and "#", ` +
+        `got ${show(name)}.`,
+    )
     invariant(
       names.indexOf(name) === at,
       'argument',

@@ -29,9 +29,13 @@ export function receiptFor(context: StoreContext, operation: OperationId | undef
 export function receiptOfOperation(context: StoreContext, text: OperationId): Receipt {
   const operation = parseOperationId(text)
   const { id } = dotOf(operation)
-  invariant(isReplicaId(id) && replicaIdParts(id).incarnation > 0, 'operation-id', () => {
-    return `Receipt: expected the operation of a change, such as "till-1#2/5", got ${show(text)}. For strong data, retry with { operation } instead.`
-  })
+  invariant(
+    isReplicaId(id) && replicaIdParts(id).incarnation > 0,
+    'operation-id',
+    () =>
+      `Receipt: expected the operation of a change, such as "till-1#2/5", got ${show(text)}. ` +
+      'For strong data, retry with { operation } instead.',
+  )
   askWhoSaved(context, operation)
   return receiptFor(context, operation)
 }

@@ -152,7 +152,7 @@ function hasAllRows(context: StoreContext, { name, of }: LocalField, filter: Fil
 }
 
 /** Returns the fields that the option `onDemand` names. Throws `InvariantError` if it is invalid. */
-export function onDemandFields(plan: Plan, onDemand: unknown = []): readonly Field[] {
+function onDemandFields(plan: Plan, onDemand: unknown = []): readonly Field[] {
   invariant(Array.isArray(onDemand), 'argument', () => {
     return `Store: onDemand must be an array of field names, such as ["cards"], got ${show(onDemand)}.`
   })

@@ -126,7 +126,10 @@ export interface StoreVerbs<S> {
    * import { register, strong } from 'meldkit'
    * import { open } from 'meldkit/store'
    *
-   * const shop = await open({ stock: strong(register(10), { group: 'till' }), sold: strong(register(0), { group: 'till' }) })
+   * const shop = await open({
+   *   stock: strong(register(10), { group: 'till' }),
+   *   sold: strong(register(0), { group: 'till' }),
+   * })
    * const sale = await shop.update(['stock', 'sold'], ({ stock, sold }) => ({ stock: stock - 1, sold: sold + 1 }))
    * sale.kind === 'ok' && sale.value // => { stock: 9, sold: 1 }
    * ```

@@ -90,9 +90,13 @@ const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
   permit: context => (peer, permissions) => {
     context.assertOpen()
     const { access, links } = context.currentNode().peers
-    invariant(access?.gate !== undefined, 'argument', () => {
-      return 'permit: this store has no authorize, so a peer would regain full access by reconnecting. Open the store with authorize.'
-    })
+    invariant(
+      access?.gate !== undefined,
+      'argument',
+      () =>
+        'permit: this store has no authorize, so a peer would regain full access by reconnecting. ' +
+        'Open the store with authorize.',
+    )
     access.permit(links, peer, permissions)
   },
   close: context => () => context.close(),

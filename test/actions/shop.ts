@@ -2,11 +2,10 @@
 
 import { causal, eventual, list, lwwMap, pnCounter, quorum, register, strong } from 'meldkit'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
-import { type Admission, action, actionsOf, callsOf, open, type Store, type StoreOptions } from 'meldkit/store'
-import { inProcessHub } from 'meldkit/transport/in-process'
+import { type Admission, action, actionsOf, callsOf, type Store, type StoreOptions } from 'meldkit/store'
 import { expect } from 'vitest'
 import { z } from 'zod'
-import { features } from '../../src/store/features'
+import { preload, virtualGroup } from '../store/virtual-group'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 
 export const schema = {
@@ -65,49 +64,43 @@ export const queue = { otherwise: 'queue' } as const
 const anybody = (id: string): Admission => ({ user: { id }, write: true, strong: true, actions: true })
 
 function shopIn(time: VirtualTime, firstSeed: number) {
-  let seed = firstSeed
-  const hub = inProcessHub({ delayMs: 1 })
+  const group = virtualGroup(time, firstSeed)
+  const { hub, errors } = group
   const storages = new Map<string, MemoryStorage>()
   const stores = new Map<string, { store: Shop; isDead: boolean; stop: () => unknown }>()
-  const opened: Shop[] = []
-  const errors: unknown[] = []
-  const random = () => (seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0)
+
   const storageOf = (name: string) => storages.set(name, storages.get(name) ?? memoryStorage(name)).get(name)!
   const shop = { authorize: anybody, jumpMs: 0 }
 
   async function start(name: string, transport: ReturnType<typeof hub.server>, options: StoreOptions): Promise<Shop> {
-    const life = { store: undefined as never as Shop, isDead: false, stop: (): unknown => undefined }
+    const instance = { store: undefined as never as Shop, isDead: false, stop: (): unknown => undefined }
     const storage = storageOf(name)
     const guarded: typeof transport = {
       ...transport,
       async start(host) {
-        if (life.isDead) return async () => {}
+        if (instance.isDead) return async () => {}
         const connected: typeof host.connected = connection =>
-          host.connected({ ...connection, send: frame => void (life.isDead || connection.send(frame)) })
+          host.connected({ ...connection, send: frame => void (instance.isDead || connection.send(frame)) })
         const stop = await transport.start({ ...host, connected })
-        life.stop = stop
-        return async () => void (life.isDead || (await stop()))
+        instance.stop = stop
+        return async () => void (instance.isDead || (await stop()))
       },
     }
-    life.store = await open(schema, {
+    instance.store = await group.openStore(schema, {
       clock: { ...time.clock, wallMs: () => time.clock.wallMs() + shop.jumpMs },
-      random,
       peers: [guarded],
-      storage: { ...storage, open: (...args) => (life.isDead ? memoryStorage() : storage).open(...args) },
-      onError: error => void (life.isDead || errors.push(error)),
-      onRefused() {},
+      storage: { ...storage, open: (...args) => (instance.isDead ? memoryStorage() : storage).open(...args) },
+      onError: error => void (instance.isDead || errors.push(error)),
+
       onRejected() {},
       ...options,
     })
-    stores.set(name, life)
-    opened.push(life.store)
-    return life.store
+    stores.set(name, instance)
+
+    return instance.store
   }
 
-  return Object.assign(shop, time, {
-    hub,
-    errors,
-    random,
+  return Object.assign(shop, group, {
     storageOf,
     server: (options: StoreOptions = {}) =>
       start('server', hub.server('server'), {
@@ -119,13 +112,12 @@ function shopIn(time: VirtualTime, firstSeed: number) {
       start(name, hub.client(name, 'server'), { credentials: name, ...options }),
     /** Kills a store. Its pending writes are lost, and it sends nothing more. */
     crash(name: string) {
-      const life = stores.get(name)!
-      life.isDead = true
+      const instance = stores.get(name)!
+      instance.isDead = true
       storageOf(name).crash()
-      void life.stop()
-      void life.store.close()
+      void instance.stop()
+      void instance.store.close()
     },
-    closeAll: () => time.wait(Promise.all(opened.map(store => store.close()))),
   })
 }
 
@@ -133,8 +125,7 @@ export type World = ReturnType<typeof shopIn>
 
 /** Runs a body with stores of its own, and closes them. */
 export async function inShop<T>(time: VirtualTime, seed: number, body: (shop: World) => Promise<T>): Promise<T> {
-  // An import takes real time, during which virtual time would run ahead.
-  await Promise.all([...Object.values(features), actions.code].map(({ load }) => load()))
+  await preload(actions.code)
   const shop = shopIn(time, seed)
   return body(shop).finally(shop.closeAll)
 }

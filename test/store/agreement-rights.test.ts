@@ -43,22 +43,25 @@ const given = <T>(outcome: Outcome<T>): T => {
 }
 
 describe.each([[['a']], [three]])('a client of %j that may not write', members => {
-  test('reads strong and quorum data, and cannot change them; it learns at once which member rejected what', async () => {
+  test('reads strong and quorum data, and learns immediately which member rejected its change', async () => {
     const { enter, server } = await shop(members, () => false)
     const reader = await enter('reader')
     given(await server.stock.update(() => 7, soon))
     expect(given(await reader.stock.read(soon))).toBe(7)
     expect(await reader.stock.update(() => 0, soon)).toMatchObject({
       kind: 'failed',
-      reason: /"[abc]" rejected.*"stock"/,
+      reason: expect.stringMatching(/"[abc]" rejected.*"stock"/),
     })
     expect(await reader.visits.change(visits => visits.increment(), soon)).toMatchObject({
       kind: 'failed',
-      reason: /rejected a change of "visits"/,
+      reason: expect.stringMatching(/rejected a change of "visits"/),
     })
     given(await server.motto.write('closed', soon))
     expect(given(await reader.motto.read(soon))).toBe('closed')
-    expect(await reader.motto.write('free', soon)).toMatchObject({ kind: 'failed', reason: /"motto"/ })
+    expect(await reader.motto.write('free', soon)).toMatchObject({
+      kind: 'failed',
+      reason: expect.stringMatching(/"motto"/),
+    })
     expect(await reader.votes.change(votes => votes.increment(), soon)).toMatchObject({ kind: 'failed' })
     expect(given(await reader.votes.read(soon))).toBe(0)
     expect(given(await server.stock.read(soon))).toBe(7)
@@ -71,7 +74,7 @@ describe.each([[['a']], [three]])('a client of %j that may not write', members =
     const reader = await enter('reader')
     expect(await reader.members.add(['reader'], soon)).toMatchObject({
       kind: 'failed',
-      reason: /rejected a change of the members/,
+      reason: expect.stringMatching(/rejected a change of the members/),
     })
     expect(await reader.members.remove(['a'], soon)).toMatchObject({ kind: 'failed' })
     expect(given(await server.members.list(soon))).toMatchObject({ epoch: 1, members })
@@ -115,7 +118,10 @@ test.each([[['a']], [three]])('a client of %j changes only the permitted fields 
   const client = await enter('client')
   given(await server.price.update(() => 5, soon))
   expect(given(await client.stock.update(stock => stock - 1, soon))).toBe(9)
-  expect(await client.price.update(() => 0, soon)).toMatchObject({ kind: 'failed', reason: /"price"/ })
+  expect(await client.price.update(() => 0, soon)).toMatchObject({
+    kind: 'failed',
+    reason: expect.stringMatching(/"price"/),
+  })
   // It changes nothing, so nothing is rejected.
   expect(given(await client.stock.update(stock => stock, soon))).toBe(9)
   expect([given(await server.price.read(soon)), given(await server.stock.read(soon))]).toEqual([5, 9])

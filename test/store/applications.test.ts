@@ -19,9 +19,9 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { type IncomingChange, open, type Rejection, type Store } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
-import { afterEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { WebSocket } from 'ws'
-import { until } from './support'
+import { closedAfterEach, until } from './support'
 
 const schema = {
   tasks: eventual(orMap(struct({ title: lwwRegister(''), done: lwwRegister(false) }))),
@@ -36,10 +36,7 @@ const schema = {
   here: weak(presence<string>()),
 }
 type Board = Store<typeof schema>
-const opened: Board[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach<Board>()
 
 type Listener = ReturnType<typeof webSocketServer>
 const to = (listener: Listener) => webSocket(`ws://127.0.0.1:${listener.address()?.port}`, { WebSocket, firstMs: 5 })

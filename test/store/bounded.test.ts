@@ -1,10 +1,9 @@
 // Bounded fields in real stores, while peers write, are unreachable, or the machine sleeps.
 
-import { afterEach, describe, expect, test } from 'vitest'
-import { inProcessHub } from '../../src/adapters/transport/in-process'
+import { describe, expect, test } from 'vitest'
 import { bounded, eventual, lwwRegister, pnCounter } from '../../src/index'
-import { type Clock, open, type Store, type StoreOptions } from '../../src/store/index'
-import { ownTime, quick, until } from './support'
+import { type Clock, open } from '../../src/store/index'
+import { ownTime, storeGroup, until } from './support'
 
 const schema = {
   price: bounded(lwwRegister(0), { staleness: 200 }),
@@ -12,12 +11,6 @@ const schema = {
   stock: bounded(pnCounter(), { staleness: '1h', versions: 2, otherwise: 'serve' }),
   likes: eventual(pnCounter()),
 }
-type Shop = Store<typeof schema>
-
-const opened: Shop[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
 
 /** A clock that can be made to jump, as a machine does that wakes. */
 function jumpingClock(): Clock & { sleep: (ms: number) => void } {
@@ -37,23 +30,7 @@ function jumpingClock(): Clock & { sleep: (ms: number) => void } {
   }
 }
 
-function world(...members: string[]) {
-  const hub = inProcessHub({ reconnectMs: 2 })
-  return {
-    hub,
-    async open(name: string, options: Partial<StoreOptions> = {}) {
-      const store = await open(schema, {
-        replica: name,
-        members,
-        peers: [hub.transport(name)],
-        sync: quick,
-        ...options,
-      })
-      opened.push(store)
-      return store
-    },
-  }
-}
+const world = (...members: string[]) => storeGroup(schema, members, 'memory')
 
 describe('a bounded field', () => {
   test('is fresh where its store is the only member, and never where no members are known', async () => {

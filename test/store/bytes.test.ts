@@ -5,8 +5,8 @@ import { memoryEngine } from 'meldkit/engine/memory'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { afterEach, expect, test } from 'vitest'
-import { until } from './support'
+import { expect, test } from 'vitest'
+import { closedAfterEach, until } from './support'
 
 const schema = {
   photos: eventual(lwwMap<Uint8Array>()),
@@ -18,10 +18,7 @@ const schema = {
   theme: quorum(register<Uint8Array | string>('')),
 }
 
-const opened: { close(): Promise<void> }[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach()
 
 const hub = inProcessHub({ reconnectMs: 1 })
 async function start(replica: string, options: StoreOptions = {}) {

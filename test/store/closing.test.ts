@@ -32,7 +32,10 @@ test('on a full disk: how many changes, in which fields, why, and how to keep th
   store.tags.change(tags => tags.add('new'))
   await store.close()
   expect(errors.map(({ message }) => message)).toEqual([
-    'Store "phone" was closed before 2 changes were saved, in "cart", "tags": the storage disk failed with "no space left". Unsaved changes are lost when this process ends. To keep them, save what export() of the closed store returns, and import() it into the store that you open next.',
+    'Store "phone" was closed before 2 changes were saved, in "cart", "tags": the storage disk failed with "no ' +
+      'space left". Unsaved changes are lost when this process ends. ' +
+      'To keep them, save what export() of the closed store returns, ' +
+      'and import() it into the store that you open next.',
   ])
   expect(errors[0]).toBeInstanceOf(StorageError)
   storage.failWith(undefined)
@@ -109,7 +112,9 @@ test.each(['at once', 'after a while'])(
 test('a storage that names itself in its errors is named once, with the whole reason', async () => {
   const storage = memoryStorage('disk')
   const { store, errors } = await watched({ storage })
-  const reason = `The storage disk did not take a write: IO error: ${'a/long/path/'.repeat(20)}000003.log: No space left on device.`
+  const reason =
+    `The storage disk did not take a write: IO error: ${'a/long/path/'.repeat(20)}000003.log: ` +
+    'No space left on device.'
   storage.failWith(new Error(reason))
   store.cart.change(cart => cart.add('milk'))
   await store.close()

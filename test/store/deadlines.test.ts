@@ -4,11 +4,11 @@ import { expect, test } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { quorum, register } from '../../src/index'
 import { open } from '../../src/store/index'
-import { ownTime, quick, world } from './support'
+import { ownTime, quick, shopGroup } from './support'
 
 test('a deadline counts from the call, also while the store does not know the members yet', async () => {
   const { clock, pass } = ownTime()
-  const made = world(['a', 'x', 'y'])
+  const made = shopGroup('a', 'x', 'y')
   const b = await made.open('b', { members: [], clock })
   let outcome: string | undefined
   void b.stock.read({ deadline: 1000 }).then(({ kind }) => {

@@ -15,7 +15,7 @@ import { Waiters } from '../../src/store/waiters'
 type Change = Parameters<typeof runUpdate>[1]
 type Register = ReturnType<typeof registerOf>
 
-test('an update whose answer was lost is applied once, though more writers follow than a register remembers', async () => {
+test('an update whose answer was lost applies once, even after the register has forgotten its writer', async () => {
   const increment: Change = data => ({ data: { n: Number(data.n ?? 0) + 1 }, result: [] })
   const placeOf = () => 0
   let revision = 0

@@ -4,16 +4,13 @@ import { addWinsSet, eventual } from 'meldkit'
 import { open, type StoreOptions } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
-import { afterEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { WebSocket } from 'ws'
-import { pause, until } from './support'
+import { closedAfterEach, pause, until } from './support'
 
 const schema = { cart: eventual(addWinsSet<string>()) }
 const secret = 'what our servers know'
-const opened: { close(): Promise<void> }[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach()
 
 async function serve(options: StoreOptions = {}) {
   const listener = webSocketServer({ port: 0, host: '127.0.0.1' })

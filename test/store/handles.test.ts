@@ -1,14 +1,11 @@
 // Handles, listeners and transactions of one store, without a network.
 
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { eventual, InvariantError, lwwRegister, pnCounter, register, strong, text } from '../../src/index'
 import { open, type StoreOptions } from '../../src/store/index'
-import { pause, Shop, type ShopStore, settled } from './support'
+import { closedAfterEach, pause, Shop, type ShopStore, settled } from './support'
 
-const opened: { close: () => Promise<void> }[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach()
 
 async function shopAlone(options: Partial<StoreOptions> = {}): Promise<ShopStore> {
   const shop = await open(Shop, { replica: 'till-1', ...options })

@@ -59,7 +59,7 @@ test('ten restarts keep the same writers and all data', async () => {
   expect([...storage.records().keys()]).not.toContain('writers')
 })
 
-test('a store that changes nothing leaves the writers as they are, and one without writers leaves nothing', async () => {
+test('a store that changes nothing keeps its writers, and one without writers saves none', async () => {
   const storage = uncopied(memoryStorage())
   await (await enter(storage)).close()
   expect([...storage.records().keys()]).toEqual(['replica', 'schema/1'])

@@ -4,8 +4,8 @@ import { causal, eventual, lwwMap, pnCounter, quorum, register, richText, strong
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { afterEach, describe, expect, test } from 'vitest'
-import { quick, until } from './support'
+import { describe, expect, test } from 'vitest'
+import { closedAfterEach, quick, until } from './support'
 
 const schema = {
   files: eventual(lwwMap<string>()),
@@ -15,10 +15,7 @@ const schema = {
   plan: strong(register('')),
   price: quorum(register('')),
 }
-const opened: { close(): Promise<void> }[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach()
 
 /** Stores whose connections take messages of 100,000 bytes. */
 function small() {

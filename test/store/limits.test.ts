@@ -4,8 +4,8 @@ import { addWinsSet, causal, eventual, list, lwwMap, pnCounter, quorum, text } f
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { afterEach, describe, expect, test, vi } from 'vitest'
-import { quick, until } from './support'
+import { describe, expect, test, vi } from 'vitest'
+import { closedAfterEach, quick, until } from './support'
 
 const schema = {
   files: eventual(lwwMap<string>()),
@@ -15,10 +15,7 @@ const schema = {
   tags: causal(addWinsSet<string>()),
   story: causal(text()),
 }
-const opened: { close(): Promise<void> }[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach()
 const start = async (options: StoreOptions = {}) => {
   const store = await open(schema, { sync: quick, ...options })
   opened.push(store)
@@ -47,7 +44,7 @@ describe('a change of this store', () => {
     store.notes.change(notes => notes.insert(0, letters(50_000)))
     const before = store.value
     expect(() => store.notes.change(notes => notes.insert(0, letters(60_000)))).toThrow(
-      /^"notes" would take 22\d{4} bytes of memory, and a field holds at most 200000\. Nothing was changed\. .*limits\.fieldBytesMax/,
+      /^"notes" would take 22\d{4} bytes .* at most 200000\. Nothing was changed\. .*limits\.fieldBytesMax/,
     )
     expect(store.value).toBe(before)
     store.notes.change(notes => notes.insert(0, letters(10_000)))

@@ -1,26 +1,15 @@
 // Data survives restarts, crashes, locked storages and failing disks, and can be exported and backed up.
 
-import { afterEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { DecodeError, type OperationId } from '../../src/index'
 import { open } from '../../src/store/index'
 import { systemClock } from '../../src/store/platform'
-import { pause, Shop, until, type World, world } from './support'
-
-const worlds: World[] = []
-afterEach(async () => {
-  await Promise.all(worlds.splice(0).map(each => each.end()))
-})
-
-function worldOf(...members: string[]): World {
-  const made = world(members)
-  worlds.push(made)
-  return made
-}
+import { pause, Shop, shopGroup, until } from './support'
 
 describe('a restart', () => {
   test('finds everything again, receipts and strong data included', async () => {
-    const made = worldOf('a')
+    const made = shopGroup('a')
     const a = await made.open('a')
     const { operation } = a.cart.change(cart => cart.add('milk'))
     a.notes.change(notes => notes.insert(0, 'hi'))
@@ -38,7 +27,7 @@ describe('a restart', () => {
   })
 
   test('after a kill, nothing that was reported as saved is lost', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const a = await made.open('a', { peers: [] })
     for (let i = 0; i < 10; i++) {
       const receipt = a.cart.change(cart => cart.add(`saved ${i}`))
@@ -56,7 +45,7 @@ describe('a restart', () => {
   })
 
   test('changes lost in a crash are restored from a peer', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const [a, b] = [await made.open('a'), await made.open('b')]
     const storage = made.storageOf('a')
     storage.hold()
@@ -70,7 +59,7 @@ describe('a restart', () => {
   })
 
   test('a damaged record is reported, and its content is restored from a peer', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const [a, b] = [await made.open('a'), await made.open('b')]
     await a.cart.change(cart => cart.add('milk')).reached('saved')
     await until(() => b.cart.value.has('milk'))
@@ -86,7 +75,7 @@ describe('a restart', () => {
 
 describe('a disk that fails', () => {
   test('shows in the status, confirms no write, and is used again once it recovers', async () => {
-    const made = worldOf('a')
+    const made = shopGroup('a')
     const a = await made.open('a')
     const storage = made.storageOf('a')
     storage.failWith(new Error('disk full'))
@@ -102,7 +91,7 @@ describe('a disk that fails', () => {
   })
 
   test('makes pending reads failed, never unknown', async () => {
-    const made = worldOf('a', 'b')
+    const made = shopGroup('a', 'b')
     const a = await made.open('a')
     const reads = [a.stock.read(), a.members.list()]
     made.storageOf('a').failWith(new Error('disk full'))
@@ -114,7 +103,7 @@ describe('a disk that fails', () => {
   })
 
   test('gets the unsaved changes on close, if it has recovered by then', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const a = await made.open('a')
     const storage = made.storageOf('a')
     storage.failWith(new Error('disk full'))
@@ -128,7 +117,7 @@ describe('a disk that fails', () => {
   })
 
   test('does not keep the store from closing', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const a = await made.open('a')
     const storage = made.storageOf('a')
     storage.failWith(new Error('disk full'))
@@ -142,7 +131,7 @@ describe('a disk that fails', () => {
 
 describe('a storage that another store holds', () => {
   test('is waited for in memory, synced meanwhile, and taken over when it is free', async () => {
-    const made = worldOf('a')
+    const made = shopGroup('a')
     const first = await made.open('a')
     first.cart.change(cart => cart.add('milk'))
     const second = await made.open('a', { peers: [made.hub.transport('second')] })
@@ -168,7 +157,7 @@ describe('a storage that another store holds', () => {
   })
 
   test('a waiting store that is closed leaves the queue', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const first = await made.open('a')
     const second = await made.open('a', { peers: [] })
     await second.close()
@@ -180,7 +169,7 @@ describe('a storage that another store holds', () => {
 
 describe('exports', () => {
   test('are merged by import, idempotently, and refused when damaged', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const a = await made.open('a', { peers: [] })
     const b = await made.open('b', { peers: [] })
     a.cart.change(cart => cart.add('milk'))
@@ -219,7 +208,7 @@ describe('exports', () => {
   })
 
   test('are synced to peers and saved after an import', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const [a, b] = [await made.open('a'), await made.open('b')]
     const c = await made.open('c', { peers: [] })
     c.cart.change(cart => cart.add('milk'))
@@ -231,7 +220,7 @@ describe('exports', () => {
   })
 
   test('of a removed store are rewritten as new changes by offer', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const [a, ghost] = [await made.open('a', { peers: [] }), await made.open('ghost', { peers: [] })]
     a.cart.change(cart => cart.add('milk'))
     ghost.import(a.export())
@@ -244,7 +233,7 @@ describe('exports', () => {
   })
 
   test('a backup is a storage from which a store is opened', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const a = await made.open('a', { peers: [] })
     a.cart.change(cart => cart.add('milk'))
     a.notes.change(notes => notes.insert(0, 'hi'))

@@ -80,7 +80,7 @@ function hubOf(common: StoreOptions = {}) {
   return Object.assign((replica: string) => ({ ...common, replica, peers: [hub.transport(replica)] }), hub)
 }
 
-test('eventual and causal data sync, reconnect, export and reopen, and only the server loads further code', async () => {
+test('eventual and causal data sync, reconnect, export and reopen, and only the server loads more', async () => {
   const [loads, on, storage] = [unloaded(), hubOf({ members: ['ann'] }), memoryStorage()]
   const schema = { ...cart(), tags: causal(addWinsSet<string>()) }
   const [ann, bob] = [await opened(schema, on('ann')), await opened(schema, { ...on('bob'), storage })]

@@ -34,8 +34,8 @@ function complaintAbout(make: (onError: (error: unknown) => void) => Listeners):
 
 /** A naive implementation, with optional bugs. */
 function naive({
-  tellsAlways = false,
-  tellsEnded = false,
+  callsAlways = false,
+  callsUnsubscribed = false,
   stopsAtErrors = false,
 }): (onError: (error: unknown) => void) => Listeners {
   return onError => {
@@ -57,11 +57,11 @@ function naive({
       tell() {
         for (const { read, listeners, last } of reads) {
           const value = read()
-          const called = tellsEnded ? [...listeners] : listeners
+          const called = callsUnsubscribed ? [...listeners] : listeners
           try {
             called.forEach((listener, i) => {
               const now = value
-              if (!tellsAlways && last[i] === now) return
+              if (!callsAlways && last[i] === now) return
               last[i] = now
               try {
                 listener(now as never)
@@ -86,9 +86,9 @@ describe('listeners', () => {
   })
 
   test.each([
-    ['a component renders for nothing', { tellsAlways: true }],
-    ['a component that is gone is told', { tellsEnded: true }],
-    ['one broken component silences the others', { stopsAtErrors: true }],
+    ['a component renders for nothing', { callsAlways: true }],
+    ['a component is called after unsubscribing', { callsUnsubscribed: true }],
+    ['one broken component silences the rest', { stopsAtErrors: true }],
   ])('%s', (_, mistake) => {
     expect(complaintAbout(naive(mistake))).not.toBe(undefined)
   })

@@ -1,6 +1,6 @@
 // A store in a page that is closed, left, restored or offline, driven by simulated events.
 
-import { afterEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { LevelOperation } from '../../src/adapters/storage/abstract-level'
 import { indexedDbStorage } from '../../src/adapters/storage/indexed-db'
 import { type MemoryStorage, memoryStorage } from '../../src/adapters/storage/memory'
@@ -9,7 +9,7 @@ import { addWinsSet, causal, eventual, pnCounter, presence, register, strong, we
 import { open, type PageEvent, type StorageSession, type Store, type StoreOptions } from '../../src/store/index'
 import { pageEvents } from '../../src/store/persistence/page-events'
 import { fakeLocks } from '../support/locks'
-import { fakePage, ownTime, until } from './support'
+import { closedAfterEach, fakePage, ownTime, until } from './support'
 
 const schema = {
   here: weak(presence<string>()),
@@ -18,10 +18,7 @@ const schema = {
 }
 type Shop = Store<typeof schema>
 
-const opened: Shop[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach<Shop>()
 
 async function enter(name: string, options: Partial<StoreOptions> = {}): Promise<Shop> {
   const store = await open(schema, { replica: name, ...options })
@@ -146,7 +143,7 @@ describe('a storage that does not reopen when the page is restored', () => {
   })
 })
 
-test('a page that is left passes its storage and changes to a waiting tab, and waits for it when restored', async () => {
+test('a page that is left passes its storage and changes to a waiting tab, and waits when restored', async () => {
   const storage = memoryStorage()
   const { hub, clock, tab, say, soon } = await tabAndFriend({ storage })
   const other = await enter('tab', { clock, storage, peers: [hub.transport('other')] })

@@ -3,11 +3,10 @@
 
 import { addWinsSet, bounded, causal, eventual, lwwRegister, quorum, register, session, strong, weak } from 'meldkit'
 import type { Permissions, Store, StoreOptions, Transport } from 'meldkit/store'
-import { afterEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
-import { open } from '../../src/store/index'
-import { quick, until } from './support'
+import { storeGroup, until } from './support'
 
 /** For each guarantee, a public field and one that clients cannot read. */
 const Shop = {
@@ -31,11 +30,6 @@ const forAll = ['chat', 'cart', 'drafts', 'prices', 'banner', 'stock', 'vote']
 const limited: Permissions = { read: forAll, write: forAll.slice(0, 5), strong: ['stock', 'vote'], forward: true }
 const everything: Permissions = { write: true, strong: true, forward: true }
 
-const opened: { close(): Promise<void> }[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
-
 /** Wraps a transport, and records all received frames as text. */
 function heardOver({ label, start }: Transport, heard: string[]): Transport {
   return {
@@ -58,20 +52,10 @@ function heardOver({ label, start }: Transport, heard: string[]): Transport {
 }
 
 function world() {
-  const hub = inProcessHub({ reconnectMs: 2 })
+  const { hub, open } = storeGroup(Shop, ['server'], 'memory')
   const permissions = new Map<string, Permissions>()
-  const enter = async (name: string, options: Partial<StoreOptions> = {}): Promise<ShopStore> => {
-    const store = await open(Shop, {
-      replica: name,
-      members: ['server'],
-      peers: [hub.transport(name)],
-      sync: quick,
-      ...(name === 'server' && { authorize: (_, hello) => permissions.get(hello.name) ?? limited }),
-      ...options,
-    } as StoreOptions)
-    opened.push(store)
-    return store
-  }
+  const server: StoreOptions = { authorize: (_, hello) => permissions.get(hello.name) ?? limited }
+  const enter = (name: string, options?: StoreOptions) => open(name, { ...(name === 'server' && server), ...options })
   return { hub, permissions, enter }
 }
 

@@ -136,9 +136,15 @@ describe('a client', () => {
     expect(() => reader.offer(other.export())).toThrow(refused('cart'))
     await other.close()
     expect(reader.export()).toEqual(before)
-    expect(await reader.stock.update(() => 0)).toMatchObject({ kind: 'failed', reason: /^stock: / })
+    expect(await reader.stock.update(() => 0)).toMatchObject({
+      kind: 'failed',
+      reason: expect.stringMatching(/^stock: /),
+    })
     expect(await reader.update(['stock', 'sold'], () => ({ stock: 0 }))).toMatchObject({ kind: 'failed' })
-    expect(await reader.votes.change(votes => votes.increment())).toMatchObject({ kind: 'failed', reason: /^votes: / })
+    expect(await reader.votes.change(votes => votes.increment())).toMatchObject({
+      kind: 'failed',
+      reason: expect.stringMatching(/^votes: /),
+    })
     // Reading still works, and the permissions stay in force offline.
     expect(await reader.stock.read({ deadline: '30s' })).toMatchObject({ kind: 'ok', value: 10 })
     hub.cut('server', 'reader')

@@ -2,12 +2,11 @@
 
 import { lwwMap, type Outcome, quorum, type Schema } from 'meldkit'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
-import { open, type Storage, type Store, type StoreOptions, type Transport } from 'meldkit/store'
-import { inProcessHub } from 'meldkit/transport/in-process'
+import type { Storage, Store, StoreOptions, Transport } from 'meldkit/store'
 import { expect } from 'vitest'
 import { strongCode } from '../../src/guarantees/runtimes'
-import { features } from '../../src/store/features'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
+import { preload, virtualGroup } from './virtual-group'
 
 export const Hall = {
   seats: quorum(lwwMap<{ by: string }>()),
@@ -68,23 +67,19 @@ const weighed = (disk: MemoryStorage, traffic: Traffic): Storage => ({
 })
 
 function hallIn(time: VirtualTime) {
-  const hub = inProcessHub({ delayMs: 1 })
-  const opened: { close(): Promise<void> }[] = []
+  const group = virtualGroup(time)
+  const { hub } = group
   const [disks, traffics] = [new Map<string, MemoryStorage>(), new Map<string, Traffic>()]
   const disk = (name: string) => disks.get(name) ?? disks.set(name, memoryStorage()).get(name)!
   const traffic = (name: string) =>
     traffics.get(name) ?? traffics.set(name, { sent: 0, received: 0, saved: 0, text: '' }).get(name)!
-  let seed = 1
-  const random = () => (seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0)
 
   async function openWith<S extends Schema>(schema: S, replica: string, options: StoreOptions = {}) {
     const peers = [counted(hub.transport(replica), traffic(replica))]
     const storage = weighed(disk(replica), traffic(replica))
-    const usual = { replica, members, clock: time.clock, random, peers, storage, onRefused() {}, onError() {} }
-    const store = await open(schema as Schema, { ...usual, ...options })
-    opened.push(store)
+    const store = await group.openStore(schema, { replica, members, peers, storage, ...options })
     await time.pass(50)
-    return store as unknown as Store<S>
+    return store
   }
   const openAs = (replica: string, options?: StoreOptions) => openWith(Hall, replica, options)
 
@@ -95,8 +90,7 @@ function hallIn(time: VirtualTime) {
   }
 
   return {
-    ...time,
-    hub,
+    ...group,
     disk,
     ok,
     open: openAs,
@@ -128,7 +122,6 @@ function hallIn(time: VirtualTime) {
       const counts = structuredClone(traffics)
       return name => counts.get(name)!
     },
-    closeAll: () => time.wait(Promise.all(opened.map(store => store.close()))),
   }
 }
 
@@ -137,8 +130,7 @@ export type World = ReturnType<typeof hallIn>
 /** Wraps the body of a test, and closes its stores afterwards. */
 export const inHall = <Args extends unknown[]>(body: (world: World, ...args: Args) => Promise<void>) =>
   inVirtualTime<Args>(async (time, ...args) => {
-    // An import takes real time, during which virtual time would run ahead.
-    await Promise.all([...Object.values(features), strongCode].map(({ load }) => load()))
+    await preload(strongCode)
     const world = hallIn(time)
     await body(world, ...args)
     await world.closeAll()

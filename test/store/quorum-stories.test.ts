@@ -119,7 +119,7 @@ describe('quorum data', () => {
     expect(read.map(each => each.kind === 'ok' && each.value)).toEqual([0, 5, 5])
   })
 
-  test('is unchanged by a recipe that throws or writes an invalid value, and an empty recipe costs a read', async () => {
+  test('is unchanged by a recipe that throws or writes an invalid value, and a no-op costs a read', async () => {
     const { open } = world(Board, ['a'])
     const a = await open('a')
     const error = new Error('no')
@@ -151,7 +151,10 @@ describe('quorum data', () => {
     const [a] = [await open('a'), await open('b'), await open('c', { members: [] })]
     expect(await a.motd.write('tea', soon)).toMatchObject({ kind: 'ok' })
     expect((await a.members.add(['c'], soon)).kind).toBe('ok')
-    expect(await a.motd.read(soon)).toMatchObject({ kind: 'failed', reason: /Use read: 2 or write: 3/ })
+    expect(await a.motd.read(soon)).toMatchObject({
+      kind: 'failed',
+      reason: expect.stringMatching(/Use read: 2 or write: 3/),
+    })
     expect((await a.members.remove(['b'], soon)).kind).toBe('ok')
     expect(await a.motd.read(soon)).toMatchObject({ kind: 'ok', value: 'tea' })
   })
@@ -255,6 +258,9 @@ test('a member with a damaged record does not vote as if it had never had one', 
 
 test('the last member stays', async () => {
   const a = await world(Board, ['a']).open('a')
-  expect(await a.members.remove(['a'], soon)).toMatchObject({ kind: 'failed', reason: /at least one must stay/ })
+  expect(await a.members.remove(['a'], soon)).toMatchObject({
+    kind: 'failed',
+    reason: expect.stringMatching(/at least one must stay/),
+  })
   expect(await a.seats.read(soon)).toMatchObject({ kind: 'ok', value: 5 })
 })

@@ -31,8 +31,14 @@ test('one of two stores with the same name is refused, and reports it', async ()
   const [refused] = stores.filter(isRefused)
   const [served] = stores.filter(store => !isRefused(store))
   expect(await served?.synced({ deadline: '30s' })).toMatchObject({ kind: 'ok' })
-  expect(await refused?.synced({ deadline: 5 })).toMatchObject({ kind: 'failed', reason: /later web/ })
-  expect(await refused?.synced()).toMatchObject({ kind: 'failed', reason: /two stores must not have one name/ })
+  expect(await refused?.synced({ deadline: 5 })).toMatchObject({
+    kind: 'failed',
+    reason: expect.stringMatching(/later web/),
+  })
+  expect(await refused?.synced()).toMatchObject({
+    kind: 'failed',
+    reason: expect.stringMatching(/two stores must not have one name/),
+  })
   // It is accepted again once the other store has closed.
   await served?.close()
   expect(await refused?.synced({ deadline: '30s' })).toMatchObject({ kind: 'ok' })

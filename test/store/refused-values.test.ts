@@ -1,8 +1,9 @@
 // The error for an invalid value names the field and the path within the value.
 
-import { afterEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { eventual, lwwMap, presence, quorum, register, session, strong, weak } from '../../src/index'
 import { open } from '../../src/store/index'
+import { closedAfterEach } from './support'
 
 const schema = {
   customers: eventual(lwwMap<never>()),
@@ -13,10 +14,7 @@ const schema = {
   limit: quorum(register(null as never)),
 }
 const bad = { owner: { phone: undefined } } as never
-const opened: { close: () => Promise<void> }[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach()
 
 test('the message begins with the name of the field, whatever its guarantee', async () => {
   const shop = await open(schema, { replica: 'till-1', members: ['till-1'] })

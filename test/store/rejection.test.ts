@@ -4,8 +4,8 @@ import { addWinsSet, causal, eventual, growOnlySet, lwwRegister, orMap, pnCounte
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type Store, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { afterEach, describe, expect, test } from 'vitest'
-import { quick, until } from './support'
+import { describe, expect, test } from 'vitest'
+import { closedAfterEach, quick, until } from './support'
 
 const schema = {
   cart: eventual(addWinsSet<string>()),
@@ -17,10 +17,7 @@ const schema = {
   rules: causal(lwwRegister('by the server')),
 }
 type Shop = Store<typeof schema>
-const opened: Shop[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach<Shop>()
 
 function shop(
   canApply: NonNullable<StoreOptions['canApply']> = ({ data }) => !data.includes('locked') && !data.includes('rules'),

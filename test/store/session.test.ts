@@ -1,8 +1,6 @@
 // Sessions in real stores: a client that takes its token from server to server.
 
-import { afterEach, describe, expect, test } from 'vitest'
-import { type MemoryStorage, memoryStorage } from '../../src/adapters/storage/memory'
-import { inProcessHub } from '../../src/adapters/transport/in-process'
+import { describe, expect, test } from 'vitest'
 import {
   addWinsSet,
   DecodeError,
@@ -14,39 +12,11 @@ import {
   sessionToken,
   text,
 } from '../../src/index'
-import { open, type Store, type StoreOptions } from '../../src/store/index'
-import { pause, quick } from './support'
+import { pause, storeGroup } from './support'
 
 const schema = { profile: session(lwwMap<string>()), posts: session(addWinsSet<string>()), draft: session(text()) }
-type Server = Store<typeof schema>
 
-const opened: Server[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
-
-function world(...members: string[]) {
-  const hub = inProcessHub({ reconnectMs: 2 })
-  const storages = new Map<string, MemoryStorage>()
-  return {
-    hub,
-    storages,
-    async open(name: string, options: Partial<StoreOptions> = {}) {
-      const storage = storages.get(name) ?? memoryStorage(name)
-      storages.set(name, storage)
-      const store = await open(schema, {
-        replica: name,
-        members,
-        peers: [hub.transport(name)],
-        storage,
-        sync: quick,
-        ...options,
-      })
-      opened.push(store)
-      return store
-    },
-  }
-}
+const world = (...members: string[]) => storeGroup(schema, members, 'disks')
 
 /** Sends a token through a cookie, as between two requests. */
 const throughCookie = (token: SessionToken): SessionToken => {
@@ -114,11 +84,10 @@ describe('a session', () => {
   })
 
   test('times out waiting for a write that was lost in a crash', async () => {
-    const { open, storages } = world('a')
+    const { open, kill } = world('a')
     const a = await open('a')
-    storages.get('a')?.crash()
+    kill('a', a, [])
     const { token } = a.draft.change(draft => draft.insert(0, 'lost'))
-    opened.splice(0)
     const again = await open('a')
     expect((await again.draft.read({ token, deadline: 20 })).kind).toBe('failed')
     expect((await again.draft.read({ deadline: 20 })).kind).toBe('ok')

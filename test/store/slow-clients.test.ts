@@ -2,15 +2,12 @@
 
 import { eventual, text } from 'meldkit'
 import type { Connection, Transport } from 'meldkit/store'
-import { afterEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { open } from '../../src/store/index'
-import { until } from './support'
+import { closedAfterEach, until } from './support'
 
-const opened: { close(): Promise<void> }[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach()
 
 /** Blocks the first connection of a transport while `isFull`. `sent` counts its frames. */
 function narrow({ label, start }: Transport) {

@@ -1,26 +1,15 @@
 // Stories of several stores over in-process transports: what an application sees of sync, receipts, strong data and
 // status.
 
-import { afterEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { addWinsSet, causal, eventual, InvariantError, lwwRegister, pnCounter } from '../../src/index'
 import { open, type Rejection } from '../../src/store/index'
-import { quick, settled, until, type World, world } from './support'
-
-const worlds: World[] = []
-afterEach(async () => {
-  await Promise.all(worlds.splice(0).map(each => each.end()))
-})
-
-function worldOf(...members: string[]): World {
-  const made = world(members)
-  worlds.push(made)
-  return made
-}
+import { quick, settled, shopGroup, until } from './support'
 
 describe('two stores', () => {
   test('converge, and notify their listeners', async () => {
-    const { open } = worldOf()
+    const { open } = shopGroup()
     const [a, b] = [await open('a'), await open('b')]
     const heard: number[] = []
     b.likes.subscribe(value => heard.push(value))
@@ -33,7 +22,7 @@ describe('two stores', () => {
   })
 
   test('without changes still exchange a first message', async () => {
-    const { hub, open } = worldOf()
+    const { hub, open } = shopGroup()
     hub.setDelay(30)
     const [a, b] = [await open('a'), await open('b')]
     for (const store of [a, b]) store.subscribeStatus(() => store.status())
@@ -41,7 +30,7 @@ describe('two stores', () => {
   })
 
   test('work offline, and reconnect', async () => {
-    const { hub, open } = worldOf('a', 'b')
+    const { hub, open } = shopGroup('a', 'b')
     const [a, b] = [await open('a'), await open('b')]
     await until(() => a.status().peers.b?.isConnected === true)
     hub.cut('a', 'b')
@@ -63,7 +52,7 @@ describe('two stores', () => {
   })
 
   test('sync changes that were made just before closing', async () => {
-    const { open } = worldOf()
+    const { open } = shopGroup()
     const [a, b] = [await open('a', { storage: memoryStorage() }), await open('b')]
     await a.synced()
     await until(() => b.status().peers.a?.isConnected === true && b.status().firstSync.isDone)
@@ -77,7 +66,7 @@ describe('two stores', () => {
   })
 
   test('nobody sees an effect of causal data before its cause', async () => {
-    const { open } = worldOf()
+    const { open } = shopGroup()
     const [a, b, c] = [await open('a'), await open('b'), await open('c')]
     c.subscribe(({ tags, notes }) => {
       if (tags.has('answer')) expect(notes).toBe('question')
@@ -90,7 +79,7 @@ describe('two stores', () => {
   })
 
   test('a wait for a receipt ends with its signal', async () => {
-    const { open } = worldOf('a', 'b')
+    const { open } = shopGroup('a', 'b')
     const a = await open('a')
     const stop = new AbortController()
     const waiting = a.likes.change(likes => likes.increment()).reached('all', { signal: stop.signal })
@@ -101,7 +90,7 @@ describe('two stores', () => {
   })
 
   test('bad levels and deadlines are refused before anything is awaited', async () => {
-    const { open } = worldOf('a')
+    const { open } = shopGroup('a')
     const a = await open('a')
     const receipt = a.likes.change(likes => likes.increment())
     await expect(receipt.reached(0)).rejects.toMatchObject({ code: 'argument' })
@@ -113,7 +102,7 @@ describe('two stores', () => {
 
 describe('strong data', () => {
   test('is agreed on by all members, per group', async () => {
-    const { open } = worldOf('a', 'b', 'c')
+    const { open } = shopGroup('a', 'b', 'c')
     const [a, b, d] = [await open('a'), await open('b'), await open('d')]
     expect(await a.stock.update(n => n - 1, { deadline: '30s' })).toMatchObject({ kind: 'ok', value: 9 })
     const both = await d.update(['stock', 'sold'], ({ stock, sold }) => ({ stock: stock - 2, sold: sold + 2 }), {
@@ -134,7 +123,7 @@ describe('strong data', () => {
   })
 
   test('without a majority there is no wrong answer, and an unknown update is resumed once', async () => {
-    const { hub, open } = worldOf('a', 'b', 'c')
+    const { hub, open } = shopGroup('a', 'b', 'c')
     const [a, b] = [await open('a'), await open('b')]
     expect((await a.stock.update(n => n - 1, { deadline: '30s' })).kind).toBe('ok')
     hub.cut('a', 'b')
@@ -150,7 +139,7 @@ describe('strong data', () => {
   })
 
   test('an unknown update can be retried after later updates of the same store', async () => {
-    const { hub, open } = worldOf('a', 'b', 'c')
+    const { hub, open } = shopGroup('a', 'b', 'c')
     const [a] = [await open('a'), await open('b')]
     expect((await a.stock.update(n => n - 1, { deadline: '30s' })).kind).toBe('ok')
     hub.cut('a', 'b')
@@ -164,7 +153,7 @@ describe('strong data', () => {
   })
 
   test('an abandoned update is no longer retried, and is failed if no write was sent', async () => {
-    const { hub, open } = worldOf('a', 'b')
+    const { hub, open } = shopGroup('a', 'b')
     const [a, b] = [await open('a'), await open('b')]
     await until(() => a.status().peers.b?.isConnected === true)
     hub.cut('a', 'b')
@@ -177,7 +166,7 @@ describe('strong data', () => {
   })
 
   test('a function that throws or returns an invalid value changes nothing', async () => {
-    const { open } = worldOf('a')
+    const { open } = shopGroup('a')
     const a = await open('a')
     const error = new Error('no')
     const throws = a.stock.update(() => {
@@ -190,7 +179,7 @@ describe('strong data', () => {
   })
 
   test('concurrent updates all take effect', async () => {
-    const { open } = worldOf('a', 'b', 'c')
+    const { open } = shopGroup('a', 'b', 'c')
     const [a, b] = [await open('a'), await open('b'), await open('c')]
     const all = await Promise.all([a, b, a, b, a, b].map(store => store.stock.update(n => n - 1, { deadline: '30s' })))
     expect(all.map(({ kind }) => kind)).toEqual(Array(6).fill('ok'))
@@ -198,7 +187,7 @@ describe('strong data', () => {
   })
 
   test('members that cannot agree are refused, and none is asked', async () => {
-    const { open } = worldOf('a')
+    const { open } = shopGroup('a')
     await expect(open('b', { members: ['a', 'a'] })).rejects.toThrow('"a" is listed twice')
     const many = Array.from({ length: 65 }, (_, i) => `tab-${i}`)
     await expect(open('b', { members: many })).rejects.toThrow('at most 64 members')
@@ -209,7 +198,7 @@ describe('strong data', () => {
   })
 
   test('members are added and removed', async () => {
-    const { open } = worldOf('a')
+    const { open } = shopGroup('a')
     const [a, b] = [await open('a'), await open('b', { members: [] })]
     await a.stock.update(n => n - 1)
     await until(() => b.status().members.length === 1)
@@ -225,7 +214,7 @@ describe('strong data', () => {
   })
 
   test('an invalid member name is refused without waiting', async () => {
-    const { open } = worldOf('a')
+    const { open } = shopGroup('a')
     const a = await open('a')
     for (const names of [['b#1'], [''], ['b', 'b']])
       await expect(a.members.add(names, { deadline: 500 })).rejects.toThrow(InvariantError)
@@ -237,7 +226,7 @@ describe('strong data', () => {
 
 describe('status', () => {
   test('shows connections, saving and syncing, and keeps its identity until something changes', async () => {
-    const { open, storageOf } = worldOf('a', 'b')
+    const { open, storageOf } = shopGroup('a', 'b')
     const a = await open('a')
     const first = a.status()
     expect(a.status()).toBe(first)
@@ -261,7 +250,7 @@ describe('status', () => {
   })
 
   test('a first sync ends when all that the first peer had is here', async () => {
-    const { open } = worldOf()
+    const { open } = shopGroup()
     const a = await open('a')
     a.transaction('causal', ({ tags }) => {
       for (let i = 0; i < 100; i++) tags.add(`tag ${i}`)
@@ -272,7 +261,7 @@ describe('status', () => {
   })
 
   test('a first sync of a schema without causal data ends, too', async () => {
-    const { hub } = worldOf()
+    const { hub } = shopGroup()
     const schema = { cart: eventual(addWinsSet<string>()) }
     const [a, b] = await Promise.all(
       ['a', 'b'].map(replica => open(schema, { replica, peers: [hub.transport(replica)] })),
@@ -282,17 +271,20 @@ describe('status', () => {
   })
 
   test('synced resolves immediately without peers, and fails at the deadline with silent ones', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const alone = await made.open('a', { peers: [] })
     expect((await alone.synced()).kind).toBe('ok')
     const lonely = await made.open('b')
-    expect(await lonely.synced({ deadline: 20 })).toMatchObject({ kind: 'failed', reason: /No peer/ })
+    expect(await lonely.synced({ deadline: 20 })).toMatchObject({
+      kind: 'failed',
+      reason: expect.stringMatching(/No peer/),
+    })
   })
 })
 
 describe('schemas of two programs', () => {
   test('a field of an unknown custom type waits, and the status shows that an upgrade is needed', async () => {
-    const { hub } = worldOf()
+    const { hub } = shopGroup()
     const older = { title: eventual(lwwRegister('')), tags: causal(addWinsSet<string>()) }
     const newer = { ...older, likes: eventual({ ...pnCounter(), tag: 'custom' }) }
     const optionsOf = (replica: string) => ({ replica, peers: [hub.transport(replica)], sync: quick })
@@ -314,7 +306,7 @@ describe('schemas of two programs', () => {
 
 describe('peers that must not be trusted', () => {
   test('authorize refuses a connection, and only that one', async () => {
-    const { open } = worldOf()
+    const { open } = shopGroup()
     const refused: string[] = []
     const authorize = (_: unknown, { name, credentials }: { name: string; credentials: string }) =>
       credentials === 'secret' ? true : `${name} has no key`
@@ -328,7 +320,7 @@ describe('peers that must not be trusted', () => {
   })
 
   test('canApply forbids what a writer may not change, and everything else goes on', async () => {
-    const { open } = worldOf()
+    const { open } = shopGroup()
     const rejected: Rejection[] = []
     const a = await open('a', {
       canApply: ({ writers, data }) => !(writers.includes('guest') && data.includes('cart')),
@@ -348,7 +340,7 @@ describe('peers that must not be trusted', () => {
   })
 
   test('an invalid message ends only its own connection', async () => {
-    const { hub, open } = worldOf()
+    const { hub, open } = shopGroup()
     const refused: string[] = []
     const [a, b] = [await open('a', { onRefused: (_, reason) => refused.push(reason) }), await open('b')]
     await hub.transport('evil').start({
@@ -365,7 +357,7 @@ describe('peers that must not be trusted', () => {
   })
 
   test('stores of another name do not talk', async () => {
-    const made = worldOf()
+    const made = shopGroup()
     const refused: string[] = []
     const a = await made.open('a', { store: 'one', onRefused: (_, reason) => refused.push(reason) })
     await made.open('b', { store: 'two', storage: memoryStorage() })
@@ -373,7 +365,7 @@ describe('peers that must not be trusted', () => {
     expect(a.status().peers).toEqual({})
     const heard = await a.synced({ deadline: 5 })
     expect(heard.kind === 'failed' && heard.reason).toMatch(
-      /^No peer has responded\. The last connection was refused: this is the store (one, not two|two, not one)\. Timed out after 5 ms/,
+      /^No peer .* refused: this is the store (one, not two|two, not one)\. Timed out after 5 ms/,
     )
     expect(await (await made.open('c', { store: 'one', members: [] })).synced({ deadline: '30s' })).toMatchObject({
       kind: 'ok',
@@ -382,11 +374,11 @@ describe('peers that must not be trusted', () => {
 })
 
 test('a store without the option members learns them from its peers before its first operation', async () => {
-  const { open } = worldOf('a')
+  const { open } = shopGroup('a')
   await open('a')
   const late = await open('late', { members: [] })
   expect(await late.stock.update(n => n - 1, { deadline: '30s' })).toMatchObject({ kind: 'ok', value: 9 })
-  const alone = worldOf()
+  const alone = shopGroup()
   const silent = await alone.open('b')
   expect(await silent.stock.update(n => n - 1, { deadline: 20 })).toMatchObject({ kind: 'failed' })
 })

@@ -109,7 +109,7 @@ describe('a strong function that reads', () => {
     await other.close()
   })
 
-  test('is one call site with and without a built-in function in the stack, which optimized code leaves out', async () => {
+  test('is one call site with and without a built-in function in the stack, which optimized code omits', async () => {
     const read = () => shop.likes.value
     for (const call of [read, Array.prototype.map.bind([0], read)]) await shop.stock.update(() => [call()].length)
     expect(logged()).toHaveLength(1)

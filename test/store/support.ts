@@ -1,7 +1,8 @@
 // Shared by the tests of stores: a schema, groups of stores in real time, and helpers for waiting.
 
+import { afterEach, onTestFinished } from 'vitest'
 import { type MemoryStorage, memoryStorage } from '../../src/adapters/storage/memory'
-import { type InProcessHub, inProcessHub } from '../../src/adapters/transport/in-process'
+import { inProcessHub } from '../../src/adapters/transport/in-process'
 import {
   addWinsSet,
   bounded,
@@ -42,51 +43,48 @@ export type ShopStore = Store<typeof Shop>
 /** Short timeouts for tests in real time. */
 export const quick = { heartbeatMs: 40, retryMs: 40 }
 
-/** A world of stores that can be opened, crashed and opened again. */
-export interface World {
-  readonly hub: InProcessHub
-  readonly storageOf: (name: string) => MemoryStorage
-  readonly open: (name: string, options?: Partial<StoreOptions>) => Promise<ShopStore>
-  /** Kills a store without closing it. Its pending writes are lost, and its connections are cut. */
-  readonly kill: (name: string, store: ShopStore, others: readonly string[]) => void
-  /** Closes all that were opened. */
-  readonly end: () => Promise<void>
+interface Closable {
+  close(): Promise<void>
 }
 
-export function world(members: readonly string[] = []): World {
+const closeAll = async (stores: Closable[]) => void (await Promise.all(stores.splice(0).map(store => store.close())))
+
+/** Returns a list of stores that is closed and emptied after each test. */
+export function closedAfterEach<T extends Closable = Closable>(): T[] {
+  const opened: T[] = []
+  afterEach(() => closeAll(opened))
+  return opened
+}
+
+/** Stores on one hub, in real time. They are closed after the test. With `disks`, each name keeps a storage. */
+export function storeGroup<S>(schema: S, members: readonly string[], persistence: 'disks' | 'memory') {
   const hub = inProcessHub({ reconnectMs: 2 })
   const storages = new Map<string, MemoryStorage>()
-  const opened: ShopStore[] = []
-  const storageOf = (name: string) => {
-    const storage = storages.get(name) ?? memoryStorage(name)
-    storages.set(name, storage)
-    return storage
-  }
+  const opened: Closable[] = []
+  const storageOf = (name: string) => storages.get(name) ?? storages.set(name, memoryStorage(name)).get(name)!
+  const end = () => closeAll(opened)
+  onTestFinished(end)
   return {
     hub,
     storageOf,
-    async open(name, options = {}) {
-      const store = await open(Shop, {
-        replica: name,
-        members,
-        peers: [hub.transport(name)],
-        storage: storageOf(name),
-        sync: quick,
-        ...options,
-      })
+    end,
+    async open(name: string, options: StoreOptions = {}): Promise<Store<S>> {
+      const usual = { replica: name, members, peers: [hub.transport(name)], sync: quick }
+      const storage = persistence === 'disks' && { storage: storageOf(name) }
+      const store = await open(schema as never, { ...usual, ...storage, ...options } as never)
       opened.push(store)
-      return store
+      return store as Store<S>
     },
-    kill(name, store, others) {
+    /** Kills a store without closing it. Its pending writes are lost, and its connections to `peers` are cut. */
+    kill(name: string, store: Closable, peers: readonly string[]): void {
       opened.splice(opened.indexOf(store), 1)
       storageOf(name).crash()
-      for (const other of others) hub.cut(name, other)
-    },
-    async end() {
-      await Promise.all(opened.map(store => store.close()))
+      for (const peer of peers) hub.cut(name, peer)
     },
   }
 }
+
+export const shopGroup = (...members: readonly string[]) => storeGroup(Shop, members, 'disks')
 
 /** Waits until something holds; gives up after 30 s, since machines are busy at times. */
 export async function until(holds: () => boolean, what = 'what was waited for'): Promise<void> {
@@ -150,8 +148,8 @@ export function fakePage() {
       return () => listeners.delete(listener)
     },
   }
-  const say = (event: PageEvent) => {
+  const emit = (event: PageEvent) => {
     for (const listener of [...listeners]) listener(event)
   }
-  return { page, say, count: () => listeners.size }
+  return { page, say: emit, count: () => listeners.size }
 }

@@ -5,9 +5,9 @@ import { open, type Store, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
-import { afterEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { WebSocket } from 'ws'
-import { pause, quick, until } from './support'
+import { closedAfterEach, pause, quick, until } from './support'
 
 const schema = {
   cart: eventual(addWinsSet<string>()),
@@ -20,10 +20,7 @@ const schema = {
 type Board = Store<typeof schema>
 const rule: NonNullable<StoreOptions['canApply']> = ({ data }) => !data.includes('locked')
 
-const opened: Board[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach<Board>()
 
 /** Stores that connect to servers by WebSockets, and to each other by a hub. */
 function network() {

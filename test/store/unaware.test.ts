@@ -3,20 +3,17 @@
 import { pnCounter, quorum, register, strong } from 'meldkit'
 import { open, type Rejection, type StoreOptions, type Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { afterEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { FrameWriter } from '../../src/store/connections/frame'
 import { encodeWelcome } from '../../src/store/connections/grant'
-import { localFields, pause, quick, until } from './support'
+import { closedAfterEach, localFields, pause, quick, until } from './support'
 
 const schema = {
   ...localFields,
   stock: strong(register(10)),
   votes: quorum(pnCounter()),
 }
-const opened: { close(): Promise<void> }[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach()
 
 /** Wraps a transport, and strips the permissions from the welcome. */
 const unaware = ({ label, start }: Transport): Transport => ({

@@ -2,12 +2,11 @@
 
 import { addWinsSet, pnCounter, presence, quorum, register, strong, weak } from 'meldkit'
 import type { MemoryEngine } from 'meldkit/engine/memory'
-import { open, type Store, type StoreOptions } from 'meldkit/store'
-import { inProcessHub } from 'meldkit/transport/in-process'
+import type { Store, StoreOptions } from 'meldkit/store'
 import { expect } from 'vitest'
-import { features } from '../../src/store/features'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 import { localFields } from './support'
+import { preload, virtualGroup } from './virtual-group'
 
 const schema = {
   ...localFields,
@@ -31,24 +30,14 @@ export const onEngine = (engine: MemoryEngine) => ({
 })
 
 function storesIn(time: VirtualTime) {
-  const hub = inProcessHub({ delayMs: 1 })
-  const opened: FullStore[] = []
-  const errors: unknown[] = []
-  let seed = 1
-  const random = () => (seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0)
-  async function openAs(replica: string, options: StoreOptions = {}): Promise<FullStore> {
-    const usual = { replica, clock: time.clock, random, peers: [hub.transport(replica)], onRefused() {} }
-    const opening = open(schema, { ...usual, onError: error => void errors.push(error), ...options })
-    // It waits for the answer of an engine.
-    const store = await (options.engine ? time.wait(opening) : opening)
-    opened.push(store)
-    return store
+  const group = virtualGroup(time)
+  function openAs(replica: string, options: StoreOptions = {}): Promise<FullStore> {
+    const opening = group.openStore(schema, { replica, peers: [group.hub.transport(replica)], ...options })
+    // `open` waits for the answer of an engine.
+    return options.engine ? time.wait(opening) : opening
   }
   return {
-    ...time,
-    hub,
-    /** The errors that `onError` received. A test removes those that it expects. */
-    errors,
+    ...group,
     open: openAs,
     /** Opens the three members, and lets them connect. */
     async openMembers(optionsOf: (name: string) => StoreOptions = () => ({})) {
@@ -57,7 +46,6 @@ function storesIn(time: VirtualTime) {
       await time.pass(100)
       return all
     },
-    closeAll: () => time.wait(Promise.all(opened.map(store => store.close()))),
   }
 }
 
@@ -69,8 +57,7 @@ export type Stores = ReturnType<typeof storesIn>
  */
 export const withStores = <Args extends unknown[]>(body: (stores: Stores, ...args: Args) => Promise<void>) =>
   inVirtualTime<Args>(async (time, ...args) => {
-    // An import takes real time, during which virtual time would run ahead.
-    await Promise.all(Object.values(features).map(({ load }) => load()))
+    await preload()
     const stores = storesIn(time)
     await body(stores, ...args)
     await stores.closeAll()

@@ -6,7 +6,7 @@ import { open } from '../../src/store/index'
 
 const schema = { title: eventual(lwwRegister('')), note: eventual(text()), here: weak(presence<string>()) }
 
-test("flush: 'sync' calls a listener before the change returns, and again after the batch if there is more", async () => {
+test("flush: 'sync' calls a listener before the change returns, and again after a longer batch", async () => {
   const page = await open(schema, { replica: 'page-1' })
   const [sync, later, all, here]: [string[], string[], string[], number[]] = [[], [], [], []]
   page.title.subscribe(title => sync.push(title), { flush: 'sync' })

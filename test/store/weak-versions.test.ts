@@ -5,8 +5,8 @@ import { memoryEngine } from 'meldkit/engine/memory'
 import { open, type Permissions, type Store, type StoreOptions } from 'meldkit/store'
 import { type InProcessHub, inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test } from 'vitest'
-import { features } from '../../src/store/features'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
+import { preload } from './virtual-group'
 
 const bare = { likes: eventual(pnCounter()) }
 const older = { ...bare, slide: weak(lwwRegister(0)) }
@@ -15,7 +15,7 @@ const shown = (store: Store<ReturnType<typeof newer>>) => Object.fromEntries(sto
 
 /** Opens stores that are connected only along the edges, such as `a-server`. */
 async function network(time: VirtualTime, edges = ['a-server', 'b-server', 'c-server']) {
-  await Promise.all(Object.values(features).map(({ load }) => load()))
+  await preload()
   const hubs = new Map(edges.map(edge => [edge, inProcessHub()]))
   return {
     hub: (edge: string) => hubs.get(edge) as InProcessHub,

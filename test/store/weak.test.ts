@@ -1,11 +1,11 @@
 // Weak fields in open stores: presence and registers, notifications, closing and storage takeovers.
 
-import { afterEach, describe, expect, test, vi } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { eventual, type InvariantError, lwwRegister, pnCounter, presence, register, weak } from '../../src/index'
 import { open, type Store, type StoreOptions } from '../../src/store/index'
-import { ownTime, pause, settled, until } from './support'
+import { closedAfterEach, ownTime, pause, settled, until } from './support'
 
 type Point = {
   readonly x: number
@@ -20,10 +20,7 @@ const Room = {
 }
 type RoomStore = Store<typeof Room>
 
-const opened: RoomStore[] = []
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
+const opened = closedAfterEach<RoomStore>()
 
 async function enter(name: string, options: Partial<StoreOptions> = {}): Promise<RoomStore> {
   const store = await open(Room, { replica: name, ...options })

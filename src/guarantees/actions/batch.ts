@@ -160,7 +160,8 @@ function answer(batch: Batch, rights: CallerRights, ask: Ask, reply: Reply): Res
 
 const withdrawn = 'The call did not reach the server before its caller stopped waiting.'
 const noMemory =
-  'The results and follow-ups of actions take half of the memory of this store. Raise limits.storeBytesMax on the server.'
+  'The results and follow-ups of actions take half of the memory of this store. ' +
+  'Raise limits.storeBytesMax on the server.'
 
 function problemOf(rights: CallerRights, { action, args, user }: Ask): string | undefined {
   if (!mayCall(rights, action))

@@ -1,4 +1,4 @@
-/** Actions as the option `actions` receives them. This file has types only. */
+/** The type of the option `actions`. `guarantees/actions/` implements it. */
 
 import type { StandardSchema } from '../../types/schema'
 

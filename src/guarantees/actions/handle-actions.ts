@@ -128,9 +128,13 @@ export function actionsOf<S extends object, User = unknown>(
     })
     const byName = Object.freeze({ ...given })
     for (const [name, each] of Object.entries(byName)) {
-      invariant(isActionName(name), 'argument', () => {
-        return `actionsOf: ${show(name)} is reserved or invalid. A name starts with a letter, and has up to 100 letters, digits, "_" and "-".`
-      })
+      invariant(
+        isActionName(name),
+        'argument',
+        () =>
+          `actionsOf: ${show(name)} is reserved or invalid. ` +
+          'A name starts with a letter, and has up to 100 letters, digits, "_" and "-".',
+      )
       invariant(typeof each?.run === 'function' && each.schema?.['~standard'] !== undefined, 'argument', () => {
         return `actionsOf: ${name} must come from action(schema, run), got ${show(each)}.`
       })

@@ -133,9 +133,13 @@ function newCaller(context: StoreContext): Caller {
       invariant(otherwise === 'fail' || otherwise === 'queue', 'argument', () => {
         return `${action}: otherwise must be "fail" or "queue", got ${show(otherwise)}.`
       })
-      invariant(bytesIn(args) <= valueBytesMax, 'value', () => {
-        return `${action}: the arguments have ${bytesIn(args)} bytes, and a call carries at most ${valueBytesMax}. Keep large data in a field.`
-      })
+      invariant(
+        bytesIn(args) <= valueBytesMax,
+        'value',
+        () =>
+          `${action}: the arguments have ${bytesIn(args)} bytes, and a call carries at most ${valueBytesMax}. ` +
+          'Keep large data in a field.',
+      )
       if (operation !== undefined) checkOperation(action, operation)
       if (signal?.aborted)
         return Promise.resolve(notStarted(operation, 'The signal was aborted before the call started.'))
@@ -178,9 +182,13 @@ function newCaller(context: StoreContext): Caller {
 }
 
 function checkOperation(what: string, operation: unknown): void {
-  invariant(isCallId(operation), 'argument', () => {
-    return `${what}: expected the operation of a call, from calls.pending or an unknown outcome, got ${show(operation)}.`
-  })
+  invariant(
+    isCallId(operation),
+    'argument',
+    () =>
+      `${what}: expected the operation of a call, from calls.pending or an unknown outcome, ` +
+      `got ${show(operation)}.`,
+  )
 }
 
 /** Returns how long a call without a deadline waits for a connection. */

@@ -79,7 +79,8 @@ const keptFormat = /* @__PURE__ */ recordOf<KeptResult>({
 })
 
 const expired = /* @__PURE__ */ doubt(
-  'The call is older than 30 days, so the server does not run it and has forgotten whether it ran. Check the clock of this device.',
+  'The call is older than 30 days, so the server does not run it and has forgotten whether it ran. ' +
+    'Check the clock of this device.',
 )
 const dropped = /* @__PURE__ */ doubt('The server no longer has the result of this call, and does not run it again.')
 

@@ -180,9 +180,13 @@ function byField(context: ActionsContext, { fields }: ActionsSettings, get: (fie
       get(_, label) {
         const field = fields.find(each => each.label === label)
         if (field === undefined) return undefined
-        invariant(field.of !== undefined || isStrong(field), 'argument', () => {
-          return `An action cannot use the ${field.datum.guarantee} field ${field.label}. Declare it strong, causal or eventual.`
-        })
+        invariant(
+          field.of !== undefined || isStrong(field),
+          'argument',
+          () =>
+            `An action cannot use the ${field.datum.guarantee} field ${field.label}. ` +
+            'Declare it strong, causal or eventual.',
+        )
         if (isStrong(field) && context.strong.lost.includes(field.key))
           throw new Error(
             `The stored data of ${field.label} is damaged. Restore a backup, or call members.acceptLoss().`,

@@ -131,7 +131,10 @@ function conflictOf(
   const first = others[0]?.[0]
   if (first === undefined) return undefined
   if (first !== outline)
-    return `${show(path.slice(1).join('.'))} is stored as ${outlineText(first)}, and declared as ${outlineText(outline)}.`
+    return (
+      `${show(path.slice(1).join('.'))} is stored as ${outlineText(first)}, ` +
+      `and declared as ${outlineText(outline)}.`
+    )
   const records = others.filter(other => other[0] === outline).map(other => new Map(other[1]))
   for (const [name, layout] of fields) {
     const inner = records.map(record => record.get(name)).filter(other => other !== undefined)

@@ -60,7 +60,8 @@ const nothing: StreamContent = {}
 function schemaError(label: string, what: string): InvariantError {
   return new InvariantError(
     'schema',
-    `Schema: the stream of ${label} has another type. ${what} Declare the change with evolve() of meldkit/schema, or give the new field a new name.`,
+    `Schema: the stream of ${label} has another type. ` +
+      `${what} Declare the change with evolve() of meldkit/schema, or give the new field a new name.`,
   )
 }
 

@@ -191,9 +191,13 @@ function saidBy(
 function checked(value: Json): Json {
   const content = checkValue(value)
   const size = contentBytes(content)
-  invariant(size <= contentBytesMax, 'value', () => {
-    return `A weak value can have at most ${contentBytesMax} bytes, got ${size}. Use an eventual field for large values.`
-  })
+  invariant(
+    size <= contentBytesMax,
+    'value',
+    () =>
+      `A weak value can have at most ${contentBytesMax} bytes, got ${size}. ` +
+      'Use an eventual field for large values.',
+  )
   return content
 }
 

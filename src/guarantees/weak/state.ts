@@ -152,7 +152,9 @@ export function keepSlot(context: WithWeak, at: number, writer: string, slot: We
   updateField(context, at, { slots: champSet(fieldAt(context, at).slots, writer, slot) })
 }
 
-/** Stores a slot, and schedules it to be sent within `delayMs`. By default, it waits for the field's batching interval. */
+/**
+ * Stores a slot, and schedules it to be sent within `delayMs`. By default, it waits for the field's batching interval.
+ */
 export function shareSlot(context: WeakContext, at: number, writer: string, slot: WeakSlot, delayMs?: number): void {
   const { slots, news, changeMs } = fieldAt(context, at)
   const { expireMs, gatherMs } = timingAt(context, at)

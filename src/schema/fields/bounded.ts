@@ -68,9 +68,13 @@ export function bounded<
   const { staleness, versions = Number.MAX_SAFE_INTEGER, over = 'eventual', otherwise = 'fail', serveUpTo } = options
   const stalenessMs = duration(staleness)
   const serveMs = serveUpTo === undefined ? Number.MAX_SAFE_INTEGER : duration(serveUpTo)
-  invariant(stalenessMs > 0, 'argument', () => {
-    return `Bounded: expected a staleness of at least 1 ms, got ${show(staleness)}. Use strong() for data that must never be stale.`
-  })
+  invariant(
+    stalenessMs > 0,
+    'argument',
+    () =>
+      `Bounded: expected a staleness of at least 1 ms, got ${show(staleness)}. ` +
+      'Use strong() for data that must never be stale.',
+  )
   invariant(Number.isSafeInteger(versions) && versions >= 0, 'argument', () => {
     return `Bounded: versions must be an integer of at least 0, got ${show(versions)}.`
   })

@@ -63,9 +63,13 @@ export interface WeakOptions {
  */
 export function weak<T extends WeakType>(type: T, options: WeakOptions = {}): Weak<T> {
   const { expire = '30s', gather = 0, repeat = true, writersMax = 1000 } = options
-  invariant(['presence', 'lwwRegister', 'register'].includes(type?.tag), 'argument', () => {
-    return `Weak: expected presence(), lwwRegister() or register(), got ${show(type?.tag ?? type)}. Other types cannot recover from a lost message. Use eventual() for them.`
-  })
+  invariant(
+    ['presence', 'lwwRegister', 'register'].includes(type?.tag),
+    'argument',
+    () =>
+      `Weak: expected presence(), lwwRegister() or register(), got ${show(type?.tag ?? type)}. ` +
+      'Other types cannot recover from a lost message. Use eventual() for them.',
+  )
   const [expireMs, gatherMs] = [duration(expire), duration(gather)]
   invariant(expireMs > gatherMs, 'argument', () => {
     return `Weak: expire must be longer than gather, got expire ${expireMs} ms and gather ${gatherMs} ms.`

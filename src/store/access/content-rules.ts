@@ -49,9 +49,13 @@ type AnyRule = ((change: RuledChange<unknown, unknown>) => unknown) | RowRules<u
  * @see docs/security.md#content-rules
  */
 export function rulesOf<S extends object, User = unknown>(schema: S, rules: SchemaRules<S, User>): Rules<User> {
-  invariant(isPlainObject(rules), 'argument', () => {
-    return `rulesOf: expected a function for each field, such as { cart: ({ after }) => after.size <= 50 }, got ${show(rules)}.`
-  })
+  invariant(
+    isPlainObject(rules),
+    'argument',
+    () =>
+      'rulesOf: expected a function for each field, such as { cart: ({ after }) => after.size <= 50 }, ' +
+      `got ${show(rules)}.`,
+  )
   const byField = new Map(Object.entries(rules) as [string, AnyRule][])
   const declared = (field: string): Guaranteed => Reflect.get(schema, field) as Guaranteed
   for (const [field, rule] of byField) {
@@ -69,7 +73,8 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Sche
     const answer = typeof rule === 'function' ? rule(change) : answerOfRows(rule, declared(field), change)
     refusePromise(
       answer,
-      `The rule of ${field} returned a promise. Rules must be synchronous. Load the data in authorize and return it in user.`,
+      `The rule of ${field} returned a promise. Rules must be synchronous. ` +
+        'Load the data in authorize and return it in user.',
     )
     if (answer === true) return undefined
     return typeof answer === 'string' && answer !== ''

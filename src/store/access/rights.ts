@@ -59,7 +59,10 @@ export class Rights {
   problemOf(field: string): string | undefined {
     if (!this.readOnly.includes(field)) return undefined
     const names = [...new Set(Array.from(this.#servers.values(), ({ name }) => show(name)))].join(', ')
-    return `${field}: this field is read-only, because the server ${names} has not granted permission to change it. Check status().readOnly first.`
+    return (
+      `${field}: this field is read-only, because the server ${names} has not granted permission to change it. ` +
+      'Check status().readOnly first.'
+    )
   }
 
   /** @throws InvariantError `permission` when one of the fields cannot be changed. */

@@ -226,7 +226,9 @@ export class RuledAccess implements Access {
     this.#stalled.add(of)
     this.#parts.onError(
       new Error(
-        `Store: canApply forbids a change of ${data.join(', ') || 'nothing'} from the server ${show(from)}, so this store stops receiving its ${of} data. Return true for changes from servers, and set canApply on the server.`,
+        `Store: canApply forbids a change of ${data.join(', ') || 'nothing'} from the server ${show(from)}, so ` +
+          `this store stops receiving its ${of} data. ` +
+          'Return true for changes from servers, and set canApply on the server.',
       ),
     )
   }
@@ -278,9 +280,13 @@ const canChangeAgreed = ({ strong, actions = [] }: Grant): boolean =>
 /** @throws InvariantError `argument` if a read rule would protect nothing, as after its map was renamed. */
 export function checkReadRules(rules: StoreOptions['rules'], plan: Plan): void {
   const stray = [...(rules?.readers?.keys() ?? [])].find(name => !fieldByLabel(plan, name))
-  invariant(stray === undefined, 'argument', () => {
-    return `Store: rules has a read rule for ${show(stray)}, and the schema has no such map. Call rulesOf with this schema.`
-  })
+  invariant(
+    stray === undefined,
+    'argument',
+    () =>
+      `Store: rules has a read rule for ${show(stray)}, and the schema has no such map. ` +
+      'Call rulesOf with this schema.',
+  )
 }
 
 /**
@@ -337,7 +343,8 @@ export function checkedGrant(given: unknown, from: string, plan: Plan, declared?
   checkPermissions(
     isPlainObject(given),
     () =>
-      `${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. Return true, permissions such as { write: ["notes"] }, false, or a reason for the refusal.`,
+      `${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. ` +
+      'Return true, permissions such as { write: ["notes"] }, false, or a reason for the refusal.',
   )
   for (const key of Object.keys(given as object))
     checkPermissions(
@@ -424,7 +431,8 @@ function whole(fields: Grant['strong'], read: Grant['read'], { agreed }: Plan): 
       checkPermissions(
         other.key !== key || !includes(read, other.label) || fields.includes(other.label),
         () =>
-          `strong names ${show(name)} without ${show(other.label)}, and the two are in one group. List the whole group.`,
+          `strong names ${show(name)} without ${show(other.label)}, and the two are in one group. ` +
+          'List the whole group.',
       )
   return fields
 }

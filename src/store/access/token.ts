@@ -95,9 +95,13 @@ export async function issueToken(
     .join('.')
   const signature = new Uint8Array(await subtle().sign('HMAC', await keyOf(secret), bytesOf(content)))
   const token = `${content}.${toBase64Url(signature)}`
-  invariant(token.length <= tokenLengthMax, 'argument', () => {
-    return `Token: it would have ${token.length} characters, and at most ${tokenLengthMax} are accepted. Remove some claims.`
-  })
+  invariant(
+    token.length <= tokenLengthMax,
+    'argument',
+    () =>
+      `Token: it would have ${token.length} characters, and at most ${tokenLengthMax} are accepted. ` +
+      'Remove some claims.',
+  )
   return token
 }
 
@@ -218,9 +222,13 @@ async function keyOf(secret: string | Uint8Array): Promise<unknown> {
   const bytes = typeof secret === 'string' ? bytesOf(secret) : secret
   // Under jsdom, the bytes of `TextEncoder` and `Buffer` are no instances of the global `Uint8Array`.
   const length = bytes?.[Symbol.toStringTag] === 'Uint8Array' ? bytes.length : 0
-  invariant(length >= secretBytesMin, 'argument', () => {
-    return `Token: the secret must have at least ${secretBytesMin} bytes, got ${length}. Make one with "openssl rand -base64 32".`
-  })
+  invariant(
+    length >= secretBytesMin,
+    'argument',
+    () =>
+      `Token: the secret must have at least ${secretBytesMin} bytes, got ${length}. ` +
+      'Make one with "openssl rand -base64 32".',
+  )
   return subtle().importKey('raw', bytes, { name: 'HMAC', hash: 'SHA-256' }, false, ['sign', 'verify'])
 }
 

@@ -301,7 +301,8 @@ export class Peers implements LinkEvents, ShellPeers {
 const tooLong = (message: NodeMessage, bytes: number, bytesMax: number): string =>
   explained(
     'too-large',
-    `Store: a part of the ${message.to} data has ${bytes} bytes, and connections carry at most ${bytesMax}, so other stores cannot receive it. Split this text, list or entry into several.`,
+    `Store: a part of the ${message.to} data has ${bytes} bytes, and connections carry at most ${bytesMax}, ` +
+      'so other stores cannot receive it. Split this text, list or entry into several.',
   )
 
 /** The limit is for the data in a message. */

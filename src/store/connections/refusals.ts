@@ -29,8 +29,12 @@ const acceptedMs = 2000
 const countMax = 100
 
 /** The close reasons that are not refusals, for earlier releases and transports that pass no close code. */
-const endings =
-  /^(closed|cut|forgotten|begins anew|restarting|a newer connection|the peer has stopped|the (connection was lost|server closes|node is closed)|the other side (has closed|has started again|is gone)|the network changed.*|no (connection|address) in time|no handshake within .*|nothing was (heard|received) for .*|more than .* wait.*|too many connections to one peer|(read|write) E[A-Z]+)$/
+const endings = [
+  /^(closed|cut|forgotten|begins anew|restarting|a newer connection|too many connections to one peer)$/,
+  /^the (peer has stopped|connection was lost|server closes|node is closed|network changed.*)$/,
+  /^(the other side (has closed|has started again|is gone)|no (connection|address) in time|no handshake within .*)$/,
+  /^(nothing was (heard|received) for .*|more than .* wait.*|(read|write) E[A-Z]+)$/,
+]
 
 /** Matches the reasons for a duplicate replica name (`links.ts`). */
 const isOfNames = /must not have one name|another node is called/
@@ -74,7 +78,7 @@ export class Refusals {
     const reason = escapeControls(given)
     open.get(connection)?.()
     open.delete(connection)
-    const isRefused = code === undefined ? !endings.test(given) : code !== 'ended'
+    const isRefused = code === undefined ? !endings.some(ending => ending.test(given)) : code !== 'ended'
     if (!isFault && !((isTheirs || !wasOpen) && isRefused)) return
     const isFinal = code === 'final'
     // A client that gives up on a server has a log of its own.
@@ -101,7 +105,8 @@ export class Refusals {
       reason,
       explained(
         'refused',
-        `the connection "${shown(label)}" is refused: ${sentence(shown(reason))} The store will ${isFinal ? 'not ' : ''}retry.${isOfNames.test(reason) ? ' Give each store a unique replica name.' : ''}`,
+        `the connection "${shown(label)}" is refused: ${sentence(shown(reason))} The store will ` +
+          `${isFinal ? 'not ' : ''}retry.${isOfNames.test(reason) ? ' Give each store a unique replica name.' : ''}`,
         shown(label),
         shown(reason),
         isFinal ? 'final' : 'will retry',

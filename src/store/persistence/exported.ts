@@ -178,13 +178,18 @@ function checkFields(context: StoreContext, without: readonly string[]): void {
   invariant(
     lacksIn(context).every(name => !isHistory(name) || without.includes(name)),
     'permission',
-    () => {
-      return 'Import: this store holds only some rows, so it could not pass on those of the export. Import it on the server.'
-    },
+    () =>
+      'Import: this store holds only some rows, so it could not pass on those of the export. ' +
+      'Import it on the server.',
   )
-  invariant(isEmpty || lacksAll, 'permission', () => {
-    return `Import: this export comes from a store that could not read ${parseList(without).names.join(', ') || 'some fields of another schema version'}, which would be emptied here. Import it into an empty store, or sync with the store that exported it.`
-  })
+  invariant(
+    isEmpty || lacksAll,
+    'permission',
+    () =>
+      'Import: this export comes from a store that could not read ' +
+      `${parseList(without).names.join(', ') || 'some fields of another schema version'}, ` +
+      'which would be emptied here. Import it into an empty store, or sync with the store that exported it.',
+  )
 }
 
 /** Only a trial merge shows which fields the import would change. */

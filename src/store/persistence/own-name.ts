@@ -61,6 +61,8 @@ export function checkMembership({ agreed }: Plan, options: StoreOptions, name: s
   if (replica !== undefined || !isNeeded || members.length === 0 || peers.length > 0 || members.includes(name)) return
   throw new InvariantError(
     'argument',
-    `Store: ${show(agreed[0]?.name)} needs a majority of the members ${members.map(show).join(', ')}, but this store has no peers and is not a member. Add replica: ${show(members[0])} if that is this store, or add peers.`,
+    `Store: ${show(agreed[0]?.name)} needs a majority of the members ${members.map(show).join(', ')}, but this ` +
+      'store has no peers and is not a member. ' +
+      `Add replica: ${show(members[0])} if that is this store, or add peers.`,
   )
 }

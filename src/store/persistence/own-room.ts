@@ -63,7 +63,8 @@ export function storedRoom(
     'failed',
     explained(
       'other-room',
-      `The storage ${storage?.label} belongs to the room ${show(stored)}, not to ${show(wanted)}. Use one storage per room.`,
+      `The storage ${storage?.label} belongs to the room ${show(stored)}, not to ${show(wanted)}. ` +
+        'Use one storage per room.',
     ),
   )
 }

@@ -50,11 +50,13 @@ export function unsavedError(
     'failed',
     explained(
       isElsewhere ? 'unsaved-but-sent' : 'unsaved',
-      `Store ${show(name)} was closed before ${writes === 1 ? 'a change was' : `${writes} changes were`} saved, in ${names.join(', ')}: ${reasonOf(storage)}. ${
-        isElsewhere
-          ? 'Other stores have them, so the next sync restores them.'
-          : 'Unsaved changes are lost when this process ends. To keep them, save what export() of the closed store returns, and import() it into the store that you open next.'
-      }`,
+      `Store ${show(name)} was closed before ${writes === 1 ? 'a change was' : `${writes} changes were`} saved, ` +
+        `in ${names.join(', ')}: ${reasonOf(storage)}. ${
+          isElsewhere
+            ? 'Other stores have them, so the next sync restores them.'
+            : 'Unsaved changes are lost when this process ends. To keep them, ' +
+              'save what export() of the closed store returns, and import() it into the store that you open next.'
+        }`,
       show(name),
       writes,
       ...names,

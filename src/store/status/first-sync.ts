@@ -6,16 +6,7 @@ import { type CausalContext, contextLeq, countDots, emptyContext, subtractContex
 import { classes, type DataClass } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
 import { awaitsServer } from '../../node/outbox/queries'
-
-/** The progress of a store's first sync. */
-export interface FirstSync {
-  /** The peer or engine that the store is catching up with. Undefined until one responds. */
-  readonly from: string | undefined
-  /** The number of its writes that are known to be missing locally. */
-  readonly missing: number
-  /** True once the store has all data that the peer or engine had on connecting. */
-  readonly isDone: boolean
-}
+import type { FirstSync, RelayStatus } from './status'
 
 /** The changes that a peer had, and how many of them were missing when this replica had `seen`. */
 interface Wanted {
@@ -23,9 +14,6 @@ interface Wanted {
   readonly seen: CausalContext | undefined
   readonly missing: number
 }
-
-/** The engines of a store. `caughtUpWith` returns the label of one whose stream was read to its end. */
-type Engines = { readonly caughtUpWith: () => string | undefined }
 
 /** Follows a first sync. */
 export class FirstSyncWatch {
@@ -43,18 +31,18 @@ export class FirstSyncWatch {
   }
 
   /** Returns the progress after a batch of events. */
-  look(state: NodeState, engines?: Engines): FirstSync {
-    if (!this.#last.isDone) this.#last = this.#next(state, engines?.caughtUpWith())
+  look(state: NodeState, relay?: RelayStatus): FirstSync {
+    if (!this.#last.isDone) this.#last = this.#next(state, relay)
     if (this.#last.isDone) this.#wanted = undefined
     return this.#last
   }
 
   /** Returns the same reference until something changes. */
-  #next(state: NodeState, read: string | undefined): FirstSync {
+  #next(state: NodeState, relay: RelayStatus | undefined): FirstSync {
     const last = this.#last
-    if (read !== undefined) return { from: read, missing: 0, isDone: true }
+    if (relay?.isCaughtUp) return { from: relay.label, missing: 0, isDone: true }
     // A client follows whichever peer currently connects it to the server.
-    const from = awaitsServer(state) || last.from === undefined ? (this.#firstHeard(state) ?? last.from) : last.from
+    const from = awaitsServer(state) || last.from === undefined ? (this.#firstSource(state) ?? last.from) : last.from
     if (from === undefined) return last
     this.#wanted ??= {}
     let missing = 0
@@ -77,10 +65,11 @@ export class FirstSyncWatch {
   }
 
   /** Returns the first peer that has reported its version of all synced data. */
-  #firstHeard(state: NodeState): string | undefined {
-    const isHeard = (name: string) => this.#classes.every(of => state[of].sync.peers.get(name)?.heardMs !== undefined)
+  #firstSource(state: NodeState): string | undefined {
+    const hasReported = (name: string) =>
+      this.#classes.every(of => state[of].sync.peers.get(name)?.heardMs !== undefined)
     // Another tab does not count as the server, unless it reaches that.
     const isSource = (name: string) => !awaitsServer(state) || name === state.outbox.upstream
-    return [...state.eventual.sync.peers.keys()].find(name => isSource(name) && isHeard(name))
+    return [...state.eventual.sync.peers.keys()].find(name => isSource(name) && hasReported(name))
   }
 }

@@ -14,8 +14,7 @@ import type { StoreContext } from '../context'
 import type { StoreEngines } from '../engines'
 import { labelOf, shownFields } from '../plan'
 import { versionsOf } from '../versions'
-import type { FirstSync } from './first-sync'
-import type { FieldStatus, PeerStatus, StorageStatus, StoreStatus } from './status'
+import type { FieldStatus, FirstSync, PeerStatus, StorageStatus, StoreStatus } from './status'
 
 export interface ReportSource extends StoreContext {
   readonly supervisor: { readonly storage: () => StorageStatus }

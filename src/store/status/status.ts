@@ -1,6 +1,5 @@
 /** The status of a store: storage, sync progress, peers and needed upgrades. */
 import type { SchemaStatus } from '../../node/schema/status'
-import type { FirstSync } from './first-sync'
 
 /**
  * A snapshot of a store's storage, connections and sync progress. It keeps its identity until something changes.
@@ -50,6 +49,16 @@ export interface StoreStatus {
    * `needsUpgrade`.
    */
   readonly kept: readonly string[]
+}
+
+/** The progress of a store's first sync. */
+export interface FirstSync {
+  /** The peer or engine that the store is catching up with. Undefined until one responds. */
+  readonly from: string | undefined
+  /** The number of its writes that are known to be missing locally. */
+  readonly missing: number
+  /** True once the store has all data that the peer or engine had on connecting. */
+  readonly isDone: boolean
 }
 
 /** The state of a store's sync with its server. Another tab does not count as one. */
