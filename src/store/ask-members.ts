@@ -16,7 +16,7 @@ import { type ConnectionWatch, connectionWatch, membersMs, type Needed, unreache
 import type { AskOptions } from './receipt'
 import { checkDeadline, notStarted, type Wait } from './waiters'
 
-export interface Question {
+export interface MemberRequest {
   readonly request: NodeRequest & { readonly key?: string }
   /** True if it changes nothing, so that its outcome is never `unknown`. */
   readonly isRead: boolean
@@ -33,7 +33,7 @@ export interface Question {
 /** Asks the node, once it knows the members, and waits for the outcome. */
 export async function askMembers(
   context: StoreContext,
-  question: Question,
+  question: MemberRequest,
   options: AskOptions,
 ): Promise<Outcome<NodeReply>> {
   context.assertOpen()
@@ -45,7 +45,7 @@ export async function askMembers(
 }
 
 interface Questions extends ReplyListener {
-  readonly ask: (question: Question, options: AskOptions, watch?: ConnectionWatch) => Promise<Outcome<NodeReply>>
+  readonly ask: (question: MemberRequest, options: AskOptions, watch?: ConnectionWatch) => Promise<Outcome<NodeReply>>
 }
 
 function questions(store: StoreContext): Questions {
@@ -54,7 +54,7 @@ function questions(store: StoreContext): Questions {
   let [asked, unknowns] = [0, 0]
 
   async function ask(
-    question: Question,
+    question: MemberRequest,
     options: AskOptions,
     watch: ConnectionWatch | undefined,
   ): Promise<Outcome<NodeReply>> {

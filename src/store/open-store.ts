@@ -120,7 +120,7 @@ export class OpenStore implements StoreContext, ReportSource {
     const before = shell.state
     const operation = operationOf(shell.request(request, now), guarded.thrown())
     this.onChange?.(of, before)
-    this.watchers.tellSync()
+    this.watchers.notifySync()
     return operation
   }
 

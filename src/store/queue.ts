@@ -5,6 +5,7 @@ interface Cell<Item> {
   next: Cell<Item> | undefined
 }
 
+/** A linked list, so all operations are O(1) and an empty queue holds no array. */
 export class Queue<Item> {
   #head: Cell<Item> | undefined
   #tail: Cell<Item> | undefined

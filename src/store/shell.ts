@@ -51,7 +51,7 @@ export type OutsideEvent =
 type Inbound = OutsideEvent | (() => OutsideEvent | undefined)
 
 /** An event without its time and random number. */
-type Happening = NodeEvent extends infer Event
+type UntimedEvent = NodeEvent extends infer Event
   ? Event extends NodeEvent
     ? Omit<Event, 'wallMs' | 'monotonicMs' | 'random'>
     : never
@@ -78,7 +78,7 @@ export class Shell {
 
   constructor(host: StoreHost) {
     this.#host = host
-    this.#timers = new Timers(host.clock, (timer, detail) => this.#happen({ kind: 'timer', timer, detail }))
+    this.#timers = new Timers(host.clock, (timer, detail) => this.#dispatch({ kind: 'timer', timer, detail }))
     this.inbound = new InboundQueue<Inbound>(
       host.clock,
       event => this.#take(event),
@@ -112,7 +112,7 @@ export class Shell {
 
   /** Makes a request that is answered later, through the store's `questions`. */
   ask(operation: OperationId, request: NodeRequest, isRetry: boolean): void {
-    this.#happen({ kind: 'request', operation, request, isRetry })
+    this.#dispatch({ kind: 'request', operation, request, isRetry })
   }
 
   /** Makes the node write its pending data before it stops. */
@@ -132,7 +132,7 @@ export class Shell {
 
   /** Reports that all writes up to this token are durable. */
   saved(token: number): void {
-    this.#happen({ kind: 'persisted', token })
+    this.#dispatch({ kind: 'persisted', token })
   }
 
   /** Runs the remaining effects, and stops. */
@@ -146,9 +146,9 @@ export class Shell {
   }
 
   /** Completes the event in place, which is safe because each caller creates its own object. */
-  #stepNow(happening: Happening): void {
+  #stepNow(untimed: UntimedEvent): void {
     const { clock, random } = this.#host
-    const event = happening as Mutable<NodeEvent>
+    const event = untimed as Mutable<NodeEvent>
     event.wallMs = clock.wallMs()
     event.monotonicMs = clock.monotonicMs()
     event.random = random()
@@ -175,17 +175,17 @@ export class Shell {
   }
 
   #command(...kinds: readonly string[]): void {
-    for (const kind of kinds) this.#happen({ kind: 'request', operation: atOnce, request: { kind } })
+    for (const kind of kinds) this.#dispatch({ kind: 'request', operation: atOnce, request: { kind } })
     this.#drain()
   }
 
   /** An event that needs lazy code is replayed once that has loaded. Other events do not wait for it. */
-  #happen(happening: Happening): void {
+  #dispatch(untimed: UntimedEvent): void {
     if (this.#isStopped) return
     try {
-      this.#stepNow(happening)
+      this.#stepNow(untimed)
     } catch (error) {
-      if (error instanceof NotLoadedError) this.#suspend(error, () => this.#happen(happening))
+      if (error instanceof NotLoadedError) this.#suspend(error, () => this.#dispatch(untimed))
       else this.#host.onError(error)
     }
     this.#schedule()

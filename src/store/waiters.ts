@@ -39,9 +39,9 @@ interface Waiting {
 }
 
 /** All waits on one signal share a listener, across all stores. */
-const onAbort = /* @__PURE__ */ sharedListener((signal: AbortSignalLike, tell) => {
-  signal.addEventListener('abort', tell)
-  return () => signal.removeEventListener('abort', tell)
+const onAbort = /* @__PURE__ */ sharedListener((signal: AbortSignalLike, notify) => {
+  signal.addEventListener('abort', notify)
+  return () => signal.removeEventListener('abort', notify)
 })
 
 /** The period of the timer that keeps the process alive. */

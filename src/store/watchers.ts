@@ -37,7 +37,7 @@ interface Group {
   /**
    * True once the sync listeners were called in this batch, so a long batch does not rebuild the value for each change.
    */
-  isToldSync: boolean
+  didSync: boolean
 }
 
 /** The listeners of a store. */
@@ -56,7 +56,7 @@ export class Watchers {
     let made: Group | undefined
     return {
       subscribe: (listener, options) => {
-        made ??= { read, listening: [], isToldSync: false }
+        made ??= { read, listening: [], didSync: false }
         const group = made
         const isSync = options?.flush === 'sync'
         const listening = { listener, last: read(), isOn: true, isSync } as Listening
@@ -78,7 +78,7 @@ export class Watchers {
   }
 
   /** Within a batch: calls those that subscribed with `flush: 'sync'`, once until `tell`. */
-  tellSync(): void {
+  notifySync(): void {
     if (this.#hasHadSync) this.#call(true)
   }
 
@@ -86,12 +86,12 @@ export class Watchers {
     // All values are read before any listener runs. Changes that a listener makes are reported in the next batch.
     const due: { readonly value: unknown; readonly listening: readonly Listening[] }[] = []
     for (const group of this.#groups) {
-      if (isSync && group.isToldSync) continue
+      if (isSync && group.didSync) continue
       const listening = isSync ? group.listening.filter(each => each.isSync) : group.listening
       if (listening.length === 0) continue
       const value = group.read()
       const isNew = listening.some(({ last }) => !Object.is(last, value))
-      group.isToldSync = isSync && isNew
+      group.didSync = isSync && isNew
       if (isNew) due.push({ value, listening })
     }
     for (const { value, listening } of due)

@@ -50,9 +50,9 @@ const json = ({ value }: Board) =>
 const isSame = (...boards: readonly Board[]) => new Set(boards.map(json)).size === 1
 
 test('two servers with one rule share all that their clients write', async () => {
-  const told: Rejection[] = []
+  const reported: Rejection[] = []
   const canApply = ({ data }: IncomingChange) => !data.includes('prices')
-  const onRejected = (rejection: Rejection) => told.push(rejection)
+  const onRejected = (rejection: Rejection) => reported.push(rejection)
   const listeners = [1, 2].map(() => webSocketServer({ port: 0, host: '127.0.0.1' })) as [Listener, Listener]
   const one = await start('one', { peers: [listeners[0]], canApply, onRejected })
   const two = await start('two', { peers: [listeners[1], to(listeners[0])], canApply, onRejected })
@@ -71,7 +71,7 @@ test('two servers with one rule share all that their clients write', async () =>
     await until(() => isSame(one, two, ann, bob) && one.tags.value.has(replica))
   }
   expect(one.carts.value.get('tea')).toBe(10)
-  expect(told).toEqual([])
+  expect(reported).toEqual([])
 })
 
 test('rules about values hold for each change of a batch', async () => {
@@ -80,8 +80,8 @@ test('rules about values hold for each change of a batch', async () => {
     peers: [listener],
     canApply: ({ value }) => (value.tasks?.size ?? 0) <= 5 && (value.title?.length ?? 0) <= 10,
   })
-  const told: Rejection[] = []
-  const client = await start('client', { peers: [to(listener)], onRejected: rejection => told.push(rejection) })
+  const reported: Rejection[] = []
+  const client = await start('client', { peers: [to(listener)], onRejected: rejection => reported.push(rejection) })
   for (let i = 0; i < 7; i++) client.tasks.change(tasks => tasks.at(`t${i}`).title.set('task'))
   client.title.change(title => title.set('short'))
   client.title.change(title => title.set('much too long'))
@@ -91,7 +91,7 @@ test('rules about values hold for each change of a batch', async () => {
   // When the board is full, tasks can still be removed.
   client.tasks.change(tasks => tasks.delete('t0'))
   await until(() => server.tasks.value.size === 4)
-  expect(new Set(told.flatMap(({ data }) => data))).toEqual(new Set(['tasks', 'title']))
+  expect(new Set(reported.flatMap(({ data }) => data))).toEqual(new Set(['tasks', 'title']))
 })
 
 test('after work offline and a restart only the fields that break a rule about values are undone', async () => {
@@ -104,12 +104,12 @@ test('after work offline and a restart only the fields that break a rule about v
   offline.tags.change(tags => tags.add('kept'))
   offline.notes.change(notes => notes.insert(0, 'kept'))
   await offline.close()
-  const told: Rejection[] = []
-  const onRejected = (rejection: Rejection) => told.push(rejection)
+  const reported: Rejection[] = []
+  const onRejected = (rejection: Rejection) => reported.push(rejection)
   const client = await start('client', { storage, peers: [to(listener)], onRejected })
   await until(() => server.notes.value === 'kept' && isSame(server, client))
   expect([server.title.value, [...server.tags.value]]).toEqual(['', ['kept']])
-  expect(told.map(({ data }) => data)).toEqual([['title']])
+  expect(reported.map(({ data }) => data)).toEqual([['title']])
 })
 
 test('a rule sees what each field would show, of every guarantee', async () => {

@@ -9,8 +9,8 @@ import { ownTime, Shop } from './support'
 test('a local change with a listener costs a small multiple of the bare change', async () => {
   const { clock } = ownTime()
   const shop = await open(Shop, { replica: 'till-1', clock })
-  let told = 0
-  shop.likes.subscribe(() => told++)
+  let notified = 0
+  shop.likes.subscribe(() => notified++)
   const Likes = pnCounter()
   let bare = replica(Likes, 'bare')
   const count = 200
@@ -27,7 +27,7 @@ test('a local change with a listener costs a small multiple of the bare change',
   await byItself()
   const ratio = (await stepsOfAsync(inStore)) / (await stepsOfAsync(byItself))
   expect(ratio).toBeLessThan(8)
-  expect(told).toBe(2 * count)
+  expect(notified).toBe(2 * count)
   await shop.close()
 })
 

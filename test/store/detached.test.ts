@@ -26,10 +26,10 @@ function detached<T extends object>(of: T): T {
 
 test('all functions work without their object', async () => {
   const store = detached(await open(schema, { replica: 'a', members: ['a'] }))
-  let told = 0
-  const tell = (): void => void told++
-  const local = [store.notes, store.likes].map(({ subscribe }) => subscribe(tell))
-  const ends = [...local, store.price.subscribe(tell), store.carets.subscribe(tell)]
+  let notified = 0
+  const notify = (): void => void notified++
+  const local = [store.notes, store.likes].map(({ subscribe }) => subscribe(notify))
+  const ends = [...local, store.price.subscribe(notify), store.carets.subscribe(notify)]
   store.notes.change(notes => notes.insert(0, 'hi'))
   store.likes.change(likes => likes.increment())
   store.rows.change(rows => rows.set('a', 1))
@@ -39,7 +39,7 @@ test('all functions work without their object', async () => {
   expect(await store.synced()).toMatchObject({ kind: 'ok' })
   expect(store.status().storage.kind).toBe('memory')
   expect(store.export().length).toBeGreaterThan(0)
-  expect(told).toBe(3)
+  expect(notified).toBe(3)
   for (const end of ends) end()
   await store.close()
 })

@@ -38,38 +38,38 @@ async function serve(options: StoreOptions = {}) {
 
 test('a peer that sends nothing receives nothing', async () => {
   const { url } = await serve()
-  const heard: unknown[] = []
+  const received: unknown[] = []
   const socket = new WebSocket(url, ['meldkit.1'])
-  socket.on('message', data => heard.push(data))
+  socket.on('message', data => received.push(data))
   await new Promise(resolve => socket.once('open', resolve))
   await pause(50)
-  expect(heard).toEqual([])
+  expect(received).toEqual([])
   socket.terminate()
 })
 
 test('the credentials of a server reach its clients, and nobody who could use them to get in', async () => {
   const { server, join } = await serve()
   server.cart.change(cart => cart.add('private'))
-  const heard: string[] = []
-  const authorize: StoreOptions['authorize'] = (_, { credentials }) => heard.push(credentials) > 0
+  const received: string[] = []
+  const authorize: StoreOptions['authorize'] = (_, { credentials }) => received.push(credentials) > 0
   const stranger = await join({ authorize })
   await until(() => Object.keys(stranger.status().refused).length > 0)
-  expect([heard, [...stranger.cart.value]]).toEqual([[], []])
+  expect([received, [...stranger.cart.value]]).toEqual([[], []])
   const friend = await join({ authorize, credentials: secret })
   await until(() => friend.cart.value.has('private'))
-  expect(heard).toEqual([secret])
+  expect(received).toEqual([secret])
 })
 
 test('control characters in names and close reasons are shown as escapes', async () => {
-  const told: string[] = []
-  const { url, join } = await serve({ onRefused: (peer, reason) => told.push(`${peer}: ${reason}`) })
+  const reported: string[] = []
+  const { url, join } = await serve({ onRefused: (peer, reason) => reported.push(`${peer}: ${reason}`) })
   const socket = new WebSocket(url, ['meldkit.1'])
   socket.on('open', () => socket.close(1000, 'bye\nadmin logged in \u001b[31m'))
   await join({ store: 'another\n\u202estore' })
-  await until(() => told.length > 1)
-  expect(told.join('')).toContain('bye\\nadmin logged in \\u001b[31m')
-  expect(told.join('')).toContain('not another\\n\\u202estore')
-  expect(told.join('')).not.toMatch(/[\p{Cc}\p{Bidi_Control}]/u)
+  await until(() => reported.length > 1)
+  expect(reported.join('')).toContain('bye\\nadmin logged in \\u001b[31m')
+  expect(reported.join('')).toContain('not another\\n\\u202estore')
+  expect(reported.join('')).not.toMatch(/[\p{Cc}\p{Bidi_Control}]/u)
 })
 
 test('a server that closes is not taken for one that refuses', async () => {

@@ -81,79 +81,79 @@ describe('a handle', () => {
 describe('listeners', () => {
   test('are called once after each batch, and only if the value changed', async () => {
     const shop = await shopAlone()
-    const heard: number[] = []
+    const received: number[] = []
     const all = vi.fn()
     const other = vi.fn()
-    shop.likes.subscribe(value => heard.push(value))
+    shop.likes.subscribe(value => received.push(value))
     shop.cart.subscribe(other)
     shop.subscribe(all)
     for (let i = 0; i < 3; i++) shop.likes.change(likes => likes.increment())
-    expect(heard).toEqual([])
+    expect(received).toEqual([])
     await settled()
-    expect(heard).toEqual([3])
+    expect(received).toEqual([3])
     expect(all).toHaveBeenCalledTimes(1)
     expect(all).toHaveBeenLastCalledWith(shop.value)
     shop.likes.change(likes => likes.increment())
     shop.likes.change(likes => likes.decrement())
     shop.cart.change(cart => cart.remove('salt'))
     await settled()
-    expect(heard).toEqual([3])
+    expect(received).toEqual([3])
     expect(other).not.toHaveBeenCalled()
   })
 
   test('one that throws does not affect the rest', async () => {
     const errors: unknown[] = []
     const shop = await shopAlone({ onError: error => errors.push(error) })
-    const heard: number[] = []
+    const received: number[] = []
     shop.likes.subscribe(() => {
       throw new Error('mine')
     })
-    shop.likes.subscribe(value => heard.push(value))
+    shop.likes.subscribe(value => received.push(value))
     shop.likes.change(likes => likes.increment())
     await settled()
-    expect(heard).toEqual([1])
+    expect(received).toEqual([1])
     expect(errors).toEqual([new Error('mine')])
   })
 
   test('can unsubscribe themselves and each other during a batch', async () => {
     const shop = await shopAlone()
-    const heard: string[] = []
+    const received: string[] = []
     const endFirst = shop.likes.subscribe(() => {
-      heard.push('first')
+      received.push('first')
       endFirst()
       endThird()
     })
-    shop.likes.subscribe(() => heard.push('second'))
-    const endThird = shop.likes.subscribe(() => heard.push('third'))
+    shop.likes.subscribe(() => received.push('second'))
+    const endThird = shop.likes.subscribe(() => received.push('third'))
     shop.likes.change(likes => likes.increment())
     await settled()
     shop.likes.change(likes => likes.increment())
     await settled()
-    expect(heard).toEqual(['first', 'second', 'second'])
+    expect(received).toEqual(['first', 'second', 'second'])
   })
 
   test('a change made by a listener is reported after the batch, with consistent values', async () => {
     const shop = await shopAlone()
-    const heard: string[] = []
+    const received: string[] = []
     shop.likes.subscribe(value => {
-      heard.push(`a ${value}`)
+      received.push(`a ${value}`)
       if (value < 3) shop.likes.change(likes => likes.increment())
     })
-    shop.likes.subscribe(value => heard.push(`b ${value}`))
+    shop.likes.subscribe(value => received.push(`b ${value}`))
     shop.likes.change(likes => likes.increment())
     await settled()
-    expect(heard).toEqual(['a 1', 'b 1', 'a 2', 'b 2', 'a 3', 'b 3'])
+    expect(received).toEqual(['a 1', 'b 1', 'a 2', 'b 2', 'a 3', 'b 3'])
   })
 
   test('one that subscribes in the middle of a batch is called only for later changes', async () => {
     const shop = await shopAlone()
-    const heard: number[] = []
+    const received: number[] = []
     shop.likes.change(likes => likes.increment())
-    shop.likes.subscribe(value => heard.push(value))
+    shop.likes.subscribe(value => received.push(value))
     await settled()
     shop.likes.change(likes => likes.increment())
     await settled()
-    expect(heard).toEqual([2])
+    expect(received).toEqual([2])
   })
 
   test('fit useSyncExternalStore: a snapshot is stable, and differs after every call of the listener', async () => {
@@ -176,15 +176,15 @@ describe('listeners', () => {
 describe('a transaction', () => {
   test('changes several fields atomically, in one batch and one operation', async () => {
     const shop = await shopAlone()
-    const heard: unknown[] = []
-    shop.subscribe(({ cart, likes }) => heard.push([cart.size, likes]))
+    const received: unknown[] = []
+    shop.subscribe(({ cart, likes }) => received.push([cart.size, likes]))
     const receipt = shop.transaction('eventual', edit => {
       edit.cart.add('milk')
       edit.likes.increment(2)
     })
     expect(receipt.operation).toMatch(/^till-1#\d+\/2$/)
     await settled()
-    expect(heard).toEqual([[1, 2]])
+    expect(received).toEqual([[1, 2]])
     const before = shop.value
     expect(() =>
       shop.transaction('eventual', edit => {
@@ -339,12 +339,12 @@ test('an onError that throws does not stop other listeners', async () => {
     throw new Error('no')
   }
   const shop = await shopAlone({ onError: no })
-  const told = vi.fn()
+  const notified = vi.fn()
   shop.likes.subscribe(no)
-  shop.likes.subscribe(told)
+  shop.likes.subscribe(notified)
   shop.likes.change(likes => likes.increment())
   await settled()
-  expect(told).toHaveBeenCalledWith(1)
+  expect(notified).toHaveBeenCalledWith(1)
   expect(reported).toHaveBeenCalledOnce()
   reported.mockRestore()
 })

@@ -73,7 +73,7 @@ test.each<[string, keyof typeof increments, Setting]>([
 /** Prepares a restart before the store opens, and returns the function that causes it. */
 type Restart = (
   disk: MemoryStorage,
-  say: (event: PageEvent) => void,
+  emit: (event: PageEvent) => void,
   stores: Stores,
 ) => Promise<(store: FullStore) => Promise<void>>
 
@@ -98,11 +98,11 @@ describe.each<[string, Restart]>([
   ],
   [
     'is restored with its page',
-    async (_, say, { pass }) =>
+    async (_, emit, { pass }) =>
       async () => {
-        say('hide')
+        emit('hide')
         await pass(10)
-        say('show')
+        emit('show')
       },
   ],
 ])('a store that %s while it is offline', (_, prepare) => {
@@ -110,8 +110,8 @@ describe.each<[string, Restart]>([
   async function offline(stores: Stores, start?: (tab: FullStore) => Promise<unknown>) {
     const { hub, open, pass } = stores
     const server = await open('server', { members: ['server'] })
-    const [storage, { page, say }] = [memoryStorage(), fakePage()]
-    const restart = await prepare(storage, say, stores)
+    const [storage, { page, say: emit }] = [memoryStorage(), fakePage()]
+    const restart = await prepare(storage, emit, stores)
     const tab = await open('tab', { storage, page, members: ['server'] })
     server.here.change(here => here.set(1))
     await pass(100)

@@ -17,7 +17,7 @@ function node(name: string, room?: string): TestNode & { readonly inside: NodeLi
 }
 
 /** Connects a peer whose frames the test writes. */
-function greet(to: TestNode, welcome: Uint8Array) {
+function handshake(to: TestNode, welcome: Uint8Array) {
   const [end, writer] = [testEnd(to), new FrameWriter(65_536)]
   const send = (kind: FrameKind, body: Uint8Array) => writer.frames(kind, body).forEach(end.handlers.frame)
   send('hello', encodeHello(hello('peer')))
@@ -66,21 +66,21 @@ test('a room that is adopted during a handshake is compared before the connectio
 
 test('an earlier release, which closes a connection at an unknown frame, is sent none', () => {
   const a = node('a')
-  const { end } = greet(a, Uint8Array.of(...encodeGrant(undefined), 1))
+  const { end } = handshake(a, Uint8Array.of(...encodeGrant(undefined), 1))
   end.sent.length = 0
   connect(a, node('server', 'x'))
   expect([end.sent, end.closed]).toEqual([[], undefined])
 })
 
 test.each(['', 'two\nlines', 'x'.repeat(257)])('the invalid room name %j is refused', name => {
-  expect(greet(node('a'), encodeWelcome(undefined, name)).end.closed).toContain('the name of a room')
-  const { end, send } = greet(node('a'), encodeWelcome(undefined))
+  expect(handshake(node('a'), encodeWelcome(undefined, name)).end.closed).toContain('the name of a room')
+  const { end, send } = handshake(node('a'), encodeWelcome(undefined))
   send('room', new TextEncoder().encode(name))
   expect(end.closed).toContain('the name of a room')
 })
 
 test('a peer cannot change its room', () => {
-  const { end, send } = greet(node('a'), encodeWelcome(undefined, 'x'))
+  const { end, send } = handshake(node('a'), encodeWelcome(undefined, 'x'))
   send('room', new TextEncoder().encode('y'))
   expect(end.closed).toContain('a frame that is valid at this stage')
 })

@@ -208,11 +208,11 @@ describe('a misbehaving peer loses only its own connection', () => {
   }
 
   test.each(Object.entries(wrongs))('%s', (_, wrong) => {
-    const told: string[] = []
+    const reported: string[] = []
     const node = testNode(hello('a'), {
       message(peer, message) {
         if (message[0] === 66) throw new DecodeError('malformed', 0, 'a message', 66)
-        told.push(`${peer}: ${message[0]}`)
+        reported.push(`${peer}: ${message[0]}`)
       },
     })
     const good = guest(node, hello('good'))
@@ -222,7 +222,7 @@ describe('a misbehaving peer loses only its own connection', () => {
     expect(node.told).toContain(`-bad: ${bad.end.closed}`)
     bad.send(...bad.of('message', bytes(5)))
     good.send(...good.of('message', bytes(8)))
-    expect(told.filter(text => !text.startsWith('bad: 1'))).toEqual(['good: 8'])
+    expect(reported.filter(text => !text.startsWith('bad: 1'))).toEqual(['good: 8'])
     expect(node.links.peers().map(({ name }) => name)).toEqual(['good'])
   })
 

@@ -137,8 +137,8 @@ describe('a storage that another store holds', () => {
     const second = await made.open('a', { peers: [made.hub.transport('second')] })
     expect(second.status().storage.kind).toBe('waiting')
     expect(second.status().replica).toMatch(/^a~/)
-    const heard: number[] = []
-    second.cart.subscribe(cart => heard.push(cart.size))
+    const received: number[] = []
+    second.cart.subscribe(cart => received.push(cart.size))
     await until(() => second.cart.value.has('milk'))
     const receipt = second.cart.change(cart => cart.add('tea'))
     await until(() => first.cart.value.has('tea'))
@@ -147,7 +147,7 @@ describe('a storage that another store holds', () => {
     await until(() => second.status().storage.kind === 'open')
     expect(second.status().replica).toBe('a')
     expect([...second.cart.value].sort()).toEqual(['milk', 'tea'])
-    expect(heard.at(-1)).toBe(2)
+    expect(received.at(-1)).toBe(2)
     expect((await receipt.reached('all', { deadline: '30s' })).kind).toBe('ok')
     expect(await second.stock.read({ deadline: '30s' })).toMatchObject({ kind: 'ok', value: 9 })
     second.cart.change(cart => cart.add('jam'))

@@ -10,25 +10,25 @@ function complaintAbout(make: (onError: (error: unknown) => void) => Listeners):
   const errors: unknown[] = []
   const all = make(error => errors.push(error))
   let value = 0
-  const heard: string[] = []
+  const received: string[] = []
   const watched = all.watch(() => value)
   watched.subscribe(now => {
-    heard.push(`a ${now}`)
+    received.push(`a ${now}`)
     endC()
     if (now === 1) throw new Error('mine')
   })
   watched.subscribe(now => {
-    heard.push(`b ${now}`)
+    received.push(`b ${now}`)
     if (now === 2) value = 3
   })
-  const endC = watched.subscribe(now => heard.push(`c ${now}`))
+  const endC = watched.subscribe(now => received.push(`c ${now}`))
   for (const next of [0, 1, 2]) {
     value = next
     all.tell()
   }
   all.tell()
   const expected = ['a 1', 'b 1', 'a 2', 'b 2', 'a 3', 'b 3']
-  if (heard.join() !== expected.join()) return heard.join()
+  if (received.join() !== expected.join()) return received.join()
   return errors.length === 1 ? undefined : `${errors.length} errors`
 }
 

@@ -202,7 +202,7 @@ test.each([
     state.isFrozen = false
     await until(() => other.status().storage.kind === 'open')
     expect([...other.cart.value].sort()).toEqual(['bread', 'milk'])
-    for (const tell of state.toTell) tell()
+    for (const notify of state.toTell) notify()
     say('show')
     await until(() => tab.status().storage.kind === 'waiting')
     await other.close()
@@ -307,7 +307,7 @@ describe("the browser's events", () => {
     const target = new EventTarget()
     const document = { visibilityState: 'visible' }
     let listeners = 0
-    const heard: PageEvent[] = []
+    const received: PageEvent[] = []
     const stop = pageEvents({
       document,
       addEventListener(type, listener) {
@@ -318,54 +318,54 @@ describe("the browser's events", () => {
         listeners--
         target.removeEventListener(type, listener as never)
       },
-    }).subscribe(event => heard.push(event))
+    }).subscribe(event => received.push(event))
     const fire = (type: string, persisted?: boolean) =>
       target.dispatchEvent(Object.assign(new Event(type), { persisted }))
-    return { document, fire, heard, stop, count: () => listeners }
+    return { document, fire, heard: received, stop, count: () => listeners }
   }
 
   test('a visible page emits hide once it is hidden, after other listeners have saved their drafts', () => {
-    const { document, fire, heard } = fakeWindow()
+    const { document, fire, heard: received } = fakeWindow()
     fire('pagehide', true)
-    expect(heard).toEqual([])
+    expect(received).toEqual([])
     document.visibilityState = 'hidden'
     fire('visibilitychange')
-    expect(heard).toEqual(['hide'])
+    expect(received).toEqual(['hide'])
     document.visibilityState = 'visible'
     fire('visibilitychange')
     fire('pageshow', true)
-    expect(heard).toEqual(['hide', 'visible', 'show'])
+    expect(received).toEqual(['hide', 'visible', 'show'])
   })
 
   test('a hidden page emits hide immediately, and one without a visibility event shortly after', async () => {
-    const { document, fire, heard } = fakeWindow()
+    const { document, fire, heard: received } = fakeWindow()
     fire('pagehide', false)
-    await until(() => heard.length === 1)
+    await until(() => received.length === 1)
     document.visibilityState = 'hidden'
     fire('pagehide', false)
-    expect(heard).toEqual(['hide', 'hide'])
+    expect(received).toEqual(['hide', 'hide'])
   })
 
   test('a page that is frozen before it was hidden emits hide first', () => {
-    const { fire, heard } = fakeWindow()
+    const { fire, heard: received } = fakeWindow()
     fire('pagehide', true)
     fire('freeze')
-    expect(heard).toEqual(['hide', 'freeze'])
+    expect(received).toEqual(['hide', 'freeze'])
   })
 
   test('switching tabs and the first pageshow emit neither hide nor show', () => {
-    const { document, fire, heard } = fakeWindow()
+    const { document, fire, heard: received } = fakeWindow()
     fire('pageshow', false)
     document.visibilityState = 'hidden'
     fire('visibilitychange')
-    expect(heard).toEqual([])
+    expect(received).toEqual([])
   })
 
   test('a worker emits only network events, Node emits none, and unsubscribing removes all listeners', () => {
-    const { fire, heard, stop, count } = fakeWindow()
+    const { fire, heard: received, stop, count } = fakeWindow()
     fire('offline')
     fire('online')
-    expect(heard).toEqual(['offline', 'online'])
+    expect(received).toEqual(['offline', 'online'])
     stop()
     expect(count()).toBe(0)
     const types: string[] = []

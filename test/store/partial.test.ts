@@ -31,7 +31,7 @@ const limited: Permissions = { read: forAll, write: forAll.slice(0, 5), strong: 
 const everything: Permissions = { write: true, strong: true, forward: true }
 
 /** Wraps a transport, and records all received frames as text. */
-function heardOver({ label, start }: Transport, heard: string[]): Transport {
+function recorded({ label, start }: Transport, received: string[]): Transport {
   return {
     label,
     start: host =>
@@ -42,7 +42,7 @@ function heardOver({ label, start }: Transport, heard: string[]): Transport {
           return {
             ...handlers,
             frame(bytes) {
-              heard.push(Buffer.from(bytes).toString('latin1'))
+              received.push(Buffer.from(bytes).toString('latin1'))
               handlers.frame(bytes)
             },
           }
@@ -77,8 +77,8 @@ describe('a client that can read some fields', () => {
     permissions.set('full', everything)
     const server = await enter('server')
     await fill(server, 'early')
-    const heard: string[] = []
-    const client = await enter('client', { peers: [heardOver(hub.transport('client'), heard)] })
+    const received: string[] = []
+    const client = await enter('client', { peers: [recorded(hub.transport('client'), received)] })
     await until(() => client.chat.value.has('early chat') && client.cart.value.has('early cart'), 'what was there')
     await fill(server, 'late')
     for (const name of ['chat', 'cart'] as const) await until(() => client[name].value.size === 2, name)
@@ -106,7 +106,7 @@ describe('a client that can read some fields', () => {
     client.cart.change(edit => edit.add('mine'))
     await until(() => server.chat.value.has('mine') && server.cart.value.has('mine'), 'what the client made')
     expect([server.plans.value.size, server.salaries.value.size]).toEqual([2, 2])
-    const all = heard.join('')
+    const all = received.join('')
     for (const name of forAll) expect(all).toContain(`late ${name}`)
     for (const name of Object.keys(Shop).filter(field => !forAll.includes(field))) {
       expect(all).not.toContain(`early ${name}`)

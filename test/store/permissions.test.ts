@@ -61,10 +61,10 @@ describe('authorize', () => {
     const errors: unknown[] = []
     const onError = (error: unknown) => errors.push(error)
     const server = await start('server', { authorize: () => answer as never, onError, onRefused() {} })
-    const told: string[] = []
-    await start('client', { onRefused: (_, reason) => told.push(reason) })
-    await until(() => told.length > 0)
-    expect(new Set(told)).toEqual(new Set(['not authorized']))
+    const reported: string[] = []
+    await start('client', { onRefused: (_, reason) => reported.push(reason) })
+    await until(() => reported.length > 0)
+    expect(new Set(reported)).toEqual(new Set(['not authorized']))
     expect(errors[0]).toMatchObject({ code: 'argument', message: expect.stringMatching(message) })
     expect(server.status().peers).toEqual({})
   })
@@ -116,10 +116,10 @@ describe('a client', () => {
     await start('server', { members, authorize: () => ({}) })
     const reader = await start('reader')
     expect(reader.status().readOnly).toEqual([])
-    const heard: (readonly string[])[] = []
-    reader.subscribeStatus(({ readOnly }) => heard.push(readOnly))
+    const received: (readonly string[])[] = []
+    reader.subscribeStatus(({ readOnly }) => received.push(readOnly))
     hub.heal('server', 'reader')
-    await until(() => heard.some(readOnly => readOnly.length > 0))
+    await until(() => received.some(readOnly => readOnly.length > 0))
     const { readOnly } = reader.status()
     expect(new Set(readOnly)).toEqual(new Set([...local, ...agreed]))
     expect(await reader.synced({ deadline: '30s' })).toMatchObject({ kind: 'ok' })

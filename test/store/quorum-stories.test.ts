@@ -75,8 +75,8 @@ describe('quorum data', () => {
     const both = await Promise.all([a!, b!, guest].map(store => store.votes.change(votes => votes.increment(), soon)))
     expect(both.map(({ kind }) => kind)).toEqual(['ok', 'ok', 'ok'])
     expect(await guest.votes.read(soon)).toMatchObject({ kind: 'ok', value: 3 })
-    const told = await a!.tags.change((tags, value) => tags.add(`${value.size}`), soon)
-    expect(told.kind === 'ok' && [...told.value]).toEqual(['0'])
+    const reported = await a!.tags.change((tags, value) => tags.add(`${value.size}`), soon)
+    expect(reported.kind === 'ok' && [...reported.value]).toEqual(['0'])
   })
 
   test('works only where a quorum is reachable, and a retried unknown change counts once', async () => {
@@ -182,9 +182,9 @@ describe('a queued operation', () => {
     await until(() => a!.status().peers.b?.isConnected === false && a!.status().peers.c?.isConnected === false)
     const order: string[] = []
     const noted = async <T>(name: string, outcome: Promise<T>) => {
-      const told = await outcome
+      const reported = await outcome
       order.push(name)
-      return told
+      return reported
     }
     const all = [
       noted(

@@ -65,12 +65,14 @@ test.each(['before', 'after'])(
   async when => {
     const hub = inProcessHub({ reconnectMs: 1 })
     await start(hub, 'server', { canApply: () => false })
-    const told: Rejection[] = []
-    const client = await start(hub, 'client', { onRejected: rejection => told.push(rejection) })
+    const reported: Rejection[] = []
+    const client = await start(hub, 'client', { onRejected: rejection => reported.push(rejection) })
     if (when === 'after') expect(await client.synced()).toMatchObject({ kind: 'ok' })
     client.likes.change(likes => likes.increment())
-    await until(() => told.length > 0 && client.likes.value === 0)
-    expect(told).toEqual([{ by: 'server', data: ['likes'], reason: expect.stringContaining('forbidden by canApply') }])
+    await until(() => reported.length > 0 && client.likes.value === 0)
+    expect(reported).toEqual([
+      { by: 'server', data: ['likes'], reason: expect.stringContaining('forbidden by canApply') },
+    ])
     expect(client.status().refused).toEqual({})
     expect(await client.synced({ deadline: '30s' })).toMatchObject({ kind: 'ok' })
   },
@@ -130,12 +132,12 @@ describe('a client that is refused by', () => {
 
 test('onRefused is called instead of logging', async () => {
   const hub = inProcessHub({ reconnectMs: 1 })
-  const told: string[] = []
-  const onRefused = (_: string, reason: string) => void told.push(reason)
+  const reported: string[] = []
+  const onRefused = (_: string, reason: string) => void reported.push(reason)
   await start(hub, 'server', { authorize: () => false, onRefused })
   await start(hub, 'client', { onRefused })
-  await until(() => told.length > 2)
-  expect(new Set(told)).toEqual(new Set(['not authorized']))
+  await until(() => reported.length > 2)
+  expect(new Set(reported)).toEqual(new Set(['not authorized']))
   expect(logged()).toEqual([])
 })
 

@@ -11,13 +11,13 @@ describe('two stores', () => {
   test('converge, and notify their listeners', async () => {
     const { open } = shopGroup()
     const [a, b] = [await open('a'), await open('b')]
-    const heard: number[] = []
-    b.likes.subscribe(value => heard.push(value))
+    const received: number[] = []
+    b.likes.subscribe(value => received.push(value))
     a.likes.change(likes => likes.increment())
     a.cart.change(cart => cart.add('milk'))
     b.notes.change(notes => notes.insert(0, 'hi'))
     await until(() => b.likes.value === 1 && b.cart.value.has('milk') && a.notes.value === 'hi')
-    expect(heard).toEqual([1])
+    expect(received).toEqual([1])
     expect(a.export()).toEqual(b.export())
   })
 
@@ -237,16 +237,16 @@ describe('status', () => {
       members: ['a', 'b'],
       data: { cart: { isSaved: true, isSynced: false, needsUpgrade: false } },
     })
-    const heard: unknown[] = []
-    a.subscribeStatus(status => heard.push(status.data.likes?.isSaved))
+    const received: unknown[] = []
+    a.subscribeStatus(status => received.push(status.data.likes?.isSaved))
     storageOf('a').hold()
     a.likes.change(likes => likes.increment())
     await until(() => a.status().data.likes?.isSaved === false)
     expect(a.status().data.cart?.isSaved).toBe(true)
     storageOf('a').release()
     await until(() => a.status().data.likes?.isSaved === true)
-    expect(heard).toContain(false)
-    expect(heard.at(-1)).toBe(true)
+    expect(received).toContain(false)
+    expect(received.at(-1)).toBe(true)
   })
 
   test('a first sync ends when all that the first peer had is here', async () => {
@@ -363,8 +363,8 @@ describe('peers that must not be trusted', () => {
     await made.open('b', { store: 'two', storage: memoryStorage() })
     await until(() => refused.length > 0)
     expect(a.status().peers).toEqual({})
-    const heard = await a.synced({ deadline: 5 })
-    expect(heard.kind === 'failed' && heard.reason).toMatch(
+    const received = await a.synced({ deadline: 5 })
+    expect(received.kind === 'failed' && received.reason).toMatch(
       /^No peer .* refused: this is the store (one, not two|two, not one)\. Timed out after 5 ms/,
     )
     expect(await (await made.open('c', { store: 'one', members: [] })).synced({ deadline: '30s' })).toMatchObject({

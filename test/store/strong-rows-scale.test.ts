@@ -48,11 +48,11 @@ test(
     const { server, openClient } = await openServers(world, Shop, ['a'], rules)
     const names = Array.from({ length: count }, (_, i) => `user${i}`)
     await world.ok(server.orders.change(edit => void names.map(owner => edit.set(owner, { owner, note: '' }))))
-    const lives = []
+    const liveRows = []
     for (const [at, name] of names.entries()) {
       const { orders } = await openClient(name, { onDemand: ['orders'] })
-      lives.push(at % 2 === 0 ? orders : orders.rows({ where: { owner: name } }))
-      lives[at]!.subscribe(() => {})
+      liveRows.push(at % 2 === 0 ? orders : orders.rows({ where: { owner: name } }))
+      liveRows[at]!.subscribe(() => {})
     }
     await world.pass(1000)
     for (const at of [0, 1]) {
@@ -61,7 +61,7 @@ test(
       const traffic = await world.trafficOf(() =>
         world.ok(server.orders.change(edit => edit.set(owner, { owner, note: 'paid' }))),
       )
-      expect([lives[at]!.value.kind, lives[at]!.value.value?.get(owner)?.note]).toEqual(['current', 'paid'])
+      expect([liveRows[at]!.value.kind, liveRows[at]!.value.value?.get(owner)?.note]).toEqual(['current', 'paid'])
       // The old and the new row for each client, and the new one again for its owner.
       expect(calls.read).toBeLessThanOrEqual(2 * count + 1)
       // A quiet subscriber also exchanges heartbeats.

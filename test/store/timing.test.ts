@@ -98,15 +98,15 @@ describe.each(Object.entries(pairs))('over %s', (name, make) => {
     withStores(async stores => {
       const { a, b, cut, heal } = await make(stores)
       const status = () => ({ ...a.status(), peers: { ...a.status().peers.b, heardMs: 0 } })
-      const told = vi.fn()
-      a.subscribeStatus(told)
+      const notified = vi.fn()
+      a.subscribeStatus(notified)
       await stores.pass(3000)
       const before = status()
       cut()
       for (const store of [a, b]) store.notes.change(notes => notes.insert(0, 'x'))
       await stores.wait(a.stock.read({ deadline: 1000 }))
       const problem = expect.stringContaining('cannot be reached')
-      expect(told.mock.lastCall?.[0]).toMatchObject({
+      expect(notified.mock.lastCall?.[0]).toMatchObject({
         data: { notes: { isSynced: false } },
         ...(name === 'peers'
           ? { peers: { b: { isConnected: false, ended: 'cut', behind: 1 } } }

@@ -39,8 +39,8 @@ async function serve(options: StoreOptions) {
   const hub = inProcessHub({ reconnectMs: 1 })
   const peers = [hub.transport('server')]
   const server = await open(schema, { replica: 'server', members: ['server'], peers, sync: quick, ...options })
-  const told: Rejection[] = []
-  const onRejected = (rejection: Rejection) => told.push(rejection)
+  const reported: Rejection[] = []
+  const onRejected = (rejection: Rejection) => reported.push(rejection)
   const client = await open(schema, {
     replica: 'client',
     peers: [unaware(hub.transport('client'))],
@@ -50,14 +50,14 @@ async function serve(options: StoreOptions) {
   opened.push(server, client)
   expect(await client.synced({ deadline: '30s' })).toMatchObject({ kind: 'ok' })
   expect(client.status().readOnly).toEqual([])
-  return { server, client, told }
+  return { server, client, told: reported }
 }
 
 test.each<[string, StoreOptions]>([
   ['a reader', { authorize: () => ({}) }],
   ['a client of whom canApply forbids everything', { authorize: () => true, canApply: () => false }],
 ])('%s cannot change anything', async (_, options) => {
-  const { server, client, told } = await serve(options)
+  const { server, client, told: reported } = await serve(options)
   client.cart.change(cart => cart.add('milk'))
   client.transaction('eventual', edit => {
     edit.likes.increment()
@@ -80,7 +80,7 @@ test.each<[string, StoreOptions]>([
   expect(outcomes.map(({ kind }) => kind)).not.toContain('ok')
   // The client undoes its changes, and continues with the server's data.
   await until(() => client.cart.value.size + client.likes.value + client.notes.value.length === 0)
-  await until(() => new Set(told.flatMap(({ data }) => data)).size >= 5)
+  await until(() => new Set(reported.flatMap(({ data }) => data)).size >= 5)
   await pause(50)
   expect([server.cart.value.size, server.likes.value, `${server.notes.value}`]).toEqual([0, 0, ''])
   expect([server.price.value, server.cursor.value]).toMatchObject([{ value: 1 }, 0])

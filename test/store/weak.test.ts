@@ -41,12 +41,12 @@ describe('one store', () => {
     expect(room.where.value.size).toBe(0)
     expect(room.slide.value).toBe(1)
     expect(room.where.change(edit => edit.set({ x: 1, y: 2 }))).toEqual({ level: 'applied' })
-    const said = room.where.value
-    expect([...said]).toEqual([['ann', { x: 1, y: 2 }]])
-    expect(JSON.stringify(said)).toBe('{"ann":{"x":1,"y":2}}')
+    const shown = room.where.value
+    expect([...shown]).toEqual([['ann', { x: 1, y: 2 }]])
+    expect(JSON.stringify(shown)).toBe('{"ann":{"x":1,"y":2}}')
     room.slide.change(edit => edit.set(4))
     room.where.change(edit => edit.set({ y: 2, x: 1 }))
-    expect(room.where.value).toBe(said)
+    expect(room.where.value).toBe(shown)
     expect(room.slide.value).toBe(4)
     room.where.change(edit => edit.leave())
     expect(room.where.value.size).toBe(0)
@@ -92,14 +92,14 @@ describe('one store', () => {
   test('hides expired values and notifies listeners, but keeps repeated values', async () => {
     const { clock, pass } = ownTime()
     const room = await enter('ann', { clock })
-    const heard: string[] = []
-    room.alarm.subscribe(text => heard.push(text))
+    const received: string[] = []
+    room.alarm.subscribe(text => received.push(text))
     room.alarm.change(edit => edit.set('fire'))
     room.slide.change(edit => edit.set(2))
     await pass(29_999)
     expect(room.alarm.value).toBe('fire')
     await pass(1)
-    expect(heard).toEqual(['fire', 'none'])
+    expect(received).toEqual(['fire', 'none'])
     await pass(600_000)
     expect(room.slide.value).toBe(2)
   })

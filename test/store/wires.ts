@@ -77,20 +77,20 @@ export function testNode(
     readonly timers?: TestTimers
   } = {},
 ): TestNode {
-  const told: string[] = []
+  const log: string[] = []
   const failures: unknown[] = []
   const timers = options.timers ?? testTimers()
   const events: LinkEvents = {
-    connected: ({ name, life }) => told.push(`+${name} ${life}`),
-    disconnected: (peer, reason) => told.push(`-${peer}: ${reason}`),
-    refused: (_, reason) => told.push(`refused: ${reason}`),
+    connected: ({ name, life }) => log.push(`+${name} ${life}`),
+    disconnected: (peer, reason) => log.push(`-${peer}: ${reason}`),
+    refused: (_, reason) => log.push(`refused: ${reason}`),
     failed: error => failures.push(error),
-    message: options.message ?? ((peer, message) => told.push(`${peer}: ${[...message]}`)),
+    message: options.message ?? ((peer, message) => log.push(`${peer}: ${[...message]}`)),
   }
   const authorize = options.authorize === undefined ? {} : { authorize: options.authorize }
   return {
     links: links({ self, events, timers, limits: options.limits ?? {}, ...authorize }),
-    told,
+    told: log,
     failures,
     timers,
   }

@@ -220,16 +220,16 @@ test('an observer that throws is reported, and the store goes on', async () => {
 })
 
 test('an observer is notified when a store closes, and is not called afterwards', async () => {
-  const told: string[] = []
+  const reported: string[] = []
   const observer: StoreObserver = {
     opened(status) {
-      told.push(`opened ${status().replica}`)
-      return () => told.push('closed')
+      reported.push(`opened ${status().replica}`)
+      return () => reported.push('closed')
     },
   }
   const store = await open({ visits: eventual(pnCounter()) }, { replica: 'one', observer })
   await Promise.all([store.close(), store.close()])
-  expect(told).toEqual(['opened one', 'closed'])
+  expect(reported).toEqual(['opened one', 'closed'])
 })
 
 test('handles are not wrapped without an observer, and an empty observer changes nothing', async () => {

@@ -18,7 +18,7 @@ import { abstains } from '../membership/operations'
 import { releaseRegisters } from '../strong/direct'
 import { addFollowUp, endFollowUp, type FollowUp, type FollowUps, type Invocation } from './follow-ups'
 import { isFollowUp } from './ids'
-import { type Ask, bytesIn, doubt, failure, type Result, sendAnswers, valueBytesMax } from './messages'
+import { bytesIn, type CallRequest, failure, type Result, sendAnswers, unknownResult, valueBytesMax } from './messages'
 import { changedRegisters } from './registers'
 import { findResult, forgetExpired, hasCaller, type KeptResult, keepResult, type Results, saveResults } from './results'
 import { type Draft, draftOf, runAction } from './run'
@@ -91,7 +91,13 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
 }
 
 /** Runs an action, and schedules its follow-ups. */
-function run(batch: Batch, invocation: Invocation, user: Ask['user'], isLimited: boolean, reply?: Reply): Result {
+function run(
+  batch: Batch,
+  invocation: Invocation,
+  user: CallRequest['user'],
+  isLimited: boolean,
+  reply?: Reply,
+): Result {
   const { context, settings, draft, followUps } = batch
   const { result, planned, hasEdits } = runAction(context, settings, draft, invocation, user, isLimited)
   for (const each of planned) addFollowUp(context, followUps, each)
@@ -139,14 +145,15 @@ function finish(batch: Batch, followUp: FollowUp, result: Result): void {
 const mayCall = ({ actions }: CallerRights, action: string): boolean => actions === true || actions.includes(action)
 
 /** Returns the result of a call, and runs it if it is new. Returns undefined if it waits for the end of a pause. */
-function answer(batch: Batch, rights: CallerRights, ask: Ask, reply: Reply): Result | undefined {
+function answer(batch: Batch, rights: CallerRights, ask: CallRequest, reply: Reply): Result | undefined {
   const { context, settings, results, followUps, pause } = batch
   const { operation, action, mode } = ask
   const { owner, read, isTrusted } = rights
   if (!isTrusted && isFollowUp(operation)) return failure('Only the server can make follow-ups.')
   const known = findResult(results, operation, context.moment.wallMs)
   if (known !== undefined) return 'result' in known ? shownTo(rights, known) : known
-  if (mode === 'look') return doubt('The server has no result of this call. It has not run yet, or was never sent.')
+  if (mode === 'look')
+    return unknownResult('The server has no result of this call. It has not run yet, or was never sent.')
   if (pause !== undefined && ask.isQueued) return undefined
   const isFull = !isTrusted && results.bytes + followUps.bytes > settings.replicated.limits.storeBytesMax / 2
   const problem = mode === 'withdraw' ? withdrawn : (problemOf(rights, ask) ?? pause ?? (isFull ? noMemory : undefined))
@@ -163,7 +170,7 @@ const noMemory =
   'The results and follow-ups of actions take half of the memory of this store. ' +
   'Raise limits.storeBytesMax on the server.'
 
-function problemOf(rights: CallerRights, { action, args, user }: Ask): string | undefined {
+function problemOf(rights: CallerRights, { action, args, user }: CallRequest): string | undefined {
   if (!mayCall(rights, action))
     return `There is no permission to call ${show(action)}. List it under actions in the result of authorize.`
   if (user !== undefined && !rights.isTrusted) return 'Only the server can name the user of a call.'
@@ -177,7 +184,7 @@ function shownTo(rights: CallerRights, { result, action, owner, read }: KeptResu
   if (isSame || rights.isTrusted || result.kind === 'unknown') return result
   const why = 'for another user, or with permissions that this one has lost'
   return result.kind === 'ok'
-    ? doubt(`The call has run ${why}, so its result is hidden. Do not repeat it.`)
+    ? unknownResult(`The call has run ${why}, so its result is hidden. Do not repeat it.`)
     : failure(`The call has failed ${why}.`)
 }
 

@@ -36,7 +36,7 @@ import {
 import {
   type ActionsMessage,
   type Answer,
-  type Ask,
+  type CallRequest,
   type CallsMessage,
   callsCodec,
   failure,
@@ -80,9 +80,9 @@ export function callsPart(options: NodeOptions): Part<WithCalls, CallsMessage, C
     initial: { calls: noCalls() },
     codec: callsCodec,
     start: (context, event) => loadCalls(draft(context), event),
-    request: (context, { request: asked }) => request(draft(context), options, asked),
+    request: (context, { request: given }) => request(draft(context), options, given),
     message: (context, from, message) => receive(draft(context), options, from, message),
-    timer: (context, [, name]) => timerOut(draft(context), options, name),
+    timer: (context, [, name]) => onTimer(draft(context), options, name),
     connected: (context, { peer }) => forget(draft(context), peer),
     disconnected: (context, peer) => forget(draft(context), peer),
     followUp(context) {
@@ -96,27 +96,30 @@ export function callsPart(options: NodeOptions): Part<WithCalls, CallsMessage, C
   }
 }
 
-function request(context: CallsContext, options: NodeOptions, asked: CallsRequest): void {
-  if (asked.kind === 'adopt')
+function request(context: CallsContext, options: NodeOptions, given: CallsRequest): void {
+  if (given.kind === 'adopt')
     // If this node has lost the storage, another tab now holds it, and has loaded the same calls.
-    for (const call of asked.calls)
-      take(context, options, { ...call, isShared: call.isShared || (options.isVolatile === true && isDurable(call)) })
-  else if (asked.kind === 'call') {
-    take(context, options, asked.call)
+    for (const call of given.calls)
+      addCall(context, options, {
+        ...call,
+        isShared: call.isShared || (options.isVolatile === true && isDurable(call)),
+      })
+  else if (given.kind === 'call') {
+    addCall(context, options, given.call)
     dropOldResults(context)
-  } else if (asked.kind === 'withdraw') {
-    const entry = entryOf(context.calls, asked.operation)
+  } else if (given.kind === 'withdraw') {
+    const entry = entryOf(context.calls, given.operation)
     if (entry === undefined || entry.result !== undefined || entry.ask.isQueued) return
-    if (!entry.isSent || entry.ask.mode === 'look') finish(context, options, entry, failure(asked.reason))
+    if (!entry.isSent || entry.ask.mode === 'look') finish(context, options, entry, failure(given.reason))
     else setEntry(context, { ...entry, ask: { ...entry.ask, mode: 'withdraw', args: undefined } })
   } else {
-    if (asked.kind === 'acknowledge') addAck(context.calls, asked.operation)
+    if (given.kind === 'acknowledge') addAck(context.calls, given.operation)
     sendToServer(context, undefined)
   }
 }
 
 /** Adds a call, unless this store has it already. An `unknown` result is asked for again. */
-function take(context: CallsContext, options: NodeOptions, call: Call): void {
+function addCall(context: CallsContext, options: NodeOptions, call: Call): void {
   const known = entryOf(context.calls, call.ask.operation)
   const isOpen = known?.result === undefined
   const isBetter = isOpen ? known?.ask.mode === 'look' && call.ask.mode !== 'look' : known.result?.kind === 'unknown'
@@ -174,12 +177,12 @@ const hasEdits = (context: StepContext, { dots }: CallsMessage): boolean =>
   dots === undefined || classes.every(of => contextLeq(dots[of], shownOf(context, of).seen))
 
 /** The tab with the storage keeps a queued call. Any tab answers a question about a call that it has. */
-function receiveHanded(context: CallsContext, options: NodeOptions, tab: string, ask: Ask): void {
+function receiveHanded(context: CallsContext, options: NodeOptions, tab: string, ask: CallRequest): void {
   const known = entryOf(context.calls, ask.operation)
   const call = { ask, timeMs: context.moment.wallMs, isShared: true, isSent: true, result: undefined }
   if (known?.result !== undefined && known.result.kind !== 'unknown') sendToTab(context, tab, known)
   else if (ask.mode !== 'look') {
-    if (ask.isQueued && (!options.isVolatile || known !== undefined)) take(context, options, call)
+    if (ask.isQueued && (!options.isVolatile || known !== undefined)) addCall(context, options, call)
   } else if (known !== undefined && known.result === undefined && isDurable(known)) {
     setEntry(context, { ...known, isShared: true })
     sendToTab(context, tab, known)
@@ -191,7 +194,7 @@ function forget({ calls }: CallsContext, peer: string): void {
   if (calls.unhanded.has(peer)) calls.unhanded = new Map([...calls.unhanded].filter(([name]) => name !== peer))
 }
 
-function timerOut(context: CallsContext, options: NodeOptions, name: CallsTimer[1]): void {
+function onTimer(context: CallsContext, options: NodeOptions, name: CallsTimer[1]): void {
   const { calls } = context
   if (name === 'ack') sendToServer(context, undefined)
   else if (name === 'early') takeEarly(context, options, calls.early.length)
@@ -214,7 +217,7 @@ function rewind({ calls }: CallsContext): void {
   calls.sentWeight = 0
 }
 
-function sendToServer(context: CallsContext, ask: Ask | undefined): void {
+function sendToServer(context: CallsContext, ask: CallRequest | undefined): void {
   const { calls } = context
   if (calls.server === undefined || (ask === undefined && calls.acks.size === 0)) return
   const acks = Array.from(champEntries(calls.acks), ([, operation]) => operation)

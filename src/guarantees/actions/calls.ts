@@ -9,12 +9,20 @@ import type { Mutable, StepContext } from '../../node/part'
 import { flag, number, optional, recordOf } from '../../node/wire/formats'
 import { byClass } from '../../schema/schema'
 import { isFollowUp } from './ids'
-import { type Ask, askFormat, type CallsMessage, type Dots, type Result, resultFormat, weightOf } from './messages'
+import {
+  askFormat,
+  type CallRequest,
+  type CallsMessage,
+  type Dots,
+  type Result,
+  resultFormat,
+  weightOf,
+} from './messages'
 import { encodeRecord, readRecords } from './records'
 
 /** A call, as one node passes it to the next. */
 export interface Call {
-  readonly ask: Ask
+  readonly ask: CallRequest
   readonly timeMs: number
   /** True if another store may still need its result, so that this one never acknowledges it. */
   readonly isShared: boolean

@@ -22,7 +22,7 @@ import { type Calls, type Entry, entriesFrom, entryOf, type WithCalls } from './
 import { type CallsRequest, callsPart } from './calls-part'
 import type { CallOptions, PendingCall } from './handle-options'
 import { callerMs, callerOf, isCallId } from './ids'
-import { type Ask, bytesIn, outcomeOf, valueBytesMax } from './messages'
+import { bytesIn, type CallRequest, outcomeOf, valueBytesMax } from './messages'
 import { routeOf } from './route'
 
 /** Returns the part `calls`, or the part `actions` of a store without them. */
@@ -77,7 +77,7 @@ function newCaller(context: StoreContext): Caller {
   }
 
   /** `isRetry` is true for an operation that the application has named, which another store may have made. */
-  function start(ask: Ask, isRetry: boolean, options: ReachedOptions): Promise<Outcome<unknown>> {
+  function start(ask: CallRequest, isRetry: boolean, options: ReachedOptions): Promise<Outcome<unknown>> {
     const isWaitingTab = context.options.storage !== undefined && context.currentNode().disk.found === undefined
     const isShared = isRetry || (ask.isQueued && isWaitingTab)
     request({ kind: 'call', call: { ask, timeMs: clock.wallMs(), isShared, isSent: isRetry, result: undefined } })
@@ -85,7 +85,7 @@ function newCaller(context: StoreContext): Caller {
   }
 
   /** Ends a wait. A call that is not queued must not start long after that. */
-  function giveUp({ operation, mode, isQueued }: Ask, why: string): Outcome<unknown> {
+  function giveUp({ operation, mode, isQueued }: CallRequest, why: string): Outcome<unknown> {
     const { problem } = routeOf(context.state())
     const reason = [problem, problem && context.refusal().trim(), why].filter(Boolean).join(' ')
     const entry = entryNow(operation)
@@ -108,7 +108,7 @@ function newCaller(context: StoreContext): Caller {
     return calls ? [...entriesFrom(calls, calls.unfinished)].filter(({ result }) => result === undefined) : []
   }
 
-  function wait(ask: Ask, { deadline, signal }: ReachedOptions): Promise<Outcome<unknown>> {
+  function wait(ask: CallRequest, { deadline, signal }: ReachedOptions): Promise<Outcome<unknown>> {
     let awayMs: number | undefined
     function check(): Outcome<unknown> | undefined {
       const entry = entryNow(ask.operation)
@@ -145,7 +145,7 @@ function newCaller(context: StoreContext): Caller {
         return Promise.resolve(notStarted(operation, 'The signal was aborted before the call started.'))
       const isQueued = otherwise === 'queue'
       if (isQueued) context.beforeQueuedCall?.()
-      const ask: Ask = {
+      const ask: CallRequest = {
         operation: operation ?? nextId(isQueued),
         mode: 'run',
         action,
@@ -159,7 +159,14 @@ function newCaller(context: StoreContext): Caller {
       context.assertOpen()
       checkDeadline(options.deadline)
       checkOperation('outcome', operation)
-      const ask: Ask = { operation, mode: 'look', action: '', args: undefined, user: undefined, isQueued: false }
+      const ask: CallRequest = {
+        operation,
+        mode: 'look',
+        action: '',
+        args: undefined,
+        user: undefined,
+        isQueued: false,
+      }
       return start(ask, true, options)
     },
     pending() {

@@ -52,7 +52,7 @@ const rightsIn = /* @__PURE__ */ memoByIdentity((grant: Grant): CallerRights => 
 
 const own: Grant = { ...everything, forward: true, actions: true }
 
-function checkPlace({ plan, options }: StoreContext, name: string): void {
+function checkSoleServer({ plan, options }: StoreContext, name: string): void {
   const { engine, peers = [] } = options
   const check = (fact: boolean, problem: string): void => invariant(fact, 'argument', () => `Store: actions ${problem}`)
   check(!engine?.strong && !engine?.relay, 'cannot run with engine.strong or engine.relay. Use rooms with an engine.')
@@ -81,7 +81,7 @@ function serve(
 ): OwnPart {
   const { plan, options } = context
   const link = options.peers && roomLinks.get(options.peers)
-  checkPlace(context, name)
+  checkSoleServer(context, name)
   let isNotified = false
   const run = { to: 'actions', isRun: true } satisfies RunMessage
   const host: ActionsHost = {
@@ -113,6 +113,6 @@ function serve(
   const part: OwnPart = settings => actionsPart(host, settings) as Part
   if (disk.found === undefined || plan.agreed.length === 0) return part
   const fresh = Uint8Array.from({ length: 16 }, () => context.random() >>> 24)
-  const place = JSON.stringify([name, options.store ?? 'meldkit', link && context.supervisor.room])
-  return settings => withProofs(part(settings), fresh, place) as Part
+  const identity = JSON.stringify([name, options.store ?? 'meldkit', link && context.supervisor.room])
+  return settings => withProofs(part(settings), fresh, identity) as Part
 }

@@ -18,8 +18,8 @@ export const callerOf = (random: string, startMs: number): string => `${random}.
 
 export const startOf = (caller: string): number => Number.parseInt(caller.slice(caller.indexOf('.') + 1), 36)
 
-export const followUpId = (life: number, count: number, atMs: number): OperationId =>
-  operationId(callerOf(`~${life.toString(36)}-${count.toString(36)}`, atMs), 1)
+export const followUpId = (instanceId: number, count: number, atMs: number): OperationId =>
+  operationId(callerOf(`~${instanceId.toString(36)}-${count.toString(36)}`, atMs), 1)
 
 /** Accepts a call or a caller. */
 export const isFollowUp = (id: string): boolean => id.startsWith('~')

@@ -14,7 +14,7 @@ import { type Format, flag, listOf, oneOf, optional, recordOf } from '../../node
 import { isCallId } from './ids'
 
 /** A request to the server about one call. */
-export interface Ask {
+export interface CallRequest {
   readonly operation: OperationId
   /** `withdraw` makes a call fail unless it has run. `look` only asks for its result. */
   readonly mode: 'run' | 'withdraw' | 'look'
@@ -42,7 +42,7 @@ export type Dots = { readonly [Of in DataClass]: CausalContext }
 /** Each entry of `acks` lets the server forget a caller's results, up to that call. */
 export interface ActionsMessage {
   readonly to: 'actions'
-  readonly ask: Ask | undefined
+  readonly ask: CallRequest | undefined
   readonly acks: readonly OperationId[]
 }
 
@@ -51,7 +51,7 @@ export interface CallsMessage {
   readonly to: 'calls'
   readonly answers: readonly Answer[]
   readonly dots: Dots | undefined
-  readonly handed: Ask | undefined
+  readonly handed: CallRequest | undefined
 }
 
 export function sendAnswers(
@@ -59,7 +59,7 @@ export function sendAnswers(
   peer: string,
   answers: readonly Answer[],
   dots?: Dots,
-  handed?: Ask,
+  handed?: CallRequest,
 ): void {
   send<CallsMessage>(step, peer, { to: 'calls', answers, dots, handed })
 }
@@ -70,10 +70,10 @@ export const valueBytesMax: number = 256 * 1024
 export const windowWeight: number = 2 * 1024 * 1024
 
 export const bytesIn = (value: Json | undefined): number => (value === undefined ? 0 : sizeOfValue(value))
-export const weightOf = ({ args, user }: Ask): number => 4096 + bytesIn(args) + bytesIn(user)
+export const weightOf = ({ args, user }: CallRequest): number => 4096 + bytesIn(args) + bytesIn(user)
 
 export const failure = (reason: string): Result => ({ kind: 'failed', value: reason })
-export const doubt = (reason: string): Result => ({ kind: 'unknown', value: reason })
+export const unknownResult = (reason: string): Result => ({ kind: 'unknown', value: reason })
 
 export function outcomeOf(operation: OperationId, { kind, value }: Result): Outcome<unknown> {
   return kind === 'ok' ? ok(value) : kind === 'failed' ? failed(String(value)) : unknown(operation, String(value))
@@ -94,14 +94,14 @@ const operation: Format<OperationId> = {
   },
 }
 
-const mode = /* @__PURE__ */ oneOf<Ask['mode']>(['run', 'withdraw', 'look'])
+const mode = /* @__PURE__ */ oneOf<CallRequest['mode']>(['run', 'withdraw', 'look'])
 const kind = /* @__PURE__ */ oneOf<Result['kind']>(['ok', 'failed', 'unknown'])
 const context: Format<CausalContext> = {
   write: (to, dots) => writeContext(to.head, dots),
   read: from => readContext(from.head),
 }
 
-export const askFormat: Format<Ask> = /* @__PURE__ */ recordOf<Ask>({
+export const askFormat: Format<CallRequest> = /* @__PURE__ */ recordOf<CallRequest>({
   operation,
   mode,
   action: text,

@@ -6,10 +6,10 @@ import type { StepContext } from '../../node/part'
 import { checked, opened } from '../../node/wire/blobs'
 import type { Format } from '../../node/wire/formats'
 
-const mark = 0x61637431
+const recordMark = 0x61637431
 
 export const encodeRecord = <Value>(format: Format<Value>, value: Value): Uint8Array =>
-  checked(mark, to => format.write(to, value))
+  checked(recordMark, to => format.write(to, value))
 
 export interface StoredRecord {
   readonly key: string
@@ -17,7 +17,7 @@ export interface StoredRecord {
 }
 
 /** A record, by the rest of its key. Its value is undefined if it is damaged. */
-export type Found<Value> = readonly [name: string, value: Value | undefined, bytes: number]
+export type FoundRecord<Value> = readonly [name: string, value: Value | undefined, bytes: number]
 
 /** Reads the records with a prefix, and reports the damaged ones. */
 export function readRecords<Value>(
@@ -25,10 +25,10 @@ export function readRecords<Value>(
   { records, damaged }: NodeStart,
   prefix: string,
   format: Format<Value>,
-): readonly Found<Value>[] {
+): readonly FoundRecord<Value>[] {
   const read = (bytes = new Uint8Array()): Value | undefined => {
     try {
-      return opened(bytes, mark, format.read)
+      return opened(bytes, recordMark, format.read)
     } catch (error) {
       if (error instanceof DecodeError) return undefined
       throw error

@@ -28,6 +28,7 @@ import {
 import type { WithStrong } from '../strong/state'
 import type { ActionField } from './state'
 
+/** The strong fields during a batch. Each is decoded once, and all its changes become one patch or encoded replica. */
 export interface Registers {
   readonly node: WithStrong & Pick<NodeState, 'schema' | 'members'>
   /** The changed registers, without the changes of `open`. */
@@ -55,7 +56,7 @@ export const registersOf = (node: Registers['node']): Registers => ({
 const dataOf = ({ node, values }: Registers, key: string): RegisterValue =>
   values.get(key) ?? node.strong.acceptors.get(key)?.value?.value ?? {}
 
-function opened(registers: Registers, field: ActionField): OpenField & { now: Replica<AnyCrdt> } {
+function decodedField(registers: Registers, field: ActionField): OpenField & { now: Replica<AnyCrdt> } {
   const known = registers.open.get(field)
   if (known !== undefined) return known
   const found = openField(field, dataOf(registers, field.key), versionsKnownTo(registers.node))
@@ -66,7 +67,7 @@ function opened(registers: Registers, field: ActionField): OpenField & { now: Re
 
 export function strongValue(registers: Registers, field: ActionField): unknown {
   if (isPlainDatum(field.type)) return valueIn(field, dataOf(registers, field.key))
-  const { type, now } = opened(registers, field)
+  const { type, now } = decodedField(registers, field)
   return view(type, now)
 }
 
@@ -81,7 +82,7 @@ export function editStrong(
     const after = withChange(field, before, recipe)
     return after === before ? undefined : { field, datum: datumIn(after, field.name) as StrongDatum, bytes: 0 }
   }
-  const { type, now } = opened(registers, field)
+  const { type, now } = decodedField(registers, field)
   const [replica, delta] = change(type, now, recipe)
   return replica === now ? undefined : { field, replica, bytes: 256 + 4 * bytesOf(type, delta.state) }
 }
@@ -114,7 +115,7 @@ export function keepStrong(registers: Registers, edits: readonly FieldEdit[]): v
     registers.open.clear()
     registers.growth = 0
   } else {
-    for (const { field, replica } of edits) if (replica !== undefined) opened(registers, field).now = replica
+    for (const { field, replica } of edits) if (replica !== undefined) decodedField(registers, field).now = replica
     registers.growth = growth
   }
   for (const [key, value] of values) registers.values.set(key, value)

@@ -19,7 +19,7 @@ import type { NodeStart } from '../../node/node-event'
 import type { Mutable, StepContext } from '../../node/part'
 import { listOf, number, optional, recordOf } from '../../node/wire/formats'
 import { isCallId, isFollowUp, rememberedMs, startOf } from './ids'
-import { doubt, type Result, resultFormat, text } from './messages'
+import { type Result, resultFormat, text, unknownResult } from './messages'
 import { encodeRecord, readRecords, type StoredRecord } from './records'
 import { type Schedule, withItem, withoutFirst } from './schedule'
 
@@ -78,11 +78,13 @@ const keptFormat = /* @__PURE__ */ recordOf<KeptResult>({
   read: optional(listOf(text)),
 })
 
-const expired = /* @__PURE__ */ doubt(
+const expired = /* @__PURE__ */ unknownResult(
   'The call is older than 30 days, so the server does not run it and has forgotten whether it ran. ' +
     'Check the clock of this device.',
 )
-const dropped = /* @__PURE__ */ doubt('The server no longer has the result of this call, and does not run it again.')
+const dropped = /* @__PURE__ */ unknownResult(
+  'The server no longer has the result of this call, and does not run it again.',
+)
 
 /** Returns the result of a call that must not run, or undefined for a new call. */
 export function findResult(results: Results, operation: OperationId, nowMs: number): KeptResult | Result | undefined {

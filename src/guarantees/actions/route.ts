@@ -22,9 +22,8 @@ export function routeOf(node: Pick<NodeState, 'self' | 'outbox'>): Route {
     return role === 'authority' ? alone : away
   }
   if (contact.hello?.role !== 'authority') {
-    const problem =
-      `Not connected to the server, and ${upstream} does not pass calls on. ` + 'Connect to the server directly.'
-    return { problem, isFinal: isServer(node.outbox, contact) }
+    const cause = `Not connected to the server, and ${upstream} does not pass calls on.`
+    return { problem: `${cause} Connect to the server directly.`, isFinal: isServer(node.outbox, contact) }
   }
   const isOpen =
     contact.source?.isOpen && eventual.follower?.reset === undefined && causal.follower?.reset === undefined

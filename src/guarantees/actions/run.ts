@@ -41,7 +41,7 @@ export function draftOf(context: ActionsContext): Draft {
   }
 }
 
-export interface Ran {
+export interface RunResult {
   readonly result: Result
   readonly planned: readonly Planned[]
   /** True if it has changed eventual or causal data. */
@@ -68,7 +68,7 @@ export function runAction(
   { action, args }: Invocation,
   user: Json | undefined,
   isLimited: boolean,
-): Ran {
+): RunResult {
   const planned: Planned[] = []
   let isOpen = true
   try {
@@ -116,8 +116,8 @@ function argumentsFor({ definitions }: ActionsSettings, action: string, args: Js
   if (isPromise(result)) throw new TypeError(`The schema of ${action} returned a promise. Use a synchronous schema.`)
   if (result.issues === undefined) return result.value
   const issues = result.issues.slice(0, 5).map(({ message, path = [] }) => {
-    const place = path.map(step => String(typeof step === 'object' ? step.key : step)).join('.')
-    return place === '' ? message : `${place}: ${message}`
+    const location = path.map(step => String(typeof step === 'object' ? step.key : step)).join('.')
+    return location === '' ? message : `${location}: ${message}`
   })
   throw new InvariantError('value', `The arguments of ${action} are invalid. ${issues.join('; ')}`)
 }

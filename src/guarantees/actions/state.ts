@@ -9,7 +9,7 @@ import type { AnyCrdt } from '../../types/contract'
 import type { StandardSchema } from '../../types/schema'
 import type { StrongContext } from '../strong/state'
 import type { FollowUp, FollowUps } from './follow-ups'
-import type { Answer, Ask, Result } from './messages'
+import type { Answer, CallRequest, Result } from './messages'
 import type { Results } from './results'
 
 /** An action as the server runs it. */
@@ -68,7 +68,7 @@ export interface ActionsSettings extends ActionsHost {
 /** A call that waits for the next batch. */
 export interface Waiting {
   readonly from: string
-  readonly ask: Ask
+  readonly ask: CallRequest
   readonly weight: number
 }
 

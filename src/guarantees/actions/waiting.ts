@@ -2,7 +2,7 @@
 
 import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import type { Mutable } from '../../node/part'
-import { type Ask, weightOf, windowWeight } from './messages'
+import { type CallRequest, weightOf, windowWeight } from './messages'
 import type { ActionsState, Load, Waiting } from './state'
 
 type Draft = Mutable<ActionsState>
@@ -13,7 +13,7 @@ const bytesOf = ({ weight }: Waiting): number => 2 * (weight - 3900)
 const loadOf = ({ loads }: Draft, peer: string): Load => champGet(loads, peer) ?? { positions: emptyChamp(), weight: 0 }
 
 /** Drops a call that waits already, and those beyond twice a caller's window. The caller sends them again. */
-export function addCall(draft: Draft, from: string, ask: Ask): void {
+export function addCall(draft: Draft, from: string, ask: CallRequest): void {
   const { positions, weight: before } = loadOf(draft, from)
   const waiting = { from, ask, weight: weightOf(ask) }
   if (before > 2 * windowWeight || champGet(positions, ask.operation as string) !== undefined) return

@@ -130,20 +130,20 @@ export const runtime: Runtime<Bounded<AnyCrdt>> = {
 
 function boundedHandle<T extends AnyCrdt>(
   context: StoreContext,
-  place: LocalField<Bounded<T>>,
+  field: LocalField<Bounded<T>>,
 ): BoundedHandle<T, 'serve'> {
   type Read = BoundedRead<Value<T>, 'serve'>
-  const { of, datum } = place
+  const { of, datum } = field
   const { stalenessMs, versions, otherwise, serveMs } = datum
-  const change = localChange<T>(context, place)
-  const readPlain = localReader<T>(context, place)
+  const change = localChange<T>(context, field)
+  const readPlain = localReader<T>(context, field)
   const countMissing = missingCounter(context, of)
   let last: Shown | undefined
 
   const now = (): Now => momentOf(context.clock)
   const subscriptions = new Set<() => void>()
 
-  function look(): Read {
+  function currentRead(): Read {
     const at = now()
     const ageMs = ageOf(context, of, at)
     const measured = { ...at, ageMs, missing: countMissing() }
@@ -159,18 +159,18 @@ function boundedHandle<T extends AnyCrdt>(
     return last.read as Read
   }
 
-  const watched = context.watchers.watch(look)
+  const watched = context.watchers.watch(currentRead)
   const expiry = alarm(context.clock, () => context.watchers.tell())
 
   return {
     get value() {
-      weakerReads.read?.(place.label, 'bounded')
-      return look()
+      weakerReads.read?.(field.label, 'bounded')
+      return currentRead()
     },
     fresh: async (options = {}) =>
       waitFor<Value<T>>(context, options, {
         check() {
-          const read = look()
+          const read = currentRead()
           return read.kind === 'fresh' ? ok(read.value) : undefined
         },
         over: reason => tooStale(context, of, now(), stalenessMs, reason),
@@ -179,7 +179,7 @@ function boundedHandle<T extends AnyCrdt>(
     subscribe(listener, options) {
       const unsubscribe = watched.subscribe(listener, options)
       subscriptions.add(unsubscribe)
-      look()
+      currentRead()
       return () => {
         unsubscribe()
         subscriptions.delete(unsubscribe)

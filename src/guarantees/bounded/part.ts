@@ -32,7 +32,7 @@ import {
 } from './state'
 
 /** The longest polling interval while the data is stale. */
-const againMs = 1000
+const stalePollMs = 1000
 
 /** Makes the part. Without bounds it only answers other nodes. */
 export function agePart(bounds: Bounds): Part<WithAges, AgeMessage, NodeRequest, readonly ['age', DataClass]> {
@@ -41,26 +41,26 @@ export function agePart(bounds: Bounds): Part<WithAges, AgeMessage, NodeRequest,
     initial: { ages: { eventual: emptyAge(), causal: emptyAge() } },
     codec: ageCodec,
     start(context) {
-      for (const of of classes) askLater(context, of, bounds[of])
+      for (const of of classes) schedulePoll(context, of, bounds[of])
     },
-    beforeEvent: (context, before) => doubtAges(context, bounds, before),
+    beforeEvent: (context, before) => resetIfClockSetBack(context, bounds, before),
     message: receiveAge,
     timer(context, [, of]) {
-      ask(context, of)
-      askLater(context, of, bounds[of])
+      sendPoll(context, of)
+      schedulePoll(context, of, bounds[of])
     },
-    connected: (context, { peer }) => askAges(context, bounds, peer),
-    membersChanged: context => askAges(context, bounds),
+    connected: (context, { peer }) => pollAll(context, bounds, peer),
+    membersChanged: context => pollAll(context, bounds),
     afterEvent: followAges,
   }
 }
 
 /** Polls all other members, or only `peer`, about the data that has a staleness limit. */
-function askAges(context: AgeContext, bounds: Bounds, peer?: string): void {
-  for (const of of classes) if (bounds[of] !== undefined) ask(context, of, peer)
+function pollAll(context: AgeContext, bounds: Bounds, peer?: string): void {
+  for (const of of classes) if (bounds[of] !== undefined) sendPoll(context, of, peer)
 }
 
-function ask(context: AgeContext, of: DataClass, peer?: string): void {
+function sendPoll(context: AgeContext, of: DataClass, peer?: string): void {
   const names = othersIn(context).filter(name => peer === undefined || name === peer)
   if (names.length === 0) return
   setAge(context, of, withPoll(context.ages[of], context.moment))
@@ -70,18 +70,18 @@ function ask(context: AgeContext, of: DataClass, peer?: string): void {
 }
 
 /** Discards all proofs and polls again if the wall clock was set back, because their age is then unknown. */
-function doubtAges(context: AgeContext, bounds: Bounds, before: NodeState): void {
+function resetIfClockSetBack(context: AgeContext, bounds: Bounds, before: NodeState): void {
   if (before.life === 0 || !isSetBack(before.aheadMs, context.moment)) return
   for (const of of classes) setAge(context, of, emptyAge(context.ages[of].count))
-  askAges(context, bounds)
+  pollAll(context, bounds)
 }
 
 /** Polls three times per limit, which leaves time for one lost answer. Jitter spreads out nodes that start together. */
-function askLater(context: AgeContext, of: DataClass, boundMs: number | undefined): void {
+function schedulePoll(context: AgeContext, of: DataClass, boundMs: number | undefined): void {
   if (boundMs === undefined) return
   const ageMs = ageIn(context, of, context.moment)
   const thirdMs = Math.max(1, Math.floor(boundMs / 3))
-  const mostMs = ageMs !== undefined && ageMs <= boundMs ? thirdMs : Math.min(thirdMs, againMs)
+  const mostMs = ageMs !== undefined && ageMs <= boundMs ? thirdMs : Math.min(thirdMs, stalePollMs)
   const afterMs = mostMs - (context.moment.random % (1 + (mostMs >> 2)))
   setTimer(context, ['age', of], afterMs)
 }

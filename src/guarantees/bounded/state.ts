@@ -11,7 +11,7 @@ import type { StepContext } from '../../node/part'
 import type { SyncSession } from '../../node/sync/sync-message'
 
 /** The number of a poll, and the local time at which it was sent. */
-export interface AskedAt {
+export interface Poll {
   readonly number: number
   readonly wallMs: number
   readonly monotonicMs: number
@@ -22,24 +22,24 @@ export interface AgeState {
   /** The number of the latest poll since this node started. */
   readonly count: number
   /** The polls that may still be answered, oldest first. */
-  readonly asked: readonly AskedAt[]
+  readonly asked: readonly Poll[]
   readonly members: ReadonlyMap<string, MemberAge>
 }
 
 interface MemberAge {
   /** This node has everything that the member had at this poll. */
-  readonly proven: AskedAt | undefined
+  readonly proven: Poll | undefined
   /** The answers whose changes have not all arrived, oldest first. */
   readonly open: readonly OpenAnswer[]
 }
 
 interface OpenAnswer {
-  readonly at: AskedAt
+  readonly at: Poll
   readonly lacking: CausalContext
 }
 
 /** The number of polls to remember. Three or four are sent per staleness limit, so an older answer is useless. */
-const askedMax = 64
+const pollsMax = 64
 /** The maximum number of pending answers per member. Beyond it, a new answer replaces the last one. */
 const openMax = 8
 
@@ -51,7 +51,7 @@ export function emptyAge(count = 0): AgeState {
 /** Records a poll, whose number is the new `count`. */
 export function withPoll(age: AgeState, { wallMs, monotonicMs }: Moment): AgeState {
   const count = age.count + 1
-  return { ...age, count, asked: [...age.asked.slice(1 - askedMax), { number: count, wallMs, monotonicMs }] }
+  return { ...age, count, asked: [...age.asked.slice(1 - pollsMax), { number: count, wallMs, monotonicMs }] }
 }
 
 /** Records a member's answer. Returns the same state if the poll is unknown, or a later one is already proven. */

@@ -57,8 +57,8 @@ export function encodePart(part: Part): Uint8Array {
 /** Throws `DecodeError`. */
 export function decodePart(bytes: Uint8Array): Part {
   return readBlobs(bytes, {}, from => {
-    const came = from.head.uint()
-    if (came !== mark) from.head.refuse('a message of a store', came)
+    const found = from.head.uint()
+    if (found !== mark) from.head.refuse('a message of a store', found)
     return partFormat.read(from)
   })
 }
@@ -79,10 +79,10 @@ const partFormat: Format<Part> = {
   },
 }
 
-const pendingFormat = /* @__PURE__ */ listOf(recordOf<Begun>({ age: uint, parts: listOf(partFormat) }))
+const pendingFormat = /* @__PURE__ */ listOf(recordOf<Incomplete>({ age: uint, parts: listOf(partFormat) }))
 
 /** The first parts of a message. */
-export interface Begun {
+export interface Incomplete {
   readonly parts: readonly Part[]
   /** How many messages came since the first part. */
   age: number
@@ -91,17 +91,17 @@ export interface Begun {
 /** The reassembly buffer for incomplete messages. */
 export interface Assembly {
   /** By sender, oldest first. */
-  readonly pending: Map<string, Begun>
+  readonly pending: Map<string, Incomplete>
   /** Adds a part, and returns the message if it is now complete. Throws `DecodeError` if it would be too large. */
   readonly take: (part: Part) => Uint8Array | undefined
 
-  readonly write: (to: BlobWriter, more?: readonly Begun[]) => void
+  readonly write: (to: BlobWriter, more?: readonly Incomplete[]) => void
   readonly read: (from: BlobReader) => void
 }
 
 /** Holds at most one incomplete message per sender. */
 export function assembly(): Assembly {
-  const begun = new Map<string, Begun>()
+  const begun = new Map<string, Incomplete>()
   return {
     pending: begun,
     take(part) {

@@ -13,7 +13,15 @@ import type { DataClass } from '../../node/node-message'
 import { readBlobs, withBlobs } from '../../node/wire/blobs'
 import type { Plan } from '../../store/plan'
 import { isLayout, type Layout, layoutOf, outlineText, recordOutline } from '../../types/layout'
-import { type Assembly, type Begun, encodePart, joined, type Part, partOverhead, partsAgeMax } from './engine-chunks'
+import {
+  type Assembly,
+  encodePart,
+  type Incomplete,
+  joined,
+  type Part,
+  partOverhead,
+  partsAgeMax,
+} from './engine-chunks'
 
 /** The layouts of one stream. */
 export interface StreamLayouts {
@@ -28,7 +36,7 @@ export interface StreamLayouts {
   /** Returns the messages that publish this schema's layout; none while the stream has a recent copy. */
   readonly renewal: () => readonly Uint8Array[]
   /** Returns the entries that a snapshot needs in order to include this schema's layout. */
-  readonly forSnapshot: () => readonly Begun[]
+  readonly forSnapshot: () => readonly Incomplete[]
 }
 
 const prefix = 'layout:'

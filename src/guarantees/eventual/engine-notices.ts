@@ -20,11 +20,11 @@ import { readBlobs, withBlobs } from '../../node/wire/blobs'
 import { deltaOf } from '../../replica/replica'
 import { byClass } from '../../schema/schema'
 import type { StoreContext } from '../../store/context'
-import type { Assembly, Begun, Part } from './engine-chunks'
+import type { Assembly, Incomplete, Part } from './engine-chunks'
 import { cut } from './engine-chunks'
 import type { StreamCodec } from './engine-codec'
 import { type ClassDots, mustWait, type Turns, withOldHold, withTurn } from './engine-holds'
-import type { taking } from './engine-receive'
+import type { streamReceiver } from './engine-receive'
 import type { EngineStream, StreamContent } from './engine-stream'
 
 const prefix = 'notice:'
@@ -44,7 +44,7 @@ export interface StreamNotices {
   readonly read: (part: Part, isCaughtUp: boolean) => void
   /** Returns the voids of the snapshot that was just read. */
   readonly fromSnapshot: () => ClassDots | undefined
-  readonly forSnapshot: () => readonly Begun[]
+  readonly forSnapshot: () => readonly Incomplete[]
   readonly forget: () => void
   /** Reports the stream's changes to the node, while a client waits for them to be saved. */
   readonly reportSaved: () => void
@@ -54,7 +54,7 @@ export interface NoticeParts {
   readonly begun: Assembly
   readonly codec: StreamCodec
   readonly held: EngineStream
-  readonly takeIn: ReturnType<typeof taking>
+  readonly apply: ReturnType<typeof streamReceiver>
   readonly isEnding: () => boolean
 }
 
@@ -71,7 +71,7 @@ const readBoth = ({ head }: BlobReader): ClassDots => byClass(() => readContext(
 export function streamNotices(
   context: StoreContext,
   self: string,
-  { begun, codec, held, takeIn, isEnding }: NoticeParts,
+  { begun, codec, held, apply, isEnding }: NoticeParts,
 ): StreamNotices {
   const { clock } = context
   const sender = prefix + self
@@ -81,7 +81,7 @@ export function streamNotices(
   let turns: Turns = { open: [] }
   const ownVoids = (of: DataClass): CausalContext => publishedLedger(context.state(), of).voids
   const hasNewVoids = (): boolean => classes.some(of => !contextLeq(ownVoids(of), voids[of]))
-  const tell = (notice: Notice): void => {
+  const notify = (notice: Notice): void => {
     if (!isEnding()) context.take({ kind: 'relayed', notice })
   }
 
@@ -133,7 +133,7 @@ export function streamNotices(
     }
     const [next, dueMs] = withTurn(turns, from, holds, nowMs)
     turns = next
-    if (from === sender) clock.after(dueMs - nowMs, () => tell({ kind: 'held', round }), false)
+    if (from === sender) clock.after(dueMs - nowMs, () => notify({ kind: 'held', round }), false)
   }
 
   function read(part: Part, isCaughtUp: boolean): void {
@@ -145,8 +145,8 @@ export function streamNotices(
       ;[news, holds, round] = [readBoth(from), readBoth(from), from.head.uint()]
     })
     if (part.from !== sender) {
-      if (!isEnding()) takeIn(versions, news)
-      for (const of of classes) if (hasDots(holds[of])) tell({ kind: 'hold', of, dots: holds[of] })
+      if (!isEnding()) apply(versions, news)
+      for (const of of classes) if (hasDots(holds[of])) notify({ kind: 'hold', of, dots: holds[of] })
     }
     if (hasAny(holds)) noteHold(part.from, holds, round, isCaughtUp)
     record(news, versions)
@@ -177,7 +177,7 @@ export function streamNotices(
       const { outbox } = context.state()
       for (const of of outbox.awaiting.length > 0 ? classes : []) {
         const dots = held.versions()[of]?.seen
-        if (dots && dots !== outbox[of].servers.streamed) tell({ kind: 'saved', of, dots })
+        if (dots && dots !== outbox[of].servers.streamed) notify({ kind: 'saved', of, dots })
       }
     },
   }

@@ -21,7 +21,7 @@ const andLater = ', and so are all later ones until this store restarts'
  * Returns a function that applies a message: first the ids of rejected changes (`voids`), then its content. Forbidden
  * content is reported, and its writer is blocked if it has only one. The function throws only if the store is closed.
  */
-export function taking(
+export function streamReceiver(
   context: StoreContext,
   label: string,
   changeFilter: ChangeFilter | undefined,

@@ -23,7 +23,7 @@ import { assembly, cut, decodePart, type Part } from './engine-chunks'
 import { isDamage, problemOf, streamCodec } from './engine-codec'
 import { isLayoutPart, streamLayouts } from './engine-layouts'
 import { isNoticePart, streamNotices } from './engine-notices'
-import { taking } from './engine-receive'
+import { streamReceiver } from './engine-receive'
 import { countOf, type EngineStream, engineStream, type StreamContent } from './engine-stream'
 import { laterMs, pauseAfter, snapshotDuty } from './engine-timing'
 
@@ -80,11 +80,11 @@ export function engineRelay(
   /** The sender prefix of this store's messages. The store's name follows it. */
   const self = `${random()}-${random()} `
   const held = engineStream(context)
-  const takeIn = taking(context, engine.label, changeFilter, refused)
+  const apply = streamReceiver(context, engine.label, changeFilter, refused)
   const begun = assembly()
   const layouts = streamLayouts(plan, begun, engine)
   const codec = streamCodec(plan, limits, layouts, translator)
-  const notices = streamNotices(context, self, { begun, codec, held, takeIn, isEnding: () => isEnding })
+  const notices = streamNotices(context, self, { begun, codec, held, apply, isEnding: () => isEnding })
   const duty = snapshotDuty(options)
   const sendTimer = alarm(clock, () => {
     const behind = isBehind()
@@ -124,7 +124,7 @@ export function engineRelay(
 
   function refused(reason: string): void {
     refusals.log(engine.label, reason)
-    refusals.tell(engine.label, reason)
+    refusals.report(engine.label, reason)
   }
 
   function endCheck(): void {
@@ -132,7 +132,7 @@ export function engineRelay(
     settleBegin = undefined
   }
 
-  function become(change: Partial<RelayStatus>): void {
+  function setStatus(change: Partial<RelayStatus>): void {
     status = {
       ...status,
       ...change,
@@ -147,7 +147,7 @@ export function engineRelay(
   async function join(): Promise<void> {
     unfollow()
     // Otherwise changes in the unread part of the stream would be published again.
-    if (status.isCaughtUp) become({ isCaughtUp: false })
+    if (status.isCaughtUp) setStatus({ isCaughtUp: false })
     for (let failures = 1; !isOver; failures++) {
       const loaded = await engine.loadSnapshot(stream, { deadlineMs: snapshotMs })
       if (isOver) return
@@ -161,7 +161,7 @@ export function engineRelay(
         else void attempt(send)
         return
       }
-      become({ problem: loaded.reason, isConnected: false })
+      setStatus({ problem: loaded.reason, isConnected: false })
       await sleep(clock, backOffMs(failureMs, failures, random()))
     }
   }
@@ -182,7 +182,7 @@ export function engineRelay(
       look()
     })
   }
-  const connected = (isConnected: boolean, problem?: string) => become({ isConnected, problem })
+  const connected = (isConnected: boolean, problem?: string) => setStatus({ isConnected, problem })
 
   function takeSnapshot(snapshot: RelaySnapshot): void {
     try {
@@ -192,7 +192,7 @@ export function engineRelay(
       })
       if (blocked !== undefined) return
       const voids = notices.fromSnapshot()
-      if (!isEnding) takeIn(content, voids)
+      if (!isEnding) apply(content, voids)
       held.holds(content)
       upTo = snapshot.upTo
       duty.saved(snapshot.bytes.length)
@@ -228,7 +228,7 @@ export function engineRelay(
     const report = settleBegin ?? context.onError
     if (!isUnknown) report(error)
     // A store that is not caught up writes no content.
-    become({ isCaughtUp: status.isCaughtUp && isUnknown })
+    setStatus({ isCaughtUp: status.isCaughtUp && isUnknown })
   }
 
   async function message(bytes: Uint8Array, position: EnginePosition): Promise<void> {
@@ -238,7 +238,7 @@ export function engineRelay(
 
       try {
         part = decodePart(bytes)
-        hear(part)
+        receive(part)
       } catch (error) {
         if (error instanceof DecodeError && (isDamage(error) || isStray(error, part)))
           refused(`The stream holds an invalid message. ${error.message}`)
@@ -263,7 +263,7 @@ export function engineRelay(
     return code === 'type' && part?.from.includes(' ') === false && codec.failedAtFieldOf(held.versions())
   }
 
-  function hear(part: Part): void {
+  function receive(part: Part): void {
     const isOwn = part.from.startsWith(self)
 
     if (isNoticePart(part) && blocked === undefined) {
@@ -292,11 +292,11 @@ export function engineRelay(
         blockedProblem = undefined
         // Claims the types at once. If this is lost, the first message with content repeats it.
         for (const each of layouts.renewal()) void append(each)
-        become({ isCaughtUp: true, isConnected: true, problem: undefined })
+        setStatus({ isCaughtUp: true, isConnected: true, problem: undefined })
       } else if (boundsMs.length > 0) context.settled()
     }
     const [content, hasSnapshot] = isOwn && own?.number === part.number ? own.read() : read(whole)
-    if (!isOwn && !isEnding) takeIn(content)
+    if (!isOwn && !isEnding) apply(content)
     // This includes the store's own messages. A snapshot up to here must have them, even before `publish` resolves.
     held.holds(content)
     if (hasSnapshot) duty.saved(undefined)
@@ -351,11 +351,11 @@ export function engineRelay(
         if (sent >= firstSince) break
         continue
       }
-      become({ problem })
+      setStatus({ problem })
       await sleep(clock, backOffMs(failureMs, failures, random()))
     }
     isSending = false
-    become({ problem: undefined })
+    setStatus({ problem: undefined })
     look()
   }
 
@@ -401,7 +401,7 @@ export function engineRelay(
       await work()
     } catch (error) {
       unfollow()
-      if (error instanceof DecodeError) become({ problem: problemOf(error), isConnected: false })
+      if (error instanceof DecodeError) setStatus({ problem: problemOf(error), isConnected: false })
       else if (!(error instanceof InvariantError) || error.code !== 'closed') throw error
     }
   }

@@ -116,25 +116,25 @@ export const storeFields: WeakMap<object, StoreField> = /* @__PURE__ */ new Weak
 const handlesOf = /* @__PURE__ */ memoByIdentity(localHandles)
 
 /** Returns a handle factory that all stores with this field share. */
-function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreContext) => LocalHandle<T> {
-  const { label: name, of, datum } = place
+function localHandles<T extends AnyCrdt>(field: LocalField): (context: StoreContext) => LocalHandle<T> {
+  const { label: name, of, datum } = field
   return madeWhenRead<StoreContext, LocalHandle<T>>(
     context => {
       weakerReads.read?.(name, datum.guarantee)
-      return shownIn(context, place)
+      return shownIn(context, field)
     },
     {
-      change: context => localChange(context, place),
+      change: context => localChange(context, field),
       subscribe(context) {
-        const { subscribe } = context.watchers.watch(localReader<T>(context, place))
-        storeFields.set(subscribe, { context, place })
+        const { subscribe } = context.watchers.watch(localReader<T>(context, field))
+        storeFields.set(subscribe, { context, place: field })
         return subscribe
       },
       why:
         context =>
         (path: readonly Scalar[] = []): Explanation =>
           why(context.plan.shown[of], shownOf(context.state(), of), [name, ...path]),
-      ...(/Map$/.test(place.type.tag) && { rows: (context: StoreContext) => rowsIn(context, place) }),
+      ...(/Map$/.test(field.type.tag) && { rows: (context: StoreContext) => rowsIn(context, field) }),
     },
   )
 }
@@ -143,11 +143,11 @@ function localHandles<T extends AnyCrdt>(place: LocalField): (context: StoreCont
  * Until the code for rows has loaded, they are empty and incomplete. A store with `onDemand` has that code from its
  * start.
  */
-const rowsIn = (context: StoreContext, place: LocalField) => (filter: unknown) => {
-  const real = () => rowsCode.get().localRows(context, place, filter, localReader(context, place))
+const rowsIn = (context: StoreContext, field: LocalField) => (filter: unknown) => {
+  const real = () => rowsCode.get().localRows(context, field, filter, localReader(context, field))
   if (rowsCode.isLoaded()) return real()
   // Views accept no plain `Map`.
-  const loading = { value: place.type.view(place.type.bottom), isComplete: false }
+  const loading = { value: field.type.view(field.type.bottom), isComplete: false }
   const read = (): unknown => {
     try {
       return real().value
@@ -174,18 +174,18 @@ export function localChange<T extends AnyCrdt>(
   context: StoreContext,
   { label: name, of }: LocalField,
 ): LocalHandle<T>['change'] {
-  const [call, place] = [`${name}.change`, () => name]
+  const [call, fieldName] = [`${name}.change`, () => name]
   return recipe => {
     checkFunction(call, recipe)
-    const field = (edit: { readonly [name: string]: Edit<T> }) => recipe(edit[name] as Edit<T>)
-    const changed = named(place, () => context.change(of, field as (edit: never) => unknown))
+    const editField = (edit: { readonly [name: string]: Edit<T> }) => recipe(edit[name] as Edit<T>)
+    const changed = named(fieldName, () => context.change(of, editField as (edit: never) => unknown))
     return receiptFor(context, changed)
   }
 }
 
 /** Returns a function that reads the current value of a field. */
-export function localReader<T extends AnyCrdt>(context: StoreContext, place: LocalField): () => Value<T> {
-  return () => shownIn(context, place)
+export function localReader<T extends AnyCrdt>(context: StoreContext, field: LocalField): () => Value<T> {
+  return () => shownIn(context, field)
 }
 
 export function shownIn<T extends AnyCrdt>(context: StoreContext, { of, at }: LocalField): Value<T> {

@@ -69,24 +69,24 @@ function engineSource({ clock, watchers }: StoreContext, strong: EngineStrong, {
   const keys = [strong.nameOf(key)]
   let revision: string | undefined
   let problem: string | undefined = `The engine ${strong.engine.label} has not answered yet.`
-  let heardMs = -Infinity
+  let answeredMs = -Infinity
   let isAsking = false
 
-  function heard(now: string | undefined, reason?: string): void {
-    ;[revision, problem, heardMs] = [now, reason, clock.monotonicMs()]
+  function onAnswer(now: string | undefined, reason?: string): void {
+    ;[revision, problem, answeredMs] = [now, reason, clock.monotonicMs()]
     watchers.tell()
   }
 
   async function check(): Promise<void> {
-    if (isAsking || (problem === undefined && clock.monotonicMs() - heardMs < answerMs)) return
+    if (isAsking || (problem === undefined && clock.monotonicMs() - answeredMs < answerMs)) return
     isAsking = true
     const outcome = await strong.timing.call(deadline => strong.engine.read(keys, deadline))
     isAsking = false
-    if (outcome.kind === 'ok') heard(outcome.value[0]?.revision)
-    else heard(undefined, outcome.reason)
+    if (outcome.kind === 'ok') onAnswer(outcome.value[0]?.revision)
+    else onAnswer(undefined, outcome.reason)
   }
 
-  const watching = strong.engine.watch(keys, entry => heard(entry.revision))
+  const watching = strong.engine.watch(keys, entry => onAnswer(entry.revision))
   void watching.then(check)
   const stopChecks = repeating(clock, checkMs, () => void check())
   return {

@@ -79,9 +79,9 @@ export interface SessionHandle<T extends AnyCrdt> {
 
 export const runtime: Runtime = { handle: sessionHandle }
 
-function sessionHandle<T extends AnyCrdt>(context: StoreContext, place: LocalField): SessionHandle<T> {
-  const change = localChange<T>(context, place)
-  const read = localReader<T>(context, place)
+function sessionHandle<T extends AnyCrdt>(context: StoreContext, field: LocalField): SessionHandle<T> {
+  const change = localChange<T>(context, field)
+  const read = localReader<T>(context, field)
   return {
     async read(options = {}) {
       const { token, deadline } = options

@@ -7,7 +7,7 @@
 import { memoByIdentity } from '../../core/base/memo'
 import { type KnownVersion, versionOfPeer } from '../../node/schema/state'
 import type { FieldTiming, WeakNews } from './codec'
-import { ageField, emptyDatum, updateWeak, type WeakContext, type WeakState, type WeakTimes } from './state'
+import { ageField, emptyField, updateWeak, type WeakContext, type WeakState, type WeakTimes } from './state'
 
 const fieldsMax = 64
 /** For all carried fields together. */
@@ -45,7 +45,7 @@ export function carryField(context: WeakContext, name: string, sent: FieldTiming
     const ms = known.expireMs - field.expireMs
     if (ms !== 0) ageField(context, at, ms)
   } else if (fields.filter(({ isCarried }) => isCarried).length < fieldsMax)
-    updateWeak(context, { fields: [...fields, field], data: [...data, emptyDatum()] })
+    updateWeak(context, { fields: [...fields, field], data: [...data, emptyField()] })
 }
 
 /** Returns the number of slots in all carried fields. */

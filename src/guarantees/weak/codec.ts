@@ -51,7 +51,7 @@ export function decodeNews(bytes: Uint8Array, limits: Limits = {}): readonly Wea
   return news
 }
 
-function readSlot(head: ByteReader): SaidSlot {
+function readSlot(head: ByteReader): WireSlot {
   const [writer, stamp, beat, ageMs] = [readText({ head }), head.uint(), head.uint(), head.uint()]
   if (stamp > stampMax) head.refuse('a stamp of at most 2^52 - 2^50 - 1', stamp)
   const start = head.offset()
@@ -111,7 +111,7 @@ export const weakCodec: MessageCodec<WeakMessage> = {
 }
 
 /** A slot as it is sent. */
-export interface SaidSlot {
+export interface WireSlot {
   /** The name of a store. */
   readonly writer: string
   /** The hybrid logical time of the write. The latest wins per writer, and in a register across all writers. */
@@ -127,7 +127,7 @@ export interface SaidSlot {
 /** The updated slots of one field. */
 export interface WeakNews {
   readonly datum: string
-  readonly slots: readonly SaidSlot[]
+  readonly slots: readonly WireSlot[]
 }
 
 export interface WeakMessage {

@@ -13,7 +13,7 @@ import type { CacheEngine } from '../../store/engine-adapter'
 import { engineName } from '../../store/engine-adapter'
 import { type Field, fieldsWith } from '../../store/plan'
 import { sleep } from '../../store/platform'
-import type { SaidSlot, WeakRequest } from './codec'
+import type { WeakRequest, WireSlot } from './codec'
 import { decodeNews, encodeNews } from './codec'
 import { liveNews } from './send'
 import { isLater, ownSlot, type WeakSlot, type WithWeak } from './state'
@@ -129,19 +129,19 @@ export function engineWeak(
 /** Reads and writes the cache entry of one field. */
 interface EngineSlots {
   /** Returns the slots with their current ages. An invalid entry has none. */
-  readonly read: (value: Uint8Array | undefined, nowMs: number) => readonly SaidSlot[]
+  readonly read: (value: Uint8Array | undefined, nowMs: number) => readonly WireSlot[]
   /**
    * Merges this store's slots into an entry, and drops expired ones. If the entry is too large, the newest slots stay.
    */
-  readonly write: (before: Uint8Array | undefined, own: SaidSlot | undefined, nowMs: number) => Uint8Array
+  readonly write: (before: Uint8Array | undefined, own: WireSlot | undefined, nowMs: number) => Uint8Array
 }
 
 /** @param expireMs how long a slot is shown; it is kept twice as long, so that late copies are known to be old. */
-function engineSlots(datum: string, expireMs: number, valueBytesMax: number): EngineSlots {
+function engineSlots(fieldName: string, expireMs: number, valueBytesMax: number): EngineSlots {
   /** The latest possible write time of each slot, by the local clock. */
-  const born = new Map<string, SaidSlot & { readonly bornMs: number }>()
+  const born = new Map<string, WireSlot & { readonly bornMs: number }>()
 
-  function aged(slot: SaidSlot, nowMs: number): SaidSlot {
+  function aged(slot: WireSlot, nowMs: number): WireSlot {
     const { writer, stamp, beat, ageMs } = slot
     const known = born.get(writer)
     const isSame = known?.stamp === stamp && known.beat === beat
@@ -150,11 +150,11 @@ function engineSlots(datum: string, expireMs: number, valueBytesMax: number): En
     return { ...slot, ageMs: nowMs - bornMs }
   }
 
-  function read(value: Uint8Array | undefined, nowMs: number): readonly SaidSlot[] {
+  function read(value: Uint8Array | undefined, nowMs: number): readonly WireSlot[] {
     for (const [writer, { bornMs }] of born) if (nowMs - bornMs > 4 * expireMs) born.delete(writer)
     if (value === undefined) return []
     try {
-      const slots = decodeNews(value).flatMap(news => (news.datum === datum ? news.slots : []))
+      const slots = decodeNews(value).flatMap(news => (news.datum === fieldName ? news.slots : []))
       return slots.map(slot => aged(slot, nowMs)).filter(({ ageMs }) => ageMs < 2 * expireMs)
     } catch {
       // The next update replaces the invalid entry.
@@ -168,9 +168,9 @@ function engineSlots(datum: string, expireMs: number, valueBytesMax: number): En
       const slots = new Map(read(before, nowMs).map(slot => [slot.writer, slot]))
       const stored = own && slots.get(own.writer)
       if (own && !(stored && isLater(stored, own))) slots.set(own.writer, own)
-      let left: readonly SaidSlot[] = [...slots.values()].sort((a, b) => a.ageMs - b.ageMs)
+      let left: readonly WireSlot[] = [...slots.values()].sort((a, b) => a.ageMs - b.ageMs)
       for (;;) {
-        const bytes = encodeNews([{ datum, slots: left }])
+        const bytes = encodeNews([{ datum: fieldName, slots: left }])
         if (bytes.length <= valueBytesMax || left.length <= 1) return bytes
         left = left.slice(0, left.length >> 1)
       }

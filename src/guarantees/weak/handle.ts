@@ -109,43 +109,43 @@ type WeakField = Field<Weak<WeakType>>
 export const runtime: Runtime<Weak<WeakType>> = {
   part: (fields, { changeFilter }) =>
     weakPart(
-      fields.map(({ name, datum }) => ({ ...datum, name })),
+      fields.map(({ name, datum: state }) => ({ ...state, name })),
       changeFilter,
     ),
   handle: weakHandle,
 }
 
-function weakHandle<T extends WeakType>(context: StoreContext, place: WeakField): WeakHandle<T> {
-  const read = reader(context, place) as () => WeakHandle<T>['value']
+function weakHandle<T extends WeakType>(context: StoreContext, field: WeakField): WeakHandle<T> {
+  const read = reader(context, field) as () => WeakHandle<T>['value']
   const watched = context.watchers.watch(read)
   // Removes the value when the write permission is lost. Otherwise peers would show it until it expires, and this store
   // would keep resending it.
   const withdrawIfDenied = once(() =>
     context.watchers
-      .watch(() => context.rights.problemOf(place.label))
+      .watch(() => context.rights.problemOf(field.label))
       .subscribe(problem => {
-        if (problem !== undefined && !context.isClosed) say(undefined)
+        if (problem !== undefined && !context.isClosed) publish(undefined)
       }),
   )
-  const say = (content: Json | undefined): void =>
-    context.take<WeakRequest>({ kind: 'say', datum: place.name, content })
+  const publish = (content: Json | undefined): void =>
+    context.take<WeakRequest>({ kind: 'say', datum: field.name, content })
   return {
     get value() {
-      weakerReads.read?.(place.label, 'weak')
+      weakerReads.read?.(field.label, 'weak')
       return read()
     },
     change(recipe) {
       context.assertOpen()
-      context.rights.check([place.label])
-      checkFunction(`${place.label}.change`, recipe)
+      context.rights.check([field.label])
+      checkFunction(`${field.label}.change`, recipe)
       const last = named(
-        () => place.label,
-        () => saidBy(recipe as (edit: WeakEdit<Json>) => unknown, place.type.lens?.values?.back),
+        () => field.label,
+        () => lastEditOf(recipe as (edit: WeakEdit<Json>) => unknown, field.type.lens?.values?.back),
       )
-      if (last?.content !== undefined) preview(context, place, last.content)
-      if (last !== undefined) say(last.content)
+      if (last?.content !== undefined) preview(context, field, last.content)
+      if (last !== undefined) publish(last.content)
       withdrawIfDenied()
-      context.watchers.tellSync()
+      context.watchers.notifySync()
       return applied
     },
     subscribe: watched.subscribe,
@@ -165,18 +165,18 @@ function preview(context: StoreContext, { label, at, type }: WeakField, content:
 }
 
 /** Runs a recipe, and returns its last edit, or undefined if it made none. */
-function saidBy(
+function lastEditOf(
   recipe: (edit: WeakEdit<Said<WeakType>>) => unknown,
   back = (value: unknown) => value,
 ): { readonly content: Json | undefined } | undefined {
   let last: { readonly content: Json | undefined } | undefined
   let isOver = false
-  const say = (content: Json | undefined): void => {
+  const publish = (content: Json | undefined): void => {
     if (isOver)
       throw new InvariantError('edit-outside-change', 'Cannot edit after the recipe has returned. Call change() again.')
     last = { content }
   }
-  const edit: WeakEdit<Json> = { set: value => say(checked(back(value) as Json)), leave: () => say(undefined) }
+  const edit: WeakEdit<Json> = { set: value => publish(checked(back(value) as Json)), leave: () => publish(undefined) }
   try {
     refusePromise(
       recipe(edit as WeakEdit<never>),
@@ -211,14 +211,14 @@ function reader(context: StoreContext, { at, type }: WeakField): () => unknown {
   let slots: readonly ShownSlot[] = []
   let map = mapOf(slots)
   return () => {
-    const datum = fieldAt(context.state<WithWeak>(), at)
+    const state = fieldAt(context.state<WithWeak>(), at)
     const nowMs = context.clock.monotonicMs()
-    if (datum.slots !== known || nowMs >= untilMs) {
-      const next = shownOf(datum, nowMs)
+    if (state.slots !== known || nowMs >= untilMs) {
+      const next = shownOf(state, nowMs)
       const before = slots
       slots = migration ? converted(next.slots, before, migration.to) : next.slots
       if (isPresence && !isSame(slots, before)) map = mapOf(slots)
-      known = datum.slots
+      known = state.slots
       untilMs = next.untilMs
     }
     return isPresence ? map : latestOf(slots, initial)

@@ -49,7 +49,7 @@ export function foundBy(context: WeakContext, peer: string): void {
  * Sends an urgent heartbeat, which reaches disconnected peers through other nodes. A mere copy of the old value would
  * prove nothing, because two peers that both lost the writer could echo it to each other.
  */
-export function showItself(context: WeakContext): void {
+export function proveAlive(context: WeakContext): void {
   const nowMs = nowIn(context)
   if (nowMs < context.weak.missingMs) return
   updateWeak(context, { missing: new Set(), missingMs: never })
@@ -60,7 +60,7 @@ export function showItself(context: WeakContext): void {
 }
 
 /** Removes the values of writers whose grace period has ended. */
-export function giveUpLost(context: WeakContext): void {
+export function removeLost(context: WeakContext): void {
   const nowMs = nowIn(context)
   if (nowMs < context.weak.lostMs) return
   let firstMs = never

@@ -16,8 +16,8 @@ import { peersOf, syncWith } from '../../node/replicated/partial-state'
 import { dropEmptyFields } from './carried'
 import type { WeakMessage, WeakRequest } from './codec'
 import { weakCodec } from './codec'
-import { foundBy, giveUpLost, loseWriter, missedBy, showItself } from './lost-writers'
-import { repeat, say } from './publish'
+import { foundBy, loseWriter, missedBy, proveAlive, removeLost } from './lost-writers'
+import { publish, repeat } from './publish'
 import { nobody, receiveNews, receiveWeak } from './receive'
 import { liveNews, sendNews, wake, write } from './send'
 import {
@@ -62,7 +62,7 @@ export function weakPart(
     disconnected: lose,
     handOver(state, nowMs) {
       // Peers resend the fields that this schema does not declare.
-      const news = liveNews(state, nowMs, datum => data.some(({ name }) => name === datum))
+      const news = liveNews(state, nowMs, field => data.some(({ name }) => name === field))
       return news.length === 0 ? [] : [{ kind: 'hear', news }]
     },
     resume: state =>
@@ -92,10 +92,10 @@ function requestWeak(
   if (request.kind === 'hear') receiveNews(context, changeFilter, nobody, request.news)
   else if (request.kind === 'say') {
     const at = fields.findIndex(({ name }) => name === request.datum)
-    if (request.content !== undefined || isShown(context, at)) say(context, at, request.content)
+    if (request.content !== undefined || isShown(context, at)) publish(context, at, request.content)
   } else {
     fields.forEach(({ isRepeated }, at) => {
-      if (isRepeated && isShown(context, at)) say(context, at, undefined)
+      if (isRepeated && isShown(context, at)) publish(context, at, undefined)
     })
     // The page may close before any timer fires.
     sendNews(context)
@@ -108,9 +108,9 @@ const isShown = (context: WeakContext, at: number): boolean => ownSlot(context, 
 
 /** Sends all live slots to a peer that is new or has restarted. */
 function meet(context: WeakContext, name: string): void {
-  const life = syncWith(context, 'eventual', name).peers.get(name)?.out?.life
-  if (life === undefined || peerOf(context, name)?.life === life) return
-  const peer = { life, heard: 0, spared: new Set<string>(), told: new Set<string>() }
+  const instanceId = syncWith(context, 'eventual', name).peers.get(name)?.out?.life
+  if (instanceId === undefined || peerOf(context, name)?.life === instanceId) return
+  const peer = { life: instanceId, heard: 0, spared: new Set<string>(), muted: new Set<string>() }
   updatePeer(context, name, peer)
   // A restarted peer does not renew or remove the values of its previous instance.
   loseWriter(context, name)
@@ -128,10 +128,10 @@ function lose(context: WeakContext, name: string): void {
   if (peerOf(context, name) === undefined) return
   updateWeak(context, { peers: champDelete(context.weak.peers, name) })
   champEach(context.weak.peers, (peer, other) => {
-    if (!peer.told.has(name)) return
-    const told = new Set(peer.told)
-    told.delete(name)
-    updatePeer(context, other, peer, { told })
+    if (!peer.muted.has(name)) return
+    const muted = new Set(peer.muted)
+    muted.delete(name)
+    updatePeer(context, other, peer, { muted })
     write(context, other, peer, { need: [name] })
   })
 }
@@ -152,8 +152,8 @@ function tickWeak(context: WeakContext): void {
   repeat(context)
   for (const at of context.weak.fields.keys()) expireSlots(context, at)
   dropEmptyFields(context)
-  giveUpLost(context)
-  showItself(context)
+  removeLost(context)
+  proveAlive(context)
   if (context.weak.sendMs <= nowMs) sendNews(context)
   wake(context)
 }

@@ -14,20 +14,20 @@ const latestMs = 2_840_140_800_000
 const aheadMsMax = 315_360_000_000
 
 /**
- * Sets or removes this node's value, with a timestamp after all known ones of the field and after `heard`.
+ * Sets or removes this node's value, with a timestamp after all known ones of the field and after `afterStamp`.
  *
  * Timestamps are derived from the slots, which expire. So a clock that was ahead has no lasting effect.
  */
-export function say(context: WeakContext, at: number, content: Json | undefined, heard = 0): void {
+export function publish(context: WeakContext, at: number, content: Json | undefined, afterStamp = 0): void {
   const { monotonicMs: nowMs, random } = context.moment
   const { expireMs, isRepeated } = timingAt(context, at)
   const isHeld = isRepeated && content !== undefined
-  const stamp = nextStamp(context, at, heard)
-  const said = ownSlot(context, at)
-  const same = valuesEqual(said?.content, content) ? said?.content : content
+  const stamp = nextStamp(context, at, afterStamp)
+  const own = ownSlot(context, at)
+  const same = valuesEqual(own?.content, content) ? own?.content : content
   // A value that is republished only to outrank an old copy keeps its expiry time.
-  const isOld = heard > 0 && said !== undefined && content !== undefined
-  const untilMs = isHeld ? never : isOld ? said.untilMs : nowMs + expireMs
+  const isOld = afterStamp > 0 && own !== undefined && content !== undefined
+  const untilMs = isHeld ? never : isOld ? own.untilMs : nowMs + expireMs
   // Breaks the tie if a clock always starts at the same time, so that two runs use the same timestamp.
   const beat = random % 0x100000
   shareSlot(context, at, context.self, { stamp, beat, content: same, untilMs, from: context.self })
@@ -43,7 +43,7 @@ export function repeat(context: WeakContext): void {
     if (own === undefined || nowMs + expireMs / 12 < fieldAt(context, at).repeatMs) return
     // The clock was far ahead and has been corrected. Peers rejected the old timestamp.
     if (isTooFar(context, own.stamp)) {
-      say(context, at, own.content)
+      publish(context, at, own.content)
       return
     }
     shareSlot(context, at, context.self, { ...own, beat: own.beat + 1 }, 0)
@@ -61,9 +61,9 @@ function timeOf({ clock, moment }: WeakContext): number {
   return Math.max(earliestMs, Math.min(stampTime(clock, moment, moment.wallMs), latestMs))
 }
 
-/** Returns a timestamp after `heard` and all slots, ignoring timestamps so far ahead that peers reject them. */
-function nextStamp(context: WeakContext, at: number, heard: number): number {
-  let last = heard
+/** Returns a timestamp after `afterStamp` and all slots, ignoring timestamps so far ahead that peers reject them. */
+function nextStamp(context: WeakContext, at: number, afterStamp: number): number {
+  let last = afterStamp
   champEach(fieldAt(context, at).slots, ({ stamp }) => {
     if (stamp > last && !isTooFar(context, stamp)) last = stamp
   })

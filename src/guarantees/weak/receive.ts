@@ -12,10 +12,10 @@ import type { ChangeFilter } from '../../node/change-filter'
 import { note } from '../../node/effects'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
 import { carriedSlots, carryField, repeatDelayOf } from './carried'
-import type { FieldTiming, SaidSlot, WeakMessage, WeakNews } from './codec'
+import type { FieldTiming, WeakMessage, WeakNews, WireSlot } from './codec'
 import { urgentBeats } from './lost-writers'
-import { isTooFar, say } from './publish'
-import { liveNews, newsFor, saidOf, wake, write } from './send'
+import { isTooFar, publish } from './publish'
+import { liveNews, newsFor, toWireSlot, wake, write } from './send'
 import {
   fieldAt,
   isLater,
@@ -40,7 +40,7 @@ const sparedMax = 10_000
 /** The sender of slots from a cache or the previous node instance. They have already passed the change filter. */
 export const nobody = ''
 
-interface Back {
+interface Reply {
   readonly spare: Set<string>
   readonly news: WeakNews[]
 }
@@ -63,7 +63,7 @@ export function receiveWeak(
     return
   }
   updatePeer(context, from, peer, { heard: number, spared: sparedOf(peer, spare, need) })
-  const back = receiveNews(
+  const reply = receiveNews(
     context,
     changeFilter,
     from,
@@ -76,9 +76,9 @@ export function receiveWeak(
     // alive.
     const isNeeded = (_: string, writer: string, slot: WeakSlot) =>
       ![writer, slot.from].includes(from) && need.includes(writer) && slot.lostMs === undefined
-    back.news.push(...liveNews(context, nowMs, isNeeded))
+    reply.news.push(...liveNews(context, nowMs, isNeeded))
   }
-  answer(context, from, back)
+  answer(context, from, reply)
   wake(context)
 }
 
@@ -96,8 +96,8 @@ export function receiveNews(
   from: string,
   news: readonly WeakNews[],
   timings?: readonly FieldTiming[],
-): Back {
-  const back: Back = { spare: new Set(), news: [] }
+): Reply {
+  const reply: Reply = { spare: new Set(), news: [] }
   const timingOf = timings && new Map(timings.map(timing => [timing.name, timing]))
   for (const { datum, slots } of news) {
     const { fields, data } = context.weak
@@ -106,40 +106,40 @@ export function receiveNews(
     const state = context.weak
     const at = state.fields.findIndex(({ name }) => name === datum)
     if (at < 0) continue
-    for (const said of slots) hear(context, changeFilter, at, from, said, back)
+    for (const incoming of slots) receiveSlot(context, changeFilter, at, from, incoming, reply)
     // Only an accepted value may add a field or change its timing.
     if (!isDeclared && context.weak.data === state.data) updateWeak(context, { fields, data })
   }
-  return back
+  return reply
 }
 
-function hear(
+function receiveSlot(
   context: WeakContext,
   changeFilter: ChangeFilter,
   at: number,
   from: string,
-  said: SaidSlot,
-  back: Back,
+  incoming: WireSlot,
+  reply: Reply,
 ): void {
-  const { writer } = said
+  const { writer } = incoming
   const nowMs = nowIn(context)
-  if (isTooFar(context, said.stamp)) {
+  if (isTooFar(context, incoming.stamp)) {
     note(context, 'weak stamp too far ahead')
     return
   }
   const { name, expireMs } = timingAt(context, at)
   const known = slotOf(context, at, writer)
-  const isNews = known === undefined || isLater(said, known)
+  const isNews = known === undefined || isLater(incoming, known)
   const direct = writer === from ? undefined : peerOf(context, writer)
   if (direct !== undefined) {
-    back.spare.add(writer)
+    reply.spare.add(writer)
     // The writer may have restarted and forgotten its latest timestamp.
-    if (isNews) write(context, writer, direct, { news: [{ datum: name, slots: [said] }] })
+    if (isNews) write(context, writer, direct, { news: [{ datum: name, slots: [incoming] }] })
   } else if (isNews) {
-    if (writer === context.self && known?.from === writer) say(context, at, known.content, said.stamp)
-    else takeIn(context, changeFilter, at, from, said, known)
-  } else if (writer !== context.self && isLater(known, said)) {
-    back.news.push({ datum: name, slots: [saidOf(writer, known, expireMs, nowMs)] })
+    if (writer === context.self && known?.from === writer) publish(context, at, known.content, incoming.stamp)
+    else acceptSlot(context, changeFilter, at, from, incoming, known)
+  } else if (writer !== context.self && isLater(known, incoming)) {
+    reply.news.push({ datum: name, slots: [toWireSlot(writer, known, expireMs, nowMs)] })
   } else if (writer === from) {
     // The writer has confirmed its value directly. That ends its grace period, and ties the value to its connection.
     const { lostMs: _, ...confirmed } = known
@@ -147,23 +147,23 @@ function hear(
   }
 }
 
-function takeIn(
+function acceptSlot(
   context: WeakContext,
   changeFilter: ChangeFilter,
   at: number,
   from: string,
-  said: SaidSlot,
+  incoming: WireSlot,
   known?: WeakSlot,
 ): void {
   const field = timingAt(context, at)
   const { name, expireMs } = field
   const nowMs = nowIn(context)
-  const { writer, stamp, beat, ageMs } = said
+  const { writer, stamp, beat, ageMs } = incoming
   const untilMs = nowMs + expireMs - ageMs
   if (untilMs + expireMs <= nowMs) return
   // Peers that declare the field may use a longer expiry, and would mistake an expired copy for a removal.
-  if (field.isCarried && untilMs <= nowMs && said.content !== undefined) return
-  const change = { of: 'weak', from, writers: [writer], data: [name], value: { [name]: said.content } } as const
+  if (field.isCarried && untilMs <= nowMs && incoming.content !== undefined) return
+  const change = { of: 'weak', from, writers: [writer], data: [name], value: { [name]: incoming.content } } as const
   if (from !== nobody && changeFilter({ ...change, before: () => known?.content }) !== undefined) {
     note(context, 'weak slot forbidden')
     return
@@ -174,7 +174,7 @@ function takeIn(
   }
   const isOver = untilMs <= nowMs
   // Equal content keeps its identity.
-  const content = isOver ? undefined : valuesEqual(known?.content, said.content) ? known?.content : said.content
+  const content = isOver ? undefined : valuesEqual(known?.content, incoming.content) ? known?.content : incoming.content
 
   // A plain heartbeat can wait, and share a message with those of other writers.
   const isRepeated = stamp === known?.stamp && content === known.content && beat < known.beat + urgentBeats
@@ -194,14 +194,14 @@ function hasRoom(context: WeakContext, at: number, { writersMax, isCarried }: We
 }
 
 /** Sends the reply. After a redundant forward, it lists all directly connected writers, to prevent further ones. */
-function answer(context: WeakContext, to: string, { spare, news }: Back): void {
+function answer(context: WeakContext, to: string, { spare, news }: Reply): void {
   const peer = peerOf(context, to)
   if (peer === undefined || (spare.size === 0 && news.length === 0)) return
 
-  if ([...spare].some(writer => !peer.told.has(writer)))
+  if ([...spare].some(writer => !peer.muted.has(writer)))
     champEach(context.weak.peers, (_, name) => {
       if (name !== to) spare.add(name)
     })
-  updatePeer(context, to, peer, { told: new Set([...peer.told, ...spare]) })
+  updatePeer(context, to, peer, { muted: new Set([...peer.muted, ...spare]) })
   write(context, to, peer, { spare: [...spare], news })
 }

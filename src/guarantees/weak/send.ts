@@ -11,7 +11,7 @@ import { isHidden } from '../../node/field-set'
 import type { NodeState } from '../../node/node-state'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
 import { timingsFor } from './carried'
-import type { SaidSlot, WeakMessage, WeakNews } from './codec'
+import type { WeakMessage, WeakNews, WireSlot } from './codec'
 import {
   fieldAt,
   never,
@@ -29,13 +29,13 @@ const portionMax = 1000
 /** A peer's own updates are echoed to it only if it needs this many times as many other updates. */
 const ownShareMin = 10
 
-export interface Letter {
+export interface Payload {
   readonly spare?: readonly string[]
   readonly need?: readonly string[]
   readonly news?: readonly WeakNews[]
 }
 
-export function saidOf(writer: string, slot: WeakSlot, expireMs: number, nowMs: number): SaidSlot {
+export function toWireSlot(writer: string, slot: WeakSlot, expireMs: number, nowMs: number): WireSlot {
   const { stamp, beat, content, untilMs } = slot
   return { writer, stamp, beat, ageMs: untilMs === never ? 0 : Math.max(0, nowMs + expireMs - untilMs), content }
 }
@@ -55,10 +55,10 @@ export function liveNews(node: OfNode, nowMs: number, isWanted: SlotFilter = () 
 }
 
 /** Sends to one peer, split into several messages if necessary. */
-export function write(context: WeakContext, to: string, { life: by }: WeakPeer, letter: Letter): void {
+export function write(context: WeakContext, to: string, { life: by }: WeakPeer, payload: Payload): void {
   const { session } = syncWith(context, 'eventual', to)
-  let { spare = [], need = [] } = letter
-  const news = newsFor(hiddenFor(context, to), letter.news ?? [])
+  let { spare = [], need = [] } = payload
+  const news = newsFor(hiddenFor(context, to), payload.news ?? [])
   if (news.length + spare.length + need.length === 0) return
   const timings = timingsFor(context, to, news)
   let { number } = context.weak
@@ -85,9 +85,9 @@ function portionsOf(news: readonly WeakNews[]): readonly (readonly WeakNews[])[]
 }
 
 /** A slot to send, and the peer that it came from. */
-interface Fresh {
+interface Update {
   readonly datum: string
-  readonly slot: SaidSlot
+  readonly slot: WireSlot
   readonly from: string
 }
 
@@ -111,22 +111,22 @@ export function sendNews(context: WeakContext): void {
 }
 
 /** Returns the wanted slots among all `slots`, or among the unsent `news`. */
-function collect(node: OfNode, nowMs: number, among: 'slots' | 'news', isWanted: SlotFilter): readonly Fresh[] {
-  const found: Fresh[] = []
+function collect(node: OfNode, nowMs: number, among: 'slots' | 'news', isWanted: SlotFilter): readonly Update[] {
+  const found: Update[] = []
   node.weak.fields.forEach(({ name, expireMs }, at) => {
     champEach<string, unknown>(fieldAt(node, at)[among], (_, writer) => {
       const slot = slotOf(node, at, writer)
       // A node does not forward copies of its own old values, because peers would treat them as current.
       if (slot === undefined || (writer === node.self && slot.from !== writer)) return
       if (isWanted(name, writer, slot))
-        found.push({ datum: name, slot: saidOf(writer, slot, expireMs, nowMs), from: slot.from })
+        found.push({ datum: name, slot: toWireSlot(writer, slot, expireMs, nowMs), from: slot.from })
     })
   })
   return found
 }
 
-function newsOf(fresh: readonly Fresh[]): readonly WeakNews[] {
-  const data = new Map<string, SaidSlot[]>()
+function newsOf(fresh: readonly Update[]): readonly WeakNews[] {
+  const data = new Map<string, WireSlot[]>()
   for (const { datum, slot } of fresh) {
     const slots = data.get(datum)
     if (slots === undefined) data.set(datum, [slot])

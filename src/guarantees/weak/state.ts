@@ -32,13 +32,13 @@ export interface WeakTimes {
 }
 
 /** Orders the values of one writer: by timestamp, then by heartbeat counter. */
-export interface SaidOrder {
+export interface SlotVersion {
   readonly stamp: number
   readonly beat: number
 }
 
 /** The latest known value of one writer in one field. */
-export interface WeakSlot extends SaidOrder {
+export interface WeakSlot extends SlotVersion {
   /** Undefined once removed or expired. The slot is then a tombstone, which keeps late copies out. */
   readonly content: Json | undefined
   /**
@@ -69,7 +69,7 @@ export interface WeakPeer {
   /** The writers that the peer is connected to, whose values are not forwarded to it. */
   readonly spared: ReadonlySet<string>
   /** The writers whose values this node has asked the peer not to forward. */
-  readonly told: ReadonlySet<string>
+  readonly muted: ReadonlySet<string>
 }
 
 export interface WeakState {
@@ -94,14 +94,14 @@ export interface WeakState {
 /** The time of an event that is not scheduled. */
 export const never: number = Infinity
 
-export function emptyDatum(): WeakDatum {
+export function emptyField(): WeakDatum {
   return { slots: emptyChamp(), news: emptyChamp(), changeMs: never, repeatMs: never }
 }
 
 export const emptyWeak = /* @__PURE__ */ memoByIdentity((fields: readonly WeakTimes[]): WeakState => {
   return {
     fields,
-    data: fields.map(emptyDatum),
+    data: fields.map(emptyField),
     peers: emptyChamp(),
     lostMs: never,
     missing: new Set(),
@@ -141,9 +141,9 @@ export function updateField(context: WithWeak, at: number, parts: Partial<WeakDa
 }
 
 export function updatePeer(context: WithWeak, name: string, peer: WeakPeer, parts?: Partial<WeakPeer>): void {
-  const { life, heard, spared, told } = peer
+  const { life, heard, spared, muted } = peer
   updateWeak(context, {
-    peers: champSet(context.weak.peers, name, Object.assign({ life, heard, spared, told }, parts)),
+    peers: champSet(context.weak.peers, name, Object.assign({ life, heard, spared, muted }, parts)),
   })
 }
 
@@ -170,7 +170,7 @@ export function shareSlot(context: WeakContext, at: number, writer: string, slot
 
 export const nowIn = ({ moment }: WeakContext): number => moment.monotonicMs
 
-export function isLater(a: SaidOrder, b: SaidOrder): boolean {
+export function isLater(a: SlotVersion, b: SlotVersion): boolean {
   return a.stamp === b.stamp ? a.beat > b.beat : a.stamp > b.stamp
 }
 
@@ -191,13 +191,13 @@ export function ageField(context: WithWeak, at: number, ms: number): void {
 
 /** Turns expired values into tombstones, and drops old tombstones. */
 export function expireSlots(context: WeakContext, at: number): void {
-  const datum = fieldAt(context, at)
+  const field = fieldAt(context, at)
   const { expireMs } = timingAt(context, at)
   const nowMs = nowIn(context)
-  if (nowMs < datum.changeMs) return
-  let { slots } = datum
+  if (nowMs < field.changeMs) return
+  let { slots } = field
   let changeMs = never
-  champEach(datum.slots, (slot, writer) => {
+  champEach(field.slots, (slot, writer) => {
     const { stamp, beat, untilMs, from } = slot
     const left = untilMs > nowMs ? slot : { stamp, beat, content: undefined, untilMs, from }
     if (changeOf(left, expireMs) <= nowMs) {
@@ -229,10 +229,10 @@ export interface Shown {
 }
 
 /** Filters by the reader's time, so expired values are hidden even if the timer is late. O(n log n) for n writers. */
-export function shownOf(datum: WeakDatum, nowMs: number): Shown {
+export function shownOf(field: WeakDatum, nowMs: number): Shown {
   const slots: ShownSlot[] = []
   let first = never
-  for (const [writer, { stamp, content, untilMs }] of sortedEntries(datum.slots)) {
+  for (const [writer, { stamp, content, untilMs }] of sortedEntries(field.slots)) {
     if (content === undefined || untilMs <= nowMs) continue
     slots.push({ writer, stamp, content })
     first = Math.min(first, untilMs)

@@ -45,25 +45,25 @@ export function quorumLevel(field: Quorum<AnyCrdt>, members: readonly string[]):
 }
 
 /** Memoized, because every read and write checks this, and members rarely change. */
-const problemsOf = /* @__PURE__ */ memoByIdentity((datum: Quorum<AnyCrdt>) =>
+const problemsOf = /* @__PURE__ */ memoByIdentity((field: Quorum<AnyCrdt>) =>
   memoByIdentity((members: readonly string[]) => {
-    const { level, because, missing } = quorumLevel(datum, members)
+    const { level, because, missing } = quorumLevel(field, members)
     return level === 'stale' ? `${because} ${missing}` : undefined
   }),
 )
 
 /** Returns why a field's sizes do not work with these members, with a fix. Returns undefined if they work. */
-export function quorumProblem(datum: Quorum<AnyCrdt>, members: readonly string[]): string | undefined {
-  return problemsOf(datum)(members)
+export function quorumProblem(field: Quorum<AnyCrdt>, members: readonly string[]): string | undefined {
+  return problemsOf(field)(members)
 }
 
 /**
  * Returns the quorum system for these members. Invalid sizes block reads and writes, but a change of members must still
  * transfer the data, so it falls back to majorities.
  */
-export function quorumsAmong(datum: Quorum<AnyCrdt>, members: readonly string[]): QuorumSystem {
-  if (quorumProblem(datum, members) !== undefined) return majorities(members)
-  return counts(members, { read: sizeAmong(datum.read, members), write: sizeAmong(datum.write, members) })
+export function quorumsAmong(field: Quorum<AnyCrdt>, members: readonly string[]): QuorumSystem {
+  if (quorumProblem(field, members) !== undefined) return majorities(members)
+  return counts(members, { read: sizeAmong(field.read, members), write: sizeAmong(field.write, members) })
 }
 
 export function sizeAmong(size: QuorumSize, { length }: Pick<readonly string[], 'length'>): number {

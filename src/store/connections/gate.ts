@@ -16,7 +16,7 @@ import type { NodeLinks } from './links'
 /** Without `authorize`, every peer is accepted, and only `permit` restricts it. */
 export function gateOf(authorize?: (connection: Connection, hello: Hello) => Admission | Promise<Admission>): Gate {
   return {
-    tell,
+    sync: sendPermissions,
     // No closure here may use `hello`: its credentials must not stay in memory until there is an answer.
     admit(link, hello) {
       if (authorize === undefined) {
@@ -51,7 +51,7 @@ function decide(link: Link, answer: Admission): void {
   else link.accept(grantOf(answer))
 }
 
-function tell(link: Link): void {
+function sendPermissions(link: Link): void {
   const { given, knowsPermissions, level } = link
   const room = link.setup.own?.room
   // An earlier release would take hidden fields for missing ones.
@@ -63,8 +63,8 @@ function tell(link: Link): void {
   // It does not remember its room, so it could bring the deleted data back.
   else if (level < 2 && room !== undefined && roomNameIn(room) !== room)
     link.stop('Update Meldkit: this client may have the data of a deleted room with this name.', 'refused')
-  else if (knowsPermissions && link.told !== given) {
-    link.told = given
+  else if (knowsPermissions && link.sent !== given) {
+    link.sent = given
     link.write('permissions', encodeGrant(given))
   }
 }
@@ -79,7 +79,7 @@ export function permit(links: NodeLinks, peer: string, given: Grant | undefined)
     else if (!link.isAccepted()) link.close('permissions have changed')
     else {
       link.given = given
-      if (link.stage === 'open') tell(link)
+      if (link.stage === 'open') sendPermissions(link)
     }
   }
   if (given !== undefined && links.open.has(peer)) links.setup.events.permitted?.(links.peerOf(peer))

@@ -1,9 +1,8 @@
-/**
- * Lets connections process their input round robin. All of them share `bytesMax` between two turns of the event loop.
- */
+/** Schedules input. */
 import { FewSet } from '../few'
 import type { Link } from './link'
 
+/** Processes the input of links round robin. Together they get `bytesMax` per turn of the event loop. */
 export class InputScheduler {
   /** In the order in which they get their turn. */
   readonly queue = new FewSet<Link>()

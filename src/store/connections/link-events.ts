@@ -8,8 +8,8 @@ export interface LinkEvents {
   readonly connected: (peer: LinkedPeer) => void
   /** Called for each message. If it throws a `DecodeError`, the connection is closed. */
   readonly message: (peer: string, message: Uint8Array, codec: ConnectionCodec) => void
-  /** Called when a peer disconnects. `heardMs` is the monotonic time of its last frame. */
-  readonly disconnected: (peer: string, reason: string, heardMs: number) => void
+  /** Called when a peer disconnects. `lastFrameMs` is the monotonic time of its last frame. */
+  readonly disconnected: (peer: string, reason: string, lastFrameMs: number) => void
   /** Called when backpressure starts or ends for a peer. */
   readonly pressed?: (peer: string, isSlow: boolean) => void
   /** Called when a peer's permissions at this node change, or this node's permissions at the peer. */

@@ -51,7 +51,7 @@ export interface Gate {
   /** Calls `accept` or `stop` of the link, now or later. */
   readonly admit: (link: Link, hello: Hello) => void
   /** Sends the peer its permissions if they have changed, or closes the link if its release cannot handle them. */
-  readonly tell: (link: Link) => void
+  readonly sync: (link: Link) => void
 }
 
 /** The manager of all links of a node. */
@@ -93,7 +93,7 @@ export class Link {
   life!: number
   /** The peer's permissions at this node, and those that it was sent last. Undefined without `authorize`. */
   given: Grant | undefined
-  told: Grant | undefined
+  sent: Grant | undefined
   /** This node's permissions at the peer, if it sent any. */
   received: Grant | undefined
   /** Undefined until the peer's welcome. Earlier releases end a connection at a `permissions` frame. */
@@ -112,7 +112,7 @@ export class Link {
   #inboxBytes = 0
   #isReading = true
   #theirRoom: string | undefined
-  #toldRoom: string | undefined
+  #sentRoom: string | undefined
   #quietTicks = 0
   readonly #stopTicks: () => void
   #cancelDoubt: (() => void) | undefined
@@ -223,11 +223,11 @@ export class Link {
       this.stop(refusal, 'refused')
       return
     }
-    this.given = this.told = given
+    this.given = this.sent = given
     const welcome = (): void => {
       this.#forgetStranger()
-      this.#toldRoom = this.#owner.roomBeside(this)
-      this.write('welcome', encodeWelcome(given, this.#toldRoom))
+      this.#sentRoom = this.#owner.roomBeside(this)
+      this.write('welcome', encodeWelcome(given, this.#sentRoom))
       this.#resume('welcome')
     }
     this.#cork()
@@ -247,8 +247,8 @@ export class Link {
       return
     }
     // Frames keep their order, so the peer learns the room before it receives any of its data.
-    if (this.level >= 2 && own !== this.#toldRoom) this.write('room', new TextEncoder().encode(own))
-    this.#toldRoom = own
+    if (this.level >= 2 && own !== this.#sentRoom) this.write('room', new TextEncoder().encode(own))
+    this.#sentRoom = own
   }
 
   /** Flushes the send queue, and closes. */
@@ -424,7 +424,7 @@ export class Link {
       this.codec = setup.codec(level >= 1, level >= 2 ? tables : undefined)
     }
     // Each of the two may close the link.
-    setup.gate?.tell(this)
+    setup.gate?.sync(this)
     if (this.isAccepted()) this.compareRooms()
     if (!this.isAccepted()) return
     this.stage = 'open'

@@ -26,7 +26,7 @@ import type { NodeLinks } from './links'
 interface Ended {
   readonly reason: string
   /** The monotonic time of its last frame. */
-  readonly heardMs: number
+  readonly lastMs: number
 }
 
 /** A peer that is or was connected. */
@@ -40,9 +40,9 @@ interface Known {
 }
 
 /** How many disconnected peers are remembered. */
-const goneMax = 1000
+const disconnectedMax = 1000
 /** The allowance for the envelope of a message. */
-const aroundBytesMax = 1024 * 1024
+const envelopeBytesMax = 1024 * 1024
 
 export class Peers implements LinkEvents, ShellPeers {
   /** The connected peers. */
@@ -60,7 +60,7 @@ export class Peers implements LinkEvents, ShellPeers {
   /** Caches the links of the last broadcast. With a thousand peers, the lookups would dominate its cost. */
   #reached: (Link | undefined)[] | undefined
   #stops: readonly (() => Promise<void>)[] = []
-  #hasToldLong = false
+  #hasReportedLong = false
   readonly #host: StoreHost
   readonly #shell: Shell
 
@@ -138,8 +138,8 @@ export class Peers implements LinkEvents, ShellPeers {
     const { messageBytesMax } = link.setup.limits
     if (bytes.length > messageBytesMax) {
       // It would end the connection each time, and everything else with it.
-      if (!this.#hasToldLong) onError(new Error(tooLong(message, bytes.length, messageBytesMax)))
-      this.#hasToldLong = true
+      if (!this.#hasReportedLong) onError(new Error(tooLong(message, bytes.length, messageBytesMax)))
+      this.#hasReportedLong = true
     } else if (link.outbound.isDue(message, bytes.length)) {
       observer?.transferred?.('sent', bytes.length)
       observer?.sending?.(message)
@@ -179,7 +179,7 @@ export class Peers implements LinkEvents, ShellPeers {
 
   refused(peer: string, reason: string): void {
     this.lastRefusal = reason
-    this.#host.refusals.tell(peer, reason)
+    this.#host.refusals.report(peer, reason)
   }
 
   opened(connection: Connection): void {
@@ -203,14 +203,14 @@ export class Peers implements LinkEvents, ShellPeers {
     this.#shell.inbound.push({ kind: 'pressed', peer, isSlow })
   }
 
-  disconnected(peer: string, reason: string, heardMs: number): void {
+  disconnected(peer: string, reason: string, lastMs: number): void {
     const { known, names } = this
     const last = known.get(peer) as Known
     names.delete(peer)
     this.#reached = undefined
-    setNewest(known, peer, { ...last, ended: { reason, heardMs } })
+    setNewest(known, peer, { ...last, ended: { reason, lastMs } })
     for (const name of known.keys()) {
-      if (known.size - names.size <= goneMax) break
+      if (known.size - names.size <= disconnectedMax) break
       if (known.get(name)?.ended && !this.isUnmet(name)) known.delete(name)
     }
     this.#shell.inbound.push({ kind: 'disconnected', peer })
@@ -307,6 +307,6 @@ const tooLong = (message: NodeMessage, bytes: number, bytesMax: number): string 
 
 /** The limit is for the data in a message. */
 const messageLimits = (limits: StoreLimits): Limits => {
-  return { ...limits, sizeMax: (limits.sizeMax ?? sizeMaxDefault) + aroundBytesMax }
+  return { ...limits, sizeMax: (limits.sizeMax ?? sizeMaxDefault) + envelopeBytesMax }
 }
 const usualLimits = /* @__PURE__ */ messageLimits({})

@@ -83,7 +83,7 @@ export class Refusals {
     const isFinal = code === 'final'
     // A client that gives up on a server has a log of its own.
     if (!(isIncoming && isTheirs)) this.log(label, reason, isFinal)
-    if (isTheirs && wasOpen) this.tell(label, reason)
+    if (isTheirs && wasOpen) this.report(label, reason)
     const before = refused.get(label)
     if (isIncoming || (before === undefined && refused.size >= countMax)) return
     refused.set(label, { reason, wasOpen, isFinal })
@@ -91,7 +91,7 @@ export class Refusals {
   }
 
   /** Calls the application's `onRefused`. */
-  tell(from: string, reason: string): void {
+  report(from: string, reason: string): void {
     const { options, onError } = this.#host
     if (options.onRefused) quietly(options.onRefused, onError)(escapeControls(from), escapeControls(reason))
   }

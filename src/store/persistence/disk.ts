@@ -35,7 +35,7 @@ export class Disk {
   #changes: Changes | undefined
   #token: number | undefined
   /** The records of the write in flight, and its highest token. */
-  #under: { readonly changes: Changes; readonly upTo: number } | undefined
+  #inFlight: { readonly changes: Changes; readonly upTo: number } | undefined
   /** The records of the final write, while `closeNow` collects them. */
   #last: Changes | undefined
   #latest = 0
@@ -116,15 +116,15 @@ export class Disk {
    */
   closeNow(gather: () => void): void {
     const { found } = this
-    const under = this.#under
+    const inFlight = this.#inFlight
     if (this.#isOver) return
     if (found?.closeNow === undefined) {
       gather()
       return
     }
     // Includes the write in flight, so the final write is complete even if that one fails.
-    this.#last = new Map(under?.changes)
-    if (under !== undefined) this.#node.saved(under.upTo)
+    this.#last = new Map(inFlight?.changes)
+    if (inFlight !== undefined) this.#node.saved(inFlight.upTo)
     this.flush()
     // The node starts its next write of eventual or causal data only when the previous one is saved.
     for (let done: number | undefined; done !== this.#latest; ) {
@@ -143,16 +143,16 @@ export class Disk {
   }
 
   async #writeUpTo(session: StorageSession, upTo: number): Promise<void> {
-    this.#under = { changes: this.#gathered(), upTo }
+    this.#inFlight = { changes: this.#gathered(), upTo }
     this.#changes = this.#token = undefined
     try {
-      await session.write(changesOf(this.#under.changes))
+      await session.write(changesOf(this.#inFlight.changes))
     } catch (error) {
       this.failure = messageOf(error)
       this.#isOver = true
       this.#changes = this.#token = undefined
     }
-    this.writing = this.#under = undefined
+    this.writing = this.#inFlight = undefined
     if (this.failure !== undefined) {
       this.#host.failed()
       return

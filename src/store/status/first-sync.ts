@@ -15,7 +15,7 @@ interface Wanted {
   readonly missing: number
 }
 
-/** Follows a first sync. */
+/** Tracks the first sync. A store has caught up once it has everything that its first peer had on connecting. */
 export class FirstSyncWatch {
   #last: FirstSync
   readonly #classes: readonly DataClass[]

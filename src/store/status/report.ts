@@ -63,8 +63,8 @@ export function report(source: ReportSource): Report {
  * Keeps the reported time until it is ten seconds off, so that not every message changes the status. Rounding would not
  * work: the time is derived from two clocks, so it would flicker at a rounding boundary.
  */
-function coarse(heardMs: number, saidMs: number | undefined): number {
-  return saidMs !== undefined && Math.abs(heardMs - saidMs) < 10_000 ? saidMs : heardMs
+function coarse(lastMs: number, reportedMs: number | undefined): number {
+  return reportedMs !== undefined && Math.abs(lastMs - reportedMs) < 10_000 ? reportedMs : lastMs
 }
 
 function mark(marks: Marks, source: ReportSource, of: DataClass): void {
@@ -97,7 +97,7 @@ function mark(marks: Marks, source: ReportSource, of: DataClass): void {
 function statusOf(
   source: ReportSource,
   marks: { readonly [of in DataClass]: Marks },
-  said: StoreStatus['peers'] | undefined,
+  reported: StoreStatus['peers'] | undefined,
 ): StoreStatus {
   const { plan, refusals, rights } = source
   const state = source.state()
@@ -123,7 +123,7 @@ function statusOf(
     isMember,
     isRemoved,
     recovering: Object.fromEntries(state.voting.lost),
-    peers: peersOf(source, peers, said),
+    peers: peersOf(source, peers, reported),
     refused: refusals.reasons,
     isRefusedForGood: refusals.isFinal(),
     user: rights.grant?.user,
@@ -139,7 +139,7 @@ function statusOf(
 function peersOf(
   source: ReportSource,
   known: NodeStatus['peers'],
-  said: StoreStatus['peers'] = {},
+  reported: StoreStatus['peers'] = {},
 ): StoreStatus['peers'] {
   const { clock } = source
   const { peers } = source.currentNode()
@@ -160,7 +160,7 @@ function peersOf(
           ? isNeighbor
             ? link?.heardMs
             : undefined
-          : Math.max(heardMs, link?.heardMs ?? end?.heardMs ?? 0)
+          : Math.max(heardMs, link?.heardMs ?? end?.lastMs ?? 0)
       return [
         name,
         {
@@ -170,7 +170,7 @@ function peersOf(
           behind: behind === undefined ? writesIn(state) : sumOf(behind),
           isSlow: link?.outbound.isSlow ?? false,
           ahead: sumOf(ahead),
-          heardMs: lastMs === undefined ? undefined : coarse(lastMs + sinceMs, said[name]?.heardMs),
+          heardMs: lastMs === undefined ? undefined : coarse(lastMs + sinceMs, reported[name]?.heardMs),
           needsUpgrade,
         },
       ]
