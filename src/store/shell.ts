@@ -16,11 +16,99 @@ import type { NodeState } from '../node/node-state'
 import type { Mutable, Part } from '../node/part'
 import type { PeerEvent } from '../node/peer-event'
 import type { StoreHost } from './host'
-import { InboundQueue } from './inbound-queue'
 import { NotLoadedError, type Suspended, suspended } from './lazy'
 import type { Disk } from './persistence/disk'
-import { logWarning, soon } from './platform'
+import { afterTurn, type Clock, logWarning, soon } from './platform'
+import { Queue } from './queue'
 import { Timers } from './timers'
+
+/**
+ * The time after which the queue yields to the event loop. If the last event takes as long again, that is half a frame.
+ */
+const sliceMs = 4
+
+/**
+ * Processes events in arrival order, in time slices that keep the page responsive. It needs no size limit, because
+ * connections stop reading before it grows too long (`connections/link.ts`).
+ */
+export class InboundQueue<Event> {
+  readonly #events = new Queue<Event>()
+  #whenIdle: (() => void)[] | undefined
+  #isScheduled = false
+  #isPaused = false
+  #isStopped = false
+  readonly #clock: Clock
+  readonly #take: (event: Event) => void
+  readonly #rest: () => void
+
+  /**
+   * @param take is called with each event; it must not throw.
+   * @param rest is called after each slice.
+   */
+  constructor(clock: Clock, take: (event: Event) => void, rest: () => void) {
+    this.#clock = clock
+    this.#take = take
+    this.#rest = rest
+  }
+
+  push(event: Event): void {
+    if (this.#isStopped) return
+    this.#events.push(event)
+    this.#schedule()
+  }
+
+  /** Calls `run` once nothing waits. */
+  idle(run: () => void): void {
+    if (this.#events.first() === undefined) run()
+    else this.#whenIdle = [...(this.#whenIdle ?? []), run]
+  }
+
+  /** Called within `take`: keeps this event first in the queue, and takes none until `resume`. */
+  pause(): void {
+    this.#isPaused = true
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    this.#schedule()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#events.clear()
+    this.#schedule()
+  }
+
+  #slice(): void {
+    const clock = this.#clock
+    const events = this.#events
+    this.#isScheduled = false
+    const endMs = clock.monotonicMs() + sliceMs
+    for (let event = events.first(); event !== undefined && !this.#isPaused; event = events.first()) {
+      try {
+        this.#take(event)
+      } finally {
+        // An event is never repeated because one of its effects has thrown.
+        if (!this.#isPaused) events.shift()
+      }
+      if (clock.monotonicMs() >= endMs) break
+    }
+    this.#rest()
+    this.#schedule()
+  }
+
+  /** Plans the next slice, or calls those that wait for the queue to be empty. */
+  #schedule(): void {
+    if (this.#events.first() === undefined) {
+      const due = this.#whenIdle
+      this.#whenIdle = undefined
+      if (due) for (const run of due) run()
+    } else if (!this.#isScheduled && !this.#isPaused) {
+      this.#isScheduled = true
+      ;(this.#clock.afterTurn ?? afterTurn)(() => this.#slice())
+    }
+  }
+}
 
 /** Runs the effects that concern peers. */
 export interface ShellPeers {

@@ -25,9 +25,9 @@ export interface Weaker {
 
 const clients = (of: Policy, as: Guarantee & keyof typeof judges, checker: string, finds: string): Weaker => {
   const name = `${of} data judged as ${as}`
-  const judge = judges[as]
-  const scenario = clientCluster(name, { of, judge, faults: [...usualFaults, 'join'] })
-  return { name, data: of, as, checker, finds, scenario, within: 1500, mayStall: !('end' in judge) }
+  const stronger = judges[as]
+  const scenario = clientCluster(name, { of, judge: stronger, faults: [...usualFaults, 'join'] })
+  return { name, data: of, as, checker, finds, scenario, within: 1500, mayStall: !('end' in stronger) }
 }
 
 /** While a write spreads, one read may see it although a later read of another replica does not. */

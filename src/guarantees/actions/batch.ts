@@ -8,22 +8,36 @@
 import { emptyContext } from '../../clocks/causal-context'
 import { show } from '../../core/base/error'
 import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
+import { persist } from '../../node/effects'
 import { isAlone, votersOf } from '../../node/members'
 import { classes } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
-import type { Mutable } from '../../node/part'
+import { writeOutbox } from '../../node/outbox/records'
+import type { Mutable, StepContext } from '../../node/part'
+import { keepOwn } from '../../node/replicated/class-data'
+import type { ClassSettings } from '../../node/replicated/class-settings'
+import { gather, nextRecord, recordKey, savedAt, writingOf, written } from '../../node/replicated/disk'
 import { rowsHooks } from '../../node/rows/hooks'
+import { merge } from '../../replica/merge'
+import type { Delta } from '../../replica/replica'
 import { byClass } from '../../schema/schema'
+import type { AnyCrdt } from '../../types/contract'
 import { abstains } from '../membership/operations'
 import { releaseRegisters } from '../strong/direct'
 import { addFollowUp, endFollowUp, type FollowUp, type FollowUps, type Invocation } from './follow-ups'
-import { isFollowUp } from './ids'
-import { bytesIn, type CallRequest, failure, type Result, sendAnswers, unknownResult, valueBytesMax } from './messages'
-import { changedRegisters } from './registers'
+import {
+  bytesIn,
+  type CallRequest,
+  failure,
+  isFollowUp,
+  type Result,
+  sendAnswers,
+  unknownResult,
+  valueBytesMax,
+} from './messages'
 import { findResult, forgetExpired, hasCaller, type KeptResult, keepResult, type Results, saveResults } from './results'
-import { type Draft, draftOf, runAction } from './run'
+import { changedRegisters, type Draft, draftOf, runAction } from './run'
 import { withoutFirst } from './schedule'
-import { publishStaged, writeStaged } from './staging'
 import {
   type ActionsContext,
   type ActionsSettings,
@@ -31,9 +45,50 @@ import {
   type CallerRights,
   type Reply,
   type Staged,
+  takeCalls,
   updateActions,
 } from './state'
-import { takeCalls } from './waiting'
+
+// The eventual and causal edits of actions are saved before the node applies them. Ordinary changes are broadcast
+// first, and peers restore them after a crash. For an action, which then runs again, that would double the edit.
+
+/**
+ * Writes a delta in this step, with all unsaved changes that the actions have seen. `after` is the state with the
+ * delta.
+ *
+ * The node tracks one write in flight for eventual data, and one for causal data. This write supersedes an earlier one,
+ * which the disk finishes first.
+ */
+function writeStaged(
+  context: StepContext,
+  settings: ClassSettings,
+  after: Delta<AnyCrdt>,
+  delta: Delta<AnyCrdt> | undefined,
+): void {
+  const { of, type, isVolatile } = settings
+  const { disk: before } = context[of]
+  const { writing: earlier } = before
+  const free = earlier === undefined ? before : savedAt(written(before, earlier), before.saved)
+  const disk = delta === undefined ? free : gather(free, delta, undefined, isVolatile)
+  const next = nextRecord(type, disk, isVolatile)
+  if (next !== undefined) {
+    const { record, bytes } = next
+    const token = persist(context, recordKey(of, record.number, record.isWhole), bytes)
+    const replaced = [...(earlier?.replaced ?? []), ...next.replaced]
+    const writing = { token, record, replaced, seen: after.seen, state: after.state }
+    context[of] = { ...context[of], disk: writingOf(disk, writing) }
+  }
+  writeOutbox(context, settings)
+}
+
+/** Merges and broadcasts a saved delta. Call it before the replicated part learns that the write has finished. */
+function publishStaged(context: StepContext, settings: ClassSettings, delta: Delta<AnyCrdt>): void {
+  const { of, type, isVolatile } = settings
+  keepOwn(context, settings, merge(type, context[of].sync.replica, delta), delta)
+  const { disk } = context[of]
+  // It needs no second write.
+  if (!isVolatile) context[of] = { ...context[of], disk: { ...disk, gathered: disk.gathered?.older } }
+}
 
 /** The maximum number of calls in a batch, and of follow-ups. It bounds how long a batch blocks the process. */
 const batchMax = 500

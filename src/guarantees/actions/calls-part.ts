@@ -29,6 +29,7 @@ import {
   noCalls,
   releaseWeight,
   removeEntry,
+  routeOf,
   setEntry,
   storeEntry,
   type WithCalls,
@@ -36,15 +37,38 @@ import {
 import {
   type ActionsMessage,
   type Answer,
+  actionsCodec,
   type CallRequest,
   type CallsMessage,
   callsCodec,
   failure,
+  isFollowUp,
   type Result,
   sendAnswers,
+  unknownResult,
   windowWeight,
 } from './messages'
-import { routeOf } from './route'
+
+const noActions = 'The server has no actions. Pass the option actions to rooms or open.'
+
+/** Answers calls in a store without actions. */
+export function absentPart(): Part<{ hadActions: boolean }, ActionsMessage> {
+  return {
+    name: 'actions',
+    initial: { hadActions: false },
+    codec: actionsCodec,
+    start(context) {
+      context.hadActions = true
+    },
+    message(context, from, { ask }) {
+      // If the storage has action records, the call may have run before. A queued call gets no answer, so it waits
+      // until the server has actions again.
+      if (ask === undefined || isFollowUp(ask.operation) || (context.hadActions && ask.isQueued)) return
+      const answers = [{ operation: ask.operation, ...(context.hadActions ? unknownResult : failure)(noActions) }]
+      sendAnswers(context, from, answers)
+    },
+  }
+}
 
 /** `to` adds the part to a node that has not made a call yet. */
 export type CallsRequest = { readonly to?: 'calls' } & (

@@ -9,9 +9,7 @@ import { persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
 import type { Mutable, StepContext } from '../../node/part'
 import { number, optional, recordOf } from '../../node/wire/formats'
-import { followUpId, isCallId } from './ids'
-import { json, text } from './messages'
-import { encodeRecord, readRecords, type StoredRecord } from './records'
+import { encodeRecord, followUpId, isCallId, json, readRecords, type StoredRecord, text } from './messages'
 import { type Schedule, withItem, withoutFirst } from './schedule'
 
 /** An action with its arguments. */

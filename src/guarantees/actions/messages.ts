@@ -1,17 +1,77 @@
 /** Call ids, the messages between a caller (`calls`) and its server (`actions`), and their checksummed records. */
 
 import type { CausalContext } from '../../clocks/causal-context'
+import { DecodeError } from '../../codec/decode-error'
 import { readContext, writeContext } from '../../codec/replica-map'
 import { sizeOfValue } from '../../codec/size-writer'
 import type { Json } from '../../codec/value'
-import type { OperationId } from '../../core/base/operation-id'
+import { type OperationId, operationId } from '../../core/base/operation-id'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
 import { send } from '../../node/effects'
+import type { NodeStart } from '../../node/node-event'
 import type { DataClass } from '../../node/node-message'
 import type { MessageCodec, StepContext } from '../../node/part'
-import { readText, writeText } from '../../node/wire/blobs'
+import { checked, opened, readText, writeText } from '../../node/wire/blobs'
 import { type Format, flag, listOf, oneOf, optional, recordOf } from '../../node/wire/formats'
-import { isCallId } from './ids'
+
+// A call id is `<caller>/<number>`. A caller is `<random>.<start>`, with its start time in base 36. The start time
+// determines when a server may forget the caller. Each follow-up has its own caller, which starts with `~`.
+
+/** How long a store uses one caller. */
+export const callerMs: number = 60 * 60 * 1000
+/** How long a server remembers a caller after its start: 30 days for each of its calls. */
+export const rememberedMs: number = 30 * 24 * 60 * 60 * 1000 + callerMs
+
+const form = /^~?[\w-]{1,40}\.[\da-z]{1,10}\/[1-9]\d{0,14}$/
+
+export const isCallId = (text: unknown): text is OperationId => typeof text === 'string' && form.test(text)
+
+export const callerOf = (random: string, startMs: number): string => `${random}.${Math.ceil(startMs).toString(36)}`
+
+export const startOf = (caller: string): number => Number.parseInt(caller.slice(caller.indexOf('.') + 1), 36)
+
+export const followUpId = (instanceId: number, count: number, atMs: number): OperationId =>
+  operationId(callerOf(`~${instanceId.toString(36)}-${count.toString(36)}`, atMs), 1)
+
+/** Accepts a call or a caller. */
+export const isFollowUp = (id: string): boolean => id.startsWith('~')
+
+const recordMark = 0x61637431
+
+export const encodeRecord = <Value>(format: Format<Value>, value: Value): Uint8Array =>
+  checked(recordMark, to => format.write(to, value))
+
+export interface StoredRecord {
+  readonly key: string
+  readonly value: Uint8Array
+}
+
+/** A record, by the rest of its key. Its value is undefined if it is damaged. */
+export type FoundRecord<Value> = readonly [name: string, value: Value | undefined, bytes: number]
+
+/** Reads the records with a prefix, and reports the damaged ones. */
+export function readRecords<Value>(
+  context: StepContext,
+  { records, damaged }: NodeStart,
+  prefix: string,
+  format: Format<Value>,
+): readonly FoundRecord<Value>[] {
+  const read = (bytes = new Uint8Array()): Value | undefined => {
+    try {
+      return opened(bytes, recordMark, format.read)
+    } catch (error) {
+      if (error instanceof DecodeError) return undefined
+      throw error
+    }
+  }
+  const keys = new Set([...records.keys(), ...damaged].filter(key => key.startsWith(prefix)))
+  return Array.from(keys, key => {
+    const bytes = records.get(key)
+    const value = read(bytes as Uint8Array<ArrayBuffer> | undefined)
+    if (value === undefined) context.damaged = [...context.damaged, key]
+    return [key.slice(prefix.length), value, bytes?.length ?? 0]
+  })
+}
 
 /** A request to the server about one call. */
 export interface CallRequest {

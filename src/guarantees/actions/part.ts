@@ -8,18 +8,19 @@ import type { ReplicatedSettings } from '../../node/replicated/settings'
 import { claimRegisters, holdsRegisters } from '../strong/direct'
 import { pauseOf, publish, runBatch } from './batch'
 import { followUpRecords, loadFollowUps, noFollowUps } from './follow-ups'
-import { isFollowUp } from './ids'
 import type { ActionsMessage, Result } from './messages'
+import { isFollowUp } from './messages'
 import { acknowledge, loadResults, noResults, resultRecords, saveResults } from './results'
 import {
   type ActionsContext,
   type ActionsHost,
   type ActionsSettings,
   type ActionsState,
+  addCall,
+  dropCalls,
   updateActions,
   type WithActions,
 } from './state'
-import { addCall, dropCalls } from './waiting'
 
 /**
  * The store sends this to its node after `notify`. It waits behind the calls that have arrived, which thus share a

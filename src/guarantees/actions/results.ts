@@ -18,9 +18,19 @@ import { persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
 import type { Mutable, StepContext } from '../../node/part'
 import { listOf, number, optional, recordOf } from '../../node/wire/formats'
-import { isCallId, isFollowUp, rememberedMs, startOf } from './ids'
-import { type Result, resultFormat, text, unknownResult } from './messages'
-import { encodeRecord, readRecords, type StoredRecord } from './records'
+import {
+  encodeRecord,
+  isCallId,
+  isFollowUp,
+  type Result,
+  readRecords,
+  rememberedMs,
+  resultFormat,
+  type StoredRecord,
+  startOf,
+  text,
+  unknownResult,
+} from './messages'
 import { type Schedule, withItem, withoutFirst } from './schedule'
 
 /** A result, and who may see it. */

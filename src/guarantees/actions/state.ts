@@ -1,15 +1,16 @@
 /** The state of a server that runs actions, including the queue of calls that wait for the next batch. */
 
 import type { Json } from '../../codec/value'
-import type { Champ } from '../../core/collections/champ'
+import { type Champ, champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import type { DataClass } from '../../node/node-message'
+import type { Mutable } from '../../node/part'
 import type { ReplicatedSettings } from '../../node/replicated/settings'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { StandardSchema } from '../../types/schema'
 import type { StrongContext } from '../strong/state'
 import type { FollowUp, FollowUps } from './follow-ups'
-import type { Answer, CallRequest, Result } from './messages'
+import { type Answer, type CallRequest, type Result, weightOf, windowWeight } from './messages'
 import type { Results } from './results'
 
 /** An action as the server runs it. */
@@ -66,14 +67,14 @@ export interface ActionsSettings extends ActionsHost {
 }
 
 /** A call that waits for the next batch. */
-export interface Waiting {
+interface Waiting {
   readonly from: string
   readonly ask: CallRequest
   readonly weight: number
 }
 
 /** The calls of one peer that wait. */
-export interface Load {
+interface Load {
   /** Their positions in the queue, by operation. */
   readonly positions: Champ<string, number>
   readonly weight: number
@@ -123,4 +124,52 @@ export type ActionsContext = StrongContext & WithActions
 
 export function updateActions(context: WithActions, parts: Partial<ActionsState>): void {
   context.actions = { ...context.actions, ...parts }
+}
+
+type Draft = Mutable<ActionsState>
+
+/** A weight counts 4 KB for each call, of which it takes a fraction in memory. */
+const bytesOf = ({ weight }: Waiting): number => 2 * (weight - 3900)
+
+const loadOf = ({ loads }: Draft, peer: string): Load => champGet(loads, peer) ?? { positions: emptyChamp(), weight: 0 }
+
+/** Drops a call that waits already, and those beyond twice a caller's window. The caller sends them again. */
+export function addCall(draft: Draft, from: string, ask: CallRequest): void {
+  const { positions, weight: before } = loadOf(draft, from)
+  const waiting = { from, ask, weight: weightOf(ask) }
+  if (before > 2 * windowWeight || champGet(positions, ask.operation as string) !== undefined) return
+  const load = { positions: champSet(positions, ask.operation as string, draft.end), weight: before + waiting.weight }
+  draft.loads = champSet(draft.loads, from, load)
+  draft.waiting = champSet(draft.waiting, draft.end++, waiting)
+  draft.waitingBytes += bytesOf(waiting)
+}
+
+function remove(draft: Draft, position: number): void {
+  const waiting = champGet(draft.waiting, position) as Waiting
+  const { from, ask } = waiting
+  const load = loadOf(draft, from)
+  const left = { positions: champDelete(load.positions, ask.operation as string), weight: load.weight - waiting.weight }
+  draft.loads = left.positions.size === 0 ? champDelete(draft.loads, from) : champSet(draft.loads, from, left)
+  draft.waiting = champDelete(draft.waiting, position)
+  draft.waitingBytes -= bytesOf(waiting)
+}
+
+/**
+ * Passes up to `count` calls to `end`, oldest first. During a pause, those for which it returns false keep their
+ * position.
+ */
+export function takeCalls(draft: Draft, isPaused: boolean, count: number, end: (waiting: Waiting) => boolean): void {
+  let position = isPaused ? draft.unseen : draft.first
+  for (let left = count; left > 0 && position < draft.end; position++) {
+    const waiting = champGet(draft.waiting, position)
+    if (waiting === undefined) continue
+    if (end(waiting)) remove(draft, position)
+    left--
+  }
+  draft.unseen = Math.max(draft.unseen, position)
+  if (!isPaused) draft.first = position
+}
+
+export function dropCalls(draft: Draft, peer: string): void {
+  champEach(loadOf(draft, peer).positions, position => remove(draft, position))
 }

@@ -24,8 +24,7 @@ import type { Assembly, Incomplete, Part } from './engine-chunks'
 import { cut } from './engine-chunks'
 import type { StreamCodec } from './engine-codec'
 import { type ClassDots, mustWait, type Turns, withOldHold, withTurn } from './engine-holds'
-import type { streamReceiver } from './engine-receive'
-import type { EngineStream, StreamContent } from './engine-stream'
+import type { EngineStream, StreamContent, streamReceiver } from './engine-stream'
 
 const prefix = 'notice:'
 const snapshotKey = `${prefix}voids`

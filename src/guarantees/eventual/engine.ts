@@ -23,8 +23,7 @@ import { assembly, cut, decodePart, type Part } from './engine-chunks'
 import { isDamage, problemOf, streamCodec } from './engine-codec'
 import { isLayoutPart, streamLayouts } from './engine-layouts'
 import { isNoticePart, streamNotices } from './engine-notices'
-import { streamReceiver } from './engine-receive'
-import { countOf, type EngineStream, engineStream, type StreamContent } from './engine-stream'
+import { countOf, type EngineStream, engineStream, type StreamContent, streamReceiver } from './engine-stream'
 import { laterMs, pauseAfter, snapshotDuty } from './engine-timing'
 
 /** The stream of a store. */

@@ -13,15 +13,13 @@ import { reply } from '../../node/effects'
 import type { NodeState } from '../../node/node-state'
 import type { Part } from '../../node/part'
 import { peersOf, syncWith } from '../../node/replicated/partial-state'
-import { dropEmptyFields } from './carried'
 import type { WeakMessage, WeakRequest } from './codec'
 import { weakCodec } from './codec'
-import { foundBy, loseWriter, missedBy, proveAlive, removeLost } from './lost-writers'
-import { publish, repeat } from './publish'
-import { nobody, receiveNews, receiveWeak } from './receive'
-import { liveNews, sendNews, wake, write } from './send'
+import { foundBy, loseWriter, missedBy, nobody, proveAlive, receiveNews, receiveWeak, removeLost } from './receive'
+import { liveNews, publish, repeat, sendNews, wake, write } from './send'
 import {
   ageField,
+  dropEmptyFields,
   emptyWeak,
   expireSlots,
   never,

@@ -5,7 +5,7 @@
 import type { OperationId } from '../../core/base/operation-id'
 import type { DataClass } from '../../node/node-message'
 import type { Plan } from '../plan'
-import type { Rights } from './rights'
+import type { Rights } from './access'
 
 /**
  * The argument of a content rule. For a weak field, it has the writer's own values, and `before` starts as undefined.
