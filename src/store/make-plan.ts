@@ -11,7 +11,12 @@ import { shownState } from '../types/contract'
 import { openStruct } from '../types/struct'
 import { showUncalled } from './options'
 import type { Field, LocalField, Plan } from './plan'
-import { isReserved } from './verbs'
+
+/** The store's own properties, and `then`, which would make it look like a promise. */
+const reserved = [
+  ...['value', 'subscribe', 'transaction', 'update', 'receipt', 'status', 'subscribeStatus', 'synced', 'members'],
+  ...['export', 'import', 'offer', 'backup', 'close', 'then'],
+]
 
 /**
  * Returns the plan of a schema. Equal schemas share one, which saves memory on a server with a store per document.
@@ -103,7 +108,7 @@ function storedPlan(schema: Schema, migration: Migration | undefined): Plan {
 
 /** `CheckedSchema` reports the same mistakes at compile time. */
 function checkField(name: string, field: Guaranteed | undefined): void {
-  invariant(!isReserved(name), 'argument', () => {
+  invariant(!reserved.includes(name), 'argument', () => {
     return `Schema: ${show(name)} is reserved by the store. Rename the field.`
   })
   invariant(name !== '' && name !== '__proto__', 'argument', () => {

@@ -1,6 +1,5 @@
-/**
- * The code for single rows of eventual and causal maps. Handles load it too, so it is not declared in `features.ts`.
- */
+/** The lazy code for rows. */
 import { lazy } from './lazy'
 
+/** The code for single rows of eventual and causal maps. */
 export const rowsCode = /* @__PURE__ */ lazy('rows', () => import('./rows'))

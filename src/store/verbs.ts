@@ -123,13 +123,6 @@ function importWithCode(context: OpenStore, bytes: Uint8Array, how: 'join' | 'of
   }
 }
 
-/**
- * Returns true for the store's own properties, and for `then`, which would make it look like a promise. `permit` stays
- * allowed, because some programs had such a field before the method existed.
- */
-export const isReserved = (name: string): boolean =>
-  name === 'value' || name === 'then' || (name !== 'permit' && Object.hasOwn(verbs, name))
-
 /** Runs a transaction. The error for an invalid value names the fields that the recipe had used until then. */
 function changeAll(context: StoreContext, of: DataClass, recipe: (edit: object) => unknown): OperationId | undefined {
   const used = new Set<string>()

@@ -21,3 +21,10 @@ test.each([strong(register(3)), quorum(register(3))])(
     expect(await guest.constructor.read()).toMatchObject({ kind: 'ok', value: 4 })
   },
 )
+
+test('a field cannot have the name of a store method, except permit', async () => {
+  const store = await open({})
+  for (const name of ['then', ...Object.keys(store)].filter(name => name !== 'permit'))
+    await expect(open({ [name]: strong(register(0)) } as never)).rejects.toThrow(/is reserved/)
+  await store.close()
+})

@@ -4,8 +4,8 @@
 
 import type { OperationId } from '../../core/base/operation-id'
 import type { DataClass } from '../../node/node-message'
+import type { Grant } from '../connections/grant'
 import type { Plan } from '../plan'
-import type { Rights } from './access'
 
 /**
  * The argument of a content rule. For a weak field, it has the writer's own values, and `before` starts as undefined.
@@ -80,7 +80,7 @@ export interface Preview {
 /** The parts of a store that a preview uses. */
 export interface PreviewHost {
   readonly plan: Plan
-  readonly rights: Rights
+  readonly rights: { readonly grant: Grant | undefined }
   readonly options: { readonly onDemand?: readonly string[] }
   readonly self: () => string
 }
