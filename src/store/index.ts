@@ -100,7 +100,6 @@ export type { PageEvent, PageEvents } from './persistence/page-events'
 export type { Clock } from './platform'
 export type { AskOptions, ReachedOptions, Receipt } from './receipt'
 export type { Rows, RowsHandle } from './rows'
-export { type PendingChange, pendingChanges } from './status/pending'
 export type {
   DatumStatus,
   EnginesStatus,
@@ -112,6 +111,7 @@ export type {
   StorageStatus,
   StoreStatus,
 } from './status/status'
+export { type PendingChange, pendingChanges } from './status-report'
 export type {
   ChangedValues,
   ClassEdit,

@@ -8,7 +8,7 @@ import { callerOf, followUpId, rememberedMs } from '../../src/guarantees/actions
 import { acknowledge, findResult, forgetExpired, keepResult, noResults } from '../../src/guarantees/actions/results'
 import { emptyAge, withAnswer, withGrowth, withPoll } from '../../src/guarantees/bounded/state'
 import { assembly, cut, decodePart, encodePart, partOverhead } from '../../src/guarantees/eventual/engine-chunks'
-import { pauseAfter, snapshotDuty } from '../../src/guarantees/eventual/engine-timing'
+import { pauseAfter, snapshotDuty } from '../../src/guarantees/eventual/engine-stream'
 import { latestOf } from '../../src/guarantees/weak/state'
 
 describe('the results of calls', () => {

@@ -23,8 +23,16 @@ import { assembly, cut, decodePart, type Part } from './engine-chunks'
 import { isDamage, problemOf, streamCodec } from './engine-codec'
 import { isLayoutPart, streamLayouts } from './engine-layouts'
 import { isNoticePart, streamNotices } from './engine-notices'
-import { countOf, type EngineStream, engineStream, type StreamContent, streamReceiver } from './engine-stream'
-import { laterMs, pauseAfter, snapshotDuty } from './engine-timing'
+import {
+  countOf,
+  type EngineStream,
+  engineStream,
+  laterMs,
+  pauseAfter,
+  type StreamContent,
+  snapshotDuty,
+  streamReceiver,
+} from './engine-stream'
 
 /** The stream of a store. */
 export interface EngineRelay extends RelayStream {
