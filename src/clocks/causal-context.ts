@@ -8,7 +8,7 @@
  * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), section 7.2. Our cloud holds
  * ranges instead of single dots.
  */
-import { spliced } from '../core/collections/search'
+import { sameItems, spliced } from '../core/collections/search'
 import { compareDots, type Dot } from './dot'
 import type { ReplicaId } from './replica-id'
 import {
@@ -54,8 +54,7 @@ export function rangeContext(id: ReplicaId, from: number, to: number): CausalCon
 
 /** Returns true if the context contains the dot. O(log w) for w writers, plus the runs of one writer. */
 export function hasSeen(context: CausalContext, id: ReplicaId, counter: number): boolean {
-  const runs = getOf(context, id)
-  return runs !== undefined && inRuns(runs, counter)
+  return hasSeenAll(context, id, counter, counter)
 }
 
 /** Returns true if the context contains all dots `from` to `to` of one replica. */
@@ -235,7 +234,7 @@ function uniteAllRuns(a: Runs, b: Runs): Runs {
     const to = (fromA ? a[i++] : b[j++]) as number
     pushRun(out, from, to)
   }
-  return sameRuns(out, a) ? a : sameRuns(out, b) ? b : out
+  return sameItems(out, a) ? a : sameItems(out, b) ? b : out
 }
 
 /** Appends a range, or extends the last run if the two overlap or touch. */
@@ -243,10 +242,6 @@ function pushRun(runs: number[], from: number, to: number): void {
   const last = runs.length - 1
   if (last > 0 && from <= (runs[last] as number) + 1) runs[last] = Math.max(to, runs[last] as number)
   else runs.push(from, to)
-}
-
-function sameRuns(a: Runs, b: Runs): boolean {
-  return a.length === b.length && a.every((end, i) => end === b[i])
 }
 
 /** Returns true if the runs contain all counters of a range. O(log runs). */

@@ -19,6 +19,7 @@ import {
   type IntervalEvent,
   type IntervalId,
   idOf,
+  isLeaf,
   itcDepthMax,
   joinEvents,
   maxOf,
@@ -241,11 +242,11 @@ export function parseItc(text: string): ItcStamp {
 }
 
 function idText(id: IntervalId): string {
-  return typeof id === 'number' ? `${id}` : `(${idText(id.left)},${idText(id.right)})`
+  return isLeaf(id) ? `${id}` : `(${idText(id.left)},${idText(id.right)})`
 }
 
 function eventText(event: IntervalEvent): string {
-  return typeof event === 'number' ? `${event}` : `(${event.base},${eventText(event.left)},${eventText(event.right)})`
+  return isLeaf(event) ? `${event}` : `(${event.base},${eventText(event.left)},${eventText(event.right)})`
 }
 
 /** Parses valid text correctly, and returns some stamp for any other text. The recursion depth is bounded. */

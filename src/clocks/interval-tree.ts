@@ -21,33 +21,37 @@ export const itcDepthMax = 1000
 
 /** Creates an id node. The result is in normal form if both halves are. */
 export function idOf(left: IntervalId, right: IntervalId): IntervalId {
-  return left === right && typeof left === 'number' ? left : { left, right }
+  return left === right && isLeaf(left) ? left : { left, right }
 }
 
 /** Creates an event node. The result is in normal form if both children are. */
 export function eventOf(base: number, left: IntervalEvent, right: IntervalEvent): IntervalEvent {
-  if (left === right && typeof left === 'number') return base + left
+  if (left === right && isLeaf(left)) return base + left
   const least = Math.min(minOf(left), minOf(right))
   return { base: base + least, left: lift(left, -least), right: lift(right, -least) }
 }
 
+export function isLeaf(tree: IntervalId | IntervalEvent): tree is number {
+  return typeof tree === 'number'
+}
+
 export function depthOf(id: IntervalId): number {
-  return typeof id === 'number' ? 0 : 1 + Math.max(depthOf(id.left), depthOf(id.right))
+  return isLeaf(id) ? 0 : 1 + Math.max(depthOf(id.left), depthOf(id.right))
 }
 
 /** The lowest height. */
 function minOf(event: IntervalEvent): number {
-  return typeof event === 'number' ? event : event.base
+  return isLeaf(event) ? event : event.base
 }
 
 /** The greatest height. */
 export function maxOf(event: IntervalEvent): number {
-  return typeof event === 'number' ? event : event.base + Math.max(maxOf(event.left), maxOf(event.right))
+  return isLeaf(event) ? event : event.base + Math.max(maxOf(event.left), maxOf(event.right))
 }
 
 function lift(event: IntervalEvent, by: number): IntervalEvent {
   if (by === 0) return event
-  return typeof event === 'number' ? event + by : { base: event.base + by, left: event.left, right: event.right }
+  return isLeaf(event) ? event + by : { base: event.base + by, left: event.left, right: event.right }
 }
 
 /** Splits an id into two disjoint ids. */
@@ -81,8 +85,8 @@ export function unite(a: IntervalId, b: IntervalId): IntervalId {
 /** Returns true if `a`, raised by `up`, is nowhere higher than `b`. */
 export function eventLeq(a: IntervalEvent, b: IntervalEvent, up = 0): boolean {
   if (minOf(a) + up > minOf(b)) return false
-  if (typeof a === 'number') return true
-  if (typeof b === 'number') return maxOf(a) + up <= b
+  if (isLeaf(a)) return true
+  if (isLeaf(b)) return maxOf(a) + up <= b
   const rise = up + a.base - b.base
   return eventLeq(a.left, b.left, rise) && eventLeq(a.right, b.right, rise)
 }
@@ -90,7 +94,7 @@ export function eventLeq(a: IntervalEvent, b: IntervalEvent, up = 0): boolean {
 /** Returns the pointwise maximum. */
 export function joinEvents(a: IntervalEvent, b: IntervalEvent): IntervalEvent {
   if (a === b) return a
-  if (typeof a === 'number' && typeof b === 'number') return Math.max(a, b)
+  if (isLeaf(a) && isLeaf(b)) return Math.max(a, b)
   if (minOf(a) > minOf(b)) return joinEvents(b, a)
   const low = nodeOf(a)
   const high = nodeOf(b)
@@ -101,7 +105,7 @@ export function joinEvents(a: IntervalEvent, b: IntervalEvent): IntervalEvent {
 
 /** Raises the owned parts of an event where that simplifies the tree, but never above its maximum. */
 export function fill(id: IntervalId, event: IntervalEvent): IntervalEvent {
-  if (id === 0 || typeof event === 'number') return event
+  if (id === 0 || isLeaf(event)) return event
   if (id === 1) return maxOf(event)
   if (id.left === 1) {
     const right = fill(id.right, event.right)
@@ -122,7 +126,7 @@ interface Growth {
 
 /** Adds 1 to the owned part where that enlarges the tree least. `id` must not be 0. */
 export function grow(id: IntervalId, event: IntervalEvent): Growth {
-  if (typeof event === 'number') {
+  if (isLeaf(event)) {
     if (id === 1) return { event: event + 1, cost: 0 }
     const grown = grow(id, nodeOf(event))
     return { event: grown.event, cost: grown.cost + itcDepthMax + 1 }
@@ -138,5 +142,5 @@ export function grow(id: IntervalId, event: IntervalEvent): Growth {
 }
 
 function nodeOf(event: IntervalEvent): Exclude<IntervalEvent, number> {
-  return typeof event === 'number' ? { base: event, left: 0, right: 0 } : event
+  return isLeaf(event) ? { base: event, left: 0, right: 0 } : event
 }

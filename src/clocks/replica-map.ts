@@ -212,18 +212,12 @@ export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value
     return before === undefined ? withChanges(map, [id], [value]) : mapOf(replaceIn(root, id, value))
   }
   const at = map.ids[0] === id ? 0 : findReplica(map.ids, id)
-  if (at >= 0 && map.values[at] === value) return map
-  if (at >= 0 && map.ids.length === 1) return mapOfOne(map.ids, value)
+  if (at < 0) return sortedReplicaMap(map.ids.toSpliced(~at, 0, id), map.values.toSpliced(~at, 0, value))
+  if (map.values[at] === value) return map
+  if (map.ids.length === 1) return mapOfOne(map.ids, value)
   const values = map.values.slice()
-  if (at >= 0) {
-    values[at] = value
-    return { ids: map.ids, values }
-  }
-  const ids = map.ids.slice()
-  ids.splice(~at, 0, id)
-  values.splice(~at, 0, value)
-  // `splice` has left room for 16 more, and there are thousands of small maps.
-  return sortedReplicaMap(ids.slice(), values.slice())
+  values[at] = value
+  return { ids: map.ids, values }
 }
 
 /** Creates a `ReplicaMap` from entries in any order. If an id repeats, its last entry wins. */

@@ -81,7 +81,7 @@ export function treeOfEntries<Value>(entries: Leaf<Value>): Node<Value> {
 
 function rootOf<Value>(level: readonly Node<Value>[]): Node<Value> {
   let nodes = level
-  while (nodes.length > 1) nodes = branchesOf(nodes.map(startOf), nodes)
+  while (nodes.length > 1) nodes = branchesOf(nodes)
   return nodes[0] as Node<Value>
 }
 
@@ -90,14 +90,14 @@ function leavesOf<Value>(entries: Leaf<Value>): Leaf<Value>[] {
   return splitEvenly(entries.ids.length, (from, to) => partOf(entries, from, to))
 }
 
-function branchesOf<Value>(starts: readonly ReplicaId[], children: readonly Node<Value>[]): Branch<Value>[] {
-  return splitEvenly(children.length, (from, to) => branchOf(starts.slice(from, to), children.slice(from, to)))
+function branchesOf<Value>(children: readonly Node<Value>[]): Branch<Value>[] {
+  return splitEvenly(children.length, (from, to) => branchOf(children.slice(from, to)))
 }
 
-function branchOf<Value>(starts: readonly ReplicaId[], children: readonly Node<Value>[]): Branch<Value> {
+function branchOf<Value>(children: readonly Node<Value>[]): Branch<Value> {
   let size = 0
   for (let i = 0; i < children.length; i++) size += sizeOfNode(children[i] as Node<Value>)
-  return new BranchRecord(heightOf(children[0] as Node<Value>) + 1, size, starts, children)
+  return new BranchRecord(heightOf(children[0] as Node<Value>) + 1, size, children.map(startOf), children)
 }
 
 /** Splits `length` items into nodes. If several are needed, each is about three quarters full. */
@@ -110,16 +110,10 @@ function splitEvenly<Made>(length: number, make: (from: number, to: number) => M
 
 /** Replaces the value of an id that is already in the tree. O(log w). */
 export function replaceIn<Value>(node: Node<Value>, id: ReplicaId, value: Value): Node<Value> {
-  if (node.nodes === undefined) {
-    const values = node.values.slice()
-    values[findReplica(node.ids, id)] = value
-    return { ids: node.ids, values }
-  }
-  const { height, size, starts } = node
-  const children = node.nodes.slice()
+  if (node.nodes === undefined) return { ids: node.ids, values: node.values.with(findReplica(node.ids, id), value) }
   const i = childIndex(node, id)
-  children[i] = replaceIn(children[i] as Node<Value>, id, value)
-  return new BranchRecord(height, size, starts, children)
+  const children = node.nodes.with(i, replaceIn(node.nodes[i] as Node<Value>, id, value))
+  return new BranchRecord(node.height, node.size, node.starts, children)
 }
 
 /** New values, ascending by id. Undefined removes an entry. */
@@ -146,21 +140,16 @@ function applyChanges<Value>(node: Node<Value>, changes: Changes<Value>): readon
     })
     return leavesOf({ ids, values })
   }
-  const starts: ReplicaId[] = []
   const children: Node<Value>[] = []
-  const add = (child: Node<Value>, start: ReplicaId): void => {
-    starts.push(start)
-    children.push(child)
-  }
   for (let i = 0, at = 0; i < node.nodes.length; i++) {
     const limit = node.starts[i + 1]
     const from = at
     while (at < changes.ids.length && (limit === undefined || (changes.ids[at] as ReplicaId) < limit)) at++
     const child = node.nodes[i] as Node<Value>
-    if (at === from) add(child, node.starts[i] as ReplicaId)
-    else for (const part of applyChanges(child, partOf(changes, from, at))) add(part, startOf(part))
+    if (at === from) children.push(child)
+    else for (const part of applyChanges(child, partOf(changes, from, at))) children.push(part)
   }
-  return branchesOf(starts, children)
+  return branchesOf(children)
 }
 
 function partOf<Value>({ ids, values }: Leaf<Value>, from: number, to: number): Leaf<Value> {
@@ -211,12 +200,7 @@ function mapChildren<Value, Next>(
   const next = node.nodes.map(child => mapLeaves(child, map, known))
   if (next.every((child, i) => child === (node.nodes[i] as unknown))) return node as unknown as Node<Next>
   const children = next.filter(child => child !== null)
-  return children.length === 0
-    ? null
-    : branchOf(
-        node.starts.filter((_, i) => next[i] !== null),
-        children,
-      )
+  return children.length === 0 ? null : branchOf(children)
 }
 
 /** Receives the two values of an id, with undefined for a missing one. Returns false to stop. */

@@ -143,10 +143,10 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
       n += (next & 0x7f) * scale
       if (next < 0x80) {
         if (next === 0 && i > 0) fail('non-canonical', 'a varint in its shortest form', 'a zero byte at its end')
-        if (n > Number.MAX_SAFE_INTEGER) fail('malformed', 'an integer of at most 2^53 - 1', n)
+        if (n > Number.MAX_SAFE_INTEGER) reader.refuse('an integer of at most 2^53 - 1', n)
         return n
       }
-      if (i === 7) fail('malformed', 'a varint of at most 8 bytes', 'a longer one')
+      if (i === 7) reader.refuse('a varint of at most 8 bytes', 'a longer one')
       scale *= 128
     }
   }
@@ -168,7 +168,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
       at += size
       return decoded
     } catch {
-      return fail('malformed', 'well-formed UTF-8', `${size} invalid bytes`)
+      return reader.refuse('well-formed UTF-8', `${size} invalid bytes`)
     }
   }
 
@@ -185,15 +185,15 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     copied(0)
     hasDate = true
     const read = frozenDate(time)
-    return +read === time ? read : fail('malformed', 'the time of a valid date', time)
+    return +read === time ? read : reader.refuse('the time of a valid date', time)
   }
 
   function id(): ReplicaId {
     const reference = uint()
-    if (reference > ids.length) fail('malformed', `a reference to one of ${ids.length} replica ids`, reference)
+    if (reference > ids.length) reader.refuse(`a reference to one of ${ids.length} replica ids`, reference)
     if (reference > 0) return ids[reference - 1] as ReplicaId
     const name = text(uint())
-    if (!isReplicaId(name)) fail('malformed', replicaIdForm, name)
+    if (!isReplicaId(name)) return reader.refuse(replicaIdForm, name)
     // A message of a stream rarely names more than one new id, and a set of the known ones would cost more than the
     // message.
     if (ids !== known) knownIds ??= new Set(ids)
@@ -208,7 +208,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     const size = uint()
     if (size > end - at) fail('truncated', `${size} packed bytes`, `${end - at} bytes`)
     const most = Math.min(lengthMax, Math.floor(bytesLeft / bytesEach))
-    const part = packer.unpack(bytes, at, at + size, most, (expected, got) => fail('malformed', expected, got))
+    const part = packer.unpack(bytes, at, at + size, most, reader.refuse)
     if (part.length < packMin) fail('non-canonical', 'a short part unpacked', part.length)
     at += size
     bytesLeft -= bytesEach * part.length
@@ -243,7 +243,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   }
 
   function checkedStamp(of: number): number {
-    if (!isUint(of)) fail('malformed', 'a clock stamp of at least 0', of)
+    if (!isUint(of)) reader.refuse('a clock stamp of at least 0', of)
     checkStamp(reader, of)
     lastDrift = of - dotRead.counter
     lastStamp = of
@@ -258,14 +258,14 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     const before = dotRead.id
     const counter = dotRead.counter + unzigzag(jump)
     const of = hasId ? id() : before
-    if (of === '') fail('malformed', 'a first dot that names its replica', jump)
+    if (of === '') reader.refuse('a first dot that names its replica', jump)
     if (hasId && of === before) fail('non-canonical', 'a dot that does not repeat its replica', of)
-    if (counter < 1 || counter > counterMax) fail('malformed', 'a dot counter from 1 to 2^50 - 1', counter)
+    if (counter < 1 || counter > counterMax) reader.refuse('a dot counter from 1 to 2^50 - 1', counter)
     dotRead.id = of
     dotRead.counter = counter
     dotRead.gone = gone
     if (inRuns(seenOf(of), counter) ? gone && !names : !gone)
-      fail('malformed', gone ? 'a removed dot that was not seen' : 'a dot that was seen', dotText(dotRead))
+      reader.refuse(gone ? 'a removed dot that was not seen' : 'a dot that was seen', dotText(dotRead))
     if (gone) ahead = collectDot(ahead, of, counter)
   }
 
@@ -299,8 +299,8 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
       limits.memory?.take(64)
       dotAt(jump, (head & 2) === 2, gone)
       if (entries !== undefined && compareDots({ id: lastId, counter: lastCounter }, dotRead) >= 0)
-        fail('malformed', 'dots in ascending order', dotText(dotRead))
-      if (stampMode > 2 || (stampMode > 0 && (gone || !stamped))) fail('malformed', 'the head of a dot', head)
+        reader.refuse('dots in ascending order', dotText(dotRead))
+      if (stampMode > 2 || (stampMode > 0 && (gone || !stamped))) reader.refuse('the head of a dot', head)
       const { id: of, counter } = dotRead
       const entry = read(of, counter, gone ? goneStamp : stamped ? stampInMode(stampMode) : 0)
       if (entries === undefined) entries = [entry]

@@ -1,7 +1,6 @@
 /** Finds the replica ids that occur in a state. */
 import type { ReplicaId } from '../clocks/replica-id'
-import type { DotWithStamp, Writer } from './format'
-import { goneStamp } from './format'
+import type { Writer } from './format'
 import { sizeWriter } from './size-writer'
 
 /** Adds the replica ids that `write` writes to `ids`. Some types use keys such as `3@alice`, so those count too. */
@@ -18,12 +17,6 @@ export function collectIds(ids: Set<ReplicaId>, write: (writer: Writer) => void)
     numbers: skip,
     key(of: unknown) {
       if (typeof of === 'string' && of.includes('@')) ids.add(of.slice(of.indexOf('@') + 1) as ReplicaId)
-    },
-    dots<Entry extends DotWithStamp>(entries: readonly Entry[], _: boolean, each: (entry: Entry, to: Writer) => void) {
-      for (const entry of entries) {
-        ids.add(entry.id)
-        if (entry.stamp !== goneStamp) each(entry, collector)
-      }
     },
   })
   write(collector)

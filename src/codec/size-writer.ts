@@ -56,7 +56,7 @@ const methods: SizeWriter & ThisType<SizeWriter & Fields> = {
   end: () => undefined,
   dots(entries, _, write) {
     for (const entry of entries) {
-      this.bytes++
+      this.id(entry.id)
       if (entry.stamp >= 0) write(entry, this)
     }
   },

@@ -4,6 +4,7 @@
  */
 
 import { isWellFormed } from '../clocks/replica-id'
+import { hasClass } from '../core/base/heap-size'
 import type { Scalar } from '../core/collections/key'
 import { isBytes, sameBytes } from './byte-values'
 import { isDate } from './date-values'
@@ -57,10 +58,7 @@ type Fields = { readonly [key: string]: unknown }
 
 /** Returns true for an object literal, and false for arrays and class instances. */
 export function isPlainObject(value: unknown): boolean {
-  if (typeof value !== 'object' || value === null) return false
-  const prototype = Object.getPrototypeOf(value) as object | null
-  // Another realm has a different `Object.prototype`, but its prototype is also null.
-  return prototype === null || Object.getPrototypeOf(prototype) === null
+  return typeof value === 'object' && value !== null && !hasClass(value)
 }
 
 /** Like `recordOf`, from pairs of key and value. */

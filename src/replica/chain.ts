@@ -20,7 +20,7 @@ import {
   type ReplicaMap,
 } from '../clocks/replica-map'
 import { InvariantError } from '../core/base/error'
-import { countLeading, spliced } from '../core/collections/search'
+import { countLeading, sameItems, spliced } from '../core/collections/search'
 
 /** A checkpoint for fork detection: the last counter, the 42-bit chain hash and the stamp of one change. */
 export interface Mark {
@@ -93,8 +93,7 @@ export function joinChains(a: Chains, b: Chains, seen: CausalContext): Chains {
     const end = countLeading(ours, mark => mark.counter <= Math.max(last, runs.at(-1) ?? 0))
     const near = ours.slice(start, end)
     const kept = retain(id, unite(near, theirs), runs)
-    const isSame = kept.length === near.length && kept.every((mark, i) => mark === near[i])
-    return isSame ? ours : spliced(ours, start, end, kept)
+    return sameItems(kept, near) ? ours : spliced(ours, start, end, kept)
   })
 }
 

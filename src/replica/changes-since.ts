@@ -79,7 +79,7 @@ function dotsToSend(
   if (isOpaque || !contextLeq(removed, seen) || (hasRemovals && rows.length > 0)) return seen
 
   // 1. A change can only remove what its writer has seen, so it is later than the earliest removed write.
-  let safeStamp = Number.POSITIVE_INFINITY
+  let safeStamp = Infinity
   eachReplica(removed, ([first = 0], id) => {
     const marks = getOf(chains, id) ?? []
     const own = marks.find(mark => mark.counter === first)
@@ -90,7 +90,7 @@ function dotsToSend(
   // boundaries.
   const dots = mapReplicas(seen, (runs, id) => {
     const marks = getOf(chains, id) ?? []
-    const firstMissing = getOf(missing, id)?.[0] ?? Number.POSITIVE_INFINITY
+    const firstMissing = getOf(missing, id)?.[0] ?? Infinity
     // If all removed dots are missing dots of this writer, its earlier changes cannot have removed them.
     const isOwnOnly = countReplicas(removed) === 1 && (getOf(removed, id)?.[0] ?? 0) >= firstMissing
     const safe = hasRemovals && !isOwnOnly ? lastMark(marks, mark => mark.stamp <= safeStamp).counter : firstMissing

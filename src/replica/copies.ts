@@ -137,7 +137,7 @@ export function rebuiltState(type: AnyCrdt, state: unknown, holder: Marked): unk
     unfold: skip,
     hasSeen: skip,
     hasSeenAll: skip,
-    stampMax: Number.POSITIVE_INFINITY,
+    stampMax: Infinity,
     // An `openStruct` cannot recognize its empty fields in a copy, and writes them too.
     refuse: (_, __, code) => (code === 'non-canonical' ? undefined : refuse()) as never,
   }

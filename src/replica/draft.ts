@@ -10,7 +10,7 @@ import { enableMapSet, Immer, isDraft, isDraftable, nothing } from 'immer'
 import type { Json } from '../codec/value'
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity, once } from '../core/base/memo'
-import { isObject, mapFields } from '../core/base/objects'
+import { hasMethod, isObject, mapFields } from '../core/base/objects'
 import { type AnyCrdt, shownState, type Value } from '../types/contract'
 import { sourceOf, withSource } from '../types/view-source'
 import type { ChangeOptions } from './change'
@@ -138,7 +138,7 @@ export function draftView<Result>(
     // Inside a producer, Immer does not freeze the results of nested producers, so the recipe can still edit those.
     immer().produce(outer, (own: { isModified?: true }) => {
       const result = recipe(given as never)
-      if (typeof (result as { then?: unknown } | undefined)?.then === 'function')
+      if (hasMethod(result, 'then'))
         throw new InvariantError(
           'argument',
           'The recipe of a draft must be synchronous, but it returned a promise. Await first, then draft.',

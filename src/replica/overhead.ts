@@ -57,17 +57,13 @@ function measure<T extends AnyCrdt>(type: T, form: T, version: Delta<T>): Overhe
   const length = (): number => bytes.offset()
   let history = 0
   let content = 0
-  let isCounting = false
+
   const counted =
     <Args extends unknown[]>(write: (...args: Args) => void) =>
     (...args: Args): void => {
-      // These methods may call each other. Count only the outermost call.
-      const isOuter = !isCounting
-      const before = isOuter ? length() : 0
-      isCounting = true
+      const before = length()
       write.apply(bytes, args)
-      isCounting = !isOuter
-      if (isOuter) content += length() - before
+      content += length() - before
     }
   const writer: Writer = Object.assign(bytes, {
     key: counted(bytes.key),

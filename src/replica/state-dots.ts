@@ -3,6 +3,7 @@
  *
  * This is separate from the types so that stores do not bundle it. A type that is not listed here is opaque.
  */
+
 import { type CollectedDots, collectDot } from '../clocks/causal-context'
 import type { Dot } from '../clocks/dot'
 import { countReplicas, eachReplica, type ReplicaMap } from '../clocks/replica-map'
@@ -12,6 +13,7 @@ import { deletionsOf } from '../types/sequences/delete-log'
 import type { Content } from '../types/sequences/span'
 import { eachSpan } from '../types/sequences/span-tree'
 import type { SequenceState } from '../types/sequences/state'
+import { isStruct } from '../types/shape'
 
 /** The dots of a state, grouped by what they reveal about past changes. */
 export interface StateDots {
@@ -59,7 +61,7 @@ function addState(dots: StateDots, shown: AnyCrdt, state: unknown): void {
   const { tag, children, bottom } = type
   const child = children[0]?.[1]
   const parts = state as Parts
-  if (tag === 'struct' || tag === 'openStruct') {
+  if (isStruct(type)) {
     // Fields of other schema versions follow the declared ones.
     if (parts.length > children.length) dots.isOpaque = true
     children.forEach(([, field], i) => addState(dots, field, parts[i]))

@@ -8,6 +8,7 @@
 
 import type { Reader, RecordWriter, Writer } from '../codec/format'
 import { heapPart } from '../core/base/heap-size'
+import { sameItems } from '../core/collections/search'
 import type { AnyCrdt } from './contract'
 import { outlineOf } from './layout'
 import type { ProductParts, ProductState } from './product'
@@ -95,7 +96,7 @@ export function mayCarry({ bottom, children, lens }: AnyCrdt): boolean {
 /** Returns the state with other carried fields, which must be in order. */
 export function withCarried({ bottom }: Slots, state: ProductState, carried: readonly CarriedField[]): ProductState {
   const own = state.slice(0, bottom.length)
-  if (carried.length === 0) return own.every((part, i) => part === bottom[i]) ? bottom : own
+  if (carried.length === 0) return sameItems(own, bottom) ? bottom : own
   carrying.add(bottom)
   return own.concat([carried])
 }
@@ -118,7 +119,7 @@ export function combineCarried(
     const state = combine(field, order > 0 ? bottom : ours[i++]?.state, order < 0 ? bottom : theirs[j++]?.state)
     if (state !== bottom) fields.push(state === field.state ? field : field.withState(state))
   }
-  return fields.length === ours.length && fields.every((field, i) => field === ours[i]) ? ours : fields.slice()
+  return sameItems(fields, ours) ? ours : fields.slice()
 }
 
 /**

@@ -285,11 +285,9 @@ export function replacing<Value>(store: DotFun<Value>, fresh: DotEntry<Value>): 
   const only = store[0] as DotEntry<Value>
   if (store.length === 1 && isLive(only))
     return only.id > fresh.id ? [fresh, goneEntry(only)] : [goneEntry(only), fresh]
-  const out: DotEntry<Value>[] = []
-  for (const entry of store) if (isLive(entry)) out.push(goneEntry(entry))
-  const at = out.findIndex(entry => entry.id > fresh.id)
-  out.splice(at < 0 ? out.length : at, 0, fresh)
-  return out
+  const removals = removeLive(store)
+  const at = removals.findIndex(entry => entry.id > fresh.id)
+  return removals.toSpliced(at < 0 ? removals.length : at, 0, fresh)
 }
 
 function goneEntry<Value>({ id, counter }: Dot): DotEntry<Value> {
@@ -394,7 +392,7 @@ export function dotFunType<Payload, Value, Edit>(
     alive: hasLive,
     compact(state, horizon: Horizon) {
       // A write of an offline client may compete with these entries. Without stamps, that never ends.
-      const { isOpen, keepsAfter = Number.POSITIVE_INFINITY } = horizon
+      const { isOpen, keepsAfter = Infinity } = horizon
       if (isOpen && (!parts.stamped || state.some(entry => entry.stamp > keepsAfter))) return state
       const kept = parts.compact?.(state, horizon) ?? state
       return kept.length === 0 ? bottom : kept
@@ -414,8 +412,6 @@ export const plainValues = {
   readValue: <T>(reader: Reader): T => reader.value() as T,
 }
 
-const flagStore = { bottom: /* @__PURE__ */ emptyDotFun<undefined>(), clear: removeLive<undefined> }
-
 /**
  * Creates a flag whose state is a set of dots. The operation that wins conflicts adds a dot. Its opposite removes the
  * dots that it has seen.
@@ -425,16 +421,17 @@ export function flagType<Edit>(
   view: (state: DotSet) => boolean,
   edit: (addDot: () => void, removeDots: () => void) => Edit,
 ): Crdt<DotSet, boolean, Edit, 'causal'> {
-  return dotFunType<undefined, boolean, Edit>({
+  const type: Crdt<DotSet, boolean, Edit, 'causal'> = dotFunType<undefined, boolean, Edit>({
     tag,
     view,
     edit: scope =>
       edit(
         () => overwrite(scope, undefined, 0),
-        () => emitClear(scope, flagStore),
+        () => emitClear(scope, type),
       ),
     stamped: false,
     writeValue: () => undefined,
     readValue: () => undefined,
   })
+  return type
 }

@@ -10,7 +10,7 @@ import { type DotFun, dotEntry, joinDotFuns, liveEntries, removeLive } from './d
 import { type DotMap, keyScope } from './dot-map'
 import { storedValue } from './plain'
 import { type ProductState, partScope } from './product'
-import { dotFunReasons, dotMapReasons, productReasons } from './reasons'
+import { dotFunReasons, keyedReasons, productReasons } from './reasons'
 
 /** The facets that edit a state. Those that read one are in `reasons.ts`. */
 export type EditFacets<State> = Pick<Facets<State>, 'reconcile' | 'inverse'>
@@ -112,11 +112,7 @@ export function dotMapFacets<Key extends Scalar, Child extends AnyCausalCrdt>(
   child: Child,
   facets: Facets<State<Child>>,
 ): Omit<Facets<DotMap<Key, State<Child>>>, 'reconcile'> {
-  type S = State<Child>
-  return {
-    inverse: dotMapInverse<Key, Child>(child, facets),
-    ...dotMapReasons<Key, S>(facets, part => (child.alive(part) ? [child, part] : undefined)),
-  }
+  return { inverse: dotMapInverse<Key, Child>(child, facets), ...keyedReasons(child, facets) }
 }
 
 /** Undoes a change of a dot map key by key. */

@@ -22,8 +22,8 @@ import type { DotSet } from './dot-fun'
 import { keepingNames } from './facets-rows'
 import { dotFunFacets, type EditFacets, restore } from './facets-shared'
 import type { LwwRegister, LwwRegisterState } from './lww-register'
-import type { MaxRegister, MaxRegisterState } from './max-register'
-import type { MinRegister, MinRegisterState } from './min-register'
+import type { MaxRegisterEdit } from './max-register'
+import type { MinRegisterEdit } from './min-register'
 import type { MvRegister, MvRegisterState } from './mv-register'
 import type { OrderedRegisterState } from './ordered-register'
 import { changedKeys, readMap, readStruct, refuse, storedValue } from './plain'
@@ -173,28 +173,20 @@ export function mvRegisterFacets(type: MvRegister<Json>): EditFacets<MvRegisterS
   })
 }
 
-function orderedRegisterFacets<Edit>(
-  type: Crdt<OrderedRegisterState, number | undefined, Edit>,
-  sign: 1 | -1,
-  write: (edit: Edit, value: number) => void,
+/** For `maxRegister` and `minRegister`. */
+export function orderedRegisterFacets(
+  type: Crdt<OrderedRegisterState, number | undefined, MaxRegisterEdit | MinRegisterEdit>,
 ): EditFacets<OrderedRegisterState> {
   return dotFunFacets(type, {
     assign(edit, next, now) {
       if (!Number.isFinite(next)) refuse('a finite number', next)
+      const [sign, write] = 'raise' in edit ? [1, edit.raise] : [-1, edit.lower]
       invariant(now === undefined || sign * (next as number) > sign * now, 'value', () => {
         return `A ${type.tag} cannot go back from ${show(now)} to ${show(next)}. Remove its key, or use an lwwRegister.`
       })
-      write(edit, next as number)
+      write(next as number)
     },
   })
-}
-
-export function maxRegisterFacets(type: MaxRegister): EditFacets<MaxRegisterState> {
-  return orderedRegisterFacets(type, 1, (edit, value) => edit.raise(value))
-}
-
-export function minRegisterFacets(type: MinRegister): EditFacets<MinRegisterState> {
-  return orderedRegisterFacets(type, -1, (edit, value) => edit.lower(value))
 }
 
 export function registerFacets(type: Register<Json>): EditFacets<RegisterState<Json>> {

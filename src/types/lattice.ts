@@ -39,12 +39,7 @@ export interface Lattice<S extends Storable> {
  * maxLattice.join(3, 5) // => 5
  * ```
  */
-export const maxLattice: Lattice<number | null> = {
-  name: 'max',
-  bottom: null,
-  join: (a, b) => (b === null || (a !== null && a >= b) ? a : b),
-  accepts: value => value === null || Number.isFinite(value),
-}
+export const maxLattice: Lattice<number | null> = /* @__PURE__ */ numberLattice('max', (a, b) => a >= b)
 
 /**
  * The lattice that keeps the smaller number. Its bottom is null.
@@ -56,11 +51,15 @@ export const maxLattice: Lattice<number | null> = {
  * minLattice.join(3, 5) // => 3
  * ```
  */
-export const minLattice: Lattice<number | null> = {
-  name: 'min',
-  bottom: null,
-  join: (a, b) => (b === null || (a !== null && a <= b) ? a : b),
-  accepts: value => value === null || Number.isFinite(value),
+export const minLattice: Lattice<number | null> = /* @__PURE__ */ numberLattice('min', (a, b) => a <= b)
+
+function numberLattice(name: string, covers: (a: number, b: number) => boolean): Lattice<number | null> {
+  return {
+    name,
+    bottom: null,
+    join: (a, b) => (b === null || (a !== null && covers(a, b)) ? a : b),
+    accepts: value => value === null || Number.isFinite(value),
+  }
 }
 
 /**

@@ -4,7 +4,7 @@ import { hasSeen } from '../clocks/causal-context'
 import { compareDots } from '../clocks/dot'
 import type { Json, Storable } from '../codec/value'
 import { once } from '../core/base/memo'
-import { champEntries, champGet, champSingle, champUpdate } from '../core/collections/champ'
+import { champGet, champSingle, champUpdate } from '../core/collections/champ'
 import { buildChamp } from '../core/collections/champ-build'
 import { joinChamps } from '../core/collections/champ-join'
 import { mapView } from './champ-view'
@@ -12,7 +12,7 @@ import type { Crdt, Scope } from './contract'
 import { type DotFun, dotEntry, dotFunType, emptyDotFun, isLive, latestEntry, liveEntries, replacing } from './dot-fun'
 import { checkKey, type DotMap, keyedType, someValue, textMapParts, withSize } from './dot-map'
 import { withoutLosers } from './lww-register'
-import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
+import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule, withSchema } from './schema'
 
 // Writes compute the next state directly, which saves a join. They are buffered until the change is next used, so that
 // a large batch can build its trie at once.
@@ -158,14 +158,14 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
           if (has(key)) write(key, undefined)
         },
         clear() {
-          for (const [key, now] of champEntries(scope.read())) if (shows(now)) write(key, undefined)
+          for (const key of type.view(scope.read()).keys()) write(key, undefined)
         },
         get,
         has,
       })
     },
   }
-  return options === undefined ? type : { ...type, schema: options.schema }
+  return withSchema(type, options)
 }
 
 /** Creates the type stored under each key: a register that a delete sets to undefined. */

@@ -4,7 +4,7 @@ import { checkValue } from '../codec/check-value'
 import type { Storable } from '../codec/value'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, latestEntry, liveEntries, overwrite, plainValues } from './dot-fun'
-import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule } from './schema'
+import { type SchemaOptions, type StandardSchema, shown, type ValueRule, valueRule, withSchema } from './schema'
 
 /** The state of an `lwwRegister`: the writes that no later write has seen. */
 export type LwwRegisterState<T> = DotFun<T>
@@ -64,7 +64,7 @@ export function lwwRegister<T>(initial: T, options?: SchemaOptions<T>): LwwRegis
     ...plainValues,
     compact: (state, horizon) => withoutLosers(state, horizon, rule),
   })
-  return options === undefined ? type : { ...type, schema: options.schema }
+  return withSchema(type, options)
 }
 
 /**

@@ -5,8 +5,8 @@ import { mapView } from './champ-view'
 import { type Crdt, emitClear, type Scope } from './contract'
 import type { DotFun } from './dot-fun'
 import { checkKey, type DotMap, keyedType, keyScope, textMapParts, withSize } from './dot-map'
-import { type MvRegister, mvRegister } from './mv-register'
-import type { SchemaOptions, StandardSchema } from './schema'
+import { mvRegister } from './mv-register'
+import { type SchemaOptions, type StandardSchema, withSchema } from './schema'
 
 /** The state of an `mvMap`: for each key, the writes that no later write or delete has seen. */
 export type MvMapState<T> = DotMap<string, DotFun<T>>
@@ -55,7 +55,7 @@ export interface MvMap<T> extends Crdt<MvMapState<T>, ReadonlyMap<string, readon
 export function mvMap<T extends Storable = Json>(): MvMap<T>
 export function mvMap<T>(options: SchemaOptions<T>): MvMap<T>
 export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
-  const cell = registerOf<T>(options?.schema)
+  const cell = mvRegister(options as SchemaOptions<T>)
   const parts = textMapParts(cell)
   const type: MvMap<T> = {
     ...keyedType('mvMap', parts),
@@ -77,10 +77,5 @@ export function mvMap<T>(options?: SchemaOptions<T>): MvMap<T> {
       })
     },
   }
-  return options === undefined ? type : { ...type, schema: options.schema }
-}
-
-/** Creates the type stored under each key. */
-function registerOf<T>(schema: StandardSchema | undefined): MvRegister<T> {
-  return schema === undefined ? (mvRegister() as unknown as MvRegister<T>) : mvRegister({ schema } as SchemaOptions<T>)
+  return withSchema(type, options)
 }

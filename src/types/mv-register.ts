@@ -6,7 +6,7 @@ import type { Json, Storable } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
 import type { Crdt } from './contract'
 import { type DotFun, dotFunType, liveEntries, overwrite, plainValues } from './dot-fun'
-import { type SchemaOptions, type StandardSchema, valueRule } from './schema'
+import { type SchemaOptions, type StandardSchema, valueRule, withSchema } from './schema'
 
 /** The state of an `mvRegister`: the writes that no later write has seen. */
 export type MvRegisterState<T> = DotFun<T>
@@ -56,5 +56,5 @@ export function mvRegister<T>(options?: SchemaOptions<T>): MvRegister<T> {
     stamped: false,
     ...plainValues,
   })
-  return { ...type, isRegister: true, ...(options && { schema: options.schema }) }
+  return withSchema({ ...type, isRegister: true }, options)
 }

@@ -8,7 +8,7 @@
 import { checkValue } from '../codec/check-value'
 import { invariant, show } from '../core/base/error'
 import type { Crdt } from './contract'
-import { type DotFun, dotFunType, liveEntries, overwrite } from './dot-fun'
+import { type DotFun, dotFunType, liveEntries, overwrite, plainValues } from './dot-fun'
 
 /** The state of a max or min register: the writes that no more extreme write has seen. */
 export type OrderedRegisterState = DotFun<number>
@@ -33,7 +33,7 @@ export function orderedRegister<Edit>(
         if (now === undefined || sign * value > sign * now) overwrite(scope, checkValue(value), 0)
       }),
     stamped: false,
-    writeValue: (writer, value) => writer.value(value),
+    ...plainValues,
     readValue(reader) {
       const value = reader.value()
       return typeof value === 'number' ? value : reader.refuse('a number', value)

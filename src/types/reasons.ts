@@ -96,7 +96,7 @@ export function dotFunReasons<Payload>(
 }
 
 /** The reasons of a dot map. `find` returns what a path reaches under a key, or undefined if nothing shows there. */
-export function dotMapReasons<Key extends Scalar, Part>(
+function dotMapReasons<Key extends Scalar, Part>(
   reasons: Reasons<Part>,
   find: (part: Part) => readonly [type: AnyCrdt, state: unknown] | undefined,
 ): Reasons<Champ<Key, Part>> {
@@ -129,8 +129,8 @@ export function productReasons(children: readonly Reasons[]): Reasons<ProductSta
 }
 
 /** The reasons of a set or map that has one `cell` under each key. */
-function keyedReasons(cell: AnyCrdt): Reasons {
-  return dotMapReasons(reasonsOf(cell), state => (cell.alive(state) ? [cell, state] : undefined))
+export function keyedReasons(cell: AnyCrdt, reasons: Reasons = reasonsOf(cell)): Reasons {
+  return dotMapReasons(reasons, state => (cell.alive(state) ? [cell, state] : undefined))
 }
 
 /** The reasons of an `orMap`. In a row that is hidden, the deletions win and all else loses. */

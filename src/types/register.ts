@@ -10,7 +10,7 @@ import { checkValue } from '../codec/check-value'
 import type { Storable } from '../codec/value'
 import { type Crdt, latticeParts, type Scope } from './contract'
 import { type DotFun, dotEntry, emptyDotFun, isLive, readDotFun } from './dot-fun'
-import { type SchemaOptions, type StandardSchema, valueRule } from './schema'
+import { type SchemaOptions, type StandardSchema, valueRule, withSchema } from './schema'
 
 /** The state of a `register`: the winning write, if any. */
 export type RegisterState<T> = DotFun<T>
@@ -74,7 +74,7 @@ export function register<T>(initial: T, options?: SchemaOptions<T>): Register<T>
       return state.length < 2 && state.every(isLive) ? state : reader.refuse('at most one write', state.length)
     },
   }
-  return options === undefined ? type : { ...type, schema: options.schema }
+  return withSchema(type, options)
 }
 
 export function emitWrite<T>(scope: Scope<RegisterState<T>>, value: T): void {

@@ -3,7 +3,7 @@
 import { hasSeen } from '../clocks/causal-context'
 import type { Scalar } from '../core/collections/key'
 import type { Crdt } from './contract'
-import { type DotFun, dotFunType, isLive, liveEntries, overwrite } from './dot-fun'
+import { type DotFun, dotFunType, isLive, liveEntries, overwrite, plainValues } from './dot-fun'
 import { type DotMap, toggleSet } from './dot-map'
 
 /**
@@ -67,7 +67,7 @@ function removeWinsFlag(): RemoveWinsFlag {
     view: isOn,
     edit: scope => on => overwrite(scope, on, 0),
     stamped: false,
-    writeValue: (writer, on) => writer.value(on),
+    ...plainValues,
     readValue(reader) {
       const on = reader.value()
       return typeof on === 'boolean' ? on : reader.refuse('a boolean', on)

@@ -95,7 +95,7 @@ export function contentOf(scope: Scope<Row>, bottom: Row, rule: ConflictRule): S
 /** Returns true if a row is hidden by its marks, and no edit that would restore it is still expected. */
 export function isExpired(row: Row, horizon: Horizon): boolean {
   if (!isMarked(row) || isPresent(row)) return false
-  const { isOpen, keepsAfter = Number.POSITIVE_INFINITY } = horizon
+  const { isOpen, keepsAfter = Infinity } = horizon
   // If the row has no deletion, a client may still send its creation.
   if (isOpen && marksOf(row, 'deleted').length === 0) return false
   const marks: readonly Mark[] = liveEntries(row[0] as readonly Mark[])

@@ -96,3 +96,8 @@ function accepted(schema: StandardSchema, value: unknown, label = ''): unknown {
     result.issues,
   )
 }
+
+/** Exposes the validator on the type, if it has one. */
+export function withSchema<Type>(type: Type, options: SchemaOptions<unknown> | undefined): Type {
+  return options === undefined ? type : { ...type, schema: options.schema }
+}

@@ -53,7 +53,7 @@ export function rangeContext(id: string, from: number, to: number): CausalContex
   const replica = readId(id, contextInput.name)
   const first = readRangeStart(from, replica)
   // A range that ends just before its start is empty, such as 1 to 0 for a replica without writes.
-  const last = readRangeEnd(to === Number.POSITIVE_INFINITY ? counterMax : to, replica, first - 1)
+  const last = readRangeEnd(to === Infinity ? counterMax : to, replica, first - 1)
   return last < first ? contexts.emptyContext() : contexts.rangeContext(replica, first, last)
 }
 

@@ -21,13 +21,6 @@ interface Shown {
 /** Functions cannot be cloned. Each facade holds this one, so the DataCloneError quotes its text. */
 const hint = (): string => 'A view cannot be cloned. Use JSON.parse(JSON.stringify(view)) instead.'
 
-const content: PropertyDescriptor & ThisType<Shown> = {
-  enumerable: true,
-  get() {
-    return this.toContent()
-  },
-}
-
 /** Returns a factory for facades with these methods. */
 export function facadeMaker<Of>(methods: Shown & ThisType<unknown>): (of: Of) => object {
   // A literal with a prototype and a getter would take ten times as long, and five times the memory.
@@ -36,10 +29,9 @@ export function facadeMaker<Of>(methods: Shown & ThisType<unknown>): (of: Of) =>
   }
   Object.setPrototypeOf(View.prototype, methods)
   Object.defineProperty(View.prototype, Symbol.for('nodejs.util.inspect.custom'), {
-    value(this: Shown) {
-      return this.toContent()
-    },
+    value: methods.toContent,
   })
+  const content: PropertyDescriptor = { enumerable: true, get: methods.toContent }
   return of => {
     const view = new View(hint)
     Object.defineProperty(view, source, { value: of })

@@ -43,6 +43,13 @@ interface Handler extends ProxyHandler<Items> {
   full(items: Items): Items
 }
 
+/** Creates a trap that fills the array, and then applies the default behavior. */
+function afterFill<Args extends unknown[], Result>(trap: (items: object, ...args: Args) => Result) {
+  return function (this: unknown, items: Items, ...args: Args): Result {
+    return trap((this as Handler).full(items), ...args)
+  }
+}
+
 const traps: Omit<Handler, 'source'> & ThisType<Handler> = {
   full(items) {
     const { source } = this
@@ -74,24 +81,14 @@ const traps: Omit<Handler, 'source'> & ThisType<Handler> = {
     const index = arrayIndex(key)
     return source !== null && index >= 0 ? index < source.length : key in items
   },
-  ownKeys(items) {
-    return Reflect.ownKeys(this.full(items))
-  },
-  getOwnPropertyDescriptor(items, key) {
-    return Reflect.getOwnPropertyDescriptor(this.full(items), key)
-  },
+  ownKeys: /* @__PURE__ */ afterFill(Reflect.ownKeys),
+  getOwnPropertyDescriptor: /* @__PURE__ */ afterFill(Reflect.getOwnPropertyDescriptor),
   getPrototypeOf: () => Array.prototype,
-  isExtensible(items) {
-    return Reflect.isExtensible(this.full(items))
-  },
-  preventExtensions(items) {
-    return Reflect.preventExtensions(this.full(items))
-  },
+  isExtensible: /* @__PURE__ */ afterFill(Reflect.isExtensible),
+  preventExtensions: /* @__PURE__ */ afterFill(Reflect.preventExtensions),
   set: () => false,
   // `Object.freeze` defines each entry again, which a frozen array allows.
-  defineProperty(items, key, descriptor) {
-    return Reflect.defineProperty(this.full(items), key, descriptor)
-  },
+  defineProperty: /* @__PURE__ */ afterFill(Reflect.defineProperty),
   deleteProperty: () => false,
   setPrototypeOf: () => false,
 }

@@ -32,3 +32,10 @@ export function bisect(length: number, holds: (index: number) => boolean): numbe
   }
   return low
 }
+
+/** Compares two arrays item by item, with `===`. */
+export function sameItems(a: readonly unknown[], b: readonly unknown[]): boolean {
+  if (a.length !== b.length) return false
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false
+  return true
+}
