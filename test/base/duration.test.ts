@@ -58,7 +58,7 @@ describe('a duration', () => {
     expect(() => duration(value as unknown as Duration)).toThrow(expect.objectContaining({ code: 'duration' }))
   })
 
-  test('the error shows what came and what would do', () => {
+  test('the error shows the input and valid examples', () => {
     expect(() => duration('10' as Duration)).toThrow('such as "250ms", "10s", "5m", "2h" or "1d", got "10".')
   })
 

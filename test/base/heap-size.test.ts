@@ -1,17 +1,17 @@
-// How much memory values take, about: what is counted once, what is counted anew, and what is left out.
+// Memory estimates, and the cache behind them.
 
 import { expect, test } from 'vitest'
 import { heapSize } from '../../src/core/base/heap-size'
 import { emptyLog, logPush } from '../../src/core/collections/log'
 
-test('text, lists and records count with all that is in them', () => {
+test('counts strings, arrays and objects with all their content', () => {
   expect(heapSize('a'.repeat(1000))).toBeGreaterThanOrEqual(2000)
   expect(heapSize({ a: ['x'.repeat(1000), { b: 'x'.repeat(1000) }] })).toBeGreaterThanOrEqual(4000)
   expect(heapSize(new Uint8Array(5000))).toBeGreaterThanOrEqual(5000)
   expect([undefined, null, 1, true].map(heapSize)).toEqual([0, 0, 0, 0])
 })
 
-test('fields that users call as a tree calls its links count', () => {
+test('counts user fields that have the same names as tree links', () => {
   const letters = 'x'.repeat(1000)
   for (const name of ['run', 'parent', 'jump']) {
     expect(heapSize({ [name]: [letters] })).toBeGreaterThanOrEqual(2000)
@@ -19,7 +19,7 @@ test('fields that users call as a tree calls its links count', () => {
   }
 })
 
-test('a list that grew at its end counts what came', () => {
+test('counts items that were appended to a cached array', () => {
   let log = emptyLog<string>()
   for (let i = 0; i < 100; i++) log = logPush(log, 'x'.repeat(100))
   const before = heapSize(log)

@@ -6,11 +6,11 @@ const adder: Machine<number, number, string> = {
   step: (sum, n) => ({ state: sum + n, effects: n === 0 ? [] : [`${sum}+${n}`] }),
 }
 
-test('a run is the steps in order, and its effects are theirs in order', () => {
+test('a run applies the steps in order and collects their effects', () => {
   expect(runMachine(adder, [1, 0, 2])).toEqual({ state: 3, effects: ['0+1', '1+2'] })
 })
 
-test('a run in two parts is the run in one', () => {
+test('a run can be split in two with the same result', () => {
   const first = runMachine(adder, [1, 2])
   const second = runMachine(adder, [3], first.state)
   expect({ state: second.state, effects: [...first.effects, ...second.effects] }).toEqual(runMachine(adder, [1, 2, 3]))

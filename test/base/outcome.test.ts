@@ -19,7 +19,7 @@ describe('an outcome', () => {
     expect(unknown(operation, 'No answer.', hostile).kind).toBe('unknown')
   })
 
-  test('mapping changes the value of ok, keeps its answers and passes the others by reference', () => {
+  test('mapOutcome changes only the value of ok, and returns other outcomes unchanged', () => {
     const double = (n: number) => n * 2
     expect(mapOutcome(ok(4, { got: 3 }), double)).toEqual(ok(8, { got: 3 }))
     for (const other of [failed('No.'), unknown(operation, 'No answer.')] as const) {

@@ -101,7 +101,7 @@ describe('a draw', () => {
   })
 })
 
-test('a shuffle is a permutation, leaves its input alone, and makes each of the six orders of three about equally often', () => {
+test('a shuffle copies its input, and produces each permutation about equally often', () => {
   const items = Object.freeze(['a', 'b', 'c'])
   const counts = new Map<string, number>()
   for (const order of draws(randomFrom(9), 3000, random => randomShuffle(random, items))) {

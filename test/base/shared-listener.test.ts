@@ -1,48 +1,48 @@
-// Many who listen to one source are one listener there.
+// All subscribers of a source share one listener.
 
 import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
 import { sharedListener } from '../../src/core/base/shared-listener'
 
-const onTick = sharedListener((source: EventEmitter, tell) => {
-  source.on('tick', tell)
-  return () => void source.off('tick', tell)
+const onTick = sharedListener((source: EventEmitter, notify) => {
+  source.on('tick', notify)
+  return () => void source.off('tick', notify)
 })
 
-test('all are called by one listener, which goes with the last of them', () => {
+test('one listener notifies all subscribers, and is removed with the last one', () => {
   const source = new EventEmitter()
-  const heard: number[] = []
-  const stops = Array.from({ length: 30 }, (_, i) => onTick(source, () => heard.push(i)))
+  const received: number[] = []
+  const stops = Array.from({ length: 30 }, (_, i) => onTick(source, () => received.push(i)))
   expect(source.listenerCount('tick')).toBe(1)
   source.emit('tick')
-  expect(heard).toEqual(stops.map((_, i) => i))
+  expect(received).toEqual(stops.map((_, i) => i))
   for (const stop of stops.slice(1)) stop()
-  // Twice does no harm to others.
+  // Unsubscribing twice does not affect the remaining subscribers.
   stops[1]!()
   source.emit('tick')
-  expect(heard.slice(30)).toEqual([0])
+  expect(received.slice(30)).toEqual([0])
   stops[0]!()
   expect(source.listenerCount('tick')).toBe(0)
-  onTick(source, () => heard.push(7))()
+  onTick(source, () => received.push(7))()
   expect(source.listenerCount('tick')).toBe(0)
 })
 
-test('one that unsubscribes others while it is called keeps them from being called, and may subscribe anew', () => {
+test('a subscriber can unsubscribe later ones and resubscribe during an event', () => {
   const source = new EventEmitter()
-  const heard: string[] = []
-  const listener = () => heard.push('same')
+  const received: string[] = []
+  const listener = () => received.push('same')
   const stops = [
     onTick(source, () => {
-      heard.push('first')
+      received.push('first')
       for (const stop of stops) stop()
       onTick(source, listener)
       onTick(source, listener)
     }),
-    onTick(source, () => heard.push('second')),
+    onTick(source, () => received.push('second')),
   ]
   source.emit('tick')
-  expect(heard).toEqual(['first'])
+  expect(received).toEqual(['first'])
   source.emit('tick')
-  expect(heard).toEqual(['first', 'same', 'same'])
+  expect(received).toEqual(['first', 'same', 'same'])
   expect(source.listenerCount('tick')).toBe(1)
 })

@@ -30,7 +30,7 @@ const contextFrom = (list: readonly Dot[]) =>
   list.reduce((context, { id, counter }) => addRange(context, id, counter, counter), emptyContext())
 const textsOf = (list: readonly Dot[]) => new Set(list.map(dotText))
 
-/** What a context holds, asked dot by dot. */
+/** Lists the dots of a context by testing each one. */
 const held = (context: CausalContext) =>
   new Set(allDots.filter(dot => hasSeen(context, dot.id, dot.counter)).map(dotText))
 
@@ -94,7 +94,7 @@ describe('a causal context', () => {
   })
 
   test('is never compacted over a gap', () => {
-    // js-delta-crdts did so, and took what had not arrived for removed.
+    // js-delta-crdts had this bug, and treated missing writes as removed.
     const [alice] = ids as [(typeof ids)[0] & string]
     const gap = addRange(rangeContext(alice, 1, 2), alice, 4, 5)
     expect(prefixOf(gap, alice)).toBe(2)
@@ -106,7 +106,7 @@ describe('a causal context', () => {
     expect(versionOf(rangeContext(alice, 2, 9))).toEqual({ ids: [], values: [] })
   })
 
-  test('says by its version vector what it has seen without gaps', () => {
+  test('has a version vector that ends at the first gap', () => {
     fc.assert(
       fc.property(dots, list => {
         const context = contextFrom(list)
@@ -125,7 +125,7 @@ describe('a causal context', () => {
     )
   })
 
-  test('of hostile ranges has 2^50 dots of each of 1,000 writers, which are not looked at one by one', () => {
+  test('handles 2^50 dots for each of 1,000 writers without iterating over them', () => {
     let huge = emptyContext()
     for (let i = 0; i < 1000; i++) huge = addRange(huge, replicaId(`writer ${i}`), 1, counterMax)
     const [alice] = ids as [(typeof ids)[0] & string]

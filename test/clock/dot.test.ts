@@ -11,7 +11,7 @@ describe('a dot', () => {
   })
 
   test.each([0, -1, 1.5, Number.NaN, Infinity, counterMax + 1, 2 ** 53, '1' as unknown as number])(
-    'has no counter %s',
+    'rejects the counter %s',
     counter => {
       expect(isCounter(counter)).toBe(false)
       expect(() => dot('alice', counter)).toThrow(InvariantError)
@@ -19,12 +19,12 @@ describe('a dot', () => {
     },
   )
 
-  test('has a replica id for a name', () => {
+  test('requires a valid replica id', () => {
     expect(() => dot('a@b', 1)).toThrow(InvariantError)
     expect(() => dot('', 1)).toThrow(InvariantError)
   })
 
-  test('stands in a total order: by replica id in code units, then by counter', () => {
+  test('sorts by replica id in code units, then by counter', () => {
     const dots = fc.record({
       id: fc.constantFrom('a', 'a#1', 'b', '\u{1f600}', '\uffff'),
       counter: fc.constantFrom(1, 2, 10),

@@ -48,7 +48,7 @@ export function runHistory<Clock>(
   return events
 }
 
-/** How two events stand to each other by their pasts. */
+/** Returns the causal order of two events, from their pasts. */
 export function orderOf(a: ReadonlySet<number>, b: ReadonlySet<number>): 'before' | 'equal' | 'after' | 'concurrent' {
   const isBelow = [...a].every(n => b.has(n))
   const isAbove = [...b].every(n => a.has(n))

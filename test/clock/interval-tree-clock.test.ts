@@ -98,9 +98,9 @@ describe('an interval tree clock', () => {
         expect(itcText(stamps.slice().reverse().reduce(itcJoin))).toBe(itcText(stamps.reduce(itcJoin)))
         const [first] = stamps
         for (const other of stamps) {
-          const told = itcJoin(first!, itcPeek(other))
-          expect(told.id).toEqual(first!.id)
-          expect(itcLeq(other, told) && itcLeq(first!, told)).toBe(true)
+          const informed = itcJoin(first!, itcPeek(other))
+          expect(informed.id).toEqual(first!.id)
+          expect(itcLeq(other, informed) && itcLeq(first!, informed)).toBe(true)
         }
       }),
     )
@@ -148,9 +148,9 @@ describe('an interval tree clock', () => {
     let [deep] = itcFork(itcSeed)
     for (let i = 1; i < 1000; i++) deep = itcFork(deep)[i % 2]!
     expect(() => itcFork(deep)).toThrow(expect.objectContaining({ code: 'clock-exhausted' }))
-    const told = itcEvent(itcEvent(deep))
-    expect(itcCompare(itcPeek(told), deep)).toBe('after')
-    expect(itcText(parseItc(itcText(told)))).toBe(itcText(told))
+    const informed = itcEvent(itcEvent(deep))
+    expect(itcCompare(itcPeek(informed), deep)).toBe('after')
+    expect(itcText(parseItc(itcText(informed)))).toBe(itcText(informed))
   })
 
   test('ends with an error at a height of 2^53 - 1', () => {

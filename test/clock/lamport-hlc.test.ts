@@ -28,7 +28,7 @@ describe('Lamport time', () => {
     expect(() => lamportReceive(lamportTime(0), last)).toThrow(exhausted)
   })
 
-  test.each([-1, 0.5, NaN, 2 ** 53, '1' as unknown as number])('%s is no time', value => {
+  test.each([-1, 0.5, NaN, 2 ** 53, '1' as unknown as number])('rejects the time %s', value => {
     expect(() => lamportTime(value)).toThrow(refused)
   })
 })
@@ -77,7 +77,7 @@ describe('a hybrid logical clock', () => {
     )
   })
 
-  test('is larger than everything that happened before, whatever the wall clocks do, and not far ahead of all of them', () => {
+  test('exceeds all earlier stamps with any wall clocks, and stays near the fastest one', () => {
     fc.assert(
       fc.property(
         eventHistory,

@@ -1,7 +1,4 @@
-/**
- * Replica maps of many writers: the same answers as a `Map`, the same references as of few, and little work for little
- * news.
- */
+/** Large replica maps behave like a `Map`, preserve references like small ones, and handle small changes cheaply. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../../src/clocks/causal-context'
@@ -139,7 +136,7 @@ describe('a map of many replicas', () => {
     expect(Object.freeze(map).ids).toBe(map.ids)
   })
 
-  test('shares all but a path with the version after a change, and is compared and summed up by that path', () => {
+  test('shares all but one path after a change, and comparisons and sums visit only that path', () => {
     const before = replicaMapOf(names.map(id => [id, 1]))
     const after = setOf(before, names[1234] as ReplicaId, 5)
     expect(unshared(after, before)).toBeLessThan(300)

@@ -64,7 +64,7 @@ describe('a matrix clock', () => {
     )
   })
 
-  test('what is stable stays stable while the epoch lasts', () => {
+  test('keeps a stable dot stable within an epoch', () => {
     fc.assert(
       fc.property(acks, members, (list, who) => {
         const first = list.filter(({ epoch }) => epoch === 1)
@@ -75,7 +75,7 @@ describe('a matrix clock', () => {
     )
   })
 
-  test('joined with another is what all acknowledgements together give, in any order', () => {
+  test('merges to the result of all acknowledgements, in any order', () => {
     fc.assert(
       fc.property(acks, acks, (a, b) => {
         const both = joinMatrices(known(a), known(b))
@@ -86,7 +86,7 @@ describe('a matrix clock', () => {
     )
   })
 
-  test('the same reference stays when an acknowledgement is old news', () => {
+  test('keeps its reference if an acknowledgement is already known', () => {
     const matrix = matrixUpdate(matrixClock(2), 2, ids[0]!, versionVector({ bob: 3 }))
     expect(matrixUpdate(matrix, 2, ids[0]!, versionVector({ bob: 2 }))).toBe(matrix)
     expect(matrixUpdate(matrix, 1, ids[1]!, versionVector({ bob: 9 }))).toBe(matrix)
@@ -100,7 +100,7 @@ describe('a matrix clock', () => {
     expect(isStable(young, { epoch: 2, members: ids }, dot('alice', 5))).toBe(false)
   })
 
-  test('a member that has seen nothing yet is a row, and blocks', () => {
+  test('is blocked by a member with an empty row', () => {
     const all = known([
       { epoch: 1, id: ids[0]!, seen: { alice: 1 } },
       { epoch: 1, id: ids[1]!, seen: {} },

@@ -70,18 +70,18 @@ describe('a replica id', () => {
     expect(isReplicaId(replicaId('x'.repeat(100), most))).toBe(true)
   })
 
-  test('says what came and what a right one is', () => {
+  test('has an error that shows the input and the valid form', () => {
     expect(() => replicaId('a@b')).toThrow(/expected .*128 .*without "@" and "#".*incarnation.*got "a@b"/)
   })
 
-  test('regression: what is no string is no name, with an incarnation either', () => {
+  test('regression: rejects a name that is not a string, also with an incarnation', () => {
     // It was put into a template first: undefined gave "undefined#1", a symbol a TypeError.
     for (const value of [undefined, null, 7, Symbol('a')]) {
       expect(() => replicaId(value as unknown as string, 1)).toThrow(InvariantError)
     }
   })
 
-  test('falls into the parts of which it was made', () => {
+  test('splits into its name and incarnation', () => {
     fc.assert(
       fc.property(fc.stringMatching(/^[^@#]{1,20}$/), fc.maxSafeNat(), (name, incarnation) => {
         fc.pre(isWellFormed(name))
@@ -92,7 +92,7 @@ describe('a replica id', () => {
 })
 
 describe('well-formed text', () => {
-  test('is what UTF-8 keeps as it is', () => {
+  test('survives UTF-8 encoding', () => {
     const unit = fc.oneof(fc.integer({ min: 0xd7fe, max: 0xe001 }), fc.nat(0xffff))
     fc.assert(
       fc.property(fc.array(unit, { maxLength: 6 }), units => {

@@ -20,7 +20,7 @@ const union = (a: ReadonlySet<number>, b: ReadonlySet<number>) => new Set([...a,
 const minus = (a: ReadonlySet<number>, b: ReadonlySet<number>) => new Set([...a].filter(n => !b.has(n)))
 
 describe('runs', () => {
-  test('are the sets that they stand for: membership, size, union and difference in canonical form', () => {
+  test('behave like sets in membership, size, union and difference, and stay canonical', () => {
     fc.assert(
       fc.property(counters, counters, (a, b) => {
         const runs = runsOf(a)
@@ -33,7 +33,7 @@ describe('runs', () => {
     )
   })
 
-  test('keep the reference of the side to which nothing is added, and from which nothing is taken', () => {
+  test('keep the reference of an operand that does not change', () => {
     fc.assert(
       fc.property(counters, counters, (a, b) => {
         const [ours, theirs] = [runsOf(a), runsOf(b)]
@@ -46,7 +46,7 @@ describe('runs', () => {
     )
   })
 
-  test('change neither side', () => {
+  test('do not mutate their operands', () => {
     fc.assert(
       fc.property(counters, counters, (a, b) => {
         const [ours, theirs] = [Object.freeze(runsOf(a)), Object.freeze(runsOf(b))]
@@ -56,7 +56,7 @@ describe('runs', () => {
     )
   })
 
-  test('that touch become one: a gap of nothing is no gap', () => {
+  test('are merged when they touch', () => {
     expect(uniteRuns([1, 2], [3, 4])).toEqual([1, 4])
     expect(uniteRuns([1, 2, 6, 7], [3, 5])).toEqual([1, 7])
     expect(uniteRuns([1, 2], [4, 5])).toEqual([1, 2, 4, 5])

@@ -75,14 +75,14 @@ describe('version vectors', () => {
     2 ** 53,
     '3' as unknown as number,
     null as unknown as number,
-  ])('refuse the counter %s, and say what to do', counter => {
+  ])('reject the counter %s with a remedy', counter => {
     expect(() => versionVector({ alice: counter })).toThrow(InvariantError)
     expect(() => versionVector({ alice: counter })).toThrow(
       /"alice" must be an integer from 1 to 2\^50 - 1, got .*Omit/,
     )
   })
 
-  test('take the largest counter, and refuse what is no replica id', () => {
+  test('accept the largest counter, and reject an invalid replica id', () => {
     expect(versionVector({ alice: counterMax }).values).toEqual([counterMax])
     expect(() => versionVector({ 'a@b': 1 })).toThrow(InvariantError)
   })

@@ -1,4 +1,4 @@
-// Wrong arguments: one InvariantError that says what was expected and what came, and nothing is changed.
+// An invalid argument throws an InvariantError with the expected and the actual value, and changes nothing.
 
 import { describe, expect, test } from 'vitest'
 import {
@@ -26,7 +26,7 @@ import {
   view,
 } from '../../src/index'
 
-/** The call throws one InvariantError with the code, and a message of which every pattern is a part. */
+/** Expects an InvariantError with this code, whose message matches every pattern. */
 function expectInvariant(call: () => unknown, code: InvariantCode, ...patterns: readonly RegExp[]): void {
   let caught: unknown
   try {
@@ -97,7 +97,7 @@ const noJson: readonly (readonly [string, unknown])[] = [
   ['an object without prototype that has a bigint', Object.assign(Object.create(null), { a: 1n })],
 ]
 
-describe('a value that is no JSON', () => {
+describe('a value that is not JSON', () => {
   test.each(noJson)('is refused by registers: %s', (_, value) => {
     for (const type of [lwwRegister<Json>(null), mvRegister<Json>()]) {
       expectRefused(type, edit => edit.set(value as Json), 'value', /^Cannot save .*\. Nothing was written\.$/s)
@@ -107,7 +107,7 @@ describe('a value that is no JSON', () => {
     expectRefused(latticeRegister(unionLattice()), edit => edit.join(any([value])), 'value')
   })
 
-  test('is told from JSON that only looks strange', () => {
+  test('is distinguished from unusual but valid JSON', () => {
     const value = JSON.parse(
       '{"9":2,"10":1,"":{},"__proto__":[-0,"\\u0000",{"constructor":null,"toString":1e-300}]}',
     ) as Json
@@ -162,7 +162,7 @@ describe('mutators refuse', () => {
     },
   )
 
-  test('a step that makes the sum of one writer pass 2^53 - 1, either way', () => {
+  test('an amount that takes the sum of one writer beyond the safe integers', () => {
     for (const step of ['increment', 'decrement'] as const) {
       const [most] = change(Count, replica(Count, 'a'), count => count[step](2 ** 53 - 1))
       expectInvariant(() => change(Count, most, count => count[step](1)), 'value', /safe integer/)
@@ -181,7 +181,7 @@ describe('mutators refuse', () => {
     expectRefused(maxRegister(), worst => worst.raise(value), 'value', /finite number/)
   })
 
-  test('a state that is none of the lattice', () => {
+  test('a value outside the lattice', () => {
     expectRefused(latticeRegister(maxLattice), most => most.join(never('x')), 'value', /max/)
     expectRefused(latticeRegister(unionLattice<string>()), names => names.join(['b', 'a']), 'value', /union/)
     expectRefused(latticeRegister(unionLattice<string>()), names => names.join(never([['a']])), 'value', /union/)
@@ -226,7 +226,7 @@ describe('constructors refuse', () => {
     )
   })
 
-  test('a lattice under a removable key, for those who escaped the types', () => {
+  test('a lattice under a removable key, if the type check was bypassed', () => {
     expectInvariant(() => orMap(never(latticeRegister(maxLattice))), 'argument', /lattice/, /lwwRegister/)
     expectInvariant(() => orMap(never(struct({ most: latticeRegister(maxLattice) }))), 'argument', /lattice/)
   })

@@ -1,5 +1,4 @@
-// Bytes as values: copied where they enter, one form for equal content in bytes and in JSON, and never taken for
-// anything else.
+// Uint8Array values are copied on input, encode canonically, and are never confused with other values.
 
 import fc from 'fast-check'
 import {
@@ -99,7 +98,7 @@ describe('bytes as values', () => {
         }
   })
 
-  test('in JSON are base64url in one form, and said to be there', () => {
+  test('are canonical base64url in JSON, and flagged in the header', () => {
     const json = toJson(Note, written(bytes))
     expect(json).toMatchObject({ names: 2, state: [['1@alice', 1, { $bytes: 'AQID' }]] })
     for (const state of [{ $bytes: 'AQI-D' }, { $bytes: 7 }, 'no bytes'])
@@ -111,7 +110,7 @@ describe('bytes as values', () => {
     }
   })
 
-  test('are the same to checkers, whoever made them, also after a history was written down', () => {
+  test('compare equal in checkers regardless of their class, also after a history was serialized', () => {
     const about = { key: 'x', outcome: 'ok' } as const
     const history = [
       { ...about, process: 'a', name: 'write', input: Buffer.from(bytes), call: 1, return: 2 },

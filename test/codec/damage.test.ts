@@ -1,5 +1,5 @@
-// Every truncation and every single-bit flip of every golden encoding: a DecodeError, or a value that encodes to
-// exactly the bytes it came from. With the checksum as it is and made right after the damage, so that it hides nothing.
+// Truncates and flips bits in every golden encoding. The result must be a DecodeError, or a value that encodes to the
+// same bytes. Each case also runs with a repaired checksum, to reach the checks behind it.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { decode } from '../../src/index'
@@ -11,7 +11,7 @@ import { decodeFault, headerSize, resealed } from './support'
 const goldens = readGoldens()
 const of = (name: string) => goldens.filter(golden => golden.type === name).map(({ hex }) => bytesOf(hex))
 
-/** `npm test` flips one bit in so many: also the last one of a byte, and the first, since it does not divide 8. */
+/** `npm test` flips every n-th bit. Since n is odd, this covers all bit positions. */
 const flipEvery = byDepth(23, 1, 1)
 
 /** The damaged copies of a message, one bit flipped in each, from a byte on. */
@@ -43,7 +43,7 @@ describe('a damaged message', () => {
     for (const bytes of of(name)) {
       for (let length = 0; length < bytes.length; length++) {
         const cut = bytes.subarray(0, length)
-        // A body that stops early and has the right checksum is told by its lengths.
+        // With a valid checksum, the length checks must detect the truncation.
         if (!decodeFault(type, cut) || !decodeFault(type, resealed(cut))) expect.unreachable(`accepted ${length} bytes`)
         counts.truncations += 2
       }
@@ -85,7 +85,7 @@ describe('a damaged message', () => {
     })
   })
 
-  test('with anything behind it is refused', () => {
+  test('with trailing bytes is refused', () => {
     for (const { type, hex } of goldens) {
       const longer = Uint8Array.from([...bytesOf(hex), 0])
       expect(decodeFault(typeOf(type), longer)?.code).toBe('checksum')

@@ -195,7 +195,7 @@ test('quorumKv holds dates', async () => {
   expect(await kv.get('k')).toMatchObject({ kind: 'ok', value: { at: noon(), $date: 1 } })
 })
 
-test('checkers tell dates apart', () => {
+test('checkers distinguish different dates', () => {
   const about = { key: 'x', outcome: 'ok' } as const
   const verdictOn = (output: Date) =>
     checkLinearizable(registerModel(), [

@@ -1,5 +1,4 @@
-// Texts for the golden encodings, made by hand: what scripted histories seldom come to, and what is long enough to be
-// packed.
+// Hand-written texts for the golden encodings: rare states, and ones that are long enough to be compressed.
 
 import {
   change,
@@ -24,9 +23,7 @@ type Version = Replica<typeof Text>
 const edited = (from: Version, recipe: (edit: TextEdit) => void) => change(Text, from, recipe)
 const both = (a: Version, b: Delta<typeof Text>): Version => merge(Text, a, b)
 
-/**
- * Two writers who type and delete at one place without meeting, some times over: runs hang where nobody would guess.
- */
+/** Two writers repeatedly type and delete at one position without syncing, which gives runs unusual parents. */
 function concurrent(): readonly Delta<typeof Text>[] {
   let [alice] = edited(replica(Text, 'alice'), edit => edit.insert(0, 'a letter to all who come'))
   let bob = both(replica(Text, 'bob'), alice)
@@ -48,12 +45,12 @@ function concurrent(): readonly Delta<typeof Text>[] {
     bob = round % 3 === 0 ? both(b, a) : b
   }
   const all = both(both(replica(Text, 'carol'), alice), bob)
-  // What bob wrote last, without what it hangs on, and deletions of what has not come.
+  // Bob's last insertion without its parent, and deletions of text that has not arrived.
   const loose = merge(Text, deltas.at(-1)!, deltas.at(-4)!)
   return [alice, all, loose, both(replica(Text, 'dora'), loose), diff(Text, all, alice), ...compacted(all)]
 }
 
-/** A version without history, one below whose floor something was deleted, and what a compaction says and leaves. */
+/** A version without history, one with a deletion of text older than its history, and a compaction with its result. */
 function compacted(from: Version): readonly Delta<typeof Text>[] {
   const [cut] = edited(from, edit => edit.delete(3, 9))
   const [rest, said] = compact(Text, cut, versionOf(cut.seen))
@@ -61,7 +58,7 @@ function compacted(from: Version): readonly Delta<typeof Text>[] {
   return [rest, said, more, decode(Text, encode(Text, cut, { history: false }))]
 }
 
-/** Halves of letters, which no edit makes: what shows, what waits, and enough of them to be packed. */
+/** Lone surrogates, which no edit creates: visible, pending, and enough to be compressed. */
 function halves(): readonly Delta<typeof Text>[] {
   const [alice, said] = edited(replica(Text, 'alice'), edit => edit.insert(0, 'abcdefgh'.repeat(9)))
   const [more, waits] = edited(alice, edit => edit.insert(8, 'xyz'))

@@ -1,5 +1,6 @@
-// Golden encodings: what was written once stays what is written, byte by byte. After a deliberate change of the format,
-// `MELDKIT_UPDATE_GOLDEN=1 npx vitest run test/codec/golden.test.ts` makes golden.json anew; the diff is for review.
+// The encodings must match golden.json byte for byte. After a deliberate format change, regenerate it and review the
+// diff:
+// `MELDKIT_UPDATE_GOLDEN=1 npx vitest run test/codec/golden.test.ts`
 
 import { writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
@@ -52,7 +53,7 @@ describe('golden encodings', () => {
     }
   })
 
-  test.each(goldenTypes)('of %s are equal to what their JSON says', name => {
+  test.each(goldenTypes)('of %s match their JSON form', name => {
     const type = typeOf(name)
     for (const { hex, json } of readable.filter(golden => golden.type === name)) {
       const delta = fromJson(type, JSON.parse(json))

@@ -67,7 +67,7 @@ interface Scripted {
   readonly type: AnyCrdt
   // biome-ignore lint/suspicious/noExplicitAny: one table for the mutators of all types
   readonly edit: (edit: any, choice: Choice) => void
-  /** What a script seldom comes to. */
+  /** Rare states that the scripts do not reach. */
   readonly more?: () => readonly Delta<AnyCrdt>[]
 }
 
@@ -295,7 +295,7 @@ export const scripted: Readonly<Record<string, Scripted>> = {
   },
 }
 
-/** What was made by hand of a type. */
+/** Returns the hand-written samples of a type. */
 export const handMade = (name: string): readonly Delta<AnyCrdt>[] => scripted[name]!.more?.() ?? []
 
 export const goldenTypes = Object.keys(scripted)
@@ -315,8 +315,7 @@ function choices(seed: number): Choice {
 }
 
 /**
- * What three replicas hold, and what they sent, after some changes and merges in a random order: replicas, deltas,
- * groups of deltas with gaps, and differences.
+ * Runs random changes and merges on three replicas. Returns the replicas, deltas, merged deltas with gaps, and diffs.
  */
 export function history(name: string, seed: number, steps: number): readonly Delta<AnyCrdt>[] {
   const { type, edit } = scripted[name]!

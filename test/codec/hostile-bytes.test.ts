@@ -1,4 +1,4 @@
-// Hostile messages by hand, all with a right frame: each breaks one rule of the format and is told so.
+// Hand-written messages with valid headers. Each breaks one rule of the format, and must get the matching error.
 
 import { describe, expect, test } from 'vitest'
 import {
@@ -30,10 +30,10 @@ import {
   note,
   oneDot,
   past,
+  stampMode,
   tag,
   text,
   times,
-  told,
   varint,
 } from './support'
 
@@ -217,33 +217,48 @@ const dots: readonly Row[] = [
 ]
 
 const stamps: readonly Row[] = [
-  ['a stamp below 0', Note, [...oneDot, ...firstDot(1, told(2)), 3, 16], 'malformed'],
-  ['a stamp beyond the largest', Note, [...oneDot, ...firstDot(1, told(2)), ...varint(2 ** 53 - 2), 16], 'limit'],
-  ['a stamp told in a fourth way', Note, [...oneDot, ...firstDot(1, told(3)), 16], 'malformed'],
-  ['the stamp before, of a removed dot', Note, [...oneDot, ...firstDot(2, gone + told(1))], 'malformed'],
-  ['a stamp of a removed dot, announced', Note, [...oneDot, ...firstDot(2, gone + told(2))], 'malformed'],
-  ['a removed dot with a stamp told in a fourth way', Note, [...oneDot, ...firstDot(2, gone + told(3))], 'malformed'],
-  ['the stamp before, where no stamps are kept', Tags, [...oneDot, 1, ...tag('x', firstDot(1, told(1)))], 'malformed'],
-  ['a stamp announced where no stamps are kept', Tags, [...oneDot, 1, ...tag('x', firstDot(1, told(2)))], 'malformed'],
+  ['a stamp below 0', Note, [...oneDot, ...firstDot(1, stampMode(2)), 3, 16], 'malformed'],
+  ['a stamp beyond the largest', Note, [...oneDot, ...firstDot(1, stampMode(2)), ...varint(2 ** 53 - 2), 16], 'limit'],
+  ['a stamp told in a fourth way', Note, [...oneDot, ...firstDot(1, stampMode(3)), 16], 'malformed'],
+  ['the stamp before, of a removed dot', Note, [...oneDot, ...firstDot(2, gone + stampMode(1))], 'malformed'],
+  ['a stamp of a removed dot, announced', Note, [...oneDot, ...firstDot(2, gone + stampMode(2))], 'malformed'],
+  [
+    'a removed dot with a stamp told in a fourth way',
+    Note,
+    [...oneDot, ...firstDot(2, gone + stampMode(3))],
+    'malformed',
+  ],
+  [
+    'the stamp before, where no stamps are kept',
+    Tags,
+    [...oneDot, 1, ...tag('x', firstDot(1, stampMode(1)))],
+    'malformed',
+  ],
+  [
+    'a stamp announced where no stamps are kept',
+    Tags,
+    [...oneDot, 1, ...tag('x', firstDot(1, stampMode(2)))],
+    'malformed',
+  ],
   [
     'a stamp that is as far from its counter as before',
     Note,
-    [...oneDot, ...firstDot(1, told(2)), 0, 16],
+    [...oneDot, ...firstDot(1, stampMode(2)), 0, 16],
     'non-canonical',
   ],
   [
     'the stamp before as a difference',
     Note,
-    [...twoDots, ...firstDot(1, more), 16, ...dotHead(1, told(2)), 1, 16],
+    [...twoDots, ...firstDot(1, more), 16, ...dotHead(1, stampMode(2)), 1, 16],
     'non-canonical',
   ],
   [
     'the stamp before, which is as far from its counter too',
     Note,
-    [...twoWriters, ...firstDot(1, more), 16, ...dotHead(0, moved + told(1)), 2, 16],
+    [...twoWriters, ...firstDot(1, more), 16, ...dotHead(0, moved + stampMode(1)), 2, 16],
     'non-canonical',
   ],
-  ['a stamp that is cut', Note, [...oneDot, ...firstDot(1, told(2)), 0x88], 'truncated'],
+  ['a stamp that is cut', Note, [...oneDot, ...firstDot(1, stampMode(2)), 0x88], 'truncated'],
 ]
 
 const keys: readonly Row[] = [
@@ -354,7 +369,7 @@ const counters: readonly Row[] = [
 ]
 
 describe('the decoder', () => {
-  test('accepts what the hostile messages are made from', () => {
+  test('accepts the valid originals of the hostile messages', () => {
     expect([...view(Tags, decode(Tags, framed(Tags, [...oneDot, 1, ...tag('x')])))]).toEqual(['x'])
     expect(view(Note, decode(Note, framed(Note, note(...times(64, 7, 1), 0))))).toBeDefined()
     expect(view(Note, decode(Note, framed(Note, note(...bigFloat(0.5)))))).toBe(0.5)
@@ -364,14 +379,14 @@ describe('the decoder', () => {
     expect(decodeFault(Worst, framed(Worst, [...oneDot, ...live, 4, ...varint(2 ** 53 - 2)]))).toBeUndefined()
   })
 
-  test('accepts what the hostile dots, stamps, keys and numbers differ from', () => {
+  test('accepts the valid originals of the hostile dots, stamps, keys and numbers', () => {
     const accepts = (type: AnyCrdt, body: readonly number[]) =>
       expect(decodeFault(type, framed(type, body))).toBeUndefined()
     accepts(Note, [...oneDot, 0x18])
     accepts(Note, [...oneDot, ...firstDot(2, gone)])
-    accepts(Note, [...oneDot, ...firstDot(1, told(1)), 16])
-    accepts(Note, [...oneDot, ...firstDot(1, told(2)), 8, 16])
-    accepts(Note, [...twoDots, ...firstDot(1, more), 16, ...dotHead(1, told(1)), 16])
+    accepts(Note, [...oneDot, ...firstDot(1, stampMode(1)), 16])
+    accepts(Note, [...oneDot, ...firstDot(1, stampMode(2)), 8, 16])
+    accepts(Note, [...twoDots, ...firstDot(1, more), 16, ...dotHead(1, stampMode(1)), 16])
     accepts(Note, [...twoWriters, ...firstDot(1, more), 16, ...dotHead(0, moved), 2, 16])
     accepts(Tags, [...past('a', [1, 3], [[4, 7, 1]]), 1, ...tag('x', [0x82, 2, 1])])
     accepts(Tags, [...twoDots, 1, ...tag('x', [...firstDot(1, more), ...dotHead(1)])])
@@ -384,7 +399,7 @@ describe('the decoder', () => {
     }
   })
 
-  test('lets deltas name removals of their own dots, but no states', () => {
+  test('allows tombstones for seen dots in deltas, but not in snapshots', () => {
     const body = [...oneDot, 1, ...tag('x', firstDot(1, gone))]
     expect(decodeFault(Tags, framed(Tags, body, 1))).toBeUndefined()
     expectRefused(Tags, framed(Tags, body, 0), 'malformed')

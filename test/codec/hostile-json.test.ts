@@ -1,4 +1,4 @@
-// Canonical JSON that is not: wrong types at every place, and objects that no JSON.parse makes.
+// Invalid JSON input: a wrong type at every position, and objects that JSON.parse cannot produce.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import {
@@ -71,7 +71,7 @@ const strange: readonly unknown[] = [
   ...[JSON.parse('{"__proto__":1}'), { length: 1 }, 'x'.repeat(1000), [1, 2, 3, 4]],
 ]
 
-/** What fromJson says; anything but a DecodeError is thrown on. */
+/** Returns the DecodeError of `fromJson`, if any. Rethrows other errors. */
 function faultOf(type: AnyCrdt, json: unknown, limits = {}): DecodeError | undefined {
   let delta: Delta<AnyCrdt>
   try {
@@ -80,7 +80,7 @@ function faultOf(type: AnyCrdt, json: unknown, limits = {}): DecodeError | undef
     if (error instanceof DecodeError) return error
     throw error
   }
-  // What is accepted is valid: it goes through its own JSON unchanged.
+  // Accepted input must survive a round trip.
   const again = encode(type, fromJson(type, toJson(type, delta)))
   if (Buffer.compare(again, encode(type, delta)) !== 0) throw new Error(`Not canonical: ${JSON.stringify(json)}`)
   return undefined
@@ -242,7 +242,7 @@ describe('canonical JSON', () => {
     expect(fault?.message.length).toBeLessThan(500)
   })
 
-  test('with getters on top that throw is refused, not thrown through', () => {
+  test('with throwing getters causes a DecodeError', () => {
     const json = {
       type: shapeOf(Tags),
       names: 0,
@@ -264,7 +264,7 @@ describe('canonical JSON', () => {
     expect(faultOf(Tags, set([], [['a', [1, 1], [[1, 7, 9]]]]), { stampMax: 8 })).toBeInstanceOf(DecodeError)
   })
 
-  test('names the place of the fault by a path', () => {
+  test('reports the path of a fault', () => {
     expect(faultOf(Tags, set([], [['a', [1, 1], [[1, 'x', 1]]]]))?.offset).toBe('$[1][0][2][0]')
   })
 

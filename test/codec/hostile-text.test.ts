@@ -1,5 +1,5 @@
-// Texts by hand, each breaking one rule of the format; and texts of which random numbers are replaced. In JSON, since
-// that shows the columns as they are; both forms are read by the same code.
+// Hand-written texts that each break one rule of the format, and texts with randomly replaced numbers. They use JSON,
+// which shows the columns directly and is read by the same code as bytes.
 
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -32,7 +32,7 @@ const big = 2 ** 40
 const writers = ['a', 'b'].map(id => [id, [1, 2 ** 45], [[2 ** 45, 7, 1]]])
 const message = (state: unknown) => ({ type: 'text1', names: 0, writers, state })
 
-/** A tree: `axbc`, where `b` has put the x between. The parts from some place on can be replaced. */
+/** The tree of `axbc`, where replica `b` has inserted the x. The parts from a given index on can be replaced. */
 interface Tree {
   readonly ids?: Json
   readonly of?: Json
@@ -64,7 +64,7 @@ afterAll(() => {
   Error.stackTraceLimit = stackTraceLimit
 })
 
-/** What is accepted goes through its own JSON unchanged, has its elements in order, and can be merged. */
+/** Accepted input must survive a round trip, have its elements in order, and merge. */
 function faultOf(json: unknown): DecodeError | undefined {
   let delta: Delta<Text>
   try {
@@ -90,7 +90,7 @@ function faultOf(json: unknown): DecodeError | undefined {
   return undefined
 }
 
-describe('a text that is right', () => {
+describe('a valid text', () => {
   test.each<readonly [string, unknown, string]>([
     ['the tree from which the others are made', tree(), 'axbc'],
     ['a run far from the one before', tree({ gaps: [2 * 2 ** 44, 0] }), 'axbc'],
@@ -245,7 +245,7 @@ describe('a text is refused:', () => {
   })
 })
 
-describe('what unfolds', () => {
+describe('data that expands', () => {
   test.each([
     ['a piece', [8, [['5@a', 2, 'b', 2, 2 ** 26]]]],
     ['tombstones', [2, ['a'], [0], [8 * (2 ** 26 - 1) + 5], [0], [], 0, []]],
@@ -265,7 +265,7 @@ describe('what unfolds', () => {
       const reader = readerOf(body, { sizeMax })
       return [reader.numbers(packer).length, reader.text(packer).length, reader.numbers(packer).length]
     }
-    // A number counts as the 8 bytes that it takes in memory.
+    // Each number counts as 8 bytes of memory.
     expect(read(18_000)).toEqual([1000, 2000, 1000])
     expect(() => read(17_999)).toThrow(DecodeError)
   })
@@ -277,7 +277,7 @@ describe('what unfolds', () => {
     expect(() => readerOf([...varint(2 * 5 + 1), 0x80, 0xb0, 0x03]).text(packer)).toThrow(DecodeError)
   })
 
-  test('has its faults at a place in the message', () => {
+  test('reports faults at an offset in the message', () => {
     const ninth = bytesOfBody(writer => writer.text('\u00ff'.repeat(64), packer))
     const fault = (() => {
       try {
@@ -305,7 +305,7 @@ function damaged(value: unknown, places: readonly number[], how: number, by: num
   return value.with(at, damaged(item, [...places.slice(1), places[0]!], how, by))
 }
 
-test('a text with numbers replaced is refused, or a right one', () => {
+test('a text with replaced numbers is refused or valid', () => {
   const jsons = readGoldens()
     .filter(({ type }) => type === 'text')
     .map(({ json }) => JSON.parse(json) as { readonly state: unknown })

@@ -1,4 +1,4 @@
-// What peers say about other schema versions is either read or refused with a DecodeError, at bounded cost.
+// Descriptions of other schema versions are either read or refused with a DecodeError, at bounded cost.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import fc from 'fast-check'

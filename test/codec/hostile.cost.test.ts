@@ -1,5 +1,4 @@
-// What large hostile messages cost: each is made to be slow or to unfold, and must be answered in steps and memory that
-// are bounded by its size.
+// Large messages that are designed to be slow or to expand. Steps and memory must be bounded by their size.
 
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -51,7 +50,7 @@ const letters = (i: number) => [
   97 + (i % 26),
 ]
 
-/** So many dots, each `difference` after the one before. */
+/** Returns `count` dots, each `difference` after the previous one. */
 const manyDots = (count: number, first: number, difference: number, flags = 0) => [
   ...firstDot(first, flags + more),
   ...times(count - 2, ...dotHead(difference, flags + more)),
@@ -128,7 +127,7 @@ describe('a large hostile message', () => {
 
   test.each(hostile)('%s: is answered in bounded steps and memory', (name, type, body) => {
     const message = framed(type, body())
-    // The format version that says so.
+    // The format version that allows such values.
     if (name.includes('bytes as values')) message[1] = 2
     if (name === 'dates') message[1] = 3
     collect()
@@ -160,12 +159,12 @@ describe('a large hostile message', () => {
   test('has its cost in a table', () => {
     console.table(table)
     expect(Object.keys(table).length).toBe(hostile.length)
-    // What is refused at its first bytes shows nothing, so all but two must be valid to the end.
+    // An early rejection proves nothing about cost, so all but two messages must be valid.
     expect(Object.values(table).filter(({ outcome }) => outcome === 'accepted').length).toBe(hostile.length - 2)
   })
 })
 
-describe('honest work grows evenly', () => {
+describe('valid input costs linear work', () => {
   test('clearing a set, and sending and reading that', () => {
     const clear = (n: number) => {
       const [filled] = change(Tags, replica(Tags, 'a'), tags => {

@@ -1,5 +1,4 @@
-// Random damage that knows the format: bytes cut out, doubled, moved and overwritten in valid messages, checksum made
-// right.
+// Removes, duplicates, moves and overwrites random bytes in valid messages, and repairs the checksum.
 
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -25,7 +24,7 @@ const goldens = readGoldens().map(({ type, hex }) => ({ name: type, bytes: bytes
 
 type Mutation = (body: number[]) => number[]
 
-/** A place as a fraction of the length at that moment. */
+/** An offset, as a fraction of the current length. */
 const place = fc.nat(999)
 const at = (body: readonly number[], fraction: number) => Math.floor((fraction * (body.length + 1)) / 1000)
 const loud = fc.constantFrom(
@@ -69,7 +68,7 @@ const mutation: fc.Arbitrary<Mutation> = fc.oneof(
       body =>
         body.toSpliced(at(body, from), put.length, ...put),
   ),
-  // A piece copied from one place to another: entries doubled, out of order, under other keys.
+  // Copies a range to another offset, which duplicates, reorders or rekeys entries.
   fc.tuple(place, place, fc.integer({ min: 1, max: 30 })).map(
     ([from, to, length]): Mutation =>
       body =>
@@ -123,10 +122,10 @@ describe('a mutated message', () => {
   })
 })
 
-describe('what the writer writes', () => {
+describe('round trips', () => {
   const json = fc.jsonValue({ maxDepth: 4 }).map(value => value as Json)
 
-  test('the reader reads: values', () => {
+  test('values', () => {
     fc.assert(
       fc.property(json, value => {
         const read = readerOf(bytesOfBody(writer => writer.value(value))).value()
@@ -135,7 +134,7 @@ describe('what the writer writes', () => {
     )
   })
 
-  test('the reader reads: unsigned integers up to 2^53 - 1', () => {
+  test('unsigned integers up to 2^53 - 1', () => {
     const edges = [0, 1, 127, 128, 16_383, 16_384, 2 ** 31, 2 ** 32, 2 ** 49, 2 ** 50 - 1, 2 ** 53 - 1]
     fc.assert(
       fc.property(fc.array(fc.oneof(fc.constantFrom(...edges), fc.maxSafeNat())), numbers => {
@@ -145,7 +144,7 @@ describe('what the writer writes', () => {
     )
   })
 
-  test('the reader reads: dot stores, with counters and stamps up to the largest', () => {
+  test('dot stores with counters and stamps up to the maximum', () => {
     const counters = fc.oneof(
       fc.constantFrom(1, 2, 3, 4, 5, 2 ** 31, 2 ** 50 - 1),
       fc.integer({ min: 1, max: 2 ** 50 - 1 }),
@@ -153,7 +152,7 @@ describe('what the writer writes', () => {
     const stamps = fc.oneof(fc.constantFrom(goneStamp, 0, 1, 2, 3, stampMax), fc.integer({ min: 0, max: stampMax }))
     const dot = fc.record({ id: fc.constantFrom(replicaId('a'), replicaId('b')), counter: counters, stamp: stamps })
     const store = fc.uniqueArray(dot, { maxLength: 6, selector: dotText }).map(dots => dots.sort(compareDots))
-    // The first store holds all that is live, and the dots of the others are among its dots.
+    // The first store has all live entries, and the other stores use subsets of its dots.
     const stores = store.chain(all => fc.tuple(fc.constant(all), fc.subarray([...all]), fc.subarray([...all])))
     fc.assert(
       fc.property(stores, fc.boolean(), (stores, stamped) => {
@@ -178,7 +177,7 @@ describe('what the writer writes', () => {
     )
   })
 
-  test('the reader reads: integers at the bounds of their forms', () => {
+  test('integers at the bounds of their encodings', () => {
     const bounds = [0, 112, 112 + 2 ** 16, 112 + 2 ** 16 + 2 ** 24, 2 ** 53 - 1].flatMap(n => [n - 1, n, n + 1])
     for (const n of bounds.filter(Number.isSafeInteger)) {
       expect(readerOf(bytesOfBody(writer => writer.value(n))).value()).toBe(n)
@@ -187,7 +186,7 @@ describe('what the writer writes', () => {
     expect(readerOf(bytesOfBody(writer => writer.optional(undefined))).optional()).toBe(undefined)
   })
 
-  test('the reader reads: keys in ascending order, with what they share left out', () => {
+  test('ascending keys with shared prefixes', () => {
     const keys = fc.uniqueArray(
       fc.string({ unit: fc.constantFrom('a', 'b', '\u{1f600}', '\u{1f601}', 'é', 'z'.repeat(130)) }),
       { minLength: 1 },
@@ -202,7 +201,7 @@ describe('what the writer writes', () => {
     )
   })
 
-  test('is never longer than what JSON takes for the same values', () => {
+  test('bytes are never longer than JSON for the same values', () => {
     fc.assert(
       fc.property(fc.array(fc.oneof(fc.string(), fc.integer(), fc.boolean())), value => {
         const bytes = bytesOfBody(writer => writer.value(value))
@@ -211,7 +210,7 @@ describe('what the writer writes', () => {
     )
   })
 
-  test('names the type by its shape, not by its initial value', () => {
+  test('the fingerprint depends on the shape of a type, not its initial value', () => {
     const bytes = goldens.find(({ name }) => name === 'lwwRegister')!.bytes
     expect(decodeFault(lwwRegister<Json>('another'), bytes)).toBeUndefined()
   })

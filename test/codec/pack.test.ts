@@ -1,4 +1,4 @@
-// Packed bytes: what was packed comes back, equal bytes pack equally, and no hostile input does more than be refused.
+// Compression round-trips, is deterministic, and safely refuses hostile input.
 
 import { deflateRawSync } from 'node:zlib'
 import fc from 'fast-check'
@@ -15,7 +15,7 @@ const fail = (expected: string, got: unknown): never => {
 const read = (bytes: Uint8Array, sizeMax = 2 ** 24) => unpack(bytes, 0, bytes.length, sizeMax, fail)
 const expectRefused = (bytes: Uint8Array, sizeMax?: number) => expect(() => read(bytes, sizeMax)).toThrow(Refused)
 
-/** What unpacks, or undefined if it is refused; any other error is thrown. */
+/** Returns the decompressed bytes, or undefined if they are refused. Rethrows other errors. */
 function attempt(bytes: Uint8Array): Uint8Array | undefined {
   try {
     return read(bytes, 2 ** 20)
@@ -36,7 +36,7 @@ const samples: readonly (readonly [name: string, bytes: Uint8Array])[] = [
 
 test.each([64, 127, 128, 700])('the candidates in %i bytes are those that a table of all hashes finds', length => {
   const bytes = prose(40_000)
-  // The last four places lack the bytes of a longer match.
+  // The last four offsets are too close to the end for the longer hashes.
   const start = (tables: readonly Int32Array[]) => tables.map(table => table.slice(0, length - 4))
   expect(start(hashChains(bytes.slice(0, length)))).toEqual(start(hashChains(bytes)))
 })
@@ -55,7 +55,7 @@ describe('packing', () => {
       .map(runs => Uint8Array.from(runs.flatMap(([byte, times]) => new Array<number>(times).fill(byte)))),
   )
 
-  test('gives back the bytes, from any place in a buffer, and is at most one byte longer', () => {
+  test('round-trips at any offset in a buffer, and adds at most one byte', () => {
     fc.assert(
       fc.property(bytes, fc.nat(9), fc.nat(9), (of, before, behind) => {
         const packed = pack(of)
@@ -67,14 +67,14 @@ describe('packing', () => {
     )
   })
 
-  test.each([0, 1, 2, 63, 64, 65, 66, 257, 258, 259, 260, 261, 262, 5000])('gives back %i equal bytes', size => {
+  test.each([0, 1, 2, 63, 64, 65, 66, 257, 258, 259, 260, 261, 262, 5000])('round-trips %i equal bytes', size => {
     for (const byte of [0, 1, 97, 255]) {
       const of = new Uint8Array(size).fill(byte)
       expect(read(pack(of))).toEqual(of)
     }
   })
 
-  test.each([4095, 4096, 4097, 4098, 4099, 4100])('gives back %i letters, and refuses them cut off', size => {
+  test.each([4095, 4096, 4097, 4098, 4099, 4100])('round-trips %i literals, and refuses them when truncated', size => {
     const next = noise(size)
     const of = Uint8Array.from({ length: size }, () => 97 + (next() % 26))
     const packed = pack(of)
@@ -83,14 +83,14 @@ describe('packing', () => {
     expectRefused(Uint8Array.from([...packed, 0]))
   })
 
-  test('gives back letters up to the last one, however many the last read has', () => {
+  test('round-trips the final literals, however many the last read decodes', () => {
     const next = noise(1)
     const of = Uint8Array.from({ length: 4160 }, () => 97 + (next() % 26))
     for (let size = 4096; size <= of.length; size++)
       expect(read(pack(of.subarray(0, size)))).toEqual(of.subarray(0, size))
   })
 
-  test('gives back long bytes of all kinds: they are unpacked several at a time', () => {
+  test('round-trips long inputs, which decode several literals at a time', () => {
     const kind = fc.record({ letters: fc.integer({ min: 1, max: 256 }), repeated: fc.nat(100), size: fc.nat(3000) })
     const long = fc.tuple(fc.array(kind, { minLength: 1, maxLength: 4 }), fc.nat())
     fc.assert(
@@ -153,8 +153,8 @@ describe('packing', () => {
     expect(read(pack(twice))).toEqual(twice)
   })
 
-  test('never takes places of one hash for places of equal bytes', () => {
-    // Far more places of different bytes than hashes, between runs that go on at the same distance.
+  test('does not mistake a hash collision for a match', () => {
+    // Far more distinct sequences than hashes, between runs that continue at the same distance.
     const next = noise(3)
     const of = Uint8Array.from({ length: byDepth(100_000, 300_000, 300_000) }, (_, i) =>
       i % 50 < 20 ? i % 5 : next() % 200,
@@ -266,14 +266,14 @@ describe('unpacking', () => {
   })
 })
 
-describe('forms by hand', () => {
+describe('hand-written inputs', () => {
   /** Packs 4-bit groups behind the head; then bits. */
   const form = (size: number, nibbles: string, bits = '') => {
     const all = [...nibbles].map(nibble => Number.parseInt(nibble, 16).toString(2).padStart(4, '0')).join('') + bits
     const bytes = all.padEnd(Math.ceil(all.length / 8) * 8, '0').match(/.{8}/g) ?? []
     return Uint8Array.from([1, size >> 16, size >> 8, size, ...bytes.map(byte => Number.parseInt(byte, 2))])
   }
-  /** So many zeros more: the byte b0 repeats 3 times, ff 82 times. */
+  /** Encodes `count` more zeros. The byte b0 means 3 repeats, and ff means 82. */
   const zeros = (count: number): string => {
     let text = ''
     let rest = count
@@ -283,7 +283,7 @@ describe('forms by hand', () => {
   // Literals 0 and 1 and length symbol 0 (3 bytes); then distances 1 and 2.
   const codes = `120${zeros(253)}20${zeros(26)}110${zeros(43)}`
 
-  test('read as the format says', () => {
+  test('decode as the format specifies', () => {
     expect(read(form(2, codes, '010'))).toEqual(Uint8Array.of(0, 1))
     expect(read(form(4, codes, '10110'))).toEqual(Uint8Array.of(1, 1, 1, 1))
     expect(read(form(5, codes, '010111'))).toEqual(Uint8Array.of(0, 1, 0, 1, 0))

@@ -1,5 +1,4 @@
-// One reader for many messages: each is read as if by a reader of its own, also within another and after one that was
-// refused.
+// A reused reader behaves like a new one, also for nested messages and after an error.
 
 import { DecodeError } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-// What is said of a value that cannot be saved: which part, what it is, and what to use instead.
+// The error for a value that cannot be saved names its path, its kind and an alternative.
 
 import {
   addWinsSet,
@@ -88,11 +88,11 @@ test.each<[what: string, value: unknown, message: string]>([
   ['a cycle', family, 'a cycle in `children[0].parent`. It leads back to the whole value: save an id instead.'],
   ['a cycle further in', { a: { b: self } }, 'a cycle in `a.b[0]`. It leads back to `a.b`: save an id instead.'],
   ['the first of two faults', { b: undefined, a: 1n }, 'a bigint in `a`. Use a number or String(value).'],
-])('%s is named with its path and a way out', (_, value, message) => {
+])('%s is reported with its path and a remedy', (_, value, message) => {
   expect(messageOf(() => set(value))).toBe(`Cannot save ${message} Nothing was written.`)
 })
 
-test('what nests too deep or is too large is said to be so, in a message of bounded length', () => {
+test('a value that is too deep or too large gets a message of bounded length', () => {
   expect(messageOf(() => set(deep))).toMatch(/^Cannot save more than 64 levels of nesting in `a\.a\./)
   let wide: unknown = 1
   for (let i = 0; i < 60; i++) wide = [wide, wide]
@@ -100,7 +100,7 @@ test('what nests too deep or is too large is said to be so, in a message of boun
   expect(messageOf(() => set({ ['x'.repeat(9999)]: undefined })).length).toBeLessThan(400)
 })
 
-test('the same object in two places is no cycle, and the error keeps what was refused', () => {
+test('a repeated object is not a cycle, and the error holds the refused value', () => {
   const shared = { a: 1 }
   expect(view(Any, set([shared, shared])[0]).get('k')).toEqual([shared, shared])
   const wrong = new Map()
@@ -109,30 +109,30 @@ test('the same object in two places is no cycle, and the error keeps what was re
 
 describe('wherever a value enters', () => {
   const bad = { owner: { phone: undefined } } as never
-  const said = /`owner\.phone`/
+  const errorText = /`owner\.phone`/
 
   test('edits', () => {
     const edited = <T extends Parameters<typeof change>[0]>(type: T, recipe: (edit: never) => unknown) =>
       messageOf(() => change(type, replica(type, 'alice'), recipe as never))
-    expect(edited(lwwRegister(null), (edit: { set(v: unknown): void }) => edit.set(bad))).toMatch(said)
-    expect(edited(register(null), (edit: { set(v: unknown): void }) => edit.set(bad))).toMatch(said)
-    expect(edited(presence(), (edit: { set(v: unknown): void }) => edit.set(bad))).toMatch(said)
+    expect(edited(lwwRegister(null), (edit: { set(v: unknown): void }) => edit.set(bad))).toMatch(errorText)
+    expect(edited(register(null), (edit: { set(v: unknown): void }) => edit.set(bad))).toMatch(errorText)
+    expect(edited(presence(), (edit: { set(v: unknown): void }) => edit.set(bad))).toMatch(errorText)
     for (const type of [list(), movableList()])
-      expect(edited(type, (edit: { push(v: unknown): void }) => edit.push(bad))).toMatch(said)
+      expect(edited(type, (edit: { push(v: unknown): void }) => edit.push(bad))).toMatch(errorText)
     expect(
       edited(richText({ link: {} }), (edit: ReturnType<ReturnType<typeof richText>['edit']>) => {
         edit.insert(0, 'tea')
         edit.mark(0, 3, 'link', bad)
       }),
-    ).toMatch(said)
+    ).toMatch(errorText)
   })
 
   test('initial values', () => {
-    expect(messageOf(() => register(bad))).toMatch(said)
-    expect(messageOf(() => lwwRegister(bad))).toMatch(said)
+    expect(messageOf(() => register(bad))).toMatch(errorText)
+    expect(messageOf(() => lwwRegister(bad))).toMatch(errorText)
   })
 
-  test('reconcile and draft say the way to it as well', () => {
+  test('reconcile and draft also report the path', () => {
     const Shop = struct({ rows: list<never>(), plan: movableList<never>(), 'first name': lwwRegister('') })
     const shop = replica(Shop, 'alice')
     expect(messageOf(() => reconcile(Shop, shop, { rows: [1, bad] }))).toMatch(/^At rows\[1\]: .*`owner\.phone`/)
@@ -141,7 +141,7 @@ describe('wherever a value enters', () => {
     expect(messageOf(() => draft(Shop, shop, shop => void shop.rows.push(bad)))).toMatch(/^At rows\[0\]: /)
   })
 
-  test('elements of sets say the type that came', () => {
+  test('sets report the type of an invalid element', () => {
     const Tags = addWinsSet<never>()
     const add = (element: unknown) =>
       messageOf(() => change(Tags, replica(Tags, 'a'), tags => tags.add(element as never)))

@@ -1,4 +1,4 @@
-// What hostile input is tried with: frames with a right checksum around any body, and the one question about answers.
+// Builds hostile messages with valid headers, and checks how the decoder responds.
 
 import { expect } from 'vitest'
 import { isWellFormed } from '../../src/clocks/replica-id'
@@ -22,7 +22,7 @@ import {
 /** Magic, version, fingerprint, checksum. */
 export const headerSize = 10
 
-/** The message with its checksum made right, so that the checks behind it have to find what is wrong. */
+/** Repairs the checksum, so that the later checks must find the damage. */
 export function resealed(bytes: Uint8Array): Uint8Array {
   const copy = bytes.slice()
   if (copy.length < headerSize) return copy
@@ -31,7 +31,7 @@ export function resealed(bytes: Uint8Array): Uint8Array {
   return copy
 }
 
-/** The body in a right frame of the type; `names` says whether it names all dots that it has seen. */
+/** Wraps a body in a valid header. `names` is `Delta.names`. */
 export function framed(type: AnyCrdt, body: Iterable<number>, names = 0): Uint8Array {
   const header = encode(type, replica(type, 'any')).slice(0, headerSize)
   return resealed(Uint8Array.from([...header, names, ...body]))
@@ -46,7 +46,7 @@ export function decodeFault(type: AnyCrdt, bytes: Uint8Array, limits: Limits = {
     if (error instanceof DecodeError) return error
     throw error
   }
-  // What is accepted must be valid, and then it is written as it was read, but for the form in which parts were packed.
+  // Accepted input must encode to the same bytes, except for its compressed parts.
   const again = encode(type, delta)
   const isAsRead = Buffer.compare(again, bytes) === 0
   if (!isAsRead && !(hasPackedParts(type, delta) && isStable(type, delta, again))) {
@@ -55,7 +55,7 @@ export function decodeFault(type: AnyCrdt, bytes: Uint8Array, limits: Limits = {
   return undefined
 }
 
-/** Whether a part of the message is long enough to be packed, which can be done in several ways. */
+/** Returns true if the message has a compressed part, which has several valid encodings. */
 function hasPackedParts<T extends AnyCrdt>(type: T, delta: Delta<T>): boolean {
   let found = false
   const numbers = (part: readonly number[]) => {
@@ -69,7 +69,7 @@ function hasPackedParts<T extends AnyCrdt>(type: T, delta: Delta<T>): boolean {
   return found
 }
 
-/** Whether what is written is read as the same version, and written so again. */
+/** Returns true if a round trip preserves both the version and its bytes. */
 function isStable<T extends AnyCrdt>(type: T, delta: Delta<T>, bytes: Uint8Array): boolean {
   const read = decode(type, bytes)
   return equal(type, read, delta) && Buffer.compare(encode(type, read), bytes) === 0
@@ -108,7 +108,7 @@ export function past(id: string, runs: readonly number[], marks: readonly (reado
 /** The head of a message that holds the one dot 1@a. */
 export const oneDot = past('a', [1, 0], [[1, 7, 1]])
 
-/** The message is refused with one `DecodeError` that says what was expected, what came, and where. */
+/** Expects a `DecodeError` with the expected input, the actual input and the offset. */
 export function expectRefused(type: AnyCrdt, bytes: Uint8Array, code: string, limits: Limits = {}): void {
   const fault = decodeFault(type, bytes, limits)
   expect(fault).toBeInstanceOf(DecodeError)
@@ -129,11 +129,11 @@ export function key(rest: string, shared = 0): number[] {
 /** The same in the form for long keys. */
 export const longKey = (rest: string, shared = 0) => [1, ...varint(shared), ...text(rest)]
 
-/** Flags of the head of a dot: it is gone, its writer follows, another dot follows, how its stamp is told. */
+/** The flags in a dot's header: tombstone, replica id follows, another dot follows, and stamp mode. */
 export const gone = 1
 export const moved = 2
 export const more = 4
-export const told = (way: number) => 8 * way
+export const stampMode = (way: number) => 8 * way
 
 /** The head of a dot in a store, whose counter is `difference` more than the counter before. */
 export function dotHead(difference: number, flags = 0): number[] {

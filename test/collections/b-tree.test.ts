@@ -38,8 +38,8 @@ function expectSound<Item, Sum>({ measure, root }: BTree<Item, Sum>): void {
     expect(slots).toBeLessThanOrEqual(32)
     if (!isRoot) expect(slots).toBeGreaterThanOrEqual(8)
     if (isRoot && node.height > 0) expect(slots).toBeGreaterThanOrEqual(2)
-    for (const kid of node.kids) expect(kid.height).toBe(node.height - 1)
-    const items = node.height === 0 ? [...node.items] : node.kids.flatMap(kid => check(kid, false))
+    for (const child of node.kids) expect(child.height).toBe(node.height - 1)
+    const items = node.height === 0 ? [...node.items] : node.kids.flatMap(child => check(child, false))
     expect(node.count).toBe(items.length)
     expect(node.sum).toEqual(items.map(measure.of).reduce(measure.plus, measure.zero))
     return items
@@ -55,7 +55,7 @@ function deepFreeze<Value>(value: Value): Value {
   return value
 }
 
-/** One edit, its places as fractions of the size at that moment. */
+/** One edit, with its indexes as fractions of the current size. */
 interface Edit {
   readonly at: number
   readonly drop: number
@@ -261,7 +261,7 @@ describe('a search', () => {
     )
   })
 
-  test('in sorted items finds the first that is not smaller, with few questions', () => {
+  test('in sorted items finds the lower bound with few comparisons', () => {
     fc.assert(
       fc.property(sized, fc.nat(2600), (size, goal) => {
         const tree = bTree(sum, range(size))
@@ -347,7 +347,7 @@ describe('an editor', () => {
     expect(bTreeGet(second.done(), 100)).toBe(-2)
   })
 
-  test('is spent after done, for reading as for editing', () => {
+  test('cannot be read or edited after done', () => {
     const editor = bTreeEditor(bTree(sum, [1]))
     editor.splice(0, 1)
     editor.done()

@@ -35,7 +35,10 @@ const related = fc.tuple(entries, entries, fc.subarray([...hardKeys])).map(([con
 const unrelated = fc.tuple(entries, entries).map(([a, b]) => [champOf(a), champOf(b)] as const)
 const pairs: fc.Arbitrary<readonly [Numbers, Numbers]> = fc.oneof(related, unrelated)
 
-/** All ways to treat entries: larger wins or both go when equal; one side kept, kept if even, or dropped. */
+/**
+ * All combinations of rules. For a shared key, the larger value wins or equal ones cancel. Other keys are kept, kept if
+ * even, or dropped.
+ */
 const even = (value: number) => (value % 2 === 0 ? value : undefined)
 const oneSide = fc.constantFrom<Cases['onlyA']>(
   null,
@@ -159,7 +162,7 @@ describe('equality of two champs', () => {
 })
 
 describe('a subtree that both sides share', () => {
-  /** A sub-node that nobody may look into; how many entries it has may be asked. */
+  /** A sub-node that allows reading only its size. */
   const closed = new Proxy({} as AnyChamp, {
     get(_, field) {
       if (field === 'size') return 2

@@ -1,4 +1,4 @@
-// Keys that are hard on a hash map, and what every node of a canonical one must be.
+// Colliding keys, and the invariants of a canonical hash map.
 
 import { expect } from 'vitest'
 import { type AnyChamp, bitAt, champEntries, dataLength, popcount } from '../../src/core/collections/champ'
@@ -123,7 +123,7 @@ export const hardKeys: readonly Scalar[] = [
   ...doubleFlood(2),
 ]
 
-/** What a map looks like inside, without who may change it. */
+/** Returns the structure of a map without its owner tokens. */
 export function shape(node: AnyChamp): unknown {
   const data = dataLength(node)
   const slots = node.slots.map((slot, i) => (i < data ? slot : shape(slot as AnyChamp)))

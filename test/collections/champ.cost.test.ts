@@ -1,4 +1,4 @@
-// What joins and floods of colliding keys cost, counted in nodes and in steps.
+// The cost of joins and of colliding keys, in nodes and steps.
 
 import { describe, expect, test } from 'vitest'
 import { type Champ, champDelete, champGet, champOf, champSet, champUpdate } from '../../src/core/collections/champ'
@@ -76,7 +76,7 @@ describe('a flood of keys with one hash', () => {
     expect(flooded).toBeLessThan(5 * fair)
   })
 
-  test('is told apart also when the second hash is the same', () => {
+  test('stays cheap if the second hash also collides', () => {
     // About 2^16 trials a pair make such keys, so they must cost no more than longer paths either.
     const colliding = doubleFlood(8)
     expect(new Set(colliding).size).toBe(2 ** 8)

@@ -22,7 +22,7 @@ type Numbers = Champ<Scalar, number>
 
 interface Edit {
   readonly key: Scalar
-  /** What to store; undefined deletes. */
+  /** The value to store. Undefined deletes the key. */
   readonly value: number | undefined
 }
 
@@ -47,7 +47,7 @@ function oracleOf(history: readonly Edit[]): Map<Scalar, number> {
 const sorted = (entries: Iterable<readonly [Scalar, number]>) => [...entries].sort((a, b) => compareKeys(a[0], b[0]))
 
 describe('a champ', () => {
-  test('has parts that are what their entries alone would make', () => {
+  test('has slices that equal a map built from their entries', () => {
     const keys = fc.uniqueArray(key, { selector: key => key, comparator: 'SameValue' })
     fc.assert(
       fc.property(keys, fc.nat(70), fc.nat(70), (keys, from, upTo) => {
@@ -164,7 +164,7 @@ describe('a champ', () => {
 })
 
 describe('a transient builder', () => {
-  test('makes what persistent edits make, and changes no version that others hold', () => {
+  test('matches persistent edits, and leaves earlier versions unchanged', () => {
     fc.assert(
       fc.property(edits, edits, (before, after) => {
         const start = before.reduce<Numbers>((map, edit) => apply(map, edit), emptyChamp())

@@ -61,7 +61,7 @@ describe('a log', () => {
     )
   })
 
-  test('appending to an old version does not show in the others', () => {
+  test('appending to an old version does not affect other versions', () => {
     const base = logFrom(range(600))
     const ours = logPush(base, -1)
     const theirs = logPush(base, -2)
@@ -79,7 +79,7 @@ describe('a log', () => {
     expect(theirs.tail.length).toBe(1300 - 1024 + 1)
   })
 
-  test('a log that somebody froze to the bottom is appended to as any other', () => {
+  test('a deeply frozen log can be appended to', () => {
     const base = logFrom([1, 2])
     Object.freeze(base)
     Object.freeze(base.tail)

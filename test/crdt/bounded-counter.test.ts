@@ -47,7 +47,7 @@ interface Step {
 
 const by = fc.integer({ min: 1, max: 2 })
 const to = fc.constantFrom(...names)
-// Much is given and heard, so that what others gave is spent in most histories.
+// Transfers and deliveries are frequent, so most histories spend transferred rights.
 const ops: fc.Arbitrary<BoundedOp> = fc.oneof(
   fc.record({ kind: fc.constantFrom('grant' as const, 'transfer' as const), to, by }),
   fc.record({ kind: fc.constant('decrement' as const), by }),
@@ -58,14 +58,14 @@ const steps = fc.array(fc.record({ at: fc.nat(2), op: ops, heard: fc.array(fc.na
   size: 'max',
 })
 
-/** Three replicas that hear deltas in any order, some twice and some never; all deltas, and what each edit came to. */
+/** Runs three replicas with reordered, duplicated and lost deltas. Returns all deltas and the result of each edit. */
 function run(history: readonly Step[]) {
   const nodes: Replica<BoundedCounter>[] = names.map(name => replica(Stock, name))
   const deltas: Delta<BoundedCounter>[] = []
   const versions: Delta<BoundedCounter>[] = []
-  for (const { at, op, heard } of history) {
+  for (const { at, op, heard: delivered } of history) {
     let node = nodes[at]!
-    for (const n of heard) if (deltas.length > 0) node = merge(Stock, node, deltas[n % deltas.length]!)
+    for (const n of delivered) if (deltas.length > 0) node = merge(Stock, node, deltas[n % deltas.length]!)
     const [next, delta] = change(Stock, node, edit => boundedFixtureTo(names).apply(edit, op))
     nodes[at] = next
     versions.push(node, next)
@@ -132,9 +132,9 @@ describe('the bound', () => {
           spent[0]!,
         )
         keepsBound(all)
-        // What is left was on its way to replicas that had not heard of it.
-        const heard = spent.map(node => merge(Stock, node, all))
-        const [last] = change(Stock, heard[0]!, edit => edit.decrement(view(Stock, all).rights[names[0]!] ?? 0))
+        // The remaining rights were transferred to replicas that had not received them yet.
+        const delivered = spent.map(node => merge(Stock, node, all))
+        const [last] = change(Stock, delivered[0]!, edit => edit.decrement(view(Stock, all).rights[names[0]!] ?? 0))
         keepsBound(last)
       }),
       { numRuns: byDepth(30, 150, 2000), seed },
@@ -142,14 +142,14 @@ describe('the bound', () => {
   })
 })
 
-describe('stories', () => {
+describe('scenarios', () => {
   const [west] = change(Stock, replica(Stock, 'west'), stock => {
     stock.increment(10)
     stock.transfer('east', 4)
   })
   const east = merge(Stock, replica(Stock, 'east'), west)
 
-  test('a replica that holds too few rights is told how many it holds, and writes nothing', () => {
+  test('a decrement beyond the quota returns the quota and writes nothing', () => {
     let result: Spending | undefined
     const [same] = change(Stock, east, stock => {
       result = stock.decrement(5)
@@ -171,7 +171,7 @@ describe('stories', () => {
     expect(toJson(Stock, own).state).toEqual([['west', 3, 10, 6, [['east', 4]]]])
   })
 
-  test('rights that came back are spent, though each row alone is short', () => {
+  test('returned rights can be spent, although each row alone has too few', () => {
     const [back] = change(Stock, east, stock => stock.transfer('west', 4))
     const [, sale] = change(Stock, merge(Stock, west, back), stock => stock.decrement(10))
     expect(view(Stock, sale)).toEqual({ value: min, rights: {} })
@@ -183,7 +183,7 @@ describe('stories', () => {
     expect(view(Stock, replica(Stock, 'x'))).toEqual({ value: min, rights: {} })
   })
 
-  test('a plain number is reached by the difference, if rights suffice', () => {
+  test('reconcile writes the difference if the rights suffice', () => {
     const { reconcile } = facetsOf(Stock)
     const to = (value: unknown) => inScope(Stock, east, scope => reconcile(scope, value, () => undefined))[0]
     expect(view(Stock, to(12))).toEqual({ value: 12, rights: { east: 7, west: 6 } })

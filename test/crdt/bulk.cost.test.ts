@@ -1,4 +1,4 @@
-// What writing and encoding many entries of a map saves, in steps.
+// Counts the steps that bulk writes and the key sort save.
 
 import { expect, test } from 'vitest'
 import { champOf, sortedEntries } from '../../src/core/collections/champ'

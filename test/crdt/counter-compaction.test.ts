@@ -21,7 +21,7 @@ const Unread = resettableCounter()
 const [five] = change(Unread, replica(Unread, 'phone'), unread => unread.increment(5))
 const laptop = merge(Unread, replica(Unread, 'laptop'), five)
 const [reset] = change(Unread, laptop, unread => unread.reset())
-/** What both have seen: the count, and not yet the reset. */
+/** Both replicas have seen the increment, but only one has seen the reset. */
 const horizon = contextOf(versionVector({ phone: 1 }))
 
 /** Drops each row that is cleared and whose dots are in the horizon. */
@@ -30,15 +30,14 @@ const dropCleared = (state: CounterState, stable: CausalContext): CounterState =
 
 test('a cleared row stays, since its writer may count on from it without having seen the removal', () => {
   expect(Unread.compact(reset.state, horizon)).toBe(reset.state)
-  // The phone has not heard of the reset: its next row goes on from 5, and only the baseline tells how much of it is
-  // gone.
+  // The phone has not received the reset. It continues from 5, and only the baseline records what was cleared.
   const [seven] = change(Unread, five, unread => unread.increment(2))
   expect(view(Unread, merge(Unread, reset, seven))).toBe(2)
   const pruned = { ...reset, state: dropCleared(reset.state, horizon) }
   expect(view(Unread, merge(Unread, pruned, seven))).toBe(7)
 })
 
-test('nor can a row tell whether its removal is stable: equal states, of which one could be pruned and one could not', () => {
+test('a row does not record if its reset is stable: of two equal states, only one could be pruned', () => {
   // Two removals of the same row by other dots leave equal rows behind.
   const [other] = change(Unread, change(Unread, laptop, unread => unread.increment())[0], unread => unread.reset())
   const rowOf = (state: CounterState) => state.values[state.ids.indexOf('phone' as never)]

@@ -1,4 +1,4 @@
-// Who knows Map, Set and Array finds their names in edits, with the same effect.
+// Mutators have the method names and behavior of Map, Set and Array.
 
 import {
   addWinsSet,
@@ -50,7 +50,7 @@ describe.each([addWinsSet, removeWinsSet, causalLengthSet])('%o', make => {
   })
 })
 
-test('a set that only grows says what it has', () => {
+test('a growOnlySet supports has and size', () => {
   const Seen = growOnlySet<string>()
   change(Seen, replica(Seen, 'alice'), seen => {
     seen.add('m1')
@@ -58,7 +58,7 @@ test('a set that only grows says what it has', () => {
   })
 })
 
-test('an orMap deletes, and says what it has', () => {
+test('an orMap supports delete, has and size', () => {
   const Votes = orMap(pnCounter())
   const [votes] = change(Votes, replica(Votes, 'alice'), edit => {
     edit.at('tea').increment()
@@ -73,7 +73,7 @@ test('an orMap deletes, and says what it has', () => {
   expect(encode(Votes, deleted)).toEqual(encode(Votes, change(Votes, votes, edit => edit.remove('tea'))[0]))
 })
 
-test('maps of values get, and say what they have', () => {
+test('maps of values support get, has and size', () => {
   const [Prices, Seats] = [lwwMap<number>(), mvMap<string>()]
   change(Prices, replica(Prices, 'alice'), prices => {
     prices.set('tea', 3)

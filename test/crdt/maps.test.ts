@@ -1,4 +1,4 @@
-// Maps of plain values: stories that the laws do not tell.
+// Scenarios for maps of plain values that the generic laws do not cover.
 
 import { describe, expect, test } from 'vitest'
 import {
@@ -135,7 +135,7 @@ describe('lwwMap', () => {
     expect(toJson(Settings, undone).state).toEqual([['theme', [['4@alice', 2 * 1024]]]])
   })
 
-  test('`why` tells of the delete that won and of the set that lost, with the key', () => {
+  test('`why` lists the winning delete and the losing set, with their key', () => {
     const both = merge(Settings, remove(bob, 'theme', 20), set(alice, 'theme', 'light', 10))
     expect(why(Settings, both)).toEqual({
       winners: [{ dot: '1@bob', stamp: 20 * 1024, key: 'theme' }],
@@ -163,8 +163,8 @@ describe('lwwMap', () => {
     expect(view(Settings, both).has('theme')).toBe(false)
   })
 
-  // A state without entries is one object, by which a map tells that nothing is left under a key.
-  test('regression: a compacted state from which all went is the bottom', () => {
+  // A map recognizes an empty child by identity with `bottom`.
+  test('regression: a fully compacted state is `bottom`', () => {
     const deleted = remove(alice, 'theme')
     expect(Settings.compact(deleted.state, deleted.seen)).toBe(Settings.bottom)
   })
@@ -187,7 +187,7 @@ describe('mvMap', () => {
   const ben = change(Seats, replica(Seats, 'bob'), seats => seats.set('12A', 'Ben'))[0]
   const both = merge(Seats, ann, ben)
 
-  test('concurrent sets stand side by side by dot, until a set that has seen them', () => {
+  test('concurrent sets are kept in dot order until a later set replaces them', () => {
     expect(view(Seats, both).get('12A')).toEqual(['Ann', 'Ben'])
     expect(view(Seats, merge(Seats, ben, ann)).get('12A')).toEqual(['Ann', 'Ben'])
     const [settled] = change(Seats, both, seats => seats.set('12A', 'Ben'))

@@ -1,5 +1,4 @@
-// Records to which later programs add fields: both programs read each other, and what one of them cannot is refused by
-// name.
+// Schema versions with different fields read each other's bytes, and an error names any unreadable field.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import {
@@ -71,7 +70,7 @@ describe('programs with and without a field', () => {
     expect(encode(After, more)).toEqual(encode(Before, back))
   })
 
-  test('a change that wrote it is refused as a whole by the older one, which says so', () => {
+  test('the older program refuses a whole change that writes the field, and explains why', () => {
     const [, delta] = change(After, fresh, note => {
       note.likes.increment()
       note.title.set('x')
@@ -97,7 +96,7 @@ describe('programs with and without a field', () => {
   })
 })
 
-describe('bytes that nobody writes', () => {
+describe('invalid bytes', () => {
   type Written = readonly [name: string, type: AnyCrdt, state: unknown]
   /** The state of `After` by its fields, as pairs of name and what is written behind it. */
   const framedFields = (...fields: readonly Written[]) => {
@@ -123,13 +122,13 @@ describe('bytes that nobody writes', () => {
     })[1]
   }
 
-  test('a field of another type is refused by name, with both types told apart', () => {
+  test('a field of another type is refused with its name and both types', () => {
     const Other = openStruct({ title: pnCounter() })
     const [, delta] = change(Other, replica(Other, 'a'), note => note.title.increment())
     const fault = faultOf(Before, encode(Other, delta))
     expect(fault?.code).toBe('type')
     expect(fault?.message).toBe(
-      `Cannot decode at byte ${fault?.offset}: expected the field "title" to be of the type lwwRegister1 (${fingerprint(lwwRegister(''))}), got ${fingerprint(pnCounter())}.`,
+      `Cannot decode at byte ${fault?.offset}: expected the field "title" to be of the type lwwRegister1 ` + `(${fingerprint(lwwRegister(''))}), got ${fingerprint(pnCounter())}.`,
     )
   })
 
@@ -171,7 +170,7 @@ describe('in other respects it is a struct', () => {
     expect(faultOf(Fixed, encode(Before, replica(Before, 'a')))?.code).toBe('type')
   })
 
-  test('it refuses names that are no names', () => {
+  test('it refuses invalid field names', () => {
     expect(() => openStruct({ ['__proto__']: pnCounter() })).toThrow(InvariantError)
   })
 })
@@ -193,7 +192,7 @@ describe('upcast', () => {
     expect(view(FullName, there)).toBe(view(FullName, there))
   })
 
-  test('it is idempotent: what is new is read as it is', () => {
+  test('it reads values in the new form unchanged', () => {
     const [fresh] = change(FullName, replica(FullName, 'b', old), name => name.set({ first: 'Grace', last: 'Hopper' }))
     expect(view(FullName, fresh)).toEqual({ first: 'Grace', last: 'Hopper' })
     expect(view(FullName, fresh)).toEqual(split(split(view(Name, fresh))))
@@ -210,7 +209,7 @@ describe('upcast', () => {
   })
 })
 
-// What is written once stays readable: files of the first version of a schema and of the second, byte by byte.
+// Golden files of two schema versions, which must stay readable.
 describe('files of two versions of a program', () => {
   const file = (name: string) => new URL(`golden/${name}.hex`, import.meta.url)
   const first = change(Before, replica(Before, 'v1'), note => {

@@ -1,4 +1,4 @@
-// Presence: slots that belong to their writers, and expiry as a question.
+// Each replica owns one presence slot, and readers filter out expired ones.
 
 import { describe, expect, test } from 'vitest'
 import {
@@ -59,14 +59,14 @@ describe('a slot', () => {
 })
 
 describe('evict', () => {
-  test('takes slots of others that are older, to the millisecond, and never the own one', () => {
+  test('removes older slots of other replicas, to the millisecond, but never its own', () => {
     expect(plain(edit(bob, here => here.evict(1000)))).toEqual({ alice: { x: 1, y: 2 }, bob: 'b' })
     expect(plain(edit(bob, here => here.evict(1001)))).toEqual({ bob: 'b' })
     expect(plain(edit(bob, here => here.evict(9000)))).toEqual({ bob: 'b' })
     expect(edit(bob, here => here.evict(1000))).toBe(bob)
   })
 
-  test('refuses what is no wall time', () => {
+  test('refuses an invalid time', () => {
     for (const ms of [NaN, -1, 0.5]) {
       expect(() => edit(bob, here => here.evict(ms))).toThrow(InvariantError)
       expect(() => presentSince(Here, bob, ms)).toThrow(InvariantError)
@@ -99,7 +99,7 @@ describe('reconcile', () => {
     expect(reconciled(both, { bob: 'b', alice: { y: 2, x: 1 } })).toBe(both)
   })
 
-  test('refuses another’s slot, and says whose', () => {
+  test('refuses to write the slot of another replica, and names it', () => {
     for (const next of [{ alice: 1, bob: 'c' }, { alice: 1 }, { ...plain(both), carol: 1 }])
       expect(() => reconciled(both, next)).toThrow(/slot of (bob|carol) .* alice can change its own slot only/)
   })
@@ -113,7 +113,7 @@ describe('undo', () => {
     expect(plain(undone(first, replica(Here, 'carol'), first))).toEqual({})
   })
 
-  test('never fills the slot of another, nor the own one with what another said', () => {
+  test('never restores the value of another replica, in either slot', () => {
     const evicted = edit(bob, here => here.evict(2000))
     expect(undone(evicted, bob, evicted)).toBe(evicted)
   })
@@ -129,6 +129,6 @@ test('`why` has the writer as key', () => {
   })
 })
 
-test('a view is plain JSON to JSON', () => {
+test('a view can be passed to JSON.stringify', () => {
   expect(JSON.stringify(view(Here, both))).toBe('{"alice":{"x":1,"y":2},"bob":"b"}')
 })

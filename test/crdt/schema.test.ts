@@ -1,4 +1,4 @@
-// Validators judge what is written here and what shows, and never what is merged.
+// Validators apply to local writes and to views, never to merges.
 
 import {
   change,
@@ -55,7 +55,7 @@ describe.each([
 ])('a register with a schema of %s', (vendor, schema) => {
   const Age = lwwRegister(0, { schema })
 
-  test(`is told apart by ${vendor}`, () => expect(schema['~standard'].vendor).toBe(vendor))
+  test(`has the vendor ${vendor}`, () => expect(schema['~standard'].vendor).toBe(vendor))
 
   test('refuses a local write with what is wrong, and changes nothing', () => {
     const [seven] = change(Age, replica(Age, 'alice'), age => age.set(7))
@@ -128,7 +128,7 @@ describe.each([
   })
 })
 
-describe('what is stored', () => {
+describe('a stored value', () => {
   test('is the output of the schema, checked and frozen', () => {
     const Person = lwwRegister(
       { name: '', tags: [] as string[] },
@@ -164,7 +164,7 @@ describe('what is stored', () => {
     expect(message).toContain('; size: height: Invalid type')
   })
 
-  test('is brought back by an undo as it was', () => {
+  test('is restored unchanged by an undo', () => {
     const Name = register('', { schema: z.string().min(1) })
     const start = replica(Name, 'a')
     const [ann] = change(Name, start, name => name.set('Ann'))
@@ -207,20 +207,20 @@ describe('maps with a schema', () => {
   const [bob] = change(OldAges, replica(OldAges, 'bob'), ages => ages.set('ann', -5), { now: 2000 })
   const both = merge(Ages, alice, bob)
 
-  test('refuse what is set here and skip what others wrote', () => {
+  test('refuse invalid local writes and hide invalid remote ones', () => {
     expect(() => change(Ages, alice, ages => ages.set('ann', -1))).toThrow(InvariantError)
     expect(view(OldAges, both).get('ann')).toBe(-5)
     expect(view(Ages, both).get('ann')).toBe(31)
     expect(view(Ages, merge(Ages, replica(Ages, 'carol'), bob)).has('ann')).toBe(false)
   })
 
-  test('show a delete, which no schema judges', () => {
+  test('apply a delete without validating it', () => {
     const [deleted] = change(Ages, both, ages => ages.delete('ann'), { now: 3000 })
     expect(view(Ages, deleted).size).toBe(0)
     expect(view(OldAges, deleted).size).toBe(0)
   })
 
-  test('do not lose by compaction what shows only because the winner is not valid', () => {
+  test('keep a visible loser through compaction if the winner is invalid', () => {
     const [compacted] = compact(Ages, both, versionOf(both.seen))
     expect(view(Ages, compacted).get('ann')).toBe(31)
     const Age = lwwRegister(0, { schema: z.number().min(0) })
@@ -230,7 +230,7 @@ describe('maps with a schema', () => {
     expect(view(Age, compact(Age, merged, versionOf(merged.seen))[0])).toBe(31)
   })
 
-  test('of all siblings show the valid ones, and a key only with one of these', () => {
+  test('show only valid concurrent values, and hide a key that has none', () => {
     const Seats = mvMap({ schema: z.string().max(3) })
     const OldSeats = mvMap<string>()
     const [ann] = change(Seats, replica(Seats, 'alice'), seats => seats.set('12A', 'Ann'))

@@ -1,4 +1,4 @@
-// Remove-wins sets and causal-length sets: stories that the laws do not tell.
+// Scenarios for remove-wins and causal-length sets that the generic laws do not cover.
 
 import { describe, expect, test } from 'vitest'
 import {
@@ -72,7 +72,7 @@ describe('removeWinsSet', () => {
   })
 
   // Found by the law of compaction: the key went with the last mark of a removal under it, and views changed.
-  test('regression: a map key under which only marks of removals stand is absent, so compacting changes nothing', () => {
+  test('regression: a map key with only tombstones is absent, so compaction does not change the view', () => {
     const Teams = orMap(Admins)
     const [team] = change(Teams, replica(Teams, 'alice'), teams => teams.at('red').add('mallory'))
     const bob = merge(Teams, replica(Teams, 'bob'), team)
@@ -96,7 +96,7 @@ describe('causalLengthSet', () => {
   const remove = (from: Replica<typeof Stars>) => change(Stars, from, stars => stars.remove('a'))[0]
   const lengthOf = (of: Replica<typeof Stars>) => champGet(of.state, 'a')
 
-  test('the longer coming and going wins over a concurrent remove', () => {
+  test('the replica that toggled more often wins over a concurrent remove', () => {
     const alice = add(replica(Stars, 'alice'))
     const bob = merge(Stars, replica(Stars, 'bob'), alice)
     const back = add(remove(alice))
@@ -113,7 +113,7 @@ describe('causalLengthSet', () => {
     expect(compact(Stars, alice, versionOf(alice.seen))[0]).toBe(alice)
   })
 
-  test('undo, redo, and undo of several changes of one element, each by what is known of the others', () => {
+  test('several changes of one element can be undone, redone and undone again', () => {
     const { inverse } = facetsOf(Stars)
     const restored = restoredBy()
     const undo = (now: typeof zero, before: typeof zero, after: typeof zero) =>
@@ -125,13 +125,13 @@ describe('causalLengthSet', () => {
     expect(lengthOf(undone)).toBe(3)
     const redone = undo(undone, two, undone)
     expect(lengthOf(redone)).toBe(4)
-    // Undone again, and then the change before: the length that it left is not there any more, but what it meant is.
+    // The earlier change can still be undone, although the element's count has moved on.
     const again = undo(redone, one, two)
     expect(lengthOf(again)).toBe(5)
     expect(lengthOf(undo(again, zero, one))).toBe(6)
   })
 
-  test('undo leaves alone what somebody has changed since', () => {
+  test('undo skips an element that another replica has changed since', () => {
     const zero = replica(Stars, 'alice')
     const one = add(zero)
     const bob = add(remove(merge(Stars, replica(Stars, 'bob'), one)))
@@ -140,7 +140,7 @@ describe('causalLengthSet', () => {
     expect(undone).toBe(later)
   })
 
-  test('the last length is the end, and says so', () => {
+  test('throws at the maximum count', () => {
     const [worn] = inScope(Stars, replica(Stars, 'alice'), scope => scope.emit(champOf([['a', 2 ** 50 - 1]])))
     expect(() => remove(worn)).toThrow(InvariantError)
     expect(view(Stars, worn).has('a')).toBe(true)

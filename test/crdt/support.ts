@@ -1,4 +1,4 @@
-// Facets are called inside a change, on its scope.
+// Helpers that call a type's reconcile and undo functions inside a change.
 
 import {
   type AnyCrdt,
@@ -22,7 +22,7 @@ export function inScope<T extends AnyCrdt>(
   return change(open, from, scope => work(scope as Scope<State<T>>))
 }
 
-/** What a history of undos keeps: under which dots undone writes stand. */
+/** Tracks the new ids of restored writes, as an undo history does. */
 export function restoredBy(): Restored {
   const known = new Map<string, Dot>()
   const find = (dot: Dot): Dot => {

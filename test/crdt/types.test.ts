@@ -1,4 +1,4 @@
-// What the types promise beyond the laws, told as stories.
+// Scenarios for behavior that the generic laws do not cover.
 
 import {
   type AnyCausalCrdt,
@@ -112,7 +112,7 @@ describe('a register', () => {
   const [bob] = change(Leader, replica(Leader, 'bob'), leader => leader.set('bob'), { now: 2000 })
   const both = merge(Leader, alice, bob)
 
-  test('keeps one write, and nothing of the others', () => {
+  test('stores only the winning write', () => {
     expect(toJson(Leader, both).state).toEqual([['1@bob', 2048000, 'bob']])
     expect(merge(Leader, bob, alice).state).toBe(bob.state)
   })
@@ -122,12 +122,12 @@ describe('a register', () => {
     expect(view(Leader, merge(Leader, bob, later))).toBe('carol')
   })
 
-  test('a diff for who has the winning write holds no write', () => {
+  test('a diff is empty of writes if the receiver has the winner', () => {
     expect(diff(Leader, both, bob).state).toEqual([])
     expect(diff(Leader, both, alice).state).toBe(bob.state)
   })
 
-  test('undo of several changes, one by one, finds the writes that earlier undos brought back', () => {
+  test('successive undos find the writes that earlier undos restored', () => {
     const names = new Map<string, Dot>()
     const restored: Restored = {
       find: dot => names.get(dotText(dot)) ?? dot,
@@ -139,7 +139,7 @@ describe('a register', () => {
     const back = undone(Leader, two, one, two, restored)
     expect(view(Leader, back)).toBe('one')
     expect(view(Leader, undone(Leader, back, zero, one, restored))).toBe('nobody')
-    // Without the names the write of the first change seems to be gone.
+    // Without the aliases, the first write appears to be overwritten.
     expect(undone(Leader, back, zero, one)).toBe(back)
   })
 

@@ -1,4 +1,4 @@
-// What an old program does with undo, reconcile and draft keeps the fields that only a new program knows.
+// Undo, reconcile and draft in an old program keep the fields that only a newer one declares.
 
 import {
   type AnyCausalCrdt,
@@ -155,7 +155,7 @@ describe.each([
   })
 })
 
-test('unknown lattices come back with a list row, and do not stop the redo', () => {
+test('unknown lattices are restored with a list row, and do not block the redo', () => {
   const New = list(struct({ ...known, seen: growOnlySet(), mode: register<string | null>('auto') }))
   const { Old, old, shown } = versions(list(OldRow), New, [{ title: 'a', seen: [1], mode: null }])
   const back = undone(Old, old, change(Old, old, rows => rows.clear())[0])

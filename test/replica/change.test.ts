@@ -31,7 +31,7 @@ describe('a change', () => {
     expect(change(Likes, replica(Likes, 'a'), likes => likes.increment(0))[1].seen.ids).toEqual([])
   })
 
-  test('whose edits undo each other may do nothing, or take its dots; its delta says the same as the replica', () => {
+  test('whose edits cancel out may or may not take dots, and its delta matches the replica', () => {
     const start = replica(Tags, 'alice')
     const [after, delta] = change(Tags, start, tags => {
       tags.add('a')
@@ -50,7 +50,7 @@ describe('a change', () => {
     })
     expect(runsOf(delta.seen)).toEqual({ bob: [1, 1] })
     expect(runsOf(delta.ahead)).toEqual({ alice: [2, 2] })
-    // A delta that claimed all that bob had seen would take "a" and "c" from whoever has them.
+    // If the delta claimed all dots that Bob had seen, it would remove "a" and "c" from its receivers.
     const carol = merge(
       Tags,
       replica(Tags, 'carol'),
@@ -169,7 +169,7 @@ describe('a recipe', () => {
   })
 })
 
-describe('what a recipe builds in place', () => {
+describe('a state that a recipe mutates', () => {
   test('changes no older version, whatever is read in between', () => {
     const [start] = change(Tags, replica(Tags, 'alice'), tags => {
       for (let i = 0; i < 100; i++) tags.add(`tag ${i}`)
@@ -186,7 +186,7 @@ describe('what a recipe builds in place', () => {
         for (let i = 0; i < 20; i++) {
           tags.add(`more ${i}`)
           tags.remove(`tag ${i}`)
-          // What `read` hands out is kept, and must stay as it is while the change goes on.
+          // A state returned by `read` must not be mutated by later edits.
           const state = scope.read()
           states.push(state)
           seen.push([...Tags.view(state)])

@@ -119,7 +119,7 @@ describe('a compaction', () => {
   test.each([
     ['dots that it has not seen', versionVector({ alice: 2 })],
     ['a writer of whom it has seen nothing', versionVector({ bob: 1 })],
-  ])('refuses %s as stable, and says what it has', (_, stable) => {
+  ])('refuses %s as stable, and reports the counter it has seen', (_, stable) => {
     const [alice] = change(Title, replica(Title, 'alice'), title => title.set('x'))
     expect(() => compact(Title, alice, stable)).toThrow(InvariantError)
     expect(() => compact(Title, alice, stable)).toThrow(/dot \d of \w+ cannot be stable, .* has seen \d without gaps/)
@@ -134,7 +134,7 @@ describe('a compaction', () => {
 })
 
 describe('after a compaction', () => {
-  test('what its author writes has the same effect where nothing was dropped', () => {
+  test('later writes of its author have the same effect on an uncompacted replica', () => {
     const { alice, bob } = turnedOff()
     const [compacted, dropped] = compact(Flag, alice, all(alice))
     expect([alice.state.length, compacted.state.length]).toEqual([1, 0])
@@ -147,7 +147,7 @@ describe('after a compaction', () => {
     expect(hexOf(Flag, merge(Flag, early, dropped))).toBe(hexOf(Flag, on))
   })
 
-  test('which is why it is a change: dropped in silence, a tombstone hides what its author writes next', () => {
+  test('dropping a tombstone without a delta would hide later writes on other replicas', () => {
     const { alice, bob } = turnedOff()
     const silent = { ...alice, state: Flag.compact(alice.state, contextOf(all(alice))) }
     const [on, enabled] = enable(silent)
@@ -160,7 +160,7 @@ describe('after a compaction', () => {
     expect(merge(Flag, there, on)).toBe(there)
   })
 
-  test('a remove by its author removes all that others still have', () => {
+  test('a remove by its author also removes the entries that other replicas still hold', () => {
     const Pages = orMap(lwwRegister(''))
     const write = (id: string, title: string) => change(Pages, replica(Pages, id), pages => pages.at('p').set(title))[0]
     const [left, right] = [write('alice', 'x'), write('bob', 'y')]
@@ -180,7 +180,7 @@ describe('after a compaction', () => {
     expect(view(Flag, merge(Flag, on, off))).toBe(false)
   })
 
-  test('a ghost keeps all that it wrote, and everybody agrees; only the removal that was dropped is forgotten', () => {
+  test('a returning ex-member keeps its writes and converges, and only the compacted removal is lost', () => {
     // Carol went away before the flag was turned off, counted as a member no more, and wrote on.
     const [first] = enable(replica(Flag, 'alice'))
     const away = merge(Flag, replica(Flag, 'carol'), first)
@@ -192,11 +192,11 @@ describe('after a compaction', () => {
     expect(view(Flag, here)).toBe(true)
     // Had the tombstone not been dropped, it would have won.
     expect(view(Flag, merge(Flag, off, carol))).toBe(false)
-    // In whatever way it comes: to merge the compaction later is the same.
+    // Merging the compaction later has the same result.
     expect(hexOf(Flag, merge(Flag, merge(Flag, off, carol), compacted))).toBe(hexOf(Flag, here))
   })
 
-  test('a ghost that wrote into a map finds all its keys again', () => {
+  test('a returning ex-member keeps all the map keys that it wrote', () => {
     const Pages = orMap(lwwRegister(''))
     const write = (from: Replica<typeof Pages>, key: string, title: string) =>
       change(Pages, from, pages => pages.at(key).set(title))[0]
@@ -220,7 +220,7 @@ describe('after a compaction', () => {
 })
 
 describe('a stable vector', () => {
-  test('of a matrix whose rows came with what their senders had is one to compact by', () => {
+  test('from a matrix clock is safe if each row arrived with the state of its sender', () => {
     const { alice, bob } = meeting()
     const membership = { epoch: 1, members: [replicaId('alice'), replicaId('bob')] }
     const own = matrixUpdate(matrixClock(1), 1, alice.id, versionOf(alice.seen))

@@ -106,7 +106,7 @@ function observe({ type, mine, other, delta, recipe }: Scene, copy: Copy): Recor
   return Object.fromEntries(Object.entries(verbs).map(([name, verb]) => [name, outcomeOf(verb)]))
 }
 
-/** Some verbs do not apply to some types. They must then fail in the same way for a copy. */
+/** If a function does not support a type, it must fail identically for a copy. */
 function outcomeOf(verb: () => unknown): unknown {
   try {
     return verb()

@@ -140,12 +140,12 @@ describe('changes since', () => {
     )
   })
 
-  test('what is known already are an empty delta', () => {
+  test('an up-to-date version are an empty delta', () => {
     const { version } = line(tags => tags.add('a'))
     expect(changesSince(Tags, version, version.seen)).toMatchObject({ kind: 'delta', delta: { seen: { ids: [] } } })
   })
 
-  test('a version within the log are a delta, and say so; before it they are the state', () => {
+  test('a version within the log are a delta, and since an earlier one a snapshot', () => {
     let version = replica(Tags, 'alice')
     const versions = [version]
     for (let i = 0; i < 1100; i++) {
@@ -160,7 +160,7 @@ describe('changes since', () => {
     for (const count of [0, 50, 600, 1099]) {
       expect(hexOf(Tags, merge(Tags, versions[count]!, since(count).delta))).toBe(hexOf(Tags, version))
     }
-    // A replica that was loaded has no log, and its state does not say which change removed a write.
+    // A loaded replica has no log, and its state does not record which change removed a write.
     expect(changesSince(Tags, replica(Tags, 'bob', version), versions[1099]!.seen).kind).toBe('state')
   })
 })

@@ -1,5 +1,5 @@
-// A document with all composite kinds, and edits of it said twice: by assignment, which works on a draft and on plain
-// data alike, and by mutators.
+// A document with every kind of container. Each edit has two forms: assignments, for drafts and plain data, and
+// mutators.
 
 import fc, { type Arbitrary } from 'fast-check'
 import {
@@ -24,7 +24,7 @@ const Todo = struct({
   title: lwwRegister(''),
 })
 
-/** The document over given types of its leaves, so that a broken one can take a leaf's place. */
+/** The leaf types are parameters, so that a test can substitute a broken one. */
 export const docOf = (likes = pnCounter(), tags = addWinsSet<string>(), todos = orMap(Todo)) =>
   struct({
     head: struct({ note: lwwRegister<Json>(null), title: lwwRegister('') }),
@@ -75,7 +75,7 @@ function emptyTodo(): PlainTodo {
   return { done: false, parts: new Map(), tags: new Set(), title: '' }
 }
 
-/** Makes the todo under a key what `to` says. */
+/** Edits the todo under a key to equal `to`. */
 function becomes(edit: DocEdit, key: string, from: PlainTodo | undefined, to: PlainTodo): void {
   if (from === undefined) edit.todos.create(key)
   const { done, parts, tags, title } = edit.todos.at(key)
@@ -300,7 +300,7 @@ const ofTodos: Arbitrary<Op> = fc.oneof(
 
 export const ops: Arbitrary<Op> = fc.oneof(ofHead, ofLeaves, ofTodos, ofTodos)
 
-/** A document type with some facet of one leaf broken; told apart from the sound one by nothing but what it does. */
+/** Returns the same type with another `reconcile`. */
 export function withReconcile<T extends AnyCrdt>(
   type: T,
   facets: (type: T) => Facets<State<T>>,

@@ -21,7 +21,7 @@ const Row = struct({ title: lwwRegister(''), votes: pnCounter() })
 type Row = { title: string; votes: number }
 const range = (length: number): number[] => Array.from({ length }, (_, i) => i)
 const keyed = (values: readonly unknown[]) => new Map(values.map((value, i) => [`k${i}`, value]))
-// Equal rows are the hardest to tell apart. One differs, so that moving it is a change.
+// Equal rows are the hardest to match. One differs, so that moving it is a change.
 const rows = (size: number): Row[] => range(size).map(i => ({ title: i === 30 ? 'moved' : 't', votes: 0 }))
 
 type Recipe = (draft: never) => unknown

@@ -79,7 +79,7 @@ type DraftVerb = (
   recipe: (doc: Draftable<Value<DocType>>) => undefined,
 ) => readonly [DocReplica, Delta<DocType>]
 
-/** What is wrong with one draft, or undefined: it must do what the recipe does to plain data and what mutators do. */
+/** Compares a draft with the same edits on plain data and through mutators. Returns the mismatch, if any. */
 function draftProblem(type: DocType, verb: DraftVerb, from: DocReplica, recipe: readonly Op[]): string | undefined {
   const label = recipe.map(({ name }) => name).join('; ')
   const before = view(type, from)
@@ -127,7 +127,7 @@ function storyProblem(type: DocType, verb: DraftVerb, steps: Story): string | un
   const lines = ['alice', 'bob'].map(id => [replica(type, id)])
   for (const { by, back, merges, recipe } of steps) {
     const line = lines[by] as DocReplica[]
-    // An older version is drafted from as well, and then let go: it must not matter what came of it meanwhile.
+    // Also draft from an older version and discard the result. Later versions must not affect it.
     const old = back > 0 ? line.at(-1 - back) : undefined
     const problem =
       (old === undefined ? undefined : draftProblem(type, verb, old, recipe)) ??
@@ -156,7 +156,7 @@ describe('a draft', () => {
     )
   })
 
-  describe('regarded with the same eyes, but broken', () => {
+  describe('the same check on broken implementations', () => {
     const found = (type: DocType, verb: DraftVerb = draft) =>
       fc
         .sample(story, { numRuns: 60, seed: 1 })
@@ -249,7 +249,7 @@ describe('the laws of a recipe', () => {
     }
   })
 
-  test('that throws changes nothing, and its error comes out; so does one that is refused half way', () => {
+  test('that throws or is refused midway changes nothing, and its error propagates', () => {
     const bytes = hexOf(Board, start)
     const mine = new Error('mine')
     expect(() =>
@@ -363,7 +363,7 @@ describe('the laws of a recipe', () => {
   })
 })
 
-describe('what an assignment takes', () => {
+describe('an assignment writes', () => {
   test('one dot for each element that is new, none for what is there', () => {
     const [, delta] = draft(Board, start, board => {
       for (const tag of ['a', 'b', 'c']) board.tags.add(tag)
@@ -391,7 +391,7 @@ describe('what an assignment takes', () => {
     expect(view(Todos, four).get('y')?.tags.has('only x')).toBe(false)
   })
 
-  test('nothing that the application may still change: what was brought in, and what it wraps, is its own', () => {
+  test('a copy, so the application can still mutate the assigned value', () => {
     const brought = { done: false, tags: new Set(['mine']), title: 'mine' }
     const map = new Map([['x', brought]])
     const wrapper: { tags?: Set<string> } = {}
@@ -419,7 +419,7 @@ describe('what an assignment takes', () => {
     expect(plainOf(view(Todos, two))).toEqual(shown)
   })
 
-  test('nothing that the application may still change, either, for a key that is there, or of a part that it left out', () => {
+  test('a copy also for an existing key or a partial value', () => {
     const [one] = draft(Todos, replica(Todos, 'a'), todos => {
       todos.set('x', { done: false, tags: new Set(), title: 'tea' })
     })
@@ -478,7 +478,7 @@ describe('what an assignment takes', () => {
     expect(plainOf(view(Board, three))).toMatchObject({ tags: ['a', 'b'], todos: {} })
   })
 
-  test('what a view of another version holds', () => {
+  test('the content of a view of another version', () => {
     const [cleared] = draft(Board, start, board => {
       board.todos.clear()
       board.tags.clear()
@@ -583,7 +583,7 @@ describe('ten maps of which a recipe touches one', () => {
 })
 
 describe('the order in a draft of a large map', () => {
-  test('regression: is that of the view after keys were removed, which may bring others up in the tree', () => {
+  test('regression: matches the view after removals have moved other keys in the trie', () => {
     const Cells = orMap(lwwRegister(0))
     let [version] = change(Cells, replica(Cells, 'x'), cells => {
       for (let i = 0; i < 300; i++) cells.at(`key${i}`).set(i)
@@ -621,7 +621,7 @@ describe('many versions', () => {
 })
 
 describe('a program', () => {
-  /** What a bundle of some exports of the main entry imports from outside. */
+  /** Returns the external imports of a bundle of some exports. */
   async function importsOf(names: string): Promise<readonly string[]> {
     const { metafile } = await build({
       stdin: { contents: `export { ${names} } from './src/index.ts'`, resolveDir: root, loader: 'js' },

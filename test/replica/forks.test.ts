@@ -33,7 +33,7 @@ function forkOf(target: Replica<typeof Tags>, source: Replica<typeof Tags>): For
 describe('a fork', () => {
   const start = add(replica(Tags, 'alice'), 'a', 'b')
 
-  test('is what editing one version twice under one id makes, and a merge of the two says so', () => {
+  test('results from editing one version twice under one id, and a merge reports it', () => {
     const [ours, theirs] = [add(start, 'left'), add(start, 'right')]
     const error = forkOf(ours, theirs)
     expect([error.code, error.name, error.writer, error.counter]).toEqual([
@@ -61,7 +61,7 @@ describe('a fork', () => {
     expect(() => merge(Tags, add(start, 'left'), received)).toThrow(ForkedReplicaError)
   })
 
-  test('is found when the other side sends the change after the one that differs, since that names what it follows', () => {
+  test('is found from the following change, which has the hash of its predecessor', () => {
     const [, next] = change(Tags, add(start, 'right'), tags => tags.add('on'))
     expect(() => merge(Tags, add(start, 'left'), next)).toThrow(ForkedReplicaError)
     expect(() => merge(Tags, next, add(start, 'left'))).toThrow(ForkedReplicaError)
@@ -82,7 +82,7 @@ describe('a fork', () => {
       ours = add(ours, `l${i}`)
       theirs = add(theirs, `r${i}`, `s${i}`)
       try {
-        // Ours is behind theirs now, so only a checkpoint that both kept can tell.
+        // Our version is now behind theirs, so only a shared checkpoint can reveal the fork.
         merge(Tags, ours, theirs)
         merged++
       } catch (error) {
@@ -95,7 +95,7 @@ describe('a fork', () => {
     expect(found).toBeGreaterThan(0)
   })
 
-  test('beyond all marks is not found: the docs say so', () => {
+  test('without a shared hash goes undetected, as documented', () => {
     // One side has only the newest mark of a writer, the other one ends earlier: there is nothing to compare.
     const ours = add(start, 'left')
     const theirs = add(start, 'right', 'on')
@@ -137,7 +137,7 @@ describe('no fork', () => {
   })
 })
 
-describe('a writer that comes back', () => {
+describe('a restarted writer', () => {
   test('must take a new incarnation, and so must a branch', () => {
     const saved = add(replica(Tags, 'till'), 'a')
     for (const again of [() => replica(Tags, 'till', saved), () => branch(Tags, saved, 'till')]) {
@@ -147,7 +147,7 @@ describe('a writer that comes back', () => {
     expect(replica(Tags, replicaId('till', 1), saved).id).toBe('till#1')
   })
 
-  test('and finds dots of its own that it forgot goes on after them', () => {
+  test('that receives its own forgotten writes continues after them', () => {
     const lost = add(replica(Tags, 'till'), 'a', 'b')
     const amnesiac = merge(Tags, replica(Tags, 'till'), lost)
     expect(add(amnesiac, 'c').seen.values).toEqual([[1, 3]])

@@ -1,4 +1,4 @@
-// What merging keeps in memory, and what versions share.
+// Memory use and structural sharing of merges.
 
 import { describe, expect, test } from 'vitest'
 import {

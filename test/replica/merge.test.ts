@@ -44,7 +44,7 @@ describe('deltas', () => {
     expect(hexOf(Tags, whole)).toBe(hexOf(Tags, version))
   })
 
-  test('of a removal that come before the change that they remove from take its element away when it comes', () => {
+  test('may deliver a removal before the write that it removes', () => {
     const [, second, third] = deltas as [Delta<typeof Tags>, Delta<typeof Tags>, Delta<typeof Tags>]
     const early = merge(Tags, replica(Tags, 'bob'), third)
     expect(runsOf(early.seen)).toEqual({ alice: [4, 4] })
@@ -71,7 +71,7 @@ describe('deltas', () => {
 })
 
 describe('a group of deltas', () => {
-  test('has one effect as a value and as bytes, on whoever holds whatever part', () => {
+  test('has the same effect as a value and as bytes, on any receiver', () => {
     const { version, deltas } = line(
       tags => ['a', 'b'].forEach(tags.add),
       tags => tags.remove('a'),
@@ -124,7 +124,7 @@ describe('a merge', () => {
     expect('id' in merge(Tags, deltas[0]!, version)).toBe(false)
   })
 
-  test('orders versions: leq is "adds nothing", equal is both ways', () => {
+  test('orders versions: leq means that it adds nothing, and equal is leq in both directions', () => {
     const { version, deltas } = line(
       tags => tags.add('a'),
       tags => tags.add('b'),

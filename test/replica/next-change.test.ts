@@ -1,5 +1,4 @@
-// The next change of a writer in few bytes, in streams (`encodeNext`) and beside them (`briefOf`): it comes out as it
-// went in, and a damaged one is refused or is another change.
+// The compact encodings of a writer's next change, `encodeNext` and `briefOf`, round-trip and handle damage safely.
 
 import {
   change,
@@ -23,7 +22,7 @@ import { byDepth } from '../support/depth'
 
 const Note = struct({ body: text(), votes: orMap(pnCounter()) })
 
-/** Changes of two writers that hear each other now and then, some of them joined into one. */
+/** Changes of two writers that sync occasionally. Some are merged into one delta. */
 function history(seed: number): readonly Delta<typeof Note>[] {
   let drawn = seed * 7919 + 13
   const draw = (below: number): number => {
@@ -65,7 +64,7 @@ test('changes come out of a stream as they went in, also several as one', () => 
   }
 })
 
-test('a short change is the same for who has the one before it, known to who has it, and nothing to anybody else', () => {
+test('a compact change decodes after its predecessor, is recognized as a duplicate, and is otherwise unusable', () => {
   let count = 0
   for (let seed = 1; seed <= byDepth(8, 200, 5000); seed++) {
     let [here, before] = [replica(Note, replicaId('cat', 1)), replica(Note, replicaId('cat', 1))]
@@ -86,7 +85,7 @@ test('a short change is the same for who has the one before it, known to who has
   expect(count).toBeGreaterThan(20)
 })
 
-test('what is cut off or altered is refused, or is another change', () => {
+test('truncated or altered bytes are refused, or decode as another change', () => {
   const attempt = (read: () => unknown) => {
     try {
       read()

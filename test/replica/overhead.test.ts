@@ -38,10 +38,10 @@ describe('the parts of an overhead', () => {
     },
   )
 
-  test('of one write are what each byte of it is for', () => {
+  test('of one write account for each byte', () => {
     const [alice] = change(Title, replica(Title, 'alice'), title => title.set('tea'))
     const of = overhead(Title, alice)
-    // A tag with the length and three letters; and what says which write it is, by whom, and when.
+    // The content is a tag and three characters. The metadata identifies the write, its author and its time.
     expect([of.content, of.entries, of.frame]).toEqual([4, 1, 10])
     expect(of.metadata).toBe(of.total - of.frame - of.history - 4)
     expect(of.metadata).toBeLessThanOrEqual(4)

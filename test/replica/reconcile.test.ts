@@ -60,7 +60,7 @@ describe.each(fixtures.map(fixture => [fixture.name, fixture] as const))('reconc
               const [after, delta] = reconcile(type, from, next)
               expect(shown(after)).toEqual(shown(to))
               expect(hexOf(type, merge(type, from, delta))).toBe(hexOf(type, after))
-              // There is nothing left to do, whichever way it is said.
+              // A second reconcile writes nothing, for any form of the value.
               for (const again of [view(type, to), native(view(type, to)), wanted]) {
                 const [same, nothing] = reconcile(type, after, again)
                 expect(same).toBe(after)
@@ -148,7 +148,7 @@ describe('a next value of the wrong shape', () => {
     expect(run).toThrow(InvariantError)
     expect(run).toThrow(message)
     expect(run).toThrow(expect.objectContaining({ code: 'value' }))
-    // What stands before the fault in the same value is not written either.
+    // The valid parts before the fault are not written either.
     expect(() => reconcile(all, before, { ...(next as object), flag: 'on', board: null })).toThrow(InvariantError)
     expect(hexOf(all, before)).toBe(bytes)
   })
@@ -173,7 +173,7 @@ describe('registers', () => {
       expect(view(Note, reconcile(Note, one, other)[0])).toEqual(other)
   })
 
-  test('tell -0 from nothing, arrays from records, and keys that every object inherits', () => {
+  test('handle -0, arrays versus objects, and inherited property names', () => {
     const [zero] = reconcile(Note, replica(Note, 'a'), 0)
     expect(reconcile(Note, zero, -0)[0]).toBe(zero)
     const [record] = reconcile(Note, zero, {})
@@ -187,8 +187,8 @@ describe('registers', () => {
   })
 })
 
-describe('parts that are the very object of the view', () => {
-  test('are not looked into', () => {
+describe('parts that are identical to those of the view', () => {
+  test('are skipped', () => {
     let looks = 0
     const Cell = lwwRegister(0)
     const child = struct({ cell: Cell })
@@ -273,7 +273,7 @@ describe('an array of records', () => {
 })
 
 describe('keys that every object inherits', () => {
-  test('are keys like others', () => {
+  test('work like any other key', () => {
     const Votes = orMap(pnCounter())
     const next = JSON.parse('{"__proto__":1,"constructor":2,"toString":3}')
     const [one] = reconcile(Votes, replica(Votes, 'a'), next)
@@ -303,7 +303,7 @@ describe('two that reconcile at the same time', () => {
   })
 })
 
-test('a type from outside without facets is told to bring some', () => {
+test('a custom type without facets gets an error that asks for them', () => {
   const { facets: _, ...bare } = latticeRegister(maxLattice)
   expect(() => reconcile(bare as AnyCrdt, replica(bare as AnyCrdt, 'a'), 1)).toThrow(/has no facets/)
 })

@@ -105,7 +105,7 @@ interface Change {
   readonly letter: string
   readonly saw: ReadonlySet<Change>
   readonly undoes?: Change | undefined
-  /** Whether the row showed to the author. */
+  /** True if the author could see the row. */
   readonly isShown: boolean
   /** The titles that the author saw afterwards. */
   readonly order: readonly string[]
@@ -164,13 +164,14 @@ const steps = fc.array(
   { minLength: 10, maxLength: 40, size: 'max' },
 )
 
-/** What a history leaves out; each is an exception in docs/undo.md. */
+/** The cases that a history avoids. docs/undo.md lists each as an exception. */
 export interface Exceptions {
   /**
-   * Deletions clear the row: all users meet around them and around their undo, and what comes back has a new author.
+   * Deletions clear the row. All users sync before and after them and their undo, and restored content has a new
+   * author.
    */
   readonly clears?: boolean
-  /** Stamps decide between a move and a deletion or an undo, so all users meet around moves. */
+  /** Stamps decide between a move and a deletion or undo, so all users sync before and after moves. */
   readonly stamps?: boolean
 }
 

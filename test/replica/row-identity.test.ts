@@ -106,7 +106,7 @@ const laws = {
         return own
       })
       expect(json(view(type, next))).toEqual(rows(...model.map(({ title }) => title)))
-      // A new array or an assignment does not say that a row is new. Over an empty row, it counts as an edit.
+      // A new array or an assignment does not prove that a row is new. Over an empty row, it counts as an edit.
       const mayFill = isReplaced || edits.some(([kind]) => kind >= firstAssigning)
       const expected = model.map(({ seen }) => seen)
       const got = numbersAfter(type, before, next)

@@ -1,4 +1,4 @@
-// After an undo, rows are as if the change had never been made; a row is always whole or gone.
+// After an undo, rows are as if the change had never been made. A row is always complete or absent.
 
 import fc from 'fast-check'
 import { type AnyCrdt, branch, type Facets, facetsOf, record, redo, undo } from 'meldkit'

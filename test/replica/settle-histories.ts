@@ -1,4 +1,5 @@
-// Histories of one writer with rejected changes, settled and compared with a run of only the allowed changes.
+// Histories of one writer with rejected changes. Settling empties those and rebases the later ones. The result is
+// compared with a run of only the allowed changes.
 
 import fc, { type Arbitrary } from 'fast-check'
 import {
@@ -44,7 +45,7 @@ export interface Settled<Op = unknown, Intent = unknown> {
   dependsOnView?(intents: readonly Intent[]): boolean
   /** True if edits name their targets by index, so that views cannot be compared at all. */
   readonly isPositional?: boolean
-  /** True if `apply` does not tell when a change is impossible. */
+  /** True if `apply` does not report impossible changes. */
   readonly mayVeto?: boolean
 }
 
@@ -55,12 +56,12 @@ interface Step<Op> {
 }
 
 export interface History<Op = unknown> {
-  /** The edits of the base, by turns from the writer and two others who do not see each other. */
+  /** The edits of the base version, made alternately by the writer and two concurrent replicas. */
   readonly base: readonly Op[]
   readonly changes: readonly Step<Op>[]
   /** Edits of another writer on the base. They arrive after the changes were made, and before they are settled. */
   readonly late: readonly Op[]
-  /** True if the first rejection is settled before the others are known. */
+  /** True if the first rejection is settled before the later ones are known. */
   readonly isTwice: boolean
 }
 

@@ -121,7 +121,7 @@ describe('a blank', () => {
     expect(nextChangeOf(All, blankDelta(All, delta))).toBeUndefined()
   })
 
-  test('keeps later text in its place, also in the past and in the steps for an editor', () => {
+  test('keeps the position of later text, also in past versions and in editor steps', () => {
     const type = text()
     const { now, deltas } = settle(type, [t => t.insert(0, 'ad'), [t => t.insert(1, 'XY')], t => t.insert(2, 'bc')])
     const [first, second] = [deltas[0]!, merge(type, deltas[0]!, deltas[1]!)]
@@ -131,7 +131,7 @@ describe('a blank', () => {
     expect(textDelta(type, replica(type, 'b', second), now)).toEqual([{ retain: 1 }, { insert: 'bc' }])
   })
 
-  test('is not needed to keep later text in its place', () => {
+  test('is not needed to keep the position of later text', () => {
     const steps: Step<ReturnType<typeof text>>[] = [
       [t => t.insert(0, 'XX')],
       t => t.insert(1, 'ae'),
@@ -163,7 +163,7 @@ describe('a later change', () => {
     expect(rebaseDelta(type, good, was, merge(type, start, blankDelta(type, bad)))).toBe(good)
   })
 
-  test('cannot spend rights that a rejected change created, and keeps the others', () => {
+  test('cannot spend rights that a rejected change created, but keeps its other rights', () => {
     const { shown, vetoed } = settle(boundedCounter(), [
       seats => seats.increment(2),
       [seats => seats.increment(10)],
@@ -365,7 +365,7 @@ describe('a custom type', () => {
       }),
       isRegister: true,
     }
-    expect(settle(type, [say => say('a'), [say => say()], say => say('b')]).shown).toEqual(['b'])
+    expect(settle(type, [append => append('a'), [append => append()], append => append('b')]).shown).toEqual(['b'])
   })
 
   /** A container with a state of its own form. */

@@ -1,4 +1,4 @@
-// What a change takes from the two clocks of its writer, stamps and dots, and what happens when one runs out.
+// How changes advance a writer's timestamps and write counter, and what happens when either runs out.
 
 import { describe, expect, test } from 'vitest'
 import { change, type Edit, fromJson, InvariantError, merge, replica, shapeOf, view } from '../../src/index'
@@ -35,7 +35,7 @@ describe('stamps', () => {
     expect([view(Title, merge(Title, alice, bob)), view(Title, merge(Title, bob, alice))]).toEqual(['B', 'B'])
   })
 
-  test('run out with an error that says what to do', () => {
+  test('run out with an error that has a remedy', () => {
     expect(() => change(Title, replica(Title, 'alice'), set('a'), { now: 2 ** 52 })).toThrow(InvariantError)
     expect(() => change(Title, replica(Title, 'alice'), set('a'), { now: 2 ** 43 })).toThrow(
       /[Nn]o stamp is left|stamp/,
@@ -49,7 +49,7 @@ describe('dots', () => {
   const full = fromJson(Tags, { type, names: 0, writers, state: [['x', [['1@alice']]]] })
   const alice = merge(Tags, replica(Tags, 'alice'), full)
 
-  test('run out with an error that says what to do', () => {
+  test('run out with an error that has a remedy', () => {
     expect(() => change(Tags, alice, tags => tags.add('y'))).toThrow(InvariantError)
     expect(() => change(Tags, alice, tags => tags.add('y'))).toThrow(/2\^50 - 1 dots.*incarnation/)
   })

@@ -1,4 +1,4 @@
-// What the stories about replicas share.
+// Types and helpers for the tests of replicas.
 
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -44,7 +44,7 @@ export function orders<Item>(items: readonly Item[]): Item[][] {
 setFlagsFromString('--expose-gc')
 const collect = runInNewContext('gc') as () => void
 
-/** Bytes on the heap after everything unreachable is gone. */
+/** Returns the heap size after a full garbage collection. */
 export function heapUsed(): number {
   collect()
   collect()

@@ -1,4 +1,4 @@
-// What undo and redo must keep, for any type and for any verbs that claim to undo: the mutants bring their own.
+// The properties of undo and redo, for any type. The functions are parameters, so that mutants can replace them.
 
 import fc, { type Arbitrary } from 'fast-check'
 import {
@@ -51,7 +51,7 @@ export function walks(fixture: AnyFixture, verbs: UndoVerbs): fc.IProperty<[read
     let history = undoHistory(type)
     let views = [shown(fixture, alice)]
     let at = 0
-    // All the way down in the end, and up again.
+    // Finally undo everything, then redo everything.
     const ends = (['undo', 'redo'] as const).flatMap(kind => steps.map((): AloneStep => ({ kind })))
     for (const one of [...steps, ...ends]) {
       if (one.kind === 'edit') {
@@ -85,7 +85,7 @@ type SharedStep =
   | { readonly kind: 'undo' | 'redo' | 'there and back'; readonly at: number }
   | { readonly kind: 'merge'; readonly at: number; readonly from: number }
 
-/** With changes of others in between: nothing of theirs goes, nothing throws, and all replicas agree in the end. */
+/** With remote changes in between, undo removes none of their writes, never throws, and all replicas converge. */
 export function spares(fixture: AnyFixture, verbs: UndoVerbs): fc.IProperty<[readonly SharedStep[]]> {
   const { type } = fixture
   const at = fc.nat(2)
@@ -128,17 +128,14 @@ export function spares(fixture: AnyFixture, verbs: UndoVerbs): fc.IProperty<[rea
   })
 }
 
-/** A step of users who count under two keys, which somebody removes at times. */
+/** A step of users who count under two keys, and sometimes delete one. */
 type CountStep =
   | { readonly kind: 'count'; readonly at: number; readonly key: string; readonly by: number; readonly group?: string }
   | { readonly kind: 'undo' | 'redo'; readonly at: number }
   | { readonly kind: 'merge'; readonly at: number; readonly from: number }
   | { readonly kind: 'remove'; readonly at: number; readonly key: string }
 
-/**
- * When all counting is undone that no removal has taken away, nothing is left: no undo takes what is not there any
- * more.
- */
+/** Undoing all counts leaves zero. No undo subtracts an amount that a deletion has already removed. */
 export function settles(counter: PnCounter, verbs: UndoVerbs): fc.IProperty<[readonly CountStep[]]> {
   const type = orMap(counter)
   const at = fc.nat(2)
@@ -194,8 +191,8 @@ interface User {
   replica: Replica<AnyCrdt>
   history: UndoHistory<AnyCrdt>
   /**
-   * The writes of others that this user had deleted and brought back. Texts and lists keep their dots, and a redo
-   * deletes them again.
+   * The remote writes that this user deleted and restored. Texts and lists keep their ids, and a redo deletes them
+   * again.
    */
   readonly revived: Set<string>
 }
@@ -214,7 +211,7 @@ function crossing(fixture: AnyFixture, verbs: UndoVerbs, user: User, kind: 'undo
   return done.changed
 }
 
-/** The writes of others that stand, each with what it says. */
+/** Returns the surviving remote writes with their values. */
 function remoteWrites(type: AnyCrdt, of: Replica<AnyCrdt>): readonly string[] {
   const { winners, losers } = facetsOf(type).why(of.state)
   return [...winners, ...losers].filter(({ dot }) => !dot.endsWith(`@${of.id}`)).map(write => JSON.stringify(write))
@@ -234,7 +231,7 @@ function shown(fixture: AnyFixture, of: Replica<AnyCrdt>): string {
   return JSON.stringify(plain(fixture, of)) ?? 'undefined'
 }
 
-/** The text of a view with its arrays sorted: siblings that come back come in the order of their new dots. */
+/** Formats a view with sorted arrays, because restored concurrent values are ordered by their new ids. */
 function sorted(value: unknown): string | undefined {
   return JSON.stringify(value, (_, part: unknown) => (Array.isArray(part) ? part.toSorted() : part))
 }

@@ -44,12 +44,12 @@ describe.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', (
     fc.assert(walks(fixture, undoVerbs), { numRuns: runs, seed })
   })
 
-  test('with changes of others in between, undo spares them and replicas agree', () => {
+  test('undo keeps interleaved remote changes, and replicas converge', () => {
     fc.assert(spares(fixture, undoVerbs), { numRuns: runs, seed })
   })
 })
 
-test('counts are undone as far as they stand, whatever was removed in between', () => {
+test('undo subtracts only the counts that no deletion has removed', () => {
   fc.assert(settles(pnCounter(), undoVerbs), { numRuns: 5 * runs, seed })
 })
 
@@ -92,7 +92,7 @@ function sees<T extends AnyCrdt>(type: T, of: User<T>, ...others: readonly User<
 const titleOf = (of: User<typeof Title>) => view(Title, of.replica)
 
 describe('undo', () => {
-  test('takes the newest change back and leaves the others', () => {
+  test('reverts only the newest change', () => {
     const alice = does(
       Tags,
       does(Tags, user(Tags, 'alice'), tags => tags.add('a')),
@@ -103,7 +103,7 @@ describe('undo', () => {
     expect(tagsOf(undo(Tags, one.replica, one.history).replica)).toEqual([])
   })
 
-  test('finds that a value which it has brought back itself still stands', () => {
+  test('recognizes a value that an earlier undo restored', () => {
     const alice = does(
       Title,
       does(Title, user(Title, 'alice'), title => title.set('A')),
@@ -118,7 +118,7 @@ describe('undo', () => {
     expect(titleOf(redo(Title, back.replica, back.history))).toBe('B')
   })
 
-  test('with nothing to undo gives the same replica, an empty delta and says so', () => {
+  test('with an empty history returns the same replica, an empty delta and changed: false', () => {
     const { replica: alice, history } = user(Tags, 'alice')
     for (const nothing of [undo(Tags, alice, history), redo(Tags, alice, history)]) {
       expect(nothing.replica).toBe(alice)
@@ -127,7 +127,7 @@ describe('undo', () => {
     }
   })
 
-  test('passes over a change of which nothing stands, and drops it', () => {
+  test('skips and drops a change that has no remaining effect', () => {
     let alice = does(Title, user(Title, 'alice'), title => title.set('A'))
     const bob = does(Title, sees(Title, user(Title, 'bob'), alice), title => title.set('B'))
     alice = sees(Title, alice, bob)
@@ -150,7 +150,7 @@ describe('undo', () => {
     expect(undone.delta.chains.values[0]).toHaveLength(2)
   })
 
-  test('gives the change the stamp of the wall clock it is told', () => {
+  test('stamps its change with the given time', () => {
     const alice = does(Title, user(Title, 'alice'), title => title.set('A'))
     const undone = undo(Title, alice.replica, alice.history, { now: 1_000_000 })
     expect(undone.replica.stamp).toBe(1_000_000 * 1024)
@@ -168,8 +168,8 @@ describe('undo', () => {
   })
 })
 
-describe('undo after others have edited', () => {
-  test('keeps what they have put under a key that it created', () => {
+describe('undo after remote edits', () => {
+  test('keeps remote content under a key that the change created', () => {
     let alice = does(Board, user(Board, 'alice'), board => board.todos.at('t').title.set('tea'))
     const bob = does(Board, sees(Board, user(Board, 'bob'), alice), board => board.todos.at('t').done.enable())
     alice = sees(Board, alice, bob)
@@ -266,7 +266,7 @@ describe('undo after others have edited', () => {
     expect(shown(redo(type, undone.replica, undone.history))).toBe(shown(zoe))
   })
 
-  test('leaves an element that somebody has added again after it was removed', () => {
+  test('keeps an element that another replica added again after its removal', () => {
     let alice = does(
       Tags,
       does(Tags, user(Tags, 'alice'), tags => tags.add('a')),
@@ -278,7 +278,7 @@ describe('undo after others have edited', () => {
     expect([tagsOf(undone.replica), undone.changed]).toEqual([['a'], false])
   })
 
-  test('regression: a value of several that stood side by side comes back although the others stand', () => {
+  test('regression: restores one of several concurrent values while the rest remain', () => {
     const Note = mvRegister<string>()
     let alice = does(Note, user(Note, 'alice'), note => note.set('A'))
     alice = sees(
@@ -323,7 +323,7 @@ describe('a history', () => {
     expect(tagsOf(undo(Tags, after.replica, after.history).replica)).toEqual(['a'])
   })
 
-  test('keeps a hundred groups, or as many as it is told', () => {
+  test('drops the oldest group beyond groupsMax, which defaults to 100', () => {
     let alice = { ...user(Likes, 'alice'), history: undoHistory(Likes, { groupsMax: 2 }) }
     for (const amount of [1, 10, 100]) alice = does(Likes, alice, likes => likes.increment(amount))
     expect(alice.history.undos).toHaveLength(2)
@@ -349,7 +349,7 @@ describe('a history', () => {
     expect([titleOf(one), titleOf(undo(Title, one.replica, one.history))]).toEqual(['A', ''])
   })
 
-  test('forgets what was brought back longest ago; then its undo is passed over', () => {
+  test('evicts the oldest restored write, and then skips its undo', () => {
     const Cart = addWinsSet<number>()
     let at = does(Cart, user(Cart, 'alice'), cart => cart.add(-1))
     at = does(Cart, at, cart => cart.remove(-1))
@@ -365,7 +365,7 @@ describe('a history', () => {
     expect([view(Cart, undone.replica).has(-1), undone.changed]).toEqual([true, false])
   })
 
-  test('is a value: an older one undoes from where it was', () => {
+  test('is immutable, so an older history still works', () => {
     const alice = does(Tags, user(Tags, 'alice'), tags => tags.add('a'))
     const more = does(Tags, alice, tags => tags.add('b'))
     undo(Tags, more.replica, more.history)

@@ -90,7 +90,7 @@ describe.each(Object.entries(containers))('%s', (_, make) => {
       expect(shown(undone(both(alice, writes(bob)), empty, alice))).toBe(edited)
     })
 
-    test('two who delete a row and undo in turn get it once', () => {
+    test('a row that two users delete and restore appears once', () => {
       const [a, b] = [deletes(alice), deletes(bob)]
       expect(shown(undone(both(b, undone(both(a, b), alice, a)), bob, b))).toBe(milk)
     })
@@ -307,7 +307,7 @@ describe('a tree', () => {
   })
 })
 
-test('a movable list restores a replaced range in front of its replacement, around what others inserted', () => {
+test('a movable list restores a replaced range before its replacement, around remote insertions', () => {
   const Plan = movableList<string>()
   const { edit, fork, both, undone } = verbsOf(Plan)
   const start = edit(replica(Plan, 'a'), plan => plan.push('a', 'c'))

@@ -34,7 +34,7 @@ function messageOf(run: () => unknown): string {
 }
 
 describe('why', () => {
-  test('without a path names all writes that stand', () => {
+  test('without a path lists all surviving writes', () => {
     expect(why(Likes, change(Likes, replica(Likes, 'alice'), likes => likes.increment(3))[0]).winners).toEqual([
       { dot: '1@alice', value: 3 },
     ])
@@ -49,13 +49,13 @@ describe('why', () => {
     expect(why(Board, both, ['likes']).winners).toEqual([{ dot: '4@alice', value: 3 }])
   })
 
-  test('says why a key is present above the key, and why the child shows what it shows below', () => {
+  test('explains the presence of a key at the map, and its value below the key', () => {
     const dots = (path: readonly string[]) => why(Board, both, path).winners.map(write => write.dot)
     expect(dots(['todos'])).toEqual(['2@alice', '2@bob', '1@bob'])
     expect(dots(['todos', 't1'])).toEqual(['1@bob'])
   })
 
-  test('tells elements of sets apart by their type', () => {
+  test('distinguishes set elements by their type', () => {
     const Mixed = addWinsSet()
     const [mixed] = change(Mixed, replica(Mixed, 'alice'), set => [1, '1', null, true].forEach(set.add))
     expect([1, '1', null, true].map(element => why(Mixed, mixed, [element]).winners)).toEqual([
@@ -87,7 +87,7 @@ describe('why', () => {
     expect(why(Nested, nested, ['a', 'b']).winners).toEqual([{ dot: '1@alice', value: 'c' }])
   })
 
-  test('refuses a path that leads nowhere, and says what there is', () => {
+  test('refuses an invalid path, and lists the available fields', () => {
     expect(messageOf(() => why(Board, both, ['todo']))).toBe(
       'No "todo" at step 1 of the path ["todo"]: the parent has the type struct. It has the fields likes, tags, todos.',
     )
@@ -110,7 +110,7 @@ describe('why', () => {
     expect(messageOf(() => why(Tags, gone, ['x']))).toMatch(/It has no such entry/)
   })
 
-  test('asks a type from outside for facets of its own', () => {
+  test('requires facets on a custom type', () => {
     const Bare: Crdt<never, unknown, unknown> = { ...(Likes as never as Crdt<never, unknown, unknown>), tag: 'bare' }
     expect(messageOf(() => why(Bare, replica(Bare, 'alice')))).toMatch(/bare has no facets/)
   })

@@ -31,7 +31,7 @@ const kinds: Readonly<Record<string, Kind>> = {
   },
 }
 
-/** What a reader has who has merged a change of each of so many writers, who knew half of those before them. */
+/** Merges one change from each of many writers. Each writer had seen half of the earlier ones. */
 function writtenBy({ type, edit }: Kind): Readonly<Record<number, Replica<AnyCrdt>>> {
   const states: Record<number, Replica<AnyCrdt>> = {}
   let state = replica(type, 'reader')
@@ -62,7 +62,7 @@ describe.each(Object.entries(kinds))('a %s of many writers', (_, kind) => {
     expect(grows(state => compact(type, state, versionOf(state.seen)))).toBeLessThan(3)
   })
 
-  test('is changed, merged with a change and compared with what it was at about the same cost by few and by many', () => {
+  test('costs about the same to change, merge and diff with few and with many writers', () => {
     const steps = (writers: number): number => {
       const before = states[writers] as Replica<AnyCrdt>
       const other = replica(type, 'other', before)
