@@ -9,7 +9,7 @@
  */
 
 import { invariant, show } from '../core/base/error'
-import { readItc } from './input/interval-trees'
+import { readItc } from './input/clocks'
 import {
   depthOf,
   eventLeq,
