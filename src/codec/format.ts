@@ -1,8 +1,8 @@
 /**
- * The interfaces through which a data type encodes and decodes its state.
+ * The interfaces through which a data type encodes and decodes its state, and the errors of decoding.
  *
  * One `write` and one `read` per type serve both canonical bytes (`byte-writer.ts`) and canonical JSON
- * (`json-writer.ts`). In JSON, tuples and lists are nested arrays, and dots are strings such as `3@alice`.
+ * (`json.ts`). In JSON, tuples and lists are nested arrays, and dots are strings such as `3@alice`.
  */
 import type { CausalContext } from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'

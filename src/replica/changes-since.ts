@@ -32,7 +32,7 @@ import { type Changes, loggedChanges } from './diff'
 import { type Delta, emptyDelta, loggedDeltas, makeDelta, type Replica } from './replica'
 import { merge } from './verbs'
 
-// Lists the dots (write ids) that a state still holds, so that `changes-since.ts` can infer which writes were removed.
+// Lists the dots (write ids) that a state still holds, so that `storedChanges` can infer which writes were removed.
 //
 // This is separate from the types so that stores do not bundle it. A type that is not listed here is opaque.
 

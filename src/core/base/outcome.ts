@@ -1,5 +1,5 @@
 /**
- * The three outcomes of an operation that involves other replicas.
+ * The id and the three outcomes of an operation that involves other replicas.
  *
  * Over a network, an operation that did not succeed has either certainly failed or may still take effect. Code that
  * confuses the two charges a card twice. So `unknown` is a separate value, with the operation id for a retry. There is

@@ -1,5 +1,5 @@
 /**
- * The events and effects that all state machines of a node use.
+ * Pure state machines, and the events and effects that those of a node use.
  *
  * A protocol creates one machine per node. The runtime or the simulator turns messages, timers, disk results and
  * requests into events, and executes the effects in order. Each event carries two clocks and a random number. No event

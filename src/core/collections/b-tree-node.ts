@@ -1,5 +1,5 @@
 /**
- * Creates, splits, merges and measures the nodes of the persistent B+tree.
+ * Creates, splices, rebalances and measures the nodes of the persistent B+tree.
  *
  * Used only by `b-tree*.ts` and by the cursors in `types/sequences/`. Every node except the root has 8 to 32 items or
  * children, and all leaves have the same depth. The shape depends on the edit history, so equal content may have

@@ -1,5 +1,5 @@
 /**
- * Joins and compares two persistent maps node by node, and skips the nodes that they share.
+ * Joins, compares and slices persistent maps node by node, and skips the nodes that they share.
  *
  * The cost is O(d log n) for d differing entries with shared structure, and O(n) without. The result reuses the nodes
  * of `a` wherever possible, so a merge preserves local references.
