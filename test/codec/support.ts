@@ -133,7 +133,7 @@ export const longKey = (rest: string, shared = 0) => [1, ...varint(shared), ...t
 export const gone = 1
 export const moved = 2
 export const more = 4
-export const stampMode = (way: number) => 8 * way
+export const stampMode = (mode: number) => 8 * mode
 
 /** The head of a dot in a store, whose counter is `difference` more than the counter before. */
 export function dotHead(difference: number, flags = 0): number[] {

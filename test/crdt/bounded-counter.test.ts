@@ -42,7 +42,7 @@ interface Step {
   readonly at: number
   readonly op: BoundedOp
   /** Which of the deltas made so far arrive before the edit, by their number modulo how many there are. */
-  readonly heard: readonly number[]
+  readonly delivered: readonly number[]
 }
 
 const by = fc.integer({ min: 1, max: 2 })
@@ -52,7 +52,7 @@ const ops: fc.Arbitrary<BoundedOp> = fc.oneof(
   fc.record({ kind: fc.constantFrom('grant' as const, 'transfer' as const), to, by }),
   fc.record({ kind: fc.constant('decrement' as const), by }),
 )
-const steps = fc.array(fc.record({ at: fc.nat(2), op: ops, heard: fc.array(fc.nat(29), { maxLength: 6 }) }), {
+const steps = fc.array(fc.record({ at: fc.nat(2), op: ops, delivered: fc.array(fc.nat(29), { maxLength: 6 }) }), {
   minLength: 6,
   maxLength: 30,
   size: 'max',
@@ -63,7 +63,7 @@ function run(history: readonly Step[]) {
   const nodes: Replica<BoundedCounter>[] = names.map(name => replica(Stock, name))
   const deltas: Delta<BoundedCounter>[] = []
   const versions: Delta<BoundedCounter>[] = []
-  for (const { at, op, heard: delivered } of history) {
+  for (const { at, op, delivered } of history) {
     let node = nodes[at]!
     for (const n of delivered) if (deltas.length > 0) node = merge(Stock, node, deltas[n % deltas.length]!)
     const [next, delta] = change(Stock, node, edit => boundedFixtureTo(names).apply(edit, op))

@@ -128,7 +128,8 @@ describe('invalid bytes', () => {
     const fault = faultOf(Before, encode(Other, delta))
     expect(fault?.code).toBe('type')
     expect(fault?.message).toBe(
-      `Cannot decode at byte ${fault?.offset}: expected the field "title" to be of the type lwwRegister1 ` + `(${fingerprint(lwwRegister(''))}), got ${fingerprint(pnCounter())}.`,
+      `Cannot decode at byte ${fault?.offset}: expected the field "title" to be of the type lwwRegister1 ` +
+        `(${fingerprint(lwwRegister(''))}), got ${fingerprint(pnCounter())}.`,
     )
   })
 

@@ -365,7 +365,7 @@ describe('a custom type', () => {
       }),
       isRegister: true,
     }
-    expect(settle(type, [append => append('a'), [append => append()], append => append('b')]).shown).toEqual(['b'])
+    expect(settle(type, [write => write('a'), [write => write()], write => write('b')]).shown).toEqual(['b'])
   })
 
   /** A container with a state of its own form. */
