@@ -23,7 +23,7 @@ export interface FormatLine extends Line {
 export type Pair = readonly [older: number, newer: number]
 
 /** Returns a longest common subsequence. Values that only one list has do not count against the limit of the search. */
-export function commonValues<T>(older: readonly T[], newer: readonly T[]): Pair[] {
+function commonValues<T>(older: readonly T[], newer: readonly T[]): Pair[] {
   const shared = (own: readonly T[], other: Set<T>): number[] => own.flatMap((value, i) => (other.has(value) ? i : []))
   const [a, b] = [shared(older, new Set(newer)), shared(newer, new Set(older))]
   const pairs = commonItems(
