@@ -33,7 +33,7 @@ import {
 import type { ProductState } from '../product'
 import { isCreated, isMarked, isPresent, type Mark, marksOf, type Row } from '../row-marks'
 import { mapItems } from '../sequences/arrays'
-import { dotOnly, hasDot, onlyIn } from '../sequences/dots'
+import { dotOnly, hasDot, onlyIn, without } from '../sequences/dots'
 import { elementsOf, positionOf } from '../sequences/list/movable-state'
 import { isEmptyTree } from '../sequences/span-tree'
 import { makePending, noPending, patchDelta, type SequenceState, stateWith } from '../sequences/state'
@@ -47,7 +47,7 @@ import {
 } from '../sequences/tree/tree-moves'
 import { movesIn, type TreeSlot, type TreeState } from '../sequences/tree/tree-shape'
 import { returnedRows } from './counters'
-import { without, withoutRejected } from './dot-stores'
+import { withoutRejected } from './dot-stores'
 import {
   cellOf,
   hasParts,

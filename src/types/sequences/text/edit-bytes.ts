@@ -27,7 +27,7 @@ export interface ReadEdit {
   readonly state: EditDelta
 }
 
-// Values of `parts` and `hangs` in `write.ts`, which a program without texts must not load.
+// Values of `parts` and `parentModes` in `write.ts`, which a program without texts must not load.
 const withDeletions = 4
 const withPiece = 8
 const leftOfParent = 2
