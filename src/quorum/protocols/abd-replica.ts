@@ -70,9 +70,9 @@ export function abdReplica<Value>(
     initial: { epoch: 0, held: { version: firstTag, value: initial }, past: [] },
     answer(state, ask) {
       if (ask.epoch < state.epoch) return { state, answer: { kind: 'epoch', epoch: state.epoch } }
-      const entered = ask.epoch === state.epoch ? state : stateOf(ask.epoch, state.held, state.past)
+      const { held, past } = state
+      const entered = ask.epoch === state.epoch ? state : { epoch: ask.epoch, held, past }
       if (ask.kind === 'store') return { state: stored(entered, ask.stored, pastMax), answer: { kind: 'stored' } }
-      const { held, past } = entered
       const { trace } = ask
       const isTraced = trace !== undefined && (held.version.writer === trace || past.includes(trace))
       return { state: entered, answer: { kind: 'found', held, isTraced } }
@@ -92,9 +92,5 @@ function stored<Value>(
   const { writer } = (isNewer ? held : offered).version
   const isNoted = writer === '' || pastMax === 0 || past.includes(writer)
   if (!isNewer && isNoted) return state
-  return stateOf(epoch, isNewer ? offered : held, isNoted ? past : [...past, writer].slice(-pastMax))
-}
-
-function stateOf<Value>(epoch: number, held: Versioned<Tag, Value>, past: readonly string[]): AbdReplicaState<Value> {
-  return { epoch, held, past }
+  return { epoch, held: isNewer ? offered : held, past: isNoted ? past : [...past, writer].slice(-pastMax) }
 }

@@ -53,20 +53,17 @@ export interface AbdPlan<Value> {
   readonly resumed?: { readonly value: Value }
 }
 
-interface Run<Value> extends RoundRun {
+interface Run<Value> extends RoundRun, AbdPlan<Value> {
   readonly epoch: number
-  readonly known: AbdPlan<Value>['known']
-  readonly write: AbdPlan<Value>['write']
-  readonly resumed: AbdPlan<Value>['resumed']
 }
 
 type State<Value> = AbdState<Value>
 
 function abdOperation<Value>(
   { id, configuration: { epoch, system }, deadlineMs = 2000, againMs = 100 }: AbdOptions,
-  { known, write, resumed }: AbdPlan<Value>,
+  plan: AbdPlan<Value>,
 ): Operation<State<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value> {
-  const run: Run<Value> = { id, epoch, system, deadlineMs, attemptMs: againMs, known, write, resumed }
+  const run: Run<Value> = { id, epoch, system, deadlineMs, attemptMs: againMs, ...plan }
   const rounds: Rounds<Run<Value>, State<Value>, AbdAsk<Value>, AbdAnswer<Value>, Value> = {
     ask,
     quorums,
