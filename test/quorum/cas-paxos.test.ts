@@ -12,7 +12,7 @@ const scenarios: Readonly<Record<string, CasClusterOptions>> = {
   'a register on three nodes': {},
   'a register on five nodes': { nodes: 5 },
   'a counter on three nodes': { isCounter: true },
-  'a register whose clients never ask again': { isRetried: false },
+  'a register whose clients never retry': { isRetried: false },
   'a register with phase 1 on four of five and phase 2 on two': { nodes: 5, sizes: [4, 2] },
   'a register with phase 1 on two of five and phase 2 on four': { nodes: 5, sizes: [2, 4] },
   'a crowded counter': { isCounter: true, clients: 5, operations: 12, durationMs: 500 },

@@ -93,7 +93,7 @@ const refuses = expect.objectContaining({ kind: 'refused' })
 
 /** The rules of a replica, each as actual and expected answers. */
 const rules: Readonly<Record<string, (make: MakeReplica) => readonly [got: unknown, want: unknown]>> = {
-  'joins what comes late with what it holds': make => [
+  'joins a late write with its stored value': make => [
     answers(make('a', 1), write(2), write(1), read),
     [stored, stored, holds(2)],
   ],
@@ -110,7 +110,7 @@ const rules: Readonly<Record<string, (make: MakeReplica) => readonly [got: unkno
     [stored, stored, holds(1), holds(7)],
   ],
   'of another epoch refuses': make => [answers(make('a', 2), write(1), read), [refuses, refuses]],
-  'of another epoch does not deny what it took in an earlier one': make => {
+  'of another epoch acknowledges a write from an earlier one': make => {
     const { state } = make('a', 1).answer(make('a', 1).initial, write(1))
     return [make('a', 2).answer(state, write(1)).answer, { ...stored, epoch: 2 }]
   },
@@ -132,8 +132,8 @@ describe('a replica', () => {
 
 /** Each mutant alters the requests or the behavior of a replica. */
 const mutants: Readonly<Record<string, readonly [breaks: string, make: MakeReplica]>> = {
-  'puts what comes in place of what it holds': [
-    'joins what comes late with what it holds',
+  'overwrites instead of joining': [
+    'joins a late write with its stored value',
     (id, epoch) => quorumReplica({ id, epoch, join: (_, offered) => offered }),
   ],
   'replays in order of arrival over newer data': [
@@ -161,8 +161,8 @@ const mutants: Readonly<Record<string, readonly [breaks: string, make: MakeRepli
       return { ...replica, answer: (state, ask) => replica.answer(state, { ...ask, epoch }) }
     },
   ],
-  'denies what it took before': [
-    'of another epoch does not deny what it took in an earlier one',
+  'refuses a write that it already stored': [
+    'of another epoch acknowledges a write from an earlier one',
     (id, epoch) => {
       const replica = right(id, epoch)
       const answer = { kind: 'refused', epoch, reason: '' }

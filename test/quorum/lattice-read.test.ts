@@ -16,7 +16,7 @@ const check = (history: History) => checkLinearizable(bitsModel, history)
 const scenarios: Readonly<Record<string, LatticeClusterOptions>> = {
   'three nodes': {},
   'five nodes': { nodes: 5 },
-  'three nodes with all the time': { durationMs: 2000 },
+  'three nodes with little contention': { durationMs: 2000 },
   'reads of two and writes of four of five': { nodes: 5, sizes: [2, 4] },
   'reads of four and writes of two of five': { nodes: 5, sizes: [4, 2] },
   'three nodes, by the search for an order': { check },

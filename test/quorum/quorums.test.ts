@@ -283,7 +283,7 @@ describe('nonsense is refused', () => {
         ],
         { read: 1, write: 2 },
       ),
-    'votes beyond counting': () =>
+    'too many votes': () =>
       weights(
         [
           ['a', 2 ** 53],
@@ -302,7 +302,7 @@ describe('nonsense is refused', () => {
     'a member in two groups': () => hierarchy([['a', 'b', 'c'], ['a', 'd', 'e'], 'f']),
     'an empty group': () => hierarchy(['a', [], 'b']),
     'more than 64': () => majorities(numbered(65)),
-    'a rule that is none': () => quorumsOf(null as unknown as QuorumRule),
+    'null as a rule': () => quorumsOf(null as unknown as QuorumRule),
     'a probability beyond 1': () => availability(majorities(['a']).reads, 1.5),
     'no probability': () => availability(majorities(['a']).reads, Number.NaN),
   }

@@ -205,7 +205,7 @@ export const casMutants: readonly CasMutant[] = [
     parts: { options: options => ({ ...options, ...withoutHint, proposer: '' }) },
   },
   {
-    name: 'says that a retry failed',
+    name: 'reports a retry as failed',
     timeoutMs: 150,
     faults: ['retry', 'abandon', 'delay', 'slow', 'pause', 'isolation'],
     within: 2000,

@@ -90,12 +90,12 @@ export const removalMutants: readonly RemovalMutant[] = [
   { name: 'erases whatever is there', within: 1000, parts: { replica: unconcerned } },
   { name: 'leaves nothing of what it erases', within: 200, parts: { replica: traceless } },
   {
-    name: 'an erased register hears old ballots',
+    name: 'an erased register accepts old ballots',
     within: 200,
     parts: { replica: flooring(() => ({ promised: ballotOf(0, 'z') })) },
   },
   {
-    name: 'an erased register accepts what is late',
+    name: 'an erased register applies a late accept',
     within: 200,
     ...impatient,
     parts: { replica: lenient },
@@ -116,7 +116,7 @@ export const removalMutants: readonly RemovalMutant[] = [
     },
   },
   {
-    name: 'what is left of it is not durable',
+    name: 'the floor is not durable',
     within: 4000,
     isRare: true,
     faults: ['crash', 'delay'],
@@ -125,7 +125,7 @@ export const removalMutants: readonly RemovalMutant[] = [
   },
   { name: 'versions start anew', within: 200, parts: { replica: flooring(() => ({ version: 0 })) } },
   {
-    name: 'the rows of writers go without a word',
+    name: 'erasing silently drops the rows of writers',
     within: 400,
     ...impatient,
     parts: { replica: flooring(() => ({ rows: [], dropped: 0 })) },

@@ -92,5 +92,5 @@ export const countingMutants: Readonly<Record<string, Change>> = {
   'waits for the deadline although impossible': waitsForNothing,
   'gives up although a quorum is left': givesUpEarly,
   'calls a timeout a failure': callsTimeoutFailure,
-  'takes a lost ask for a refused one': takesLostForRefused,
+  'treats a lost request as refused': takesLostForRefused,
 }

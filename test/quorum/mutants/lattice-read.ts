@@ -46,7 +46,7 @@ export const latticeMutants: readonly LatticeMutant[] = [
   { name: 'a read is the join of a quorum', known: 63, within: 3000, anomaly: 'incomparable reads', operation: plain },
   { name: 'a read is the join of a quorum', known: 192, within: 6000, anomaly: 'a read goes back', operation: plain },
   {
-    name: 'a read writes back its join and looks no more',
+    name: 'a read writes back its join without rechecking',
     known: 169,
     within: 6000,
     anomaly: 'incomparable reads',
@@ -55,7 +55,7 @@ export const latticeMutants: readonly LatticeMutant[] = [
   },
   { name: 'a replica tells what it was sent', within: 6000, anomaly: 'incomparable reads', replica: flattering },
   {
-    name: 'those who agree need not be a write quorum',
+    name: 'the agreeing replicas need not be a write quorum',
     within: 6000,
     anomaly: 'incomparable reads',
     nodes: 5,

@@ -32,9 +32,9 @@ export const plainMutants: readonly PlainMutant[] = [
     options: { bug: 'a hint counts under a strict level', ...withStandIns },
   },
   {
-    name: 'N is what can be reached',
+    name: 'N counts only reachable members',
     within: 200,
-    options: { bug: 'N is what can be reached', guesses: true },
+    options: { bug: 'N counts only reachable members', guesses: true },
   },
   { name: 'a writer counts by itself', known: 24, within: 200, options: { bug: 'a writer counts by itself' } },
   {

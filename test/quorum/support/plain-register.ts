@@ -39,7 +39,7 @@ export type PlainBug =
   | 'a hint counts under a strict level'
   | 'hints are replayed in order of arrival'
   | 'one replica is counted twice'
-  | 'N is what can be reached'
+  | 'N counts only reachable members'
   | 'a retry takes a fresh version'
   | 'a writer counts by itself'
   | 'answers of all epochs add up'
@@ -105,7 +105,7 @@ const plainOperation = (
   before?: QuorumState<Tagged>,
 ): QuorumOperation<Tagged, Reply> => {
   const reached = members.filter(member => !request.down.includes(member))
-  const isShrunk = bug === 'N is what can be reached' && reached.length > 0
+  const isShrunk = bug === 'N counts only reachable members' && reached.length > 0
   const system = isShrunk ? majorities(reached) : counts(members, { read: r, write: w })
   const isSloppy = bug === 'a hint counts under a strict level' && request.kind === 'write'
   const plan = quorumPlan({
