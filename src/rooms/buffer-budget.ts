@@ -14,10 +14,10 @@ export interface BufferHost {
   readonly clock: Clock
   /** Returns the buffer sizes of each room's connections. */
   readonly holdings: () => Iterable<readonly [room: string, holdings: readonly Holding[]]>
-  readonly refuse: (room: string, connection: Admitted, reason: string) => void
+  readonly refuse: (room: string, connection: Admitted, outOfBuffers: string) => void
 }
 
-const reason = 'the server is out of memory for messages'
+const outOfBuffers = 'the server is out of memory for messages'
 /** A client that cannot write has nothing long to send. All such clients share this part of the budget. */
 const readersShare = 0.25
 const checkMs = 1000
@@ -42,7 +42,7 @@ export function bufferBudget({ bytesMax, clock, holdings, refuse }: BufferHost):
     while (bytes > most && left.length > keeps) {
       const holder = left.pop() as Holder
       bytes -= sizeOf(holder)
-      refuse(holder.room, holder.connection, reason)
+      refuse(holder.room, holder.connection, outOfBuffers)
     }
     return left
   }

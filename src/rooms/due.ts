@@ -41,12 +41,12 @@ export interface DueRooms {
   readonly stop: () => void
 }
 
-const lookMs = 10_000
+const scanMs = 10_000
 const retryMs = 1000
 /** The maximum number of rooms that are opened concurrently. */
 const wakesMax = 8
 /** The process id of a scheduled entry, which any process may take. */
-const nobody = '-'
+const anyProcess = '-'
 
 export function dueRooms({ entries, registry, clock, lanes, does, processes, onError }: DueHost): DueRooms {
   const { self, isAlive } = processes ?? { self: randomBytes(12).toString('hex'), isAlive: async () => false }
@@ -73,8 +73,8 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
   }
 
   /** Opens the rooms that are due. Resolves to the time of the next scheduled entry. */
-  async function look(): Promise<number> {
-    const alive = new Map([self, nobody].map(process => [process, Promise.resolve(false)]))
+  async function scan(): Promise<number> {
+    const alive = new Map([self, anyProcess].map(process => [process, Promise.resolve(false)]))
     const nowMs = clock.wallMs()
     const due: { entry: string; room: string; process: string; work: Work }[] = []
     let [nextMs, left] = [Infinity, 0]
@@ -121,8 +121,8 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
         }
       }
       async function leave(isBehind: boolean, atMs: number | undefined): Promise<void> {
-        if (atMs !== undefined) await entries.add(`${room} ${nobody} 0 ${atMs}`)
-        if (atMs !== undefined && atMs < clock.wallMs() + lookMs) added.resolve()
+        if (atMs !== undefined) await entries.add(`${room} ${anyProcess} 0 ${atMs}`)
+        if (atMs !== undefined && atMs < clock.wallMs() + scanMs) added.resolve()
         if (!isBehind) await entries.remove(entry, false)
       }
       active.add(entry)
@@ -138,8 +138,8 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
     async start() {
       while (!isStopped) {
         added = signal()
-        const nextMs = await look().catch(error => void (isStopped || onError(error)))
-        const pauseMs = Math.min(lookMs, Math.max(0, (nextMs ?? Infinity) - clock.wallMs()))
+        const nextMs = await scan().catch(error => void (isStopped || onError(error)))
+        const pauseMs = Math.min(scanMs, Math.max(0, (nextMs ?? Infinity) - clock.wallMs()))
         await Promise.race([sleep(clock, pauseMs), added.promise])
       }
     },

@@ -61,7 +61,7 @@ export async function openLog(source: LogSource): Promise<LogReader> {
   /** The position before the last message, and the checksum of that message. */
   let last: { readonly after: EnginePosition | undefined; readonly sum: number } | undefined
   let following: Promise<() => void> | undefined
-  let [cancelLinger, look] = [ignore, ignore]
+  let [cancelLinger, checkDone] = [ignore, ignore]
 
   function unfollow(): void {
     cancelLinger()
@@ -98,7 +98,7 @@ export async function openLog(source: LogSource): Promise<LogReader> {
       } catch (error) {
         fail(error as Error)
       }
-      look()
+      checkDone()
     }
     const receive = (message: Uint8Array, at: EnginePosition): void => {
       if (repeated === undefined) read(message, at)
@@ -128,20 +128,20 @@ export async function openLog(source: LogSource): Promise<LogReader> {
       new Promise(resolve => {
         const end = (result: boolean): void => {
           cancel()
-          look = ignore
+          checkDone = ignore
           if (following !== undefined) cancelLinger = clock.after(lingerMs, unfollow, false)
           resolve(result)
         }
         const cancel = clock.after(ms, () => end(false), true)
-        look = () => void (log.problem !== undefined ? end(false) : isDone() && end(true))
+        checkDone = () => void (log.problem !== undefined ? end(false) : isDone() && end(true))
         cancelLinger()
         if (following === undefined && log.problem === undefined) follow()
-        look()
+        checkDone()
       }),
     stop() {
       unfollow()
       log.problem ??= closedError(stream)
-      look()
+      checkDone()
     },
   }
   return log

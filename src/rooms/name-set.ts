@@ -24,7 +24,7 @@ export interface NameSet {
   readonly close: () => Promise<void>
 }
 
-const saveMs = 15_000
+const nameSaveMs = 15_000
 /** A dummy name. Adding it forces a round trip, whose answer arrives after all earlier changes. */
 const probe = ''
 
@@ -51,7 +51,7 @@ export function nameSet(room: string, lend: (room: string) => Promise<Lent>, isS
     const { names, save } = await use()
     const receipt = names.change(recipe)
     if (!isShared) save().catch(ignore)
-    const outcome = await receipt.reached('majority', { deadline: saveMs })
+    const outcome = await receipt.reached('majority', { deadline: nameSaveMs })
     if (outcome.kind !== 'ok') throw storageFailure(`rooms: ${room} cannot be saved. ${outcome.reason}`)
   }
 

@@ -68,7 +68,7 @@ export async function serve<S>(
   }
   const followUps: FollowUpsHost = {
     register: room => due.register(room, 'follow-ups'),
-    deliver: followUp => others.deliver(followUp),
+    deliver: followUp => followUpTargets.deliver(followUp),
     isClosing: () => lobby.isClosing,
   }
   const engine = await startEngine(options, onError)
@@ -106,10 +106,10 @@ export async function serve<S>(
     inMemorySinceMs: own.bytes && !engine ? clock.wallMs() : undefined,
     revived: async room => deleted?.remove(room, true),
   }
-  const shelves: RoomKind = { ...shared, schema: versionsSchema(), watch: freeRemoved }
+  const versionRooms: RoomKind = { ...shared, schema: versionsSchema(), watch: freeRemoved }
   const lists: RoomKind = { ...shared, schema: nameSetSchema() }
   const kindOf = (name: string): RoomKind =>
-    isRoomName(name) ? documents : name.endsWith(versionsSuffix) ? shelves : lists
+    isRoomName(name) ? documents : name.endsWith(versionsSuffix) ? versionRooms : lists
 
   // 2. Open rooms on demand, and connect clients to them.
   let processes: Cluster | undefined
@@ -164,7 +164,7 @@ export async function serve<S>(
   const stores = serverStores(lobby, kindOf, processes !== undefined)
   const namesIn = (room: string) => nameSet(room, stores.lend, processes !== undefined)
   const [entries, deleted] = [namesIn(dueRoom), backend.removes ? undefined : namesIn(deletedRoom)]
-  const others = targets(lobby, stores.lend)
+  const followUpTargets = targets(lobby, stores.lend)
   const does = { feeds: feeds.all.length > 0, 'follow-ups': actions !== undefined }
   const due = dueRooms({ ...environment, entries, does, processes, registry: open })
   const openRooms = (): string[] => ownRooms(open).map(([name]) => name)
@@ -180,7 +180,7 @@ export async function serve<S>(
     // Hooks can still open rooms, and feeds need their list until they are done.
     await Promise.all(open.all().map(([name]) => isRoomName(name) && open.retire(name)))
     await within(clock, closeMs(), lanes.idle())
-    await Promise.all([stores.close(), others.close(), entries.close(), deleted?.close()])
+    await Promise.all([stores.close(), followUpTargets.close(), entries.close(), deleted?.close()])
     await open.close()
     if (!(await endsWithin(clock, closeMs(), lanes.idle())))
       onError(new Error('rooms: a hook or a feed was still running when closeDeadline passed.'))

@@ -80,11 +80,11 @@ type Saved = { readonly name: string; readonly savedAt: number; readonly number:
 
 /** The schema of the room that holds the versions of another. */
 export const versionsSchema = () => ({ versions: eventual(lwwMap<Saved>()) })
-type Shelf = Store<ReturnType<typeof versionsSchema>>
+type VersionsStore = Store<ReturnType<typeof versionsSchema>>
 
 /** Rewrites the storage of versions after a removal: its earlier records still hold the bytes. */
 export function freeRemoved({ store, context }: Opened): void {
-  const handle = (store as unknown as Shelf).versions
+  const handle = (store as unknown as VersionsStore).versions
   let before = handle.value
   handle.subscribe(async now => {
     const isRemoval = [...before.keys()].some(id => !now.has(id))
@@ -113,9 +113,10 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
     }
   }
   const inRoom = <R>(work: (store: Store<S>) => R): Promise<R> => using(room, work)
-  const onShelf = <R>(work: (shelf: Shelf) => R | Promise<R>): Promise<R> => using(room + versionsSuffix, work)
+  const inVersions = <R>(work: (archive: VersionsStore) => R | Promise<R>): Promise<R> =>
+    using(room + versionsSuffix, work)
 
-  function find({ versions }: Shelf, id: string): Saved {
+  function find({ versions }: VersionsStore, id: string): Saved {
     const found = typeof id === 'string' ? versions.value.get(id) : undefined
     invariant(
       found !== undefined,
@@ -127,7 +128,7 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
 
   /** A store reads the export, so that migrations apply as they do to the room. */
   async function at(id: string): Promise<StoreValue<S>> {
-    const bytes = await promisify(inflateRaw)(await onShelf(shelf => find(shelf, id).bytes))
+    const bytes = await promisify(inflateRaw)(await inVersions(archive => find(archive, id).bytes))
     const { store } = await openWithParts(host.schema, host.options.limits ? { limits: host.options.limits } : {})
     try {
       store.import(new Uint8Array(bytes))
@@ -147,7 +148,7 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
       )
       const [id, savedAt] = [randomUUID(), host.clock.wallMs()]
       const bytes = new Uint8Array(await promisify(deflateRaw)(await inRoom(store => store.export())))
-      const receipt = await onShelf(({ versions }) => {
+      const receipt = await inVersions(({ versions }) => {
         const number = [...versions.value.values()].reduce((most, each) => Math.max(most, each.number), 0) + 1
         return versions.change(all => all.set(id, { name, savedAt, number, bytes }))
       })
@@ -157,7 +158,7 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
       return { id, name, savedAt, size: bytes.length }
     },
     list: () =>
-      onShelf(({ versions }) =>
+      inVersions(({ versions }) =>
         [...versions.value]
           .sort(([, a], [, b]) => a.number - b.number)
           .map(([id, { name, savedAt, bytes }]) => ({ id, name, savedAt, size: bytes.length })),
@@ -170,9 +171,9 @@ export function roomVersions<S>(host: VersionsHost, room: string): RoomVersions<
       await inRoom(store => restoreFields(contextOf(store), fields, past))
     },
     remove: id =>
-      onShelf(shelf => {
-        find(shelf, id)
-        shelf.versions.change(all => all.delete(id))
+      inVersions(archive => {
+        find(archive, id)
+        archive.versions.change(all => all.delete(id))
       }),
   }
 }
@@ -188,7 +189,7 @@ function fieldsNamed(plan: Plan, names: readonly unknown[] | undefined): readonl
 }
 
 /** Thrown to abort a dry run. */
-const tried = Symbol('tried')
+const dryRunEnd = Symbol('tried')
 
 /**
  * Makes one change for the eventual fields and one for the causal ones. A dry run of both ensures that nothing changes
@@ -218,10 +219,10 @@ function restoreFields(
     try {
       context.change(of, (edit: object) => {
         recipe(of, edit)
-        throw tried
+        throw dryRunEnd
       })
     } catch (error) {
-      if (error !== tried) throw error
+      if (error !== dryRunEnd) throw error
     }
   }
   for (const of of classes) context.change(of, (edit: object) => recipe(of, edit))

@@ -1,4 +1,5 @@
-// A ledger arrives before its dots, so it can list missing dots that its version has not seen.
+// A ledger (the record of rejected and lost changes) arrives before the changes, so it can list lost ones that its
+// version has not seen.
 
 import { expect, test } from 'vitest'
 import { rangeContext } from '../../src/clocks/causal-context'
@@ -11,11 +12,11 @@ const dots = (from: number, to: number) => rangeContext(replicaId('ann', 1), fro
 const early = announced({ ...emptyLedger, missing: new Map([['tags', dots(1, 3)]]) })
 const whole = { seen: dots(1, 2), ledger: emptyLedger }
 
-test('such a version agrees with one that has those dots whole, but their ledgers do not combine', () => {
+test('a version that only knows of a loss agrees with a complete one, but their ledgers do not combine', () => {
   expect([agree(early, whole, noFields), canCombine(early, whole, noFields)]).toEqual([true, false])
 })
 
-test('their join has those dots whole, in either order', () => {
+test('joining their ledgers leaves nothing missing, in either order', () => {
   expect(missingIn(joinLedgers(early, whole), 'tags')).toEqual(dots(3, 3))
   expect(missingIn(joinLedgers(whole, early), 'tags')).toEqual(dots(3, 3))
 })

@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { checksum, putUint32 } from '../../src/codec/checksum'
 
-/** Each replaces some bytes by others. Its position is in thousandths of the length. */
+/** Each splice replaces some bytes. Its position is in thousandths of the length. */
 export const splices = fc.array(
   fc.tuple(
     fc.noBias(fc.nat(999)),

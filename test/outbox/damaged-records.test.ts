@@ -56,7 +56,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
   )
 
   test(
-    "a client's ledger comes back from the server, and no receipt is wrong",
+    "the server restores a client's damaged ledger, and no receipt is wrong",
     story(true, async w => {
       const { server, line, disk, start, operations } = await stored(w)
       const key = await damage(w, disk, `${of}/ledger`)
@@ -91,7 +91,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
   )
 
   test(
-    'damaged confirmed state comes back from the server, and the outbox stays',
+    'the server restores damaged confirmed state, and the outbox stays',
     story(true, async w => {
       const { server, line, disk, start } = await stored(w)
       const key = await damage(w, disk, `${of}/(whole/)?\\d`)

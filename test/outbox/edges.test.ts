@@ -1,4 +1,4 @@
-// An edge accepts the changes of its clients for the time being. Its own server has the last word.
+// An edge server accepts the changes of its clients provisionally. The central server makes the final decision.
 
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
@@ -132,7 +132,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 
   test(
-    'an edge delivers what it has accepted after a crash, although the client is gone',
+    'after a crash, an edge delivers the accepted changes of a client that has left',
     story(hasRoles, async w => {
       const { server, edge, openEdge, client, uplink } = await behindEdge(w)
       expect(await w.reached(client.total.change(total => total.increment()))).toBe('ok')

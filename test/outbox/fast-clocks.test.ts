@@ -79,7 +79,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
   )
 
   test(
-    'the writes of a fast client keep their order while some are on their way',
+    'the writes of a fast client keep their order while some are in flight',
     story(true, async w => {
       const server = await w.serve(schema)
       const line = w.at.line()
@@ -139,7 +139,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
   )
 
   test(
-    'a rejected change from the future does not raise the stamps of others',
+    'a rejected change from the future does not raise the timestamps of other clients',
     story(true, async w => {
       const server = await w.serve(schema, { rules: rulesOf(schema, { total: ({ after }) => after < 100 || 'No' }) })
       const fast = await w.open(schema, { name: 'fast', peers: [w.at.line()], aheadMs })

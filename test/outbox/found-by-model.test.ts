@@ -1,4 +1,4 @@
-// Faults that the model found, as short stories that do not depend on its seeds.
+// Regression tests for bugs that `model.test.ts` found. They do not depend on its seeds.
 
 import {
   addWinsSet,
@@ -43,7 +43,7 @@ test(
 )
 
 test(
-  'a forbidden change of a tab with an unrelated name is removed, and the tabs come to rest',
+  'a forbidden change of a tab with an unrelated name is removed, and the tabs stop sending',
   story(true, async w => {
     await w.serve(schema, { authorize: () => ({ write: [] }) })
     const tabs = w.channel()
@@ -62,7 +62,7 @@ test(
 )
 
 test(
-  'a receipt does not say `failed` for a change that another tab can still get accepted',
+  'a receipt is not `failed` for a change that another tab can still get accepted',
   story(true, async w => {
     let write: true | string[] = []
     const server = await w.serve(schema, { authorize: () => ({ write }) })
@@ -458,7 +458,7 @@ describe('after a crash, a client that may not read the counter restores the dot
   }
 
   test(
-    'its receipt is `unknown` while nobody has returned the count',
+    'its receipt is `unknown` until a client has restored the count',
     story(true, async w => {
       const { server, ann, line, operation } = await lostCount(w)
       const ben = await w.open(schema, { peers: [w.at.line()] })
@@ -570,7 +570,7 @@ test(
 )
 
 test(
-  'a receipt does not say `ok` for a lost change in a field that its author may no longer read',
+  'a receipt is not `ok` for a lost change in a field that its author may no longer read',
   story(true, async w => {
     let permissions: object = { write: true }
     const options = { disk: w.disk(), authorize: () => permissions }

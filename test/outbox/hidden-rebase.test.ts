@@ -1,5 +1,5 @@
-// A store cannot rebase a change in a field that it may no longer read. It asks for a void only where a rebase could
-// matter.
+// A store cannot rebase a change in a field that it may no longer read. It asks the server to reject the change only if
+// a rebase could matter.
 
 import { addWinsSet, change, mvRegister, openStruct, pnCounter, replica, resettableCounter } from 'meldkit'
 import { expect, test } from 'vitest'

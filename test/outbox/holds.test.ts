@@ -1,4 +1,4 @@
-// The entries behind a void wait until the server has saved it. Meanwhile other clients go on.
+// The changes after a rejected one wait until the server has saved the rejection. Other clients continue meanwhile.
 
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-// What returns after a rejection, including the limits that docs/limits.md lists. All replicas agree in each case.
+// Content that reappears after a rejection, including the cases in docs/limits.md. All replicas agree in each case.
 
 import { addWinsSet, eventual, lwwRegister, orMap, pnCounter, struct } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'

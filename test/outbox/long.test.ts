@@ -56,7 +56,7 @@ test(
 )
 
 test(
-  'a store without peers keeps its last 10,000 changes separate, and loses none of the others',
+  'a store without peers keeps its last 10,000 changes separate, and loses no earlier one',
   story(true, async w => {
     const disk = w.disk()
     const alone = await w.open(schema, { disk })

@@ -25,7 +25,7 @@ import { replay, type Search, search, seedsFrom, summaryOf } from './model/searc
 
 const only = process.env.MELDKIT_OUTBOX_SEED
 const schedules = byDepth(40, 150, 5000)
-/** Each has found a fault that has no short story, mostly with tabs and a server that loses changes. */
+/** Each has found a bug that has no short regression test, mostly with tabs and a server that loses changes. */
 const hardSeeds = [
   44, 84, 95, 116, 160, 222, 347, 410, 449, 6351, 20123, 20168, 20177, 400172, 400492, 406941, 407209, 408342, 411208,
   411833, 414051, 418376, 418398, 418613, 420485, 423020, 424596, 425690, 425722, 426031, 426640, 430043, 431188,
@@ -78,11 +78,11 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
     ])
   }, 12_000 * schedules)
 
-  test('no schedule goes wrong', () => {
+  test('all schedules satisfy the oracle', () => {
     expect(summaryOf(result), 'Replay a seed with MELDKIT_OUTBOX_SEED').toEqual([])
   })
 
-  test('no schedule goes wrong that once did', { timeout: 1_200_000 }, async () => {
+  test('schedules that once found a bug satisfy the oracle', { timeout: 1_200_000 }, async () => {
     // All their users had the history.
     const features = allFeatures.filter(feature => feature !== 'no history')
     expect(summaryOf(await search([...hardSeeds, ...hardSeedsOfSeveral], features))).toEqual([])
@@ -94,7 +94,7 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
     expect(edits.filter(edit => !counted.some(what => what.endsWith(edit)))).toEqual([])
   })
 
-  test('no schedule goes wrong when two offline changes make a page', { timeout: 6000 * schedules }, async () => {
+  test('schedules satisfy the oracle when two offline changes make a page', { timeout: 6000 * schedules }, async () => {
     onTestFinished(replacing(pages, 'earlyPageEntries', () => 2 as 64)())
     const paged = vi.spyOn(pages, 'paged')
     onTestFinished(() => paged.mockRestore())

@@ -1,4 +1,4 @@
-// Receipts, `synced()`, the status and `close()` tell the truth about what a server has.
+// Receipts, `synced()`, the status and `close()` correctly report what a server has.
 
 import { eventual, lwwRegister } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
@@ -165,7 +165,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 })
 
-// Only `role` tells a store that it has a server which it has never reached.
+// Without `role`, a store cannot know of a server that it has never reached.
 describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, __, schema) => {
   test(
     'another tab does not count as a server (case 24)',

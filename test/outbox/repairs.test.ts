@@ -203,7 +203,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
         const other = w.address()
         await serve({ replica: 'other', peers: [other], authorize: () => ({ read: ['total'], write: [] }) })
         const toOther = other.line()
-        // The preferred server greets second, but before the other one has answered.
+        // The preferred server connects second, but before the other one has answered.
         toOther.latencyMs = 100
         toAnn.latencyMs = 110
         await start('online', toAnn, toOther)

@@ -31,12 +31,12 @@ function runsFor(count: number, forbidden: readonly number[]): readonly (readonl
   return runs
 }
 
-test('after the first void, each entry with the same fields is checked alone', () => {
+test('after the first rejection, each entry with the same fields is checked alone', () => {
   const forbidden = [5, 17, 18, 40, 77, 99]
   const failed = runsFor(100, forbidden).filter(run => run.some(at => at > 7 && forbidden.includes(at)))
   expect(failed).toEqual([[17], [18], [40], [77], [99]])
 })
 
-test('runs double while nothing is void', () => {
+test('runs double while nothing is rejected', () => {
   expect(runsFor(64, []).map(run => run.length)).toEqual([1, 1, 2, 4, 8, 16, 32])
 })

@@ -29,7 +29,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   const asMembers = () => ({ members: ['a', 'b'], authorize: () => true })
 
   test(
-    'a member accepts alone, but a rejection waits for all members, and says so',
+    'a member accepts alone, but a rejection waits for all members, with a warning',
     story(hasRoles, async w => {
       const { a, b, atA, between } = await pair(w, asMembers)
       const client = await w.open(schema, { peers: [atA.line()] })

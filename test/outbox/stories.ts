@@ -1,4 +1,4 @@
-// What the stories of this folder share: a world per test, a guarded server, and short forms of waiting.
+// Shared setup for the outbox tests: a simulated world per test, a server with permissions, and helpers for waiting.
 
 import {
   addWinsSet,

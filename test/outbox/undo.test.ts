@@ -1,4 +1,4 @@
-// An undo never brings back a rejected change, also if the change that it reverts was allowed.
+// An undo never restores a rejected change, even if the change that it reverts was allowed.
 
 import {
   addWinsSet,

@@ -199,7 +199,7 @@ describe('unsent changes', () => {
     await eventually(browser.tab().unsent).toEqual({ jazz: 1 })
   })
 
-  test('of rooms that refuse the client stay, and do not hold up the others', async () => {
+  test('of rooms that refuse the client stay, and do not block other rooms', async () => {
     const { browser, onServer } = await offline({
       authorize: ({ room }) => room === 'z' || { refuse: 'Not yours', retry: room !== 'a' },
     })

@@ -32,7 +32,7 @@ test.each(schedules.map((steps, i) => [i, steps] as const))('schedule %i', async
   const rooms = ['a', 'b', 'c', 'd']
   const tabs: { tab: Tab; name?: string; room?: Room }[] = [0, 1, 2].map(() => ({ tab: browser.tab() }))
   /** The changes that have been on a disk, and so must arrive unless they are discarded. */
-  let owed: { room: string; tag: string }[] = []
+  let durable: { room: string; tag: string }[] = []
   const written = new Set<string>()
 
   /** Resolves to undefined if the tab dies first. */
@@ -52,13 +52,13 @@ test.each(schedules.map((steps, i) => [i, steps] as const))('schedule %i', async
       const { count, tags } = await onServer(room)
       expect(count).toBe(tags.length)
       expect(tags.filter(tag => !written.has(`${room} ${tag}`))).toEqual([])
-      expect(owed.filter(each => each.room === room && !tags.includes(each.tag))).toEqual([])
+      expect(durable.filter(each => each.room === room && !tags.includes(each.tag))).toEqual([])
     }
   }
 
   async function signOut(tab: Tab, discard: boolean): Promise<void> {
     // A crash may hide the outcome.
-    if (discard) owed = []
+    if (discard) durable = []
     const outcome = await unlessDead(tab, tab.client.signOut({ discard }))
     if (outcome?.kind === 'failed')
       expect([discard, outcome.reason]).toEqual([
@@ -95,7 +95,7 @@ test.each(schedules.map((steps, i) => [i, steps] as const))('schedule %i', async
         expect(String(error)).toMatch(/signing out/)
       }
       await pause(number % 4)
-      if (isStored(room, tag)) owed.push({ room, tag })
+      if (isStored(room, tag)) durable.push({ room, tag })
     } else if (kind === 'idle') browser.pass(number < 6 ? 1000 : 30_000)
     else if (kind === 'reload') tab.leave()
     else if (kind === 'crash') tab.crash()
@@ -111,7 +111,7 @@ test.each(schedules.map((steps, i) => [i, steps] as const))('schedule %i', async
   await eventually(() => last.client.status().isReady).toBe(true)
   for (const room of rooms) {
     const { tags } = await onServer(room)
-    const lacking = owed.filter(each => each.room === room && !tags.includes(each.tag))
+    const lacking = durable.filter(each => each.room === room && !tags.includes(each.tag))
     expect(last.unsent()[room] ?? 0).toBeGreaterThanOrEqual(lacking.length)
     expect(last.unsent()[room] ?? 0).toBeLessThanOrEqual([...written].filter(each => each.startsWith(room)).length)
   }

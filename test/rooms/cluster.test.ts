@@ -95,23 +95,26 @@ test('a room moves when its server closes, and a store of open follows it', asyn
   await until(() => items(bob).length === 0)
 })
 
-test.each([false, true])('a server that was taken for dead sells nothing twice (deaf: %s)', async isDeaf => {
-  const [one, other] = await two({ clock: hurried(500) })
-  const ann = await one.join('a')
-  await ann.stock.update(() => 1, deadline)
-  Object.assign(one.faults, { refusesOthers: true, isDeaf })
-  const bob = await other.join('a')
-  expect(await bob.stock.update(sellOne, deadline)).toMatchObject({ value: 0 })
-  if (!isDeaf) await until(() => one.server.openRooms().length === 0)
-  ann.cart.change(cart => cart.add('milk'))
-  const second = ann.stock.update(sellOne, deadline).catch(() => failed('sold out'))
-  await until(() => one.server.openRooms().length === 0)
-  one.faults.isDeaf = false
-  expect(await second).not.toMatchObject({ kind: 'ok' })
-  await until(() => bob.cart.value.has('milk'))
-  expect(one.errors.splice(0).join()).toContain(isDeaf ? 'has lost the room "a"' : 'cannot reach this one')
-  expect(other.server.status().takeovers).toBe(1)
-})
+test.each([false, true])(
+  'a server that was wrongly declared dead sells nothing twice (misses notices: %s)',
+  async isDeaf => {
+    const [one, other] = await two({ clock: hurried(500) })
+    const ann = await one.join('a')
+    await ann.stock.update(() => 1, deadline)
+    Object.assign(one.faults, { refusesOthers: true, isDeaf })
+    const bob = await other.join('a')
+    expect(await bob.stock.update(sellOne, deadline)).toMatchObject({ value: 0 })
+    if (!isDeaf) await until(() => one.server.openRooms().length === 0)
+    ann.cart.change(cart => cart.add('milk'))
+    const second = ann.stock.update(sellOne, deadline).catch(() => failed('sold out'))
+    await until(() => one.server.openRooms().length === 0)
+    one.faults.isDeaf = false
+    expect(await second).not.toMatchObject({ kind: 'ok' })
+    await until(() => bob.cart.value.has('milk'))
+    expect(one.errors.splice(0).join()).toContain(isDeaf ? 'has lost the room "a"' : 'cannot reach this one')
+    expect(other.server.status().takeovers).toBe(1)
+  },
+)
 
 test('a busy server keeps its rooms, and a silent one loses them', async () => {
   const [one, other] = await two({ clock: hurried(500) })
@@ -149,7 +152,7 @@ test('long writes, repeated messages and snapshots load again', async () => {
   expect([bob.note.value === ann.note.value, await bob.stock.read()]).toMatchObject([true, { value: 9 }])
 })
 
-test('while the engine is away, open rooms go on without promising anything, and others are not served empty', async () => {
+test('while the engine is down, open rooms work but confirm no saves, and closed rooms are not served empty', async () => {
   const [one, , engine] = await two()
   const [ann, bob] = [await one.join('a'), await one.join('a')]
   engine.cut()

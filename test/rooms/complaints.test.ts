@@ -1,4 +1,4 @@
-// What users of other servers complain about, and how a server of rooms behaves instead.
+// Problems that users have reported with other sync servers, and that a room server must not have.
 
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -26,7 +26,7 @@ test('a user whose rights are revoked does not stay connected', async () => {
 })
 
 // https://github.com/yjs/y-websocket/issues/87
-test('a refused client does not reconnect for ever', async () => {
+test('a refused client stops reconnecting', async () => {
   const { url } = await serve({
     authorize: ({ credentials }) => credentials === 'new' || { refuse: 'Signed out', retry: credentials === 'busy' },
   })
@@ -104,7 +104,7 @@ test('a read-only client does not go on sending', async () => {
 })
 
 // https://github.com/suitenumerique/docs/pull/2544
-test('a read-only client shows no caret to others, and loses the one that it had', async () => {
+test('a read-only client publishes no caret, and loses the one that it had', async () => {
   const writers = new Set(['ann', 'bob'])
   const { join, server } = await serve({
     authorize: ({ credentials: id }) => ({ user: { id }, write: writers.has(id) }),

@@ -1,4 +1,4 @@
-// What operators do to running servers: they deploy, stop them, run jobs beside them, and restore databases.
+// Operating running servers: deploys, shutdowns, jobs beside them, and restored databases.
 
 import { addWinsSet, eventual } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
@@ -182,7 +182,7 @@ describe('two processes with load and save', () => {
     expect([fails, await ann.stock.read(deadline)]).toMatchObject([false, { value: 8 }])
   })
 
-  test('the late save of one does not bring back a room that the other has deleted', async () => {
+  test('the late save of one does not restore a room that the other has deleted', async () => {
     const { hooks } = revisionTable()
     const [old, next] = [await serve({ ...hooks, saveAfter: 0 }), await serve(hooks)]
     const ann = await old.join('a')

@@ -1,4 +1,4 @@
-// What it takes to open a room: frames, writes to the socket, and saves.
+// The cost of opening a room: frames, writes to the socket, and saves.
 
 import { createServer } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'

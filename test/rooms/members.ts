@@ -8,7 +8,7 @@ import type { RelayEngine } from 'meldkit/store'
 import { onTestFinished } from 'vitest'
 import { join, type Options, schema, serve } from './support'
 
-/** A server whose port can be cut off, and that can be kept from hearing notices. */
+/** A server whose port can be cut off, and that can be kept from receiving notices. */
 export async function member(engine: Pick<MemoryEngine, 'relay'>, options: Options = {}, own = schema) {
   const http = createServer()
   const faults = { refusesOthers: false, isDeaf: false, doublesWrites: false, ignored: '', saving: Promise.resolve() }

@@ -52,7 +52,7 @@ async function start(peers: readonly Transport[], options: StoreOptions = {}): P
   return store
 }
 
-/** A transport that connects only when the test says so. */
+/** A transport that connects only when the test triggers it. */
 function delayed(transport: Transport) {
   let begin = async (): Promise<void> => {}
   let stop = async (): Promise<void> => {}
@@ -126,7 +126,7 @@ describe('the storage of a client', () => {
     await until(() => other.cart.value.has('of x'))
   })
 
-  test('has the record in the last write of a page that goes', async () => {
+  test('has the record in the last write of a page that is closing', async () => {
     const { join } = await twoRooms()
     const [disk, { page, say }] = [memoryStorage(), fakePage()]
     let last: readonly string[] = []
@@ -181,7 +181,7 @@ describe('tabs', () => {
 
   test('that were connected before they had rooms mix nothing', async () => {
     const { url, server } = await twoRooms()
-    // Both rooms answer before either tab hears from the other.
+    // Both rooms answer before either tab receives a message from the other.
     const hub = inProcessHub()
     const [toX, toY] = [delayed(socketTo(`${url}/x`)), delayed(socketTo(`${url}/y`))]
     const first = await start([hub.transport('first'), toX], { replica: 'first' })

@@ -1,4 +1,4 @@
-// Who enters a room, until when, and what its rules allow.
+// Authorization for rooms, its expiry, and content rules.
 
 import { editable, undoOf } from 'meldkit/edit'
 import { memoryStorage } from 'meldkit/storage/memory'
@@ -63,7 +63,7 @@ describe('authorize', () => {
     expect([storage.mock.calls, Math.min(1, errors.splice(0).length)]).toEqual([[], errorCount])
   })
 
-  test('an answer that was under way during reauthorize does not count', async () => {
+  test('a call that was still running during reauthorize does not count', async () => {
     const slow = gate()
     const authorize = vi.fn(async () => false).mockImplementationOnce(() => slow.opened.then(() => true))
     const { url, server } = await serve({ authorize })
@@ -80,7 +80,7 @@ describe('authorize', () => {
     [{ room: 'a' }, ['a ann admin', 'a bob admin']],
     [{ user: { id: 'ann', role: 'admin' } }, ['a ann admin']],
     [{ room: 'b', user: { id: 'ann' } }, ['b ann guest']],
-  ])('reauthorize(%j) asks again about its clients, and no others', async (filter, wanted) => {
+  ])('reauthorize(%j) authorizes exactly the matching clients again', async (filter, wanted) => {
     const asked: string[] = []
     const { server, join } = await serve({
       authorize({ credentials }) {
@@ -135,7 +135,7 @@ describe('credentials', () => {
     const ann = await joining
     const room = await server.open('a')
     await time.pass(47 * 3_600_000)
-    // A change that arrives shows that no reconnect is still under way.
+    // A change that arrives proves that the reconnect has finished.
     ann.cart.change(cart => cart.add('tea'))
     await passUntil(() => room.cart.value.has('tea'))
     expect(asked).toEqual([undefined])
@@ -187,7 +187,7 @@ describe('rules', () => {
     await offline.close()
   })
 
-  test('undo an edit in an editor, and say why', async () => {
+  test('undo an edit in an editor, and report the reason', async () => {
     const onRejected = vi.fn()
     const ann = await (await ruled()).join('a', { rules, onRejected, credentials: 'editor' })
     const show = vi.fn()

@@ -92,7 +92,7 @@ export function revisionTable() {
 }
 
 /**
- * A clock whose timers of these lengths are 25 times as fast. Others keep their time, so a slow machine causes no
+ * A clock whose timers of these lengths are 25 times as fast. Other timers are unchanged, so a slow machine causes no
  * timeouts.
  */
 export const hurried = (...lengths: number[]): Clock => ({

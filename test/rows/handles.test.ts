@@ -1,4 +1,4 @@
-// The handles that `rows` returns, in unusual places.
+// Edge cases of the handles that `rows` returns.
 
 import { count, eventual, lwwRegister, orMap, struct } from 'meldkit'
 import { evolve, inside, renamed } from 'meldkit/schema'

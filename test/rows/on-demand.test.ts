@@ -45,7 +45,7 @@ describe.each([
   )
 
   test(
-    'rows enter and leave as they change, and the others keep their identity in views',
+    'rows enter and leave as they change, and unchanged rows keep their identity in views',
     rowStory(async w => {
       addCards(w.server)
       const { store, frames } = await w.client('ann', { onDemand })
@@ -155,7 +155,7 @@ describe.each([
       second.store.cards.rows({ prefix: 'a' }).subscribe(nothing)
       await w.pass(1000)
       expect(contains(options.disk.records.values(), 'text of a1')).toBe(true)
-      // This tab gets its rows through the others.
+      // This tab gets its rows through the other tabs.
       const third = await w.open(schema, { ...options, replica: 'ann', name: 'third' })
       const b = third.cards.rows({ prefix: 'b' })
       b.subscribe(nothing)
@@ -194,7 +194,7 @@ describe.each([
   )
 
   test(
-    'an export and a backup have the loaded rows, and delete no others',
+    'an export and a backup have the loaded rows, and delete no unloaded ones',
     rowStory(async w => {
       addCards(w.server)
       const { store, line } = await w.client('ann', { onDemand })

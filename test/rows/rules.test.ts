@@ -83,7 +83,7 @@ describe('a read rule', () => {
   )
 
   test(
-    'rejects a change of a hidden row, without a word about it',
+    'rejects a change of a hidden row without revealing its content',
     rowStory(async w => {
       w.server.orders.change(orders => orders.set('1', order('ann', 'secret tea')))
       const bob = await w.client('bob')

@@ -1,4 +1,4 @@
-// What rows cost in large rooms, counted in bytes and rule calls. `npm run bench -- rows.bench` measures time and
+// The cost of rows in large rooms, counted in bytes and rule calls. `npm run bench -- rows.bench` measures time and
 // memory.
 
 import { eventual, lwwMap, pnCounter, strong, text } from 'meldkit'
@@ -106,7 +106,7 @@ test(
 )
 
 test(
-  'a strong change sends its subscribed author a notice, one mark and two answers, and others nothing',
+  'a strong change sends its subscribed author a notice, one mark and two answers, and other clients nothing',
   story(true, async w => {
     const schema = { orders: strong(lwwMap<ReturnType<typeof order>>()) }
     await w.serve(schema, {

@@ -1,4 +1,4 @@
-// What the stories about rows share: a schema with private orders and a board of cards, and clients whose frames are
+// Shared setup for the tests of rows: a schema with private orders and a board of cards, and clients whose frames are
 // recorded.
 
 import { addWinsSet, causal, eventual, lwwMap, lwwRegister, orMap, pnCounter, struct, text } from 'meldkit'

@@ -71,7 +71,7 @@ export function arrangeAll(context: StepContext, settings: OutboxSettings, name?
   if (!expectsServer && changed?.hello?.expectsServer) setOutbox(context, { expectsServer: true })
   const { outbox } = context
   const hasServerAbove = () =>
-    before === 'authority' ? changed && isAbove(context, changed) : expectsOwn(context, settings)
+    before === 'authority' ? changed && isAbove(context, changed) : expectsOwnServer(context, settings)
   if (outbox.decides && !outbox.isEdge && hasServerAbove()) {
     setOutbox(context, { isEdge: true, expectsServer: true })
     if (before === 'follower') for (const of of classes) markDirty(context, settings[of], true)
@@ -89,11 +89,11 @@ export function arrangeAll(context: StepContext, settings: OutboxSettings, name?
     updateDirect(context, settings, each)
 }
 
-const expectsOwn = (context: StepContext, { options }: OutboxSettings): boolean =>
+const expectsOwnServer = (context: StepContext, { options }: OutboxSettings): boolean =>
   options.dials > 0 || context.outbox.hasMetServer || countDialed(context) > 0
 
 /** Returns true if a follower can take confirmed state from a neighbor that reaches an authority. */
-function canLead(context: StepContext, settings: OutboxSettings, hello: Hello | undefined): boolean {
+function canBeUpstream(context: StepContext, settings: OutboxSettings, hello: Hello | undefined): boolean {
   if (hello?.role !== 'follower' || hello.path.length === 0 || hello.path.includes(context.self)) return false
   if (!hasOwnServer(context, settings)) return true
   return classes.every(of => {
@@ -109,7 +109,8 @@ function chooseSources(context: StepContext, settings: OutboxSettings): void {
   // to an authority.
   const rankOf = (contact: Contact): number => {
     const { hello, event } = contact
-    if (!isServer(context.outbox, contact)) return !context.outbox.decides && canLead(context, settings, hello) ? 1 : 0
+    if (!isServer(context.outbox, contact))
+      return !context.outbox.decides && canBeUpstream(context, settings, hello) ? 1 : 0
     const reaches = hello?.path.length !== 0 && !hello?.path.includes(context.self)
     return 2 + 3 * (event.writable ?? 0) + (isAuthorityPeer(contact) ? 2 : Number(reaches))
   }
@@ -176,7 +177,7 @@ function ownHello(context: StepContext, settings: OutboxSettings): Hello {
 }
 
 /** Sends `hello` to a peer, unless the peer already assumes the right role. */
-export function greet(context: StepContext, settings: OutboxSettings, name: string, isAsking = false): void {
+export function sendHello(context: StepContext, settings: OutboxSettings, name: string, isAsking = false): void {
   const { event, hasAsked } = contactOf(context, name)
   const isAssumed =
     event.role === 'client'
@@ -198,7 +199,7 @@ function announce(context: StepContext, settings: OutboxSettings, isNewRole = fa
     classes.every(of => sameFields(last.lacks[of], hello.lacks[of]))
   if (isSame) return
   setOutbox(context, { hello })
-  for (const name of contacts.keys()) greet(context, settings, name)
+  for (const name of contacts.keys()) sendHello(context, settings, name)
 }
 
 /** Starts the handshake with a new peer that is not known to be this store's authority. */
@@ -206,7 +207,7 @@ export function meet(context: StepContext, settings: OutboxSettings, peer: strin
   const { hello, event } = contactOf(context, peer)
   const { role, hasOutbox } = event
   // `hello` must be the first message on a connection, unless this peer changes the store's role.
-  if (isAsking || (role === 'client' && context.outbox.isEdge)) greet(context, settings, peer, isAsking)
+  if (isAsking || (role === 'client' && context.outbox.isEdge)) sendHello(context, settings, peer, isAsking)
   arrangeAll(context, settings, peer)
   if (hasOutbox || !isFollower(context)) return
   if (role === 'client') disconnect(context, peer, 'Update Meldkit: this client connects to an edge server.')

@@ -33,7 +33,7 @@ import type { Entry } from './entry'
 import type { Confirmed } from './field-join'
 import { growthProblem, limitError, typeOf } from './incoming'
 import { commonDots, hasDots, hasMissing, type Ledger, missingIn } from './ledger'
-import type { Judging } from './settings'
+import type { Inbound } from './settings'
 import { needsLost } from './settle-step'
 
 type Version = Replica<AnyCrdt>
@@ -43,17 +43,17 @@ type Version = Replica<AnyCrdt>
  * as changed.
  */
 export function problemOf(
-  judging: Judging,
+  inbound: Inbound,
   before: Version,
   after: Version,
   delta: Delta<AnyCrdt>,
   isWhole = true,
 ): Rejection | undefined {
-  const { context, settings, from, of } = judging
+  const { context, settings, from, of } = inbound
   const { type, judge } = settings[of]
   const rejection = judge?.(from, { before, after }, isWhole ? delta : undefined)
   if (rejection !== undefined) return rejection
-  const reason = growthProblem(judging, before, after, delta)
+  const reason = growthProblem(inbound, before, after, delta)
   if (reason !== undefined) return { reason, data: [] }
   return isWhole ? missingCause(type, ledgerIn(context, of), delta, after) : undefined
 }
@@ -99,7 +99,7 @@ export function forgetsRemoval(type: AnyCrdt, { replica, ledger }: Confirmed, ..
 }
 
 /** Returns why the sender has no permission to change some fields. Without fields, any write permission will do. */
-export function permissionProblem({ settings, from, of }: Judging, data: readonly string[]): string | undefined {
+export function permissionProblem({ settings, from, of }: Inbound, data: readonly string[]): string | undefined {
   return settings.changeFilter?.({ of, from, writers: [from], data, value: {} }, true)
 }
 
@@ -111,11 +111,11 @@ export function permissionProblem({ settings, from, of }: Judging, data: readonl
  * An entry that the sender got from an edge is left to its author, unless it is a blank. The edge has then asked for
  * the rejection, and the sender's insertions may be anchored to its tombstones.
  */
-export function mayVoid(judging: Judging, { delta, isForeign, isVoid }: Entry): boolean {
-  const { context, from } = judging
+export function mayVoid(inbound: Inbound, { delta, isForeign, isVoid }: Entry): boolean {
+  const { context, from } = inbound
   const { name } = replicaIdParts(authorOf(delta))
   const isAuthor = name === from || (ownerOf(name) === ownerOf(from) && !isConnected(context, name))
-  return isAuthor || ((!isForeign || isVoid) && permissionProblem(judging, []) === undefined)
+  return isAuthor || ((!isForeign || isVoid) && permissionProblem(inbound, []) === undefined)
 }
 
 /** Blanks take space too, and may exceed the limits by a quarter. */
@@ -126,11 +126,11 @@ const voidShare = 1.25
  * replaced by the empty change.
  */
 export function safeBlank(
-  judging: Judging,
+  inbound: Inbound,
   before: Version,
   change: Delta<AnyCrdt>,
 ): { readonly delta: Delta<AnyCrdt>; readonly after: Version; readonly isRewritten?: true } {
-  const type = typeOf(judging)
+  const type = typeOf(inbound)
   const blank = blankDelta(type, change)
   const after = merge(type, before, blank)
   // Comparing values costs O(size of the fields), so avoid it. A built-in blank changes a value only if content was
@@ -143,13 +143,13 @@ export function safeBlank(
       !hasCustomBlank(type)) ||
     showsSame(type, shownState(type, before.state), shownState(type, after.state))
   const delta = isSafe ? blank : emptyChange(type, change)
-  const { fieldBytesMax, storeBytesMax, writersMax } = judging.settings.limits
+  const { fieldBytesMax, storeBytesMax, writersMax } = inbound.settings.limits
   const limits = {
     fieldBytesMax: voidShare * fieldBytesMax,
     storeBytesMax: voidShare * storeBytesMax,
     writersMax: Math.ceil(voidShare * writersMax),
   }
-  const problem = growthProblem(judging, before, after, delta, limits)
+  const problem = growthProblem(inbound, before, after, delta, limits)
   if (problem !== undefined) throw limitError(problem)
   return isSafe ? { delta, after } : { delta, after: merge(type, before, delta), isRewritten: true }
 }
@@ -158,8 +158,8 @@ export function safeBlank(
  * Corrects the timestamps of a delta: none may be too far ahead of this clock, and each writer's must ascend from its
  * last one in `version`. Returns `delta` itself if they are valid.
  */
-export function withFittingStamps(judging: Judging, version: Delta<AnyCrdt>, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
-  const { context, settings, of } = judging
+export function withValidStamps(inbound: Inbound, version: Delta<AnyCrdt>, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  const { context, settings, of } = inbound
   const { type } = settings[of]
   const { fromMs } = timeSpan(context.clock, context.moment)
   // A second after the newest timestamp is always allowed, or writers that have seen it would be locked out.

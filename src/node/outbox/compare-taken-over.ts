@@ -35,12 +35,13 @@ export function compareTakenOver(
   const [ours, theirs] = [followerOf(context, of), followerOf(previous, of)]
   // An import may be the only copy of its changes. If compaction has retired other writers in it than here, it is kept
   // on disk until it can be merged.
-  const isAside =
+  const isQuarantined =
     hasDots(theirs.unverified) && hasDots(stored.seen) && editionOf(stored.seen) !== editionOf(memory.seen)
-  if (isAside) settings.oldStorage().setAside(context, settings[of], deltaOf(memory.version), previous.partial.lacks)
+  if (isQuarantined)
+    settings.oldStorage().setAside(context, settings[of], deltaOf(memory.version), previous.partial.lacks)
   // If the two disagree, keep the one with changes that the server may lack.
   const isNewer = contextLeq(stored.seen, memory.seen) || (hasDots(theirs.unverified) && !hasDots(ours.unverified))
-  const winner = !canMerge && !isAside && hasDots(memory.seen) && isNewer ? memory : stored
+  const winner = !canMerge && !isQuarantined && hasDots(memory.seen) && isNewer ? memory : stored
   const ledger = canMerge ? joinLedgers(stored, memory) : winner.ledger
   setClass(context, of, { ledger })
   // If the stored ledger stays, a void that this store has reported arrives again.

@@ -18,7 +18,7 @@ import type { Ledger } from './ledger'
 import { commonDots, hasDots, withVoids } from './ledger'
 import type { Body, ByClass, OutboxMessage, Reason } from './messages'
 import { pageEntries, withEntry } from './pages'
-import type { AmongServers } from './state'
+import type { ServerCoordination } from './state'
 import {
   type ClassOutbox,
   type Contact,
@@ -46,7 +46,7 @@ export const syncedOf = (node: OfNode, of: DataClass): Replica<AnyCrdt> => node[
 
 export const ledgerIn = (node: OfNode, of: DataClass): Ledger => node.outbox[of].ledger
 
-export const serversOf = (node: OfNode, of: DataClass): AmongServers => node.outbox[of].servers
+export const serversOf = (node: OfNode, of: DataClass): ServerCoordination => node.outbox[of].servers
 
 /** Returns the replica that the application sees. */
 export function shownOf(node: OfNode, of: DataClass): Replica<AnyCrdt> {
@@ -233,7 +233,7 @@ export function setDisk(context: StepContext, of: DataClass, parts: Partial<Outb
   setClass(context, of, { disk: { ...context.outbox[of].disk, ...parts } })
 }
 
-export function setServers(context: StepContext, of: DataClass, parts: Partial<AmongServers>): void {
+export function setServers(context: StepContext, of: DataClass, parts: Partial<ServerCoordination>): void {
   setClass(context, of, { servers: { ...serversOf(context, of), ...parts } })
 }
 

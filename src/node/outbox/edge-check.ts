@@ -10,7 +10,7 @@ import { isUpstream, keepReasons, ledgerIn, post } from './context'
 import type { Entry } from './entry'
 import { checkedDots, growthProblem } from './incoming'
 import { replicaWithout } from './pending'
-import type { Judging } from './settings'
+import type { Inbound } from './settings'
 import { needsVoid } from './settle-step'
 
 /**
@@ -21,22 +21,22 @@ import { needsVoid } from './settle-step'
  * permission counts.
  */
 export function checkAtEdge(
-  judging: Judging,
+  inbound: Inbound,
   shown: Replica<AnyCrdt>,
   entry: Entry,
   isAfterVeto: boolean,
 ): Entry | undefined {
-  const { context, settings, from, of } = judging
+  const { context, settings, from, of } = inbound
   const { type, judge } = settings[of]
   const { delta } = entry
   const dots = checkedDots(entry)
   const isNew = contextsDisjoint(dots, shown.seen)
   const before = isNew ? shown : replicaWithout(shown, dots)
   const written = namesHeld(type, delta.state)
-  const denied = entry.isVoid ? undefined : permissionProblem(judging, written)
+  const denied = entry.isVoid ? undefined : permissionProblem(inbound, written)
   if (isAfterVeto && denied === undefined) return undefined
   const after = merge(type, before, delta)
-  const tooLarge = growthProblem(judging, before, after, delta)
+  const tooLarge = growthProblem(inbound, before, after, delta)
   const refusal = denied ?? tooLarge
   const problem = entry.isVoid
     ? { reason: needsVoid, data: [] }
@@ -45,11 +45,11 @@ export function checkAtEdge(
   const isAbove = isUpstream(context, from)
   if (isAbove && !entry.isVoid) return undefined
   const reason = { dots, reason: problem.reason, data: problem.data }
-  if (!isAbove && !contextLeq(dots, ledgerIn(context, of).voids) && !(isNew && mayVoid(judging, entry))) {
+  if (!isAbove && !contextLeq(dots, ledgerIn(context, of).voids) && !(isNew && mayVoid(inbound, entry))) {
     post(context, from, { kind: 'drop', of, reason })
     return undefined
   }
-  const blank = safeBlank(judging, before, delta).delta
+  const blank = safeBlank(inbound, before, delta).delta
   if (entry.isVoid) return { ...entry, delta: blank }
   keepReasons(context, of, [{ ...reason, sender: from }])
   return { delta: blank, undoes: undefined, isVoid: true, saw: entry.saw }

@@ -61,7 +61,7 @@ import type { Ledger } from './ledger'
 import { commonDots, emptyLedger, hasDots, missingAnywhere, voidsOnlyIn, withVoids } from './ledger'
 import type { Body, BodyOf, Claim, Notice, Repair } from './messages'
 import { restartAuthority } from './repair'
-import type { Judging, OutboxSettings } from './settings'
+import type { Inbound, OutboxSettings } from './settings'
 import { addAndPublishVoids, lacksFor } from './source'
 import { submitAll } from './submit'
 
@@ -141,12 +141,12 @@ function compare(
   }
 }
 
-function receiveState(judging: Judging, { ledger, bytes }: Repair): void {
-  const { context, settings, from, of } = judging
-  const version = decodeDelta(judging, bytes)
+function receiveState(inbound: Inbound, { ledger, bytes }: Repair): void {
+  const { context, settings, from, of } = inbound
+  const version = decodeDelta(inbound, bytes)
   const before = syncedOf(context, of)
   const next = joinedState(context, settings, of, version, ledger)
-  const problem = problemOf(judging, before, next.replica, version, false)
+  const problem = problemOf(inbound, before, next.replica, version, false)
   if (problem !== undefined) throw limitError(problem.reason)
   const wasOpen = contactOf(context, from).isDirect
   if (!(adoptState(context, settings, of, next, from) && wasOpen)) compareWith(context, settings, from)

@@ -170,13 +170,13 @@ export function follow(context: StepContext, settings: OutboxSettings, name: str
     }
   const round = context.outbox.round + 1
   // The usual answer is `open`, so the handshake does not wait for it.
-  const isGreeted = isUpstream(context, name) && isAuthorityPeer(contact) && !hasRepaired
+  const hasHandshake = isUpstream(context, name) && isAuthorityPeer(contact) && !hasRepaired
   setOutbox(context, { round })
-  setContact(context, name, { source: { round, isOpen: false, isGreeted } })
+  setContact(context, name, { source: { round, isOpen: false, hasHello: hasHandshake } })
   postInOrder(context, settings, name, {
     kind: 'follow',
     round,
-    sessions: byClass(of => (isGreeted ? greeting(context, settings[of], name) : 0)),
+    sessions: byClass(of => (hasHandshake ? connectWithoutHandshake(context, settings[of], name) : 0)),
     claims: claimsOf(context, settings),
     ...(isServing ? settings.serving().termsOf(context, settings, name) : { isMutual: false, canReset: true }),
     hasRepaired,
@@ -187,7 +187,7 @@ export function follow(context: StepContext, settings: OutboxSettings, name: str
  * Connects a sync machine to the authority. Returns its session instead of sending its handshake, or 0 if it would send
  * none.
  */
-function greeting(context: StepContext, settings: ClassSettings, peer: string): number {
+function connectWithoutHandshake(context: StepContext, settings: ClassSettings, peer: string): number {
   const { effects } = context
   const { length } = effects
   tell(context, settings, { kind: 'connected', peer, role: 'server', isOnlySource: !context.outbox.isServing })
@@ -198,7 +198,7 @@ function greeting(context: StepContext, settings: ClassSettings, peer: string): 
 }
 
 /** Asks which servers have saved some dots, now and on each later connection. */
-export function askWhoSaved(context: StepContext, of: DataClass, dots: CausalContext): void {
+export function requestSavedReports(context: StepContext, of: DataClass, dots: CausalContext): void {
   const { follower } = context.outbox[of]
   if (follower === undefined || contextLeq(dots, follower.wanted)) return
   setFollower(context, of, { wanted: joinContexts(follower.wanted, dots) })
@@ -242,7 +242,7 @@ export function receiveAnswer(
   }
   setContact(context, from, { source: { ...source, isOpen: true } })
   for (const of of classes) postAwait(context, of, followerOf(context, of).wanted)
-  if (!source.isGreeted) tellMachines(context, settings, { kind: 'connected', peer: from, role: 'server' })
+  if (!source.hasHello) tellMachines(context, settings, { kind: 'connected', peer: from, role: 'server' })
 }
 
 function openClass(context: StepContext, settings: OutboxSettings, of: DataClass, verdict: Verdict): void {

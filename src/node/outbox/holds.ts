@@ -39,14 +39,14 @@ import { limitError } from './incoming'
 import { commonDots, unionOf } from './ledger'
 import type { Held, Hold } from './messages'
 import { otherVoters } from './saved-reports'
-import type { Judging, OutboxSettings } from './settings'
-import type { Waiting } from './state'
+import type { Inbound, OutboxSettings } from './settings'
+import type { HoldRound } from './state'
 
 /** Stands for the stream of a relay engine among the servers that are asked. No store has this name. */
 const stream = ''
 
 /** The timeout for servers that are not members, which may have left for good. Members have no timeout. */
-const patienceMs = 2000
+const holdTimeoutMs = 2000
 const warnMs = 10_000
 
 export const nowMs = ({ moment }: StepContext): number => moment.monotonicMs
@@ -70,7 +70,7 @@ export function isTrusted(context: StepContext, settings: OutboxSettings, from: 
 }
 
 /** Starts a round for the entries of a follower, and ignores its further submits until they are decided. */
-export function askForHolds({ context, settings, from, of }: Judging, entries: readonly Entry[]): void {
+export function requestHolds({ context, settings, from, of }: Inbound, entries: readonly Entry[]): void {
   const round = context.outbox.round + 1
   const { seen } = syncedOf(context, of)
   // An insertion is void without its neighbor. So if another server has that, it must arrive first.
@@ -94,10 +94,10 @@ export function askForHolds({ context, settings, from, of }: Judging, entries: r
   sendHold(context, settings, of, next)
 }
 
-function sendHold(context: StepContext, settings: OutboxSettings, of: DataClass, { round, dots }: Waiting): void {
+function sendHold(context: StepContext, settings: OutboxSettings, of: DataClass, { round, dots }: HoldRound): void {
   const asked = equalsOf(context, settings)
   for (const name of asked) post(context, name, { kind: 'hold', of, round, dots, path: [context.self], asked })
-  startTimer(context, 'holds', patienceMs)
+  startTimer(context, 'holds', holdTimeoutMs)
 }
 
 /**
@@ -114,7 +114,7 @@ export function repeatHolds(context: StepContext, settings: OutboxSettings): voi
   }
 }
 
-function warnOfWait(context: StepContext, settings: OutboxSettings, { from, answered }: Waiting): void {
+function warnOfWait(context: StepContext, settings: OutboxSettings, { from, answered }: HoldRound): void {
   const names = requiredOf(context, settings).filter(name => !answered.includes(name))
   const silent = names.map(name => (name === stream ? 'the relay engine' : show(name))).join(', ') || 'another server'
   warn(
@@ -155,7 +155,7 @@ export function receiveHold(context: StepContext, settings: OutboxSettings, from
   // The other server has priority, so this one discards its answers and starts a new round.
   for (const each of waiting)
     if (origin < context.self && !contextsDisjoint(each.dots, dots) && isCurrent(context, of, each))
-      askForHolds({ context, settings, from: each.from, of }, each.entries)
+      requestHolds({ context, settings, from: each.from, of }, each.entries)
 }
 
 export function receiveHeld(context: StepContext, held: Held): void {
@@ -166,7 +166,7 @@ export function receiveHeld(context: StepContext, held: Held): void {
     if (isConnected(context, next)) post(context, next, { ...held, path })
     return
   }
-  const answered = (each: Waiting): Waiting => ({
+  const answered = (each: HoldRound): HoldRound => ({
     ...each,
     asked: [...new Set([...each.asked, ...asked])],
     answered: [...new Set([...each.answered, by])],
@@ -180,11 +180,11 @@ export function heldInStream(context: StepContext, of: DataClass, round: number)
   updateWaiting(context, of, each => (each.round <= round ? { ...each, answered: [...each.answered, stream] } : each))
 }
 
-function updateWaiting(context: StepContext, of: DataClass, update: (each: Waiting) => Waiting): void {
+function updateWaiting(context: StepContext, of: DataClass, update: (each: HoldRound) => HoldRound): void {
   setServers(context, of, { waiting: serversOf(context, of).waiting.map(update) })
 }
 
-const isCurrent = (context: StepContext, of: DataClass, { from, round }: Waiting): boolean =>
+const isCurrent = (context: StepContext, of: DataClass, { from, round }: HoldRound): boolean =>
   isAuthority(context) && findContact(context, from)?.[of].round === round
 
 /**
@@ -195,7 +195,7 @@ export function advanceHolds(
   context: StepContext,
   settings: OutboxSettings,
   of: DataClass,
-  decide: (judging: Judging, held: Waiting) => void,
+  decide: (inbound: Inbound, held: HoldRound) => void,
 ): boolean {
   const { waiting, asked } = serversOf(context, of)
   const ended = waiting.find(each => !isCurrent(context, of, each) || isHeld(context, settings, of, each))
@@ -217,9 +217,9 @@ function isHeld(
   context: StepContext,
   settings: OutboxSettings,
   of: DataClass,
-  { asked, answered, needs, sinceMs }: Waiting,
+  { asked, answered, needs, sinceMs }: HoldRound,
 ): boolean {
-  const isLate = nowMs(context) >= sinceMs + patienceMs
+  const isLate = nowMs(context) >= sinceMs + holdTimeoutMs
   const names = [...requiredOf(context, settings), ...(isLate ? [] : asked)]
   return (
     names.every(name => name === context.self || answered.includes(name)) &&

@@ -21,11 +21,11 @@ import { contactOf, post, setContact, setLink } from './context'
 import { decodeEntries, dotsOf, type Entry } from './entry'
 import { outboxBody } from './message-codec'
 import type { Body, BodyOf, Reason } from './messages'
-import type { Judging, OutboxSettings } from './settings'
+import type { Inbound, OutboxSettings } from './settings'
 import { refuseFork } from './shown'
 
 /** A long message arrives in chunks, so only the memory that it takes is limited. */
-export function limitsFor({ context, settings, from, of }: Judging): Limits {
+export function limitsFor({ context, settings, from, of }: Inbound): Limits {
   const { room } = memoryFor(settings.limits, context, of, settings[of].type, versionOfPeer(context, from))
   const limits = { ...settings.decodeLimits, sizeMax: room.bytes }
   return limitsOf({ limits, room, schemas: schemasOf(context, from) })
@@ -78,16 +78,16 @@ export function limitError(problem: string): DecodeError {
 }
 
 /** Decodes the entries of a submit that is no join. It is a list of parts, so that pages travel as they are stored. */
-export function submittedEntries(judging: Judging, bytes: Uint8Array): readonly Entry[] {
-  const limits = limitsFor(judging)
+export function submittedEntries(inbound: Inbound, bytes: Uint8Array): readonly Entry[] {
+  const limits = limitsFor(inbound)
   const parts = readBlobs(bytes, { sizeMax: limits.sizeMax ?? Infinity }, from => from.head.list(from.blob))
-  return parts.flatMap(part => decodeEntries(typeOf(judging), part, limits))
+  return parts.flatMap(part => decodeEntries(typeOf(inbound), part, limits))
 }
 
-export const typeOf = ({ settings, of }: Judging): AnyCrdt => settings[of].type
+export const typeOf = ({ settings, of }: Inbound): AnyCrdt => settings[of].type
 
-export const decodeDelta = (judging: Judging, bytes: Uint8Array): Delta<AnyCrdt> =>
-  decode(typeOf(judging), bytes, limitsFor(judging))
+export const decodeDelta = (inbound: Inbound, bytes: Uint8Array): Delta<AnyCrdt> =>
+  decode(typeOf(inbound), bytes, limitsFor(inbound))
 
 /** Returns the dots of a submitted entry. Throws `DecodeError` unless they have exactly one writer. */
 export function checkedDots({ delta }: Entry): CausalContext {
@@ -98,7 +98,7 @@ export function checkedDots({ delta }: Entry): CausalContext {
 
 /** Returns the reason if a change exceeds the size limits. */
 export function growthProblem(
-  { context, settings, of }: Judging,
+  { context, settings, of }: Inbound,
   before: Replica<AnyCrdt>,
   after: Replica<AnyCrdt>,
   delta: Delta<AnyCrdt>,
@@ -108,15 +108,15 @@ export function growthProblem(
 }
 
 /** Ignores the sender's submits until it restarts them, which `body` asks it to do. */
-function blockSender({ context, from, of }: Omit<Judging, 'settings'>, body: Body): void {
+function blockSender({ context, from, of }: Omit<Inbound, 'settings'>, body: Body): void {
   setLink(context, from, of, { isBlocked: true, resend: 'asked' })
   post(context, from, body)
 }
 
 /** Asks the sender to resubmit its entries one by one. */
-export const askAgain = (sender: Omit<Judging, 'settings'>): void =>
+export const requestResend = (sender: Omit<Inbound, 'settings'>): void =>
   blockSender(sender, { kind: 'resend', of: sender.of, isSplit: true })
 
 /** Refuses entries without recording a rejection, so that another sender can still get them accepted. */
-export const sendDrop = (sender: Judging, reason: Reason): void =>
+export const sendDrop = (sender: Inbound, reason: Reason): void =>
   blockSender(sender, { kind: 'drop', of: sender.of, reason })

@@ -12,29 +12,29 @@ import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { markedMaps } from '../rows/markers'
 import type { Rejection } from '../sync/rejection'
-import { missingCause, problemOf, safeBlank, withFittingStamps } from './checks'
+import { missingCause, problemOf, safeBlank, withValidStamps } from './checks'
 import { findContact, serversOf, setLink, setServers, startTimer } from './context'
 import { dotsOf, type Entry } from './entry'
 import { type Confirmed, confirmedWithLedger, withAllGains } from './field-join'
 import { nowMs } from './holds'
-import { askAgain, sendDrop, typeOf } from './incoming'
+import { requestResend, sendDrop, typeOf } from './incoming'
 import { emptyLedger } from './ledger'
 import { joinOf } from './pages'
 import { isDecided, replicaWithout } from './pending'
 import { adoptRepair, otherVerdicts } from './repair'
-import type { Judging } from './settings'
+import type { Inbound } from './settings'
 import { lacksFor } from './source'
 
 /** The timeout, counted from the first waiting entry. After a restored backup, the row may never return. */
-const patienceMs = 30_000
+const authorTimeoutMs = 30_000
 
 /**
  * Returns true if an entry must wait for a row that the server has lost. Only the row's author can restore it, and may
  * reconnect later. The sender then resubmits the entry.
  */
-export function awaitsAuthor({ context, settings, from, of }: Judging): boolean {
+export function awaitsAuthor({ context, settings, from, of }: Inbound): boolean {
   const now = nowMs(context)
-  const { untilMs = now + patienceMs, senders = [] } = serversOf(context, of).forAuthors ?? {}
+  const { untilMs = now + authorTimeoutMs, senders = [] } = serversOf(context, of).forAuthors ?? {}
   if (untilMs <= now || markedMaps(lacksFor(context, settings[of], from), of).length === 0) return false
   setServers(context, of, { forAuthors: { untilMs, senders: [...new Set([...senders, from])] } })
   setLink(context, from, of, { isBlocked: true })
@@ -53,7 +53,7 @@ export function stopAwaitingAuthors(context: StepContext): void {
     for (const from of senders) {
       const contact = findContact(context, from)
       const isWaiting = contact?.isSink && contact[of].isBlocked && !(contact[of].parked ?? contact[of].round)
-      if (isWaiting) askAgain({ context, from, of })
+      if (isWaiting) requestResend({ context, from, of })
     }
   }
 }
@@ -62,9 +62,9 @@ export function stopAwaitingAuthors(context: StepContext): void {
  * Restores the fields that lack the first entries. The sender follows again afterwards, or drops an entry that is not
  * allowed.
  */
-export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
-  const { context, of } = judging
-  const type = typeOf(judging)
+export function fillEntries(inbound: Inbound, entries: readonly Entry[]): void {
+  const { context, of } = inbound
+  const type = typeOf(inbound)
   const before = confirmedWithLedger(context, of)
   const end = entries.findIndex(
     ({ delta, isVoid }) =>
@@ -76,40 +76,40 @@ export function fillEntries(judging: Judging, entries: readonly Entry[]): void {
   for (let at = 0; at < lost.length; at++) {
     const entry = lost[at] as Entry
     if (isDecided(type, held.replica.seen, held.ledger, entry.delta)) continue
-    const alone = filled(judging, held, entry)
+    const alone = filled(inbound, held, entry)
     if ('replica' in alone) held = alone
     else if (held !== before) break
     else {
-      const together = filledTogether(judging, held, lost.slice(at))
+      const together = filledTogether(inbound, held, lost.slice(at))
       if (together === undefined) {
-        sendDrop(judging, { dots: dotsOf(entry.delta), ...alone })
+        sendDrop(inbound, { dots: dotsOf(entry.delta), ...alone })
         return
       }
       held = together
     }
   }
   note(context, 'missing fields filled')
-  adoptRepair(judging, before, held)
+  adoptRepair(inbound, before, held)
 }
 
 /** Returns a version with the content of a lost change, or the reason why the sender may not restore it. */
 function filled(
-  judging: Judging,
+  inbound: Inbound,
   held: Confirmed,
   { delta, isVoid, isVetoed }: Pick<Entry, 'delta' | 'isVoid' | 'isVetoed'>,
 ): Confirmed | Rejection {
-  const type = typeOf(judging)
+  const type = typeOf(inbound)
   // Later insertions may be anchored to the tombstones of a lost blank, so restoring one needs no permission.
   const isBlank = contextLeq(dotsOf(delta), held.ledger.voids)
   // The sender has altered a void or vetoed entry since it was accepted.
-  if (judging.settings.options.isRelayed || ((isVoid || isVetoed) && !isBlank))
+  if (inbound.settings.options.isRelayed || ((isVoid || isVetoed) && !isBlank))
     return { reason: otherVerdicts, data: [] }
-  const fitting = withFittingStamps(judging, held.replica, delta)
-  const offer = { delta: isBlank ? blankFor(judging, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
+  const fitting = withValidStamps(inbound, held.replica, delta)
+  const offer = { delta: isBlank ? blankFor(inbound, held, fitting) : fitting, ledger: emptyLedger, lacks: noFields }
   const next = withAllGains(type, held, offer)
   if (isBlank) return next
   return (
-    problemOf(judging, held.replica, next.replica, delta, false) ??
+    problemOf(inbound, held.replica, next.replica, delta, false) ??
     missingCause(type, held.ledger, delta, next.replica) ??
     next
   )
@@ -120,12 +120,12 @@ function filled(
  * run, although its first entry is forbidden alone. It tries all of them, and then only the short runs, because each
  * check costs a join.
  */
-function filledTogether(judging: Judging, held: Confirmed, entries: readonly Entry[]): Confirmed | undefined {
-  const type = typeOf(judging)
+function filledTogether(inbound: Inbound, held: Confirmed, entries: readonly Entry[]): Confirmed | undefined {
+  const type = typeOf(inbound)
   const open = entries.filter(({ delta }) => !isDecided(type, held.replica.seen, held.ledger, delta))
   const end = open.findIndex(({ isVoid, isVetoed }) => isVoid || isVetoed)
   for (let count = end < 0 ? open.length : end; count > 1; count = Math.min(count - 1, shortRunMax)) {
-    const next = filled(judging, held, { delta: joinOf(type, open.slice(0, count)), isVoid: false })
+    const next = filled(inbound, held, { delta: joinOf(type, open.slice(0, count)), isVoid: false })
     if ('replica' in next) return next
   }
   return undefined
@@ -133,6 +133,6 @@ function filledTogether(judging: Judging, held: Confirmed, entries: readonly Ent
 
 const shortRunMax = 8
 
-function blankFor(judging: Judging, { replica }: Confirmed, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
-  return safeBlank(judging, replicaWithout(replica, dotsOf(delta)), delta).delta
+function blankFor(inbound: Inbound, { replica }: Confirmed, delta: Delta<AnyCrdt>): Delta<AnyCrdt> {
+  return safeBlank(inbound, replicaWithout(replica, dotsOf(delta)), delta).delta
 }

@@ -20,7 +20,7 @@ const ledger: Format<Ledger> = {
   read: from => readLedger(from.head),
 }
 
-const byClass = <Part>(part: Format<Part>): Format<ByClass<Part>> => recordOf({ eventual: part, causal: part })
+const perClass = <Part>(part: Format<Part>): Format<ByClass<Part>> => recordOf({ eventual: part, causal: part })
 const of = /* @__PURE__ */ oneOf(classes)
 const texts = /* @__PURE__ */ listOf(text)
 
@@ -35,7 +35,7 @@ const lacks: Format<FieldSet> = {
 const reason = /* @__PURE__ */ recordOf<Omit<Reason, 'sender'>>({ dots, reason: text, data: texts })
 export const reasons: Format<readonly Reason[]> = /* @__PURE__ */ listOf(reason)
 
-const claims = /* @__PURE__ */ byClass(/* @__PURE__ */ recordOf<Claim>({ seen: dots, ledger, lacks }))
+const claims = /* @__PURE__ */ perClass(/* @__PURE__ */ recordOf<Claim>({ seen: dots, ledger, lacks }))
 const hold = { of, round: number, dots, path: texts, asked: texts }
 
 type BodyFormats<Of extends { readonly kind: string }> = {
@@ -73,20 +73,20 @@ export const outboxBody: Format<Body> = /* @__PURE__ */ bodyFormat<Body>({
     decides: flag,
     expectsServer: flag,
     path: texts,
-    lacks: byClass(lacks),
+    lacks: perClass(lacks),
     isAsking: flag,
   },
   follow: {
     round: number,
     claims,
-    sessions: byClass(number),
+    sessions: perClass(number),
     isMutual: flag,
     canReset: flag,
     hasRepaired: flag,
   },
   answer: {
     round: number,
-    verdicts: byClass(
+    verdicts: perClass(
       recordOf<Verdict>({
         action: oneOf(['open', 'repair', 'reset']),
         seen: dots,

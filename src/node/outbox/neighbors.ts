@@ -40,14 +40,14 @@ import { commonDots, hasDots, missingAnywhere } from './ledger'
 import type { Reason, Repair, Submit } from './messages'
 import { withEntry } from './pages'
 import { isDecided } from './pending'
-import type { Judging, OutboxSettings } from './settings'
+import type { Inbound, OutboxSettings } from './settings'
 import { answerFollow, canAnswer, lacksFor } from './source'
 import type { Link } from './state'
 import { postInOrder } from './submit'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
-export function receiveEntries(judging: Judging, submit: Submit): void {
-  const { context, settings, from, of } = judging
+export function receiveEntries(inbound: Inbound, submit: Submit): void {
+  const { context, settings, from, of } = inbound
   const { isRestart, version, standing, bytes } = submit
   const { type } = settings[of]
   const contact = contactOf(context, from)
@@ -69,7 +69,7 @@ export function receiveEntries(judging: Judging, submit: Submit): void {
   const vetoed = subtractContexts(commonDots(standing, outbox.voids), confirmed.seen)
   let needs = decides && hasDots(vetoed) ? vetoed : undefined
   let isBlocked = needs !== undefined || !contextsDisjoint(standing, ledger.voids)
-  for (const sent of isBlocked ? [] : submittedEntries(judging, bytes)) {
+  for (const sent of isBlocked ? [] : submittedEntries(inbound, bytes)) {
     const dots = dotsOf(sent.delta)
     let entry =
       isFromEdge && ownerOf(authorOf(sent.delta)) !== ownerOf(context.self) ? { ...sent, isForeign: true } : sent
@@ -91,7 +91,7 @@ export function receiveEntries(judging: Judging, submit: Submit): void {
       break
     }
     if (!isKnown && decides) {
-      const checked = settings.deciding().checkAtEdge(judging, shown, entry, needs !== undefined)
+      const checked = settings.deciding().checkAtEdge(inbound, shown, entry, needs !== undefined)
       if (checked?.isVoid !== entry.isVoid) needs ??= dots
       if (checked === undefined) break
       entry = checked
@@ -99,7 +99,7 @@ export function receiveEntries(judging: Judging, submit: Submit): void {
     received = joinContexts(received, dots)
     if (isFromEdge || entry.isForeign) provisional = joinContexts(provisional, dots)
     if (isKnown) continue
-    shown = withChange(judging, shown, entry)
+    shown = withChange(inbound, shown, entry)
     outbox = withEntry(type, outbox, entry)
     if (entry.isVetoed) addIrreversible(context, of, dots)
   }
@@ -186,11 +186,11 @@ export function sendAccepted(context: StepContext, { options }: OutboxSettings, 
 type Shown = ReturnType<typeof confirmedOf>
 
 /** Throws if the change is forged or does not fit. */
-function withChange(judging: Judging, before: Shown, { delta }: Entry): Shown {
-  const type = typeOf(judging)
+function withChange(inbound: Inbound, before: Shown, { delta }: Entry): Shown {
+  const type = typeOf(inbound)
   const after = merge(type, before, delta)
   refuseForged(type, before, after, delta)
-  const problem = growthProblem(judging, before, after, delta)
+  const problem = growthProblem(inbound, before, after, delta)
   if (problem !== undefined) throw limitError(problem)
   return after
 }
@@ -223,12 +223,12 @@ function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: st
  * Merges the confirmed state of a neighbor that has no server of its own. This store then offers it to the authority.
  * A state that it cannot merge may still have the only copy of lost changes, so that goes to the upstream as it is.
  */
-export function passRepair(judging: Judging, repair: Repair): void {
-  const { context, settings, from, of } = judging
+export function passRepair(inbound: Inbound, repair: Repair): void {
+  const { context, settings, from, of } = inbound
   const [{ seen }, { unverified, reset }] = [confirmedOf(context, of), followerOf(context, of)]
   const { upstream } = context.outbox
   if (reset !== undefined) return
-  if (mergeRepair(judging, repair)) {
+  if (mergeRepair(inbound, repair)) {
     // The neighbor's ledger vouches for the other new dots.
     const imported = commonDots(repair.unverified, subtractContexts(confirmedOf(context, of).seen, seen))
     setFollower(context, of, { unverified: joinContexts(unverified, imported) })
@@ -239,21 +239,21 @@ export function passRepair(judging: Judging, repair: Repair): void {
  * Returns false if only the authority can join the two states. Unlike this store, it can take just the fields that fit
  * its limits.
  */
-function mergeRepair(judging: Judging, repair: Repair): boolean {
-  const { context, settings, of } = judging
+function mergeRepair(inbound: Inbound, repair: Repair): boolean {
+  const { context, settings, of } = inbound
   const { ledger, lacks } = repair
   const { type } = settings[of]
   const ours = claimOf(context, settings[of])
-  const delta = decodeDelta(judging, repair.bytes)
+  const delta = decodeDelta(inbound, repair.bytes)
   const theirs = { seen: delta.seen, ledger }
   if (!haveSameHistory(theirs, ours)) return false
   const before = confirmedOf(context, of)
   const mayForget = waitsForMissing(before, ledger) || waitsForMissing(delta, ours.ledger)
   if (mayForget || !sameFields(lacks, ours.lacks) || !canCombine(theirs, ours, lacks))
-    return settings.deciding().takeFields(judging, { delta, ledger, lacks })
+    return settings.deciding().takeFields(inbound, { delta, ledger, lacks })
   const after = merge(type, before, delta)
   if (after === before) return true
-  if (growthProblem(judging, before, after, delta)) return false
+  if (growthProblem(inbound, before, after, delta)) return false
   refuseForged(type, before, after, delta)
   adoptLedger(context, settings, of, joinLedgers(ours, theirs))
   keepOwn(context, settings[of], after, delta)

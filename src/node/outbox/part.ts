@@ -43,7 +43,7 @@ import {
   syncedOf,
   upstreamOf,
 } from './context'
-import { askWhoSaved, endLinksAndResets } from './follow'
+import { endLinksAndResets, requestSavedReports } from './follow'
 import { hasDots } from './ledger'
 import { outboxCodec } from './message-codec'
 import { endOf } from './pages'
@@ -144,14 +144,14 @@ function start(context: StepContext, settings: OutboxSettings, event: NodeStart)
 }
 
 function request(context: StepContext, settings: OutboxSettings, event: RequestEvent<ReplicatedRequest>): void {
-  const { request: asked, operation } = event
-  if (asked.kind === 'join') join(context, settings, event, asked)
-  else if (asked.kind === 'await') askWhoSaved(context, asked.of, asked.dots)
-  else if (asked.kind === 'relayed') {
-    settings.deciding().receiveNotice(context, settings, asked.notice)
+  const { request: body, operation } = event
+  if (body.kind === 'join') join(context, settings, event, body)
+  else if (body.kind === 'await') requestSavedReports(context, body.of, body.dots)
+  else if (body.kind === 'relayed') {
+    settings.deciding().receiveNotice(context, settings, body.notice)
     reply(context, operation, ok({ kind: 'changed', operation: undefined }))
   } else requestReplicated(context, settings, event)
-  if (asked.kind === 'flush' && isFollower(context)) submitAll(context, settings)
+  if (body.kind === 'flush' && isFollower(context)) submitAll(context, settings)
 }
 
 /** An import that fails changes nothing. */

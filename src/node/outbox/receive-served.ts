@@ -4,7 +4,7 @@ import { joinContexts } from '../../clocks/causal-context'
 import { once } from '../../core/base/memo'
 import type { StepContext } from '../part'
 import { hearMessage } from '../replicated/part'
-import { arrangeAll, greet } from './arrange'
+import { arrangeAll, sendHello } from './arrange'
 import { forget } from './contacts'
 import {
   contactOf,
@@ -25,8 +25,8 @@ import { addProvisional, passRepair, receiveEntries } from './neighbors'
 import { type Message, showJoined } from './receive'
 import { assumedHello } from './roles'
 import { addAwaited } from './saved-reports'
-import type { Judging, OutboxSettings } from './settings'
-import { receiveFittingBody, receiveFittingSync } from './several-sources'
+import type { Inbound, OutboxSettings } from './settings'
+import { receiveCheckedBody, receiveCheckedSync } from './several-sources'
 import { answerFollow, closeSink } from './source'
 import { type Contact, newContact } from './state'
 
@@ -45,7 +45,7 @@ export function route(context: StepContext, settings: OutboxSettings, contact: C
   if (isDirect) {
     if (event.hasOutbox || !refusesEarlier(context, from, message)) hearMessage(context, settings, from, message)
   } else if (isFollower(context)) {
-    if (source?.isOpen || isAcknowledging) receiveFittingSync(context, settings, from, message)
+    if (source?.isOpen || isAcknowledging) receiveCheckedSync(context, settings, from, message)
   } else if (isSink && message.sync.kind === 'changes')
     settings.deciding().receiveChanges({ context, settings, from, of: message.to }, message.sync)
   else if (isAcknowledging) hearMessage(context, settings, from, message)
@@ -61,7 +61,7 @@ function receiveBody(context: StepContext, settings: OutboxSettings, from: strin
       setContact(context, from, { ...contact, ...newContact })
     }
     setContact(context, from, { hello: body, hasAsked: contact.hasAsked || body.isAsking })
-    if (isRenewed || (body.isAsking && contact.event.role !== undefined)) greet(context, settings, from)
+    if (isRenewed || (body.isAsking && contact.event.role !== undefined)) sendHello(context, settings, from)
     // Messages that were sent to the peer in its previous role are obsolete.
     if (isFollower(context) && contact.hello !== undefined && contact.hello.role !== body.role) {
       // If it seemed to be a second server, the upstream has not compared all data.
@@ -74,7 +74,7 @@ function receiveBody(context: StepContext, settings: OutboxSettings, from: strin
     if (whole?.kind === 'submit' || whole?.kind === 'repair') receiveBody(context, settings, from, whole)
   } else if (isEqualServer(context.outbox, contact)) settings.deciding().receiveFromEqual(context, settings, from, body)
   else if (isAuthority(context)) receiveFromFollower(context, settings, from, body)
-  else if (isFollower(context)) receiveFittingBody(context, settings, from, body)
+  else if (isFollower(context)) receiveCheckedBody(context, settings, from, body)
 }
 
 /** Handles a follower's message, as its authority or as its neighbor. */
@@ -90,26 +90,26 @@ export function receiveFromFollower(context: StepContext, settings: OutboxSettin
   }
 }
 
-function receiveAsAuthority(judging: Judging, body: Body): void {
-  const { context, settings, from } = judging
-  if (body.kind === 'submit') settings.deciding().receiveSubmit(judging, body)
-  else if (body.kind === 'repair') settings.deciding().receiveRepair(judging, body)
-  else if (body.kind === 'await' && contactOf(context, from).isSink) addAwaited(judging, body.dots)
+function receiveAsAuthority(inbound: Inbound, body: Body): void {
+  const { context, settings, from } = inbound
+  if (body.kind === 'submit') settings.deciding().receiveSubmit(inbound, body)
+  else if (body.kind === 'repair') settings.deciding().receiveRepair(inbound, body)
+  else if (body.kind === 'await' && contactOf(context, from).isSink) addAwaited(inbound, body.dots)
 }
 
-function receiveAsNeighbor(judging: Judging, body: Body): void {
-  const { context, settings, from, of } = judging
+function receiveAsNeighbor(inbound: Inbound, body: Body): void {
+  const { context, settings, from, of } = inbound
   const { upstream, decides } = context.outbox
   if (body.kind === 'taken')
     setLink(context, from, of, { received: joinContexts(contactOf(context, from)[of].received, body.dots) })
   else if (body.kind === 'accepted' && from === upstream) addProvisional(context, settings, of, body.dots)
-  else if (body.kind === 'submit') receiveEntries(judging, body)
+  else if (body.kind === 'submit') receiveEntries(inbound, body)
   else if (body.kind === 'repair') {
-    if (decides) settings.deciding().receiveRepair(judging, body)
-    else passRepair(judging, body)
+    if (decides) settings.deciding().receiveRepair(inbound, body)
+    else passRepair(inbound, body)
     showJoined(context, settings)
   } else if (body.kind === 'await' && upstream !== undefined) {
-    addAwaited(judging, body.dots)
+    addAwaited(inbound, body.dots)
     postAwait(context, of, body.dots)
   }
 }

@@ -35,7 +35,7 @@ import { withMarkedMaps, withoutMarkers } from '../rows/markers'
 import { newsFor } from '../sync/apply-delta'
 import { namesHeld, placeAlong, withPlace } from '../sync/leaf-fields'
 import { haveSameMissing, haveSameVerdicts, listedFields, withoutHidden } from './agreement'
-import { forgetsRemoval, permissionProblem, problemOf, withFittingStamps } from './checks'
+import { forgetsRemoval, permissionProblem, problemOf, withValidStamps } from './checks'
 import {
   contactOf,
   findContact,
@@ -67,7 +67,7 @@ import { guarded, showJoined } from './receive'
 import { markedDots, markersFor, markersOf } from './rewrites'
 import { arrange, isFollowing } from './roles'
 import { otherVoters } from './saved-reports'
-import type { Judging, OutboxSettings } from './settings'
+import type { Inbound, OutboxSettings } from './settings'
 import { needsLost } from './settle-step'
 import { answerFollow, canAnswer, isAhead, lacksFor, publishVoids } from './source'
 
@@ -82,8 +82,8 @@ const refusalOf = (reason: string, fields: readonly { readonly name: string }[])
 })
 
 /** @param isDue true for a repair that has waited long enough. */
-export function receiveRepair(judging: Judging, repair: Repair, isDue = false): void {
-  const { context, settings, from, of } = judging
+export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): void {
+  const { context, settings, from, of } = inbound
   // An edge that is fetching its own state answers the next `follow` afterwards.
   if (!canAnswer(context, from)) return
   const { type } = settings[of]
@@ -92,10 +92,10 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const { overdue, holds } = serversOf(context, of)
 
   // 1. Build the offer: the sender's state, with valid timestamps, limited to the fields that it can restore.
-  const sent = decodeDelta(judging, repair.bytes)
+  const sent = decodeDelta(inbound, repair.bytes)
   const isSameEdition = editionOf(sent.seen) === editionOf(replica.seen)
   const unfitted = isSameEdition ? sent : withoutEdition(type, sent)
-  const delta = withFittingStamps(judging, replica, unfitted)
+  const delta = withValidStamps(inbound, replica, unfitted)
   const isRestamped = delta.state !== unfitted.state
   // An import has no verdicts to compare, unless it comes from an edge, which has accepted those changes.
   const undecided = contactOf(context, from).hello?.decides ? emptyContext() : repair.unverified
@@ -112,7 +112,7 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   // 2. Take the fields that the sender may write.
   const gains = gainsOf(type, held, offer)
   const refuseAll = (next: Confirmed, reason: string): readonly [Confirmed, Reason[]] => [
-    withinWritersLimit(judging, held, next),
+    withinWritersLimit(inbound, held, next),
     gains.length > 0 ? [refusalOf(reason, gains)] : [],
   ]
   // If compaction has folded old writers into this state, merging their changes again would count them twice.
@@ -120,13 +120,13 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   const news = subtractContexts(delta.seen, replica.seen)
   const { offered, deferred } = contactOf(context, from)[of]
   const isRepeated = isFollower(context) && offered !== undefined && hasDots(news) && contextLeq(news, offered)
-  const refusal = permissionProblem(judging, []) ?? (isRetired ? 'The server has retired writers.' : undefined)
-  const disputed = disputedFields(judging, held, offer)
+  const refusal = permissionProblem(inbound, []) ?? (isRetired ? 'The server has retired writers.' : undefined)
+  const disputed = disputedFields(inbound, held, offer)
   function takeAllowed(): readonly [Confirmed, Reason[]] {
     if (isRepeated) return refuseAll(held, 'The server above this one has refused the changes.')
-    if (refusal !== undefined) return refuseAll(isRetired ? held : withOwnMissing(judging, held, offer), refusal)
+    if (refusal !== undefined) return refuseAll(isRetired ? held : withOwnMissing(inbound, held, offer), refusal)
     if (disputed === undefined) return refuseAll(withGains(type, held, offer, [], allFields), otherVerdicts)
-    return withAllowedGains(judging, held, offer, gains, disputed)
+    return withAllowedGains(inbound, held, offer, gains, disputed)
   }
   let [next, refusals] = takeAllowed()
 
@@ -136,20 +136,20 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   // The same lost changes come from several tabs, or through one tab in turn.
   const hasWaited = hasDots(news) && contextLeq(news, overdue)
   if (isDue) setServers(context, of, { overdue: news })
-  const othersMs =
-    isDue || isRepeated || hasWaited ? 0 : waitFor(judging, repair, isWhole && contextsDisjoint(news, holds))
+  const serversMs =
+    isDue || isRepeated || hasWaited ? 0 : waitFor(inbound, repair, isWhole && contextsDisjoint(news, holds))
   // The sender must get these dots together with their voids, which stay secret until they are saved.
-  const waitMs = othersMs || (contextsDisjoint(news, context.outbox[of].unsavedVoids) ? 0 : lookMs)
+  const waitMs = serversMs || (contextsDisjoint(news, context.outbox[of].unsavedVoids) ? 0 : pollMs)
   // The other server's changes are final, so they must be taken unchanged or not at all.
   if (repair.isPassedOn && (!isWhole || isRestamped)) {
-    refusePassedOn(judging, isRestamped ? refuseAll(held, tooEarly)[1] : refusals)
+    refusePassedOn(inbound, isRestamped ? refuseAll(held, tooEarly)[1] : refusals)
     return
   }
   setLink(context, from, of, {
     deferred: waitMs === 0 ? undefined : { repair, untilMs: deferred?.untilMs ?? nowMs(context) + waitMs },
   })
   if (waitMs > 0) {
-    startTimer(context, 'repairs', lookMs)
+    startTimer(context, 'repairs', pollMs)
     return
   }
 
@@ -173,7 +173,7 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
   setContact(context, from, { refusals: { ...contactOf(context, from).refusals, [of]: all } })
   note(context, 'repair taken')
   const form = isRestamped ? 'restamped' : isWhole ? 'whole' : 'partial'
-  adoptRepair(judging, held, withMarkers(judging, held, next, repair.ledger.voids, form), delta, repair.unverified)
+  adoptRepair(inbound, held, withMarkers(inbound, held, next, repair.ledger.voids, form), delta, repair.unverified)
 }
 
 /**
@@ -181,7 +181,7 @@ export function receiveRepair(judging: Judging, repair: Repair, isDue = false): 
  * the sender's markers, because differently rebased entries may fill the rest of a partial one.
  */
 function withMarkers(
-  { settings }: Judging,
+  { settings }: Inbound,
   held: Confirmed,
   next: Confirmed,
   theirs: CausalContext,
@@ -197,7 +197,7 @@ function withMarkers(
 }
 
 /** Warns once per connection. Each later repair of that client has the refused changes too. */
-function refusePassedOn({ context, from, of }: Judging, refusals: readonly Reason[]): void {
+function refusePassedOn({ context, from, of }: Inbound, refusals: readonly Reason[]): void {
   const before = contactOf(context, from).refusals
   if (refusals.length === 0 || before[of]?.length) return
   setContact(context, from, { refusals: { ...before, [of]: refusals } })
@@ -217,24 +217,24 @@ function reachesAll(context: StepContext, settings: OutboxSettings): boolean {
 }
 
 /** Returns true if the other servers are known and sync with this one, so that their changes arrive soon. */
-function hearsFromAll(context: StepContext): boolean {
+function syncsWithAll(context: StepContext): boolean {
   if (isFollower(context)) return isFollowing(context)
   const others = otherVoters(context)
   return others.length > 0 && others.every(name => findContact(context, name)?.isDirect)
 }
 
-const lookMs = 100
+const pollMs = 100
 const shortWaitMs = 2000
 
 /**
  * Returns how long a repair waits for other servers. An edge also waits with a whole one, which would restart all its
  * connections.
  */
-function waitFor({ context, settings }: Judging, { unverified }: Repair, isWhole: boolean): number {
+function waitFor({ context, settings }: Inbound, { unverified }: Repair, isWhole: boolean): number {
   const isEdge = isFollower(context)
   if (isWhole) return isEdge && isFollowing(context) && !hasDots(unverified) ? shortWaitMs : 0
   if (!isEdge && !hasEqualServers(context, settings)) return 0
-  return hearsFromAll(context) ? shortWaitMs : 30_000
+  return syncsWithAll(context) ? shortWaitMs : 30_000
 }
 
 /**
@@ -246,7 +246,7 @@ export function resumeRepairs(context: StepContext, settings: OutboxSettings): v
   for (const [from, contact] of context.outbox.contacts) {
     if (!hasDeferredRepair(contact)) continue
     const { asked } = contact
-    startTimer(context, 'repairs', lookMs)
+    startTimer(context, 'repairs', pollMs)
     guarded(context, from, () => {
       for (const of of classes) {
         const { deferred } = contact[of]
@@ -255,7 +255,7 @@ export function resumeRepairs(context: StepContext, settings: OutboxSettings): v
           setLink(context, from, of, { deferred: undefined })
         else if (deferred.untilMs <= nowMs(context))
           receiveRepair({ context, settings, from, of }, deferred.repair, true)
-        else if (hearsFromAll(context) && deferred.untilMs > soonMs)
+        else if (syncsWithAll(context) && deferred.untilMs > soonMs)
           setLink(context, from, of, { deferred: { ...deferred, untilMs: soonMs } })
       }
       const isDeferred = hasDeferredRepair(contactOf(context, from))
@@ -270,7 +270,7 @@ export function resumeRepairs(context: StepContext, settings: OutboxSettings): v
  * all.
  */
 function disputedFields(
-  { context, of }: Judging,
+  { context, of }: Inbound,
   { replica, ledger }: Confirmed,
   offer: Offer,
 ): readonly string[] | undefined {
@@ -304,7 +304,7 @@ function hiddenRefusals(
  * Records the accepted changes of a sender that may no longer write as missing. Otherwise its entries would be voided
  * now, and the repairs of all followers that have them would disagree.
  */
-function withOwnMissing({ settings, from, of }: Judging, held: Confirmed, offer: Offer): Confirmed {
+function withOwnMissing({ settings, from, of }: Inbound, held: Confirmed, offer: Offer): Confirmed {
   const accepted = subtractContexts(subtractContexts(offer.delta.seen, offer.ledger.voids), held.replica.seen)
   const isOwn = (id: ReplicaId): boolean => ownerOf(id) === ownerOf(from) && getOf(accepted, id) !== undefined
   const seen = filterWriters(offer.delta.seen, isOwn)
@@ -313,20 +313,20 @@ function withOwnMissing({ settings, from, of }: Judging, held: Confirmed, offer:
 }
 
 /** Returns `next`, or `held` if `next` has too many writers. */
-function withinWritersLimit({ settings }: Judging, held: Confirmed, next: Confirmed): Confirmed {
+function withinWritersLimit({ settings }: Inbound, held: Confirmed, next: Confirmed): Confirmed {
   const writersMax = Math.max(1.25 * settings.limits.writersMax, held.replica.seen.ids.length)
   return next.replica.seen.ids.length > writersMax ? held : next
 }
 
 /** Checks the gains together, and on failure one by one. */
 function withAllowedGains(
-  judging: Judging,
+  inbound: Inbound,
   held: Confirmed,
   offer: Offer,
   gains: readonly Gain[],
   disputed: readonly string[],
 ): readonly [Confirmed, Reason[]] {
-  const type = typeOf(judging)
+  const type = typeOf(inbound)
   const check = (some: readonly Gain[]) => {
     const refused = {
       names: new Set([...disputed, ...gains.flatMap(gain => (some.includes(gain) ? [] : [gain.name]))]),
@@ -339,7 +339,7 @@ function withAllowedGains(
       type.bottom as unknown,
     )
     const part = { ...offer.delta, state }
-    const problem = problemOf(judging, held.replica, next.replica, part, false)
+    const problem = problemOf(inbound, held.replica, next.replica, part, false)
     return { next, reason: problem?.reason ?? (forgetsRemoval(type, next, part) ? needsLost : undefined) }
   }
   // A disputed field may seem to gain nothing, because the void change has removed the lost content.
@@ -355,15 +355,15 @@ function withAllowedGains(
     else refusals.push(refusalOf(reason, [gain]))
   }
   const { next } = check(allowed)
-  return [withinWritersLimit(judging, held, next), refusals]
+  return [withinWritersLimit(inbound, held, next), refusals]
 }
 
 /**
  * Joins a neighbor's state field by field, if the two differ in their missing dots or hidden fields. This follower then
  * offers the result to its server. Returns false if the join would forget a removal, or exceed a limit.
  */
-export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): boolean {
-  const { context, settings, of } = judging
+export function takeFields(inbound: Inbound, { delta, ledger, lacks }: Offer): boolean {
+  const { context, settings, of } = inbound
   const { type } = settings[of]
   const held = confirmedWithLedger(context, of)
   const hidden = lacksOf(context, settings[of])
@@ -371,10 +371,10 @@ export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): b
   const joined = withAllGains(type, held, offer)
   const next = { ...joined, ledger: withoutHidden(joined.ledger, hidden) }
   if (forgetsRemoval(type, next, held.replica, delta)) return false
-  if (problemOf(judging, held.replica, next.replica, delta, false) !== undefined) return false
+  if (problemOf(inbound, held.replica, next.replica, delta, false) !== undefined) return false
   refuseForged(type, held.replica, next.replica, { ...delta, seen: commonDots(delta.seen, next.replica.seen) })
   // The delta may have content in fields that this store lacks.
-  adoptRepair(judging, held, next, sameFields(lacks, hidden) ? delta : undefined)
+  adoptRepair(inbound, held, next, sameFields(lacks, hidden) ? delta : undefined)
   return true
 }
 
@@ -383,7 +383,7 @@ export function takeFields(judging: Judging, { delta, ledger, lacks }: Offer): b
  * followers repeat their handshake.
  */
 export function adoptRepair(
-  { context, settings, of }: Judging,
+  { context, settings, of }: Inbound,
   before: Confirmed,
   after: Confirmed,
   delta?: Delta<AnyCrdt>,

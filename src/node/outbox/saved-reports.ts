@@ -18,7 +18,7 @@ import { contactOf, isConnected, type OfNode, post, setLink, setOutbox, shownOf,
 import { limitError } from './incoming'
 import { commonDots, hasDots } from './ledger'
 import type { BodyOf } from './messages'
-import type { Judging, OutboxSettings } from './settings'
+import type { Inbound, OutboxSettings } from './settings'
 
 export const otherVoters = ({ members, self }: StepContext): readonly string[] =>
   votersOf(members).filter(name => name !== self)
@@ -58,7 +58,7 @@ function savedAmong(
 const unseenMax = 100_000
 
 /** Notes that a follower waits for some dots to be saved. */
-export function addAwaited({ context, settings, from: name, of }: Judging, dots: CausalContext): void {
+export function addAwaited({ context, settings, from: name, of }: Inbound, dots: CausalContext): void {
   if (!hasDots(dots)) return
   const { awaiting } = context.outbox
   const awaits = joinContexts(contactOf(context, name)[of].awaits, dots)

@@ -40,7 +40,7 @@ export interface OutboxSettings extends Replicated, OutboxCode {
 }
 
 /** The arguments for handling a peer's message about the eventual or the causal data. */
-export interface Judging {
+export interface Inbound {
   readonly context: StepContext
   readonly settings: OutboxSettings
   readonly from: string
@@ -85,11 +85,11 @@ export interface Serving {
 }
 
 export interface Deciding {
-  receiveChanges(judging: Judging, message: MessageOf<'changes'>): void
-  receiveSubmit(judging: Judging, submit: Submit): void
-  receiveRepair(judging: Judging, repair: Repair): void
-  takeFields(judging: Judging, offer: Offer): boolean
-  checkAtEdge(judging: Judging, shown: Replica<AnyCrdt>, entry: Entry, isAfterVeto: boolean): Entry | undefined
+  receiveChanges(inbound: Inbound, message: MessageOf<'changes'>): void
+  receiveSubmit(inbound: Inbound, submit: Submit): void
+  receiveRepair(inbound: Inbound, repair: Repair): void
+  takeFields(inbound: Inbound, offer: Offer): boolean
+  checkAtEdge(inbound: Inbound, shown: Replica<AnyCrdt>, entry: Entry, isAfterVeto: boolean): Entry | undefined
   readonly releaseVoids: Step<[of: DataClass, saved: CausalContext]>
   readonly resumeRepairs: Step<[]>
   readonly compareWith: Step<[name: string]>

@@ -64,7 +64,7 @@ function compareAgain(context: StepContext, settings: OutboxSettings, name: stri
 }
 
 /** Handles a message of the sync protocol, unless it shows that its sender contradicts the ledger. */
-export function receiveFittingSync(
+export function receiveCheckedSync(
   context: StepContext,
   settings: OutboxSettings,
   from: string,
@@ -79,7 +79,7 @@ export function receiveFittingSync(
 }
 
 /** Handles an outbox message, and then checks the other sources against the new ledger. */
-export function receiveFittingBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+export function receiveCheckedBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
   if (body.kind === 'voids') receiveSourceVoids(context, settings, from, body)
   else if (body.kind === 'answer' && isUpstream(context, from)) receiveUpstreamAnswer(context, settings, from, body)
   else receiveAsFollower(context, settings, from, body)

@@ -116,13 +116,13 @@ function startSync(context: StepContext, settings: OutboxSettings, from: string,
 
   // A client gets all changes in one message, as its single rows come in one patch.
   const isClient = isAuthority(context) || (hasMarkedMaps(context.partial.lacks) && !asked.isMutual)
-  const told = { kind: 'connected', peer: from, role: isClient ? 'client' : event.role } as const
+  const connected = { kind: 'connected', peer: from, role: isClient ? 'client' : event.role } as const
   const hidden = hiddenFrom(context, settings[of], from)
   if (link.deferred) setLink(context, from, of, { deferred: undefined })
   // Loaded now, so that the follower does not wait for a timer.
   settings.sync.sending()
-  if (isEmpty(hidden)) tell(context, settings[of], told)
-  else settings.peers().joinCopy(context, settings[of], hidden, told)
+  if (isEmpty(hidden)) tell(context, settings[of], connected)
+  else settings.peers().joinCopy(context, settings[of], hidden, connected)
   const { seen } = asked.claims[of]
   // Only the disks of members count, and a follower is not a member.
   const sync = {

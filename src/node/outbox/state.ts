@@ -78,7 +78,7 @@ export interface ClassOutbox {
   readonly ledger: Ledger
   /** An authority's voids that are not saved yet. No peer may learn them. */
   readonly unsavedVoids: CausalContext
-  readonly servers: AmongServers
+  readonly servers: ServerCoordination
   /** Why the latest changes were rejected. */
   readonly reasons: readonly Reason[]
   /** An authority's latest voids, with all the fields that they had written as `data`. */
@@ -95,10 +95,10 @@ export interface ClassOutbox {
 }
 
 /** An authority's state for coordinating with other authorities (`holds.ts`). */
-export interface AmongServers {
+export interface ServerCoordination {
   /** The dots about which it has promised not to decide alone. */
   readonly holds: CausalContext
-  readonly waiting: readonly Waiting[]
+  readonly waiting: readonly HoldRound[]
   /** The hold requests that it has not answered yet. */
   readonly asked: readonly Hold[]
   /** The dots that the stream of its relay engine is known to have. */
@@ -110,7 +110,7 @@ export interface AmongServers {
 }
 
 /** Entries that wait until all other authorities have granted a hold on their dots. */
-export interface Waiting {
+export interface HoldRound {
   readonly from: string
   readonly entries: readonly Entry[]
   readonly dots: CausalContext
@@ -217,7 +217,7 @@ export interface Source {
   readonly round: number
   readonly isOpen: boolean
   /** True if `follow` has carried the sync handshake. */
-  readonly isGreeted: boolean
+  readonly hasHello: boolean
   /** Its own ledgers. They are kept once those of the follower have other sources too. */
   readonly ledgers?: { readonly [Of in DataClass]?: Ledger }
 }

@@ -19,7 +19,7 @@ import { rebuildShown } from './pending'
 import type { OutboxSettings } from './settings'
 import { setReplica } from './shown'
 
-const isBlank = (ledger: Ledger): boolean => !hasDots(ledger.voids) && !hasMissing(ledger)
+const isEmptyLedger = (ledger: Ledger): boolean => !hasDots(ledger.voids) && !hasMissing(ledger)
 
 /**
  * Merges a follower's in-memory state with a storage that it gets late, as a second tab does. It needs lazy code only
@@ -32,8 +32,8 @@ export function takeOverFrom(context: StepContext, settings: OutboxSettings, of:
   keepReasons(context, of, previous.outbox[of].reasons)
   addIrreversible(context, of, previous.outbox[of].irreversible)
   const isPlain =
-    isBlank(ledgerIn(context, of)) &&
-    isBlank(ledgerIn(previous, of)) &&
+    isEmptyLedger(ledgerIn(context, of)) &&
+    isEmptyLedger(ledgerIn(previous, of)) &&
     sameFields(lacksOf(context, settings[of]), lacksOf(previous, settings[of])) &&
     editionOf(stored.seen) === editionOf(memory.seen)
   const [first, second, winner] = isPlain

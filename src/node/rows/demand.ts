@@ -143,7 +143,7 @@ function wantOf(context: RowsContext, settings: RowsSettings, round: number, fil
 }
 
 /** Sends `want` with each `follow`, and afterwards each change of the filters. */
-export function askUpstream(
+export function requestRows(
   context: RowsContext,
   settings: RowsSettings,
   earlier: NodeState & Partial<WithRows>,
@@ -170,7 +170,7 @@ export function askUpstream(
  * Requests the changes that a neighbor's entries wait for. The upstream may otherwise send their ids (dots) only to
  * that neighbor.
  */
-export function askForDots(context: RowsContext): void {
+export function requestDots(context: RowsContext): void {
   const { upstream, decides } = context.outbox
   if (upstream === undefined || decides || !isSourceOpen(context, upstream)) return
   for (const of of classes) {

@@ -29,7 +29,7 @@ export interface Reader {
 export type Entry = readonly [key: string, cell: unknown]
 
 /** The update of one map for one follower. */
-export interface News {
+export interface RowUpdate {
   readonly map: RowMap
   readonly isStripped: boolean
   readonly whole: Entry[]
@@ -123,7 +123,7 @@ function eachCandidate(
   else for (const key of byKey.keys()) visit(champGet(cells, key), key)
 }
 
-const newsOf = (map: RowMap, isStripped: boolean, whole: Entry[]): News => ({
+const updateOf = (map: RowMap, isStripped: boolean, whole: Entry[]): RowUpdate => ({
   map,
   isStripped,
   whole,
@@ -134,7 +134,7 @@ const newsOf = (map: RowMap, isStripped: boolean, whole: Entry[]): News => ({
 const formOf = ({ map, isStripped }: Reader, cell: unknown): unknown => (isStripped ? withoutPast(map, cell) : cell)
 
 /** Returns the rows in the buckets whose hashes differ from those of the follower. */
-export function firstNews(reader: Reader, filters: Filters, cells: Cells, held: Digests | undefined): News {
+export function firstUpdate(reader: Reader, filters: Filters, cells: Cells, held: Digests | undefined): RowUpdate {
   const { map, isStripped } = reader
   const selection = selections(filters)(map)
   const all: Entry[] = []
@@ -145,11 +145,11 @@ export function firstNews(reader: Reader, filters: Filters, cells: Cells, held: 
   const buckets = held ? digestsOf(map, all, count).flatMap((hash, at) => (hash === held.hashes[at] ? [] : at)) : [0]
   const differs = new Set(buckets)
   const whole = all.filter(([key]) => differs.has(bucketOf(key, count)))
-  return { ...newsOf(map, isStripped, whole), cleared: { map: map.name, count, buckets } }
+  return { ...updateOf(map, isStripped, whole), cleared: { map: map.name, count, buckets } }
 }
 
 /** Returns all cells, for a neighbor of the same user. */
-export const offeredNews = (map: RowMap, cells: Cells): News => newsOf(map, false, [...champEntries(cells)])
+export const offeredUpdate = (map: RowMap, cells: Cells): RowUpdate => updateOf(map, false, [...champEntries(cells)])
 
 type Change = readonly [key: string, was: unknown, now: unknown]
 
@@ -186,33 +186,33 @@ export type FilterStep = readonly [before: Filters, after: Filters]
  *
  * @param writers gains the writers of deletions, so that the follower's next stamps are later.
  */
-export function nextNews(
+export function nextUpdate(
   reader: Reader,
   [before, after]: FilterStep,
   { now: cells, changes, edits, dots }: Difference,
   writers: Set<ReplicaId>,
-): News | undefined {
+): RowUpdate | undefined {
   const { map, isStripped } = reader
   const [old, next] = [selections(before)(map), selections(after)(map)]
-  let news: News | undefined
+  let update: RowUpdate | undefined
   const compare = (key: string, was: unknown, now: unknown): void => {
     const [had, has] = [isHeld(reader, old, key, was), isHeld(reader, next, key, now)]
     if (had === has && (!has || was === now)) return
-    news ??= newsOf(map, isStripped, [])
+    update ??= updateOf(map, isStripped, [])
     const edit = had && edits && champGet(edits, key)
     if (!has) {
-      news.dropped.push(key)
+      update.dropped.push(key)
       if (now !== undefined && !map.show.shows(now)) addWriters(writers, map.cell, now)
     } else if (edit && (!isStripped || !map.cell.withoutHistory || isPlainEdit(edit, dots)))
-      news.edits.push([key, edit])
-    else news.whole.push([key, formOf(reader, now)])
+      update.edits.push([key, edit])
+    else update.whole.push([key, formOf(reader, now)])
   }
   for (const [key, was, now] of changes) compare(key, was, now)
-  if (before === after) return news
+  if (before === after) return update
   const differing = [...before.values(), ...after.values()].filter(({ id }) => before.has(id) !== after.has(id))
   const [selection, changed] = [selectionOf(differing, map), new Set(changes.map(([key]) => key))]
   eachCandidate(selection, cells, (cell, key) => {
     if (selectedRow(selection, map, key, cell) !== undefined && !changed.has(key)) compare(key, cell, cell)
   })
-  return news
+  return update
 }

@@ -10,14 +10,14 @@ import { classes } from '../node-message'
 import { isConnected, isFollower } from '../outbox/context'
 import type { Part } from '../part'
 import {
-  askForDots,
-  askUpstream,
   endIdle,
   hasRows,
   informNeighbors,
   keepDeletions,
   keepRows,
   keepWritten,
+  requestDots,
+  requestRows,
   subscribe,
 } from './demand'
 import type { RowsSettings } from './fields'
@@ -99,8 +99,8 @@ export function rowsPart(settings: RowsSettings): Part {
     afterEvent(context, before) {
       sendPatches(context, settings, before)
       if (!isFollower(context)) return
-      askUpstream(context, settings, before)
-      if (context.outbox.isServing) askForDots(context)
+      requestRows(context, settings, before)
+      if (context.outbox.isServing) requestDots(context)
       informNeighbors(context, settings, before)
       for (const of of classes) saveRows(context, settings, of)
     },
@@ -124,23 +124,23 @@ export function rowsPart(settings: RowsSettings): Part {
 function request(
   context: RowsContext,
   settings: RowsSettings,
-  { request: asked, operation }: RequestEvent<Request>,
+  { request: body, operation }: RequestEvent<Request>,
 ): void {
-  if (asked.kind === 'change') {
-    if (asked.undoes !== undefined) keepWritten(context, settings, asked.of)
+  if (body.kind === 'change') {
+    if (body.undoes !== undefined) keepWritten(context, settings, body.of)
     return
   }
-  if (asked.kind === 'rows') subscribe(context, asked.filter, asked.count)
-  else if (asked.kind === 'written rows')
-    for (const map of settings.maps) keepRows(context, map, map.name === asked.field ? asked.keys : [])
+  if (body.kind === 'rows') subscribe(context, body.filter, body.count)
+  else if (body.kind === 'written rows')
+    for (const map of settings.maps) keepRows(context, map, map.name === body.field ? body.keys : [])
   else {
-    const { own, written } = asked.rows
+    const { own, written } = body.rows
     for (const { filter, subscribers } of own.values()) subscribe(context, filter, subscribers)
     for (const map of settings.maps)
       for (const { field, keys = [] } of written.values()) if (field === map.name) keepRows(context, map, [...keys])
     // The rows of another user, or of another read list, do not count.
-    if (asked.lacks.join() === context.partial.lacks.join())
-      for (const of of classes) updateRows(context, settings, of, asked.rows[of])
+    if (body.lacks.join() === context.partial.lacks.join())
+      for (const of of classes) updateRows(context, settings, of, body.rows[of])
   }
   reply(context, operation, ok({ kind: 'changed', operation: undefined }))
 }

@@ -45,11 +45,11 @@ import {
   type Difference,
   differenceOf,
   type Entry,
-  firstNews,
-  type News,
-  nextNews,
-  offeredNews,
+  firstUpdate,
+  nextUpdate,
+  offeredUpdate,
   type Reader,
+  type RowUpdate,
 } from './news'
 import { filtersIn } from './sinks'
 import {
@@ -77,10 +77,10 @@ export interface Step {
   readonly differences: readonly (Difference | undefined)[]
   readonly differenceTo: (base: Delta<AnyCrdt>) => (map: RowMap) => Difference
   /** Followers that get the same rows share their bytes. */
-  readonly made: Map<string, Made>
+  readonly made: Map<string, PatchContent>
 }
 
-type Made = { readonly parts: readonly Delta<AnyCrdt>[]; readonly edits: Uint8Array | undefined }
+type PatchContent = { readonly parts: readonly Delta<AnyCrdt>[]; readonly edits: Uint8Array | undefined }
 
 export function stepOf(context: RowsContext, settings: RowsSettings, earlier: NodeState, of: DataClass): Step {
   const { type } = settings[of]
@@ -156,41 +156,41 @@ export function patchFor(
 ): { readonly parts: readonly Unsent[]; readonly stream: Stream } | 'later' | undefined {
   const { context, peer } = sending
   const { of, now, cached } = step
-  const { round, maps, mode, served, owed } = stream
+  const { round, maps, mode, served, unsent } = stream
   const filters = sending.isNamed ? servable(sending, step, sink, stream) : served
   if (filters === 'later') return filters
   if (mode === 'offer' && !stream.isDue && !step.hasChanged && filters === served) return undefined
-  const writers = new Set(owed.ids)
-  const news = maps.flatMap(map => {
+  const writers = new Set(unsent.ids)
+  const updates = maps.flatMap(map => {
     const reader = readerOf(context, peer, map)
     const cells = cellsIn(now.state, map)
     if (mode === 'next')
-      return nextNews(reader, [served, filters], step.differenceTo(stream.base ?? step.before)(map), writers) ?? []
-    if (mode === 'offer' && reader.canRead === undefined) return offeredNews(map, cells)
-    return firstNews(
+      return nextUpdate(reader, [served, filters], step.differenceTo(stream.base ?? step.before)(map), writers) ?? []
+    if (mode === 'offer' && reader.canRead === undefined) return offeredUpdate(map, cells)
+    return firstUpdate(
       reader,
       filters,
       cells,
       mode === 'first' ? sink.want?.held.find(each => each.map === map.name) : undefined,
     )
   })
-  if (mode === 'next' && news.length + writers.size === 0 && filters === served)
+  if (mode === 'next' && updates.length + writers.size === 0 && filters === served)
     return stream.isDue ? { parts: [], stream: { ...stream, base: undefined, isDue: false } } : undefined
   // The follower's next stamps must be later than those of the deletions that it has missed.
   if (mode === 'first') addLatestWriter(writers, now)
-  const { parts, edits } = contentFor(step, news, writers)
+  const { parts, edits } = contentFor(step, updates, writers)
   const { seen: needed } = syncWith(context, of, peer).replica
   const end: PatchEnd = {
     mode,
     position: cached.length > 0 ? context.rows[of].position : countDots(now.seen),
     needs: subtractContexts(needed, stream.needed),
     edits,
-    dropped: news.flatMap(({ map, dropped }) => (dropped.length > 0 ? { map: map.name, keys: dropped } : [])),
-    cleared: news.flatMap(({ cleared }) => cleared ?? []),
+    dropped: updates.flatMap(({ map, dropped }) => (dropped.length > 0 ? { map: map.name, keys: dropped } : [])),
+    cleared: updates.flatMap(({ cleared }) => cleared ?? []),
     added: onlyIn(filters, mode === 'next' ? served : noFilters),
     removed: mode === 'next' ? onlyIn(served, filters) : [],
   }
-  const told = joinContexts(stream.told, dotsBy(now.seen, owed.ids))
+  const sent = joinContexts(stream.sent, dotsBy(now.seen, unsent.ids))
   return {
     parts: parts.map((rows, at) => ({ of, round, rows, end: at === parts.length - 1 ? end : undefined })),
     stream: {
@@ -201,8 +201,8 @@ export function patchFor(
       base: undefined,
       isDue: false,
       needed,
-      owed: emptyContext(),
-      told,
+      unsent: emptyContext(),
+      sent,
     },
   }
 }
@@ -221,21 +221,22 @@ function addLatestWriter(writers: Set<ReplicaId>, { chains, stamp }: Delta<AnyCr
 const sharedRowsMax = 64
 const partBytes = 64 * 1024
 
-function contentFor(step: Step, news: readonly News[], writers: Set<ReplicaId>): Made {
-  if (news.some(({ whole, edits }) => whole.length + edits.length > sharedRowsMax)) return made(step, news, writers)
+function contentFor(step: Step, updates: readonly RowUpdate[], writers: Set<ReplicaId>): PatchContent {
+  if (updates.some(({ whole, edits }) => whole.length + edits.length > sharedRowsMax))
+    return buildContent(step, updates, writers)
   const keysOf = (entries: readonly Entry[]): string[] => entries.map(([key]) => key)
-  const rows = news.map(({ map, isStripped, whole, edits }) => [map.at, isStripped, keysOf(whole), keysOf(edits)])
+  const rows = updates.map(({ map, isStripped, whole, edits }) => [map.at, isStripped, keysOf(whole), keysOf(edits)])
   const name = JSON.stringify([rows, ...writers])
-  const content = step.made.get(name) ?? made(step, news, writers)
+  const content = step.made.get(name) ?? buildContent(step, updates, writers)
   step.made.set(name, content)
   return content
 }
 
 /** Splits the whole rows into parts, and encodes the edits. The last part has the dots of `writers`. */
-function made({ type, now, gain }: Step, news: readonly News[], writers: Set<ReplicaId>): Made {
+function buildContent({ type, now, gain }: Step, updates: readonly RowUpdate[], writers: Set<ReplicaId>): PatchContent {
   const parts: Delta<AnyCrdt>[] = []
   let [table, edited, bytes]: [Table, Table, number] = [[], [], 0]
-  for (const { map, whole, edits } of news) {
+  for (const { map, whole, edits } of updates) {
     let from = 0
     whole.forEach(([key, cell], at) => {
       bytes += key.length + bytesOf(map.cell, cell)

@@ -101,7 +101,7 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
     // Several messages would show the other fields of a change before its rows.
     if (isFollower(context)) context[of] = { ...context[of], sync: withoutOutbox(context[of].sync) }
     const { seen } = claims[of]
-    const [mode, owed] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const
+    const [mode, unsent] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const
     return {
       round,
       maps,
@@ -110,8 +110,8 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
       base: undefined,
       isDue: true,
       needed: seen,
-      owed,
-      told: seen,
+      unsent,
+      sent: seen,
     }
   }
   // Its hashes describe the rows that it had in that round.
@@ -126,7 +126,7 @@ export function mention(context: RowsContext, peer: string, of: DataClass, dots:
   const stream = streams?.[of]
   if (streams === undefined || stream === undefined) return
   // The dots that neither an earlier patch nor anti-entropy delivers.
-  const unknown = subtractContexts(subtractContexts(dots, stream.told), syncWith(context, of, peer).replica.seen)
-  const owed = joinContexts(stream.owed, commonDots(unknown, syncedOf(context, of).seen))
-  if (owed !== stream.owed) setSink(context, peer, { streams: { ...streams, [of]: { ...stream, owed } } })
+  const unknown = subtractContexts(subtractContexts(dots, stream.sent), syncWith(context, of, peer).replica.seen)
+  const unsent = joinContexts(stream.unsent, commonDots(unknown, syncedOf(context, of).seen))
+  if (unsent !== stream.unsent) setSink(context, peer, { streams: { ...streams, [of]: { ...stream, unsent } } })
 }

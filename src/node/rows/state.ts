@@ -95,8 +95,8 @@ export interface Stream {
   /** The dots of anti-entropy that its last patch has waited for. */
   readonly needed: CausalContext
   /** The dots that it must learn even if it may read none of their rows: those still to send, and those sent. */
-  readonly owed: CausalContext
-  readonly told: CausalContext
+  readonly unsent: CausalContext
+  readonly sent: CausalContext
 }
 
 /** A part of a patch, before it is encoded. */

@@ -18,7 +18,7 @@ export type TabMessage =
 const leavingName = 'rooms-leaving'
 
 /** How long a sign-out waits for other tabs, and for each storage. */
-const patienceMs = 10_000
+const timeoutMs = 10_000
 
 /** Runs `work` while no other tab joins, signs out or erases. All other functions here need that. */
 export async function exclusively<T>(host: Host, work: () => Promise<T>): Promise<T> {
@@ -30,11 +30,15 @@ export async function exclusively<T>(host: Host, work: () => Promise<T>): Promis
 }
 
 /** Rejects if `work` takes too long. `obstacle` starts the message. */
-export function patiently<T>({ clock }: Host, obstacle: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+export function withTimeout<T>(
+  { clock }: Host,
+  obstacle: string,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const over = new AbortController()
   let cancel = nothing
   return new Promise<T>((resolve, reject) => {
-    cancel = clock.after(patienceMs, () => reject(new Error(`${obstacle}. Close the other tabs, and try again.`)), true)
+    cancel = clock.after(timeoutMs, () => reject(new Error(`${obstacle}. Close the other tabs, and try again.`)), true)
     work(over.signal).then(resolve, reject)
   }).finally(() => {
     cancel()
@@ -78,7 +82,7 @@ async function erase(host: Host, user: string, ended: string | undefined): Promi
   const channel = tabsChannel(host, head.device)
   try {
     channel?.postMessage({ kind: 'signedOut' } satisfies TabMessage)
-    await patiently(host, 'Another tab does not respond', signal => tabsStopped(host, head.device, signal))
+    await withTimeout(host, 'Another tab does not respond', signal => tabsStopped(host, head.device, signal))
     for (const key of roomsIn(records).keys()) await deleteInTime(host, roomName(user, key))
     await deleteInTime(host, listName(user))
     channel?.postMessage({ kind: 'erased' } satisfies TabMessage)
@@ -89,5 +93,5 @@ async function erase(host: Host, user: string, ended: string | undefined): Promi
 
 function deleteInTime(host: Host, name: string): Promise<unknown> {
   const storage = host.storage(name)
-  return patiently(host, `The storage ${storage.label} is still in use`, () => deleteStorage(storage))
+  return withTimeout(host, `The storage ${storage.label} is still in use`, () => deleteStorage(storage))
 }

@@ -39,7 +39,7 @@ export function roomsIn(records: Records): Map<string, Listed> {
   return new Map(rooms.map(([key, listed]) => [key, (listed as Listed | null) ?? { count: 0, isOpen: true }]))
 }
 
-export const needsCare = ({ isOpen, count }: Listed): boolean => isOpen || count > 0
+export const mayHaveUnsent = ({ isOpen, count }: Listed): boolean => isOpen || count > 0
 
 /** The list, as an edit sees it. */
 export interface Draft {
@@ -84,7 +84,7 @@ export function editList(
       head = { ...head, revision: head.revision + 1, isSignedOut: draft.isSignedOut }
       records.set(headKey, head)
     }
-    const rooms = new Map([...draft.rooms].filter(([, listed]) => needsCare(listed)))
+    const rooms = new Map([...draft.rooms].filter(([, listed]) => mayHaveUnsent(listed)))
     return { device: head.device, snapshot: { revision: head.revision, rooms }, isChanged }
   })
 }

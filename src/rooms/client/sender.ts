@@ -68,7 +68,7 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
     const closing = [...pool.rooms.keys()].filter(key => !pool.has(key))
     const [next] = isStopped() || running.size + closing.length >= roomsMax ? [] : due()
     if (next === undefined) return
-    takeTurn(next)
+    sendRoom(next)
     send()
   }
 
@@ -80,7 +80,7 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
   }
 
   /** Offline, the room stays open unless other rooms are waiting, so its transport decides when to reconnect. */
-  function takeTurn(key: string): void {
+  function sendRoom(key: string): void {
     const address = addressOf(key)
     let [cancelTick, unfollow] = [nothing, nothing]
     const release = pool.hold(address, 'sender', follow)
@@ -109,7 +109,7 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
       const room = state.kind === 'open' ? pool.rooms.get(key) : undefined
       if (room === undefined) return
       let [last, stalledTicks] = [room.unsent().count, 0]
-      const look = (): void => {
+      const checkDone = (): void => {
         if (room.unsent().count === 0 || !room.isHolder()) finish(tickMs)
         else if (room.store.status().isRefusedForGood) finish(restMs)
       }
@@ -122,8 +122,8 @@ export function newSender(host: Host, tab: Tab, pool: Pool): Sender {
         else cancelTick = clock.after(tickMs, tick, false)
       }
       cancelTick = clock.after(tickMs, tick, false)
-      unfollow = room.subscribe(look)
-      look()
+      unfollow = room.subscribe(checkDone)
+      checkDone()
     }
 
     running.set(key, finish)

@@ -3,9 +3,9 @@
 import { forgetTabId } from '../../adapters/storage/tab-id'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import { messageOf } from '../../store/persistence/disk'
-import { exclusively, finishSignOuts, noteLeaving, patiently, tabsStopped } from './erase'
+import { exclusively, finishSignOuts, noteLeaving, tabsStopped, withTimeout } from './erase'
 import { addressOf, type Host, nothing, randomName } from './host'
-import { type Draft, needsCare } from './room-list'
+import { type Draft, mayHaveUnsent } from './room-list'
 import type { Tab } from './tab'
 
 const unsentError = (): Error =>
@@ -62,14 +62,14 @@ async function askTabs(host: Host, tab: Tab, device: string): Promise<void> {
       if (isRefused) resolve()
     }
   })
-  await patiently(host, 'Another tab does not respond, and may have unsent changes', async signal => {
+  await withTimeout(host, 'Another tab does not respond, and may have unsent changes', async signal => {
     if (!(await tab.vote(attempt)) || signal.aborted) return
     tab.post({ kind: 'ask', attempt })
     await Promise.race([refused, tabsStopped(host, device, signal)])
   })
   if (isRefused) throw unsentError()
   await decide(host, tab, ({ rooms }) => {
-    const [key, listed] = [...rooms].find(([, each]) => needsCare(each) && each.clearedFor !== attempt) ?? []
+    const [key, listed] = [...rooms].find(([, each]) => mayHaveUnsent(each) && each.clearedFor !== attempt) ?? []
     if (isRefused || listed?.count) throw unsentError()
     if (key === undefined) return
     const { path, room } = addressOf(key)

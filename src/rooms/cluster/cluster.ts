@@ -87,8 +87,8 @@ export function cluster(host: ClusterHost): Cluster {
   const profile = profileOf(host.options, host.plan, clock.wallMs(), keys.generateKeys().toString('base64url'))
   const own = new Map<string, Own>()
   const known = owners(clock)
-  const others = processes(() => board, clock, keys)
-  const forwarder: Forwarder = { self, clock, processes: others, pipes: new Map() }
+  const peers = processes(() => board, clock, keys)
+  const forwarder: Forwarder = { self, clock, processes: peers, pipes: new Map() }
   const board = notices({
     ...sourceOf('~notices'),
     self,
@@ -106,7 +106,7 @@ export function cluster(host: ClusterHost): Cluster {
   let claims = 0
   let isClosing = false
 
-  const tellAlive = (): void => board.tell({ kind: 'alive', profile, address })
+  const postAlive = (): void => board.post({ kind: 'alive', profile, address })
 
   /** An engine that is down must not delay the shutdown. */
   const sendLast = async (kind: 'closing' | 'left'): Promise<unknown> =>
@@ -114,12 +114,12 @@ export function cluster(host: ClusterHost): Cluster {
 
   function receive(notice: Notice, from: string): void {
     if (notice.kind === 'hello') {
-      tellAlive()
-      for (const [room, { key, session }] of own) if (session) board.tell({ kind: 'owns', room, key })
+      postAlive()
+      for (const [room, { key, session }] of own) if (session) board.post({ kind: 'owns', room, key })
     }
     known.receive(notice, from === self)
     if (from === self) return
-    others.receive(notice, from)
+    peers.receive(notice, from)
     if (notice.kind === 'reauthorize') host.reauthorizeHere(notice.filter)
     else if (notice.kind === 'ask' && notice.to === self) void answer(notice.shared)
     else if (notice.kind === 'want' && processOf(notice.key) === self) giveUp(notice)
@@ -132,7 +132,7 @@ export function cluster(host: ClusterHost): Cluster {
         onError(error)
         return shared
       })
-    tellAlive()
+    postAlive()
   }
 
   /** An empty write shows whether the engine still has a room, and whether this process still owns it. */
@@ -142,7 +142,7 @@ export function cluster(host: ClusterHost): Cluster {
   }
 
   function giveUp({ room, key, isUnreachable }: Extract<Notice, { kind: 'want' }>): void {
-    if (own.get(room)?.key !== key) board.tell({ kind: 'closed', room, key, revision: 0 })
+    if (own.get(room)?.key !== key) board.post({ kind: 'closed', room, key, revision: 0 })
     else if (isUnreachable && !isClosing) {
       const hint = `Another process cannot reach this one at ${address}. Check the network, or set address.`
       onError(
@@ -173,26 +173,26 @@ export function cluster(host: ClusterHost): Cluster {
   ): Promise<Process | undefined> {
     const id = processOf(key)
     if (id === undefined || id === self) return undefined
-    const owner = others.get(id)
+    const owner = peers.get(id)
     // A live process has answered this one's hello. One with this address was probably its predecessor.
     const isSuspect =
       owner.profile === undefined && (at === address || clock.monotonicMs() - startedMs > silentTicks * tickMs)
     while (!owner.isDead && (owner.profile === undefined || owner.address === undefined))
-      await others.answers(owner, isSuspect ? suspectTicks : silentTicks)
+      await peers.answers(owner, isSuspect ? suspectTicks : silentTicks)
     if (owner.isDead || owner.profile === undefined) return undefined
     const failure = known.failureOf(room, key)
     if (!isForced && !failure && !owner.isClosing && !outranks(profile, owner.profile)) return owner
-    await askFor(room, key, owner, failure === 'unreachable')
+    await requestHandover(room, key, owner, failure === 'unreachable')
     return undefined
   }
 
-  async function askFor(room: string, key: string, owner: Process, isUnreachable: boolean): Promise<void> {
+  async function requestHandover(room: string, key: string, owner: Process, isUnreachable: boolean): Promise<void> {
     const closed = known.closing(key)
     try {
       for (let tick = 0; tick < handoverTicks && !board.problem(); tick++) {
-        if (tick % 4 === 0) board.tell({ kind: 'want', room, key, isUnreachable: isUnreachable && tick === 0 })
+        if (tick % 4 === 0) board.post({ kind: 'want', room, key, isUnreachable: isUnreachable && tick === 0 })
         const ticks = isUnreachable && tick === 0 && !owner.isClosing ? suspectTicks : silentTicks
-        const isDone = others.answers(owner, ticks).then(async isAlive => !isAlive || sleep(clock, tickMs))
+        const isDone = peers.answers(owner, ticks).then(async isAlive => !isAlive || sleep(clock, tickMs))
         if (await Promise.race([closed.promise, isDone])) return
       }
     } finally {
@@ -209,7 +209,7 @@ export function cluster(host: ClusterHost): Cluster {
     await known.handedOver(room)
     if (address === null) {
       address = entrance.url()
-      tellAlive()
+      postAlive()
     }
     const hint = known.keyOf(room)
     if (hint !== undefined && (await keeperOf(room, hint, undefined, isForced))) return hint
@@ -233,14 +233,14 @@ export function cluster(host: ClusterHost): Cluster {
       },
       won({ key }, before) {
         // An owner without writes would go on serving its clients.
-        if (before !== undefined) board.tell({ kind: 'moved', room, key: before.key })
-        board.tell({ kind: 'owns', room, key })
+        if (before !== undefined) board.post({ kind: 'moved', room, key: before.key })
+        board.post({ kind: 'owns', room, key })
       },
       lost: why =>
         own.get(room) === mine && lose(room, (why as StorageError).code === 'locked' ? undefined : why.message),
       closed(records) {
         drop()
-        board.tell({
+        board.post({
           kind: 'closed',
           room,
           key: mine.key,
@@ -249,7 +249,7 @@ export function cluster(host: ClusterHost): Cluster {
       },
       onError(error) {
         // The answer shows whether the engine takes any writes.
-        tellAlive()
+        postAlive()
         onError(error, room)
       },
     }).catch(error => {
@@ -278,7 +278,7 @@ export function cluster(host: ClusterHost): Cluster {
     async open(room, evict, isForced = false) {
       const won = await claim(room, evict, isForced)
       if (typeof won !== 'string') return storageOf(won, engine.label)
-      const owner = others.get(processOf(won) as string)
+      const owner = peers.get(processOf(won) as string)
       return remoteRoom(forwarder, room, owner, isUnreachable =>
         known.failed(room, won, isUnreachable ? 'unreachable' : 'gone'),
       )
@@ -288,11 +288,11 @@ export function cluster(host: ClusterHost): Cluster {
     names: engine.inspector && (() => streamsIn(engine, prefix)),
     screen(room, { from, to, signed, signature }) {
       if (to !== self) return otherProcess
-      const isSigned = others.verify(from, signed, signature)
+      const isSigned = peers.verify(from, signed, signature)
       if (isSigned !== true) return isSigned === undefined ? later : 403
       return own.has(room) && !isClosing ? undefined : notOwner
     },
-    isAlive: async id => others.answers(others.get(id), silentTicks),
+    isAlive: async id => peers.answers(peers.get(id), silentTicks),
     reauthorize: filter => board.send({ kind: 'reauthorize', filter }),
     async beginClosing() {
       isClosing = true

@@ -54,12 +54,12 @@ export interface Forwarder {
   readonly pipes: Map<Process, Set<WebSocket>>
 }
 
-/** @param gone is called when the owner is dead, no longer has the room, or cannot be reached. */
+/** @param onLost is called when the owner is dead, no longer has the room, or cannot be reached. */
 export function remoteRoom(
   host: Forwarder,
   name: string,
   owner: Process,
-  gone: (isUnreachable: boolean) => void,
+  onLost: (isUnreachable: boolean) => void,
 ): Room {
   const { self, clock, processes } = host
   const sockets = new Map<WebSocket, Admitted>()
@@ -87,7 +87,7 @@ export function remoteRoom(
       if (answer === later) await sleep(clock, tickMs / 5)
       else {
         isGone = true
-        gone(answer === 'unreachable')
+        onLost(answer === 'unreachable')
       }
       return undefined
     },
@@ -126,7 +126,7 @@ function answerOf(
       .catch(reject)
       .finally(() => isWaiting() && socket.terminate())
     socket.once('open', () => {
-      processes.heard(owner)
+      processes.markAlive(owner)
       resolve('open')
     })
     // Running out of file descriptors, or a local abort, is no evidence against the owner.
@@ -165,9 +165,9 @@ function watchPipes({ clock, processes, pipes }: Forwarder, owner: Process): Set
 function pipe(host: Forwarder, client: Admitted, socket: WebSocket, owner: Process): ConnectionHandlers {
   const { clock, processes, pipes } = host
   const sockets = (pipes.get(owner) ?? watchPipes(host, owner)).add(socket)
-  const heard = (): void => {
+  const markActive = (): void => {
     active.add(sockets)
-    processes.heard(owner)
+    processes.markAlive(owner)
   }
   const throttle = (buffered: () => number, setReading: (isReading: boolean) => void): (() => void) => {
     let isPaused = false
@@ -184,9 +184,9 @@ function pipe(host: Forwarder, client: Admitted, socket: WebSocket, owner: Proce
     () => socket.bufferedAmount,
     isReading => client.setReading?.(isReading),
   )
-  socket.on('pong', heard)
+  socket.on('pong', markActive)
   socket.on('message', (data: Buffer) => {
-    heard()
+    markActive()
     client.send(data)
     sentDown()
   })

@@ -58,7 +58,7 @@ export interface Notices {
   /** Resolves once the notice has been read back. @throws StorageError when the engine does not confirm it. */
   readonly send: (notice: Notice) => Promise<void>
   /** Sends a notice without waiting. If it is lost, the next hello replaces it. */
-  readonly tell: (notice: Notice) => void
+  readonly post: (notice: Notice) => void
   /** The first hello. Resolves to true if the stream had earlier messages. */
   readonly joined: Promise<boolean>
   /** Returns why the engine cannot be used now. */
@@ -169,7 +169,7 @@ export function notices(host: NoticesHost): Notices {
 
   return {
     send,
-    tell: enqueue,
+    post: enqueue,
     joined: send(host.hello).then(() => hasHistory),
     problem: () => disconnected ?? failure,
     stop() {

@@ -32,7 +32,7 @@ export interface Processes {
   /** Records a notice of another process. */
   readonly receive: (notice: Notice, from: string) => void
   /** Records that a process has responded. */
-  readonly heard: (process: Process) => void
+  readonly markAlive: (process: Process) => void
   /**
    * Asks a process through the engine. Resolves to false if it is silent for so many ticks, and it then counts as dead.
    *
@@ -81,7 +81,7 @@ export function processes(notices: () => Notices, clock: Clock, keys: ECDH): Pro
   return {
     get,
     sign,
-    heard: process => setDead(process, false),
+    markAlive: process => setDead(process, false),
     receive(notice, from) {
       const process = get(from)
       if ('profile' in notice) process.profile = notice.profile

@@ -70,7 +70,7 @@ function entryOf(number: number, all: readonly Iterable<readonly [string, Iterab
 export function openJournal(
   name: string,
   shape: string,
-  life: string,
+  instanceId: string,
   records: ReadonlyMap<string, Uint8Array>,
   isTrusted: boolean,
 ): Journal {
@@ -81,7 +81,7 @@ export function openJournal(
   const isUsable = isTrusted && found?.shape === shape && !lists.includes(undefined)
   let head: Head = isUsable ? found : { shape, number: 0, floor: 1, lives: [] }
   let entries = isUsable ? numbers.map((number, i) => entryOf(number, [lists[i] ?? []])) : []
-  let useless = isUsable ? [] : [...numbers]
+  let obsolete = isUsable ? [] : [...numbers]
 
   const positionOf = (number: number): string => `${number}.${head.lives.findLast(([first]) => first <= number)?.[1]}`
 
@@ -100,7 +100,7 @@ export function openJournal(
       (old.at(-1) as Entry).number,
       old.map(({ keys }) => keys),
     )
-    useless.push(...old.map(({ number }) => number))
+    obsolete.push(...old.map(({ number }) => number))
     entries.splice(start, old.length, merged)
     return merged
   }
@@ -113,15 +113,16 @@ export function openJournal(
     },
     append(keys, acknowledged = 0) {
       const [number, floor] = [head.number + 1, Math.max(head.floor, acknowledged)]
-      const all: Head['lives'] = head.lives.at(-1)?.[1] === life ? head.lives : [...head.lives, [number, life]]
+      const all: Head['lives'] =
+        head.lives.at(-1)?.[1] === instanceId ? head.lives : [...head.lives, [number, instanceId]]
       head = { shape, number, floor, lives: all.filter((_, i) => (all[i + 1]?.[0] ?? Infinity) > floor) }
-      useless.push(...entries.filter(entry => entry.number <= floor).map(entry => entry.number))
+      obsolete.push(...entries.filter(entry => entry.number <= floor).map(entry => entry.number))
       entries = entries.filter(entry => entry.number > floor)
       const added = number > floor && keys.size > 0 ? entryOf(number, [keys]) : undefined
       if (added !== undefined) entries.push(added)
       const written = [added && mergeOld(), added].filter(entry => entry !== undefined)
-      const changes = new Map<string, Uint8Array | undefined>(useless.map(number => [prefix + number, undefined]))
-      useless = []
+      const changes = new Map<string, Uint8Array | undefined>(obsolete.map(number => [prefix + number, undefined]))
+      obsolete = []
       for (const entry of written)
         changes.set(prefix + entry.number, encode(Array.from(entry.keys, ([field, keys]) => [field, [...keys]])))
       return Array.from(changes.set(`${prefix}head`, encode(head)), ([key, value]) => ({ key, value }))

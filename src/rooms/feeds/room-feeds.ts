@@ -62,7 +62,7 @@ export function namedFeeds({ feeds = {} }: RoomServerOptions, plan: Plan): reado
 export const hasFeedRecords = (records: ReadonlyMap<string, unknown>): boolean =>
   [...records.keys()].some(key => key.startsWith(feedPrefix))
 
-const newLife = (): string => randomBytes(6).toString('base64url')
+const newInstanceId = (): string => randomBytes(6).toString('base64url')
 
 /** Call it before the store has changed anything. */
 export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context: StoreContext): RoomFeeds {
@@ -96,7 +96,7 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
       .filter(key => key.startsWith(feedPrefix) && !isOwn(key))
       .map(key => ({ key, value: undefined }))
     deliveries = host.all.map(feed =>
-      delivery(shared, feed, openJournal(feed.name, feed.shape, newLife(), records, isTrusted), first),
+      delivery(shared, feed, openJournal(feed.name, feed.shape, newInstanceId(), records, isTrusted), first),
     )
   }
 
@@ -136,7 +136,7 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
 export async function feedDeletion({ all, lanes }: FeedsHost, room: string): Promise<void> {
   const deliver = async (named: NamedFeed): Promise<void> => {
     const from = await positionIn(named, room)
-    await named.feed.apply({ room, from, to: `0.${newLife()}`, isWhole: true, isDeleted: true, rows: [] })
+    await named.feed.apply({ room, from, to: `0.${newInstanceId()}`, isWhole: true, isDeleted: true, rows: [] })
   }
   await Promise.all(all.map(named => lanes.run(laneOf(room, named), () => deliver(named))))
 }

@@ -15,7 +15,7 @@ export interface HookCalls {
 }
 
 /** Test runners give up after five seconds, without naming a cause. */
-const patienceMs = 4000
+const timeoutMs = 4000
 
 const hooks = ['exists', 'authorize', 'credentials', 'load', 'save', 'onOpen', 'onChange', 'onClose']
 
@@ -65,11 +65,11 @@ export function hookCalls(): HookCalls {
     async idle() {
       const sinceMs = realMs()
       for (await realTurn(); running.size > 0; await realTurn()) {
-        if (realMs() - sinceMs < patienceMs) continue
+        if (realMs() - sinceMs < timeoutMs) continue
         const names = [...new Set(Array.from(running, ({ name }) => name))].join(' and ')
         running.clear()
         throw new Error(
-          `testRooms: ${names} did not finish within ${patienceMs / 1000} s. ` +
+          `testRooms: ${names} did not finish within ${timeoutMs / 1000} s. ` +
             'If it waits for a fake timer or for the test, end that wait before you await this call.',
         )
       }

@@ -10,7 +10,7 @@ import type { Disk } from '../world/disk'
 import type { Address, Channel, Line } from '../world/network'
 import type { RelayLine } from '../world/relay'
 import type { World } from '../world/world'
-import { type Change, createdKeys, type History, keyOf, type Life, rolesOf } from './history'
+import { type Change, createdKeys, type History, type Instance, keyOf, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
 import { rowRulesOf } from './row-rules'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
@@ -39,7 +39,7 @@ interface Interest {
 interface Subscription extends Interest {
   readonly handle: RowsHandle<Rows<ReadonlyMap<string, unknown>>>
   /** The last value that the listener knows. */
-  readonly told: { value: unknown }
+  readonly notified: { value: unknown }
   readonly end: () => void
 }
 
@@ -52,7 +52,7 @@ export interface Witness {
 export const handleOf = (store: AnyStore, field: string): Handle => Reflect.get(store, field)
 
 export interface Running {
-  readonly life: Life
+  readonly instance: Instance
   readonly store: AnyStore
   readonly fields: readonly Field[]
   readonly undo: Partial<Record<DataClass, UndoHandle>>
@@ -78,7 +78,12 @@ interface Server {
   isCut: boolean
   disk: Disk
   running?:
-    | { readonly life: Life; readonly version: number; readonly store?: AnyStore; readonly rooms?: RoomServer<unknown> }
+    | {
+        readonly instance: Instance
+        readonly version: number
+        readonly store?: AnyStore
+        readonly rooms?: RoomServer<unknown>
+      }
     | undefined
 }
 
@@ -147,7 +152,7 @@ export class Cluster {
     for (const { name, role } of schedule.users) history.grants.push({ user: name, role, fromMs: 0 })
   }
 
-  /** Cuts or heals the lines of a user, or those between a server and the others. */
+  /** Cuts or restores the connections of a user, or those between a server and the other servers. */
   setCut(name: string, isCut = this.devices.get(name)!.isCut): void {
     const [device, server] = [this.devices.get(name), this.servers.get(name)]
     const names = [...this.servers.keys()]
@@ -179,11 +184,11 @@ export class Cluster {
     if (!this.isRunning(by)) return
     const { world, history } = this
     const server = this.servers.get(by)
-    const { life, store, rooms } = server?.running ?? { ...this.tabs.get(by)!, rooms: undefined }
+    const { instance, store, rooms } = server?.running ?? { ...this.tabs.get(by)!, rooms: undefined }
     const storage = store?.status().storage.kind ?? 'open'
     history.log(`${by}: ${how}, storage ${storage}`)
     history.count(`${server ? 'server' : 'client'} ${how}`)
-    life.survives = how !== 'crash' && storage === 'open'
+    instance.survives = how !== 'crash' && storage === 'open'
     if (how === 'close') await world.close((rooms ?? store)!)
     else world[how]((rooms ?? store)!)
     this.tabs.delete(by)
@@ -197,10 +202,10 @@ export class Cluster {
   async with<T>(by: string, use: (running: Running) => T | Promise<T>): Promise<T> {
     await this.start(by)
     if (!isServer(by)) return use(this.tabs.get(by)!)
-    const { life, store, rooms, version } = this.servers.get(by)!.running!
+    const { instance, store, rooms, version } = this.servers.get(by)!.running!
     const room = rooms && ((await this.world.wait(rooms.open('doc'))) as unknown as AnyStore)
     const result = await use({
-      life,
+      instance,
       store: (room ?? store)!,
       fields: this.fieldsOf(version),
       undo: {},
@@ -224,9 +229,9 @@ export class Cluster {
   }
 
   subscribe(running: Running, field: string, given: RowFilter): void {
-    const { by, user } = running.life
+    const { by, user } = running.instance
     const keys = given.keys?.length === 0 ? createdKeys(this.history, field).slice(-3) : []
-    for (const key of keys) this.history.toldKeys.add(keyOf(user, key))
+    for (const key of keys) this.history.knownKeys.add(keyOf(user, key))
     const interest = { field, filter: keys.length > 0 ? { keys } : given }
     this.interests.set(by, [...(this.interests.get(by) ?? []), interest])
     this.listen(running, interest)
@@ -243,15 +248,15 @@ export class Cluster {
 
   private listen(running: Running, { field, filter }: Interest): void {
     const handle = handleOf(running.store, field).rows(filter)
-    const told: Subscription['told'] = { value: handle.value }
+    const notified: Subscription['notified'] = { value: handle.value }
     const end = handle.subscribe(value => {
-      told.value = value
+      notified.value = value
     })
-    running.subscriptions = [...running.subscriptions, { field, filter, handle, told, end }]
+    running.subscriptions = [...running.subscriptions, { field, filter, handle, notified, end }]
   }
 
-  /** Records what a receipt says about a change. */
-  watch(change: Change, receipt: Receipt, to: Life): void {
+  /** Records the outcomes of a change's receipt. */
+  watch(change: Change, receipt: Receipt, to: Instance): void {
     for (const level of ['accepted', 'all'] as const)
       void receipt.reached(level).then(outcome => {
         const { kind } = outcome
@@ -264,8 +269,8 @@ export class Cluster {
         const reason = kind === 'failed' ? outcome.reason : ''
         if (to.user !== 'server') this.witness?.scan(to.user, 'a receipt', reason)
         change.answers.push({ level, kind, reason, isProvisional, to, atMs: this.world.now() })
-        this.history.log(`  ${to.by} is told: #${change.number} ${level} ${kind}`)
-        this.history.count(`receipt ${kind}${to === change.life ? '' : ' in a later store'}`)
+        this.history.log(`  ${to.by} is notified: #${change.number} ${level} ${kind}`)
+        this.history.count(`receipt ${kind}${to === change.instance ? '' : ' in a later store'}`)
       })
   }
 
@@ -318,7 +323,7 @@ export class Cluster {
         else history.find('error', `${by}: ${errorText(error)}`)
       },
     }
-    const life: Life = { by, user: 'server', version, survives: true, isLast: this.isEnding, rejections: [] }
+    const instance: Instance = { by, user: 'server', version, survives: true, isLast: this.isEnding, rejections: [] }
     if (!topology.startsWith('rooms')) {
       const members = topology === 'members' ? serversOf(topology) : [topology === 'relay' ? by : 'server']
       const store = await world.open(schema, {
@@ -332,7 +337,7 @@ export class Cluster {
           return this.permissionsOf(credentials, version)
         },
       })
-      server.running = { life, version, store: store as unknown as AnyStore }
+      server.running = { instance, version, store: store as unknown as AnyStore }
       return
     }
     const rooms = await world.rooms<unknown>(schema, {
@@ -345,7 +350,7 @@ export class Cluster {
       },
       authorize: ({ credentials }) => this.permissionsOf(credentials, version),
     })
-    server.running = { life, version, rooms }
+    server.running = { instance, version, rooms }
   }
 
   private async startTab(by: string): Promise<void> {
@@ -353,7 +358,7 @@ export class Cluster {
     const device = this.devices.get(userOf(by))!
     const { name: user, isNamed, aheadMs, undoGroupMs, disk, lines, channel, version } = device
     const onDemand = device.onDemand?.[version - 1]
-    const life: Life = { by, user, version, onDemand, survives: true, isLast: this.isEnding, rejections: [] }
+    const instance: Instance = { by, user, version, onDemand, survives: true, isLast: this.isEnding, rejections: [] }
     const refusals = new Set<string>()
     const store = (await world.open(this.schemaOf(version), {
       ...{ name: by, tab: by, credentials: user, aheadMs, disk, ...(isNamed && { replica: user }) },
@@ -365,7 +370,7 @@ export class Cluster {
       },
       onRejected: rejection => {
         this.witness?.scan(user, 'a rejection', valueText(rejection))
-        life.rejections.push(rejection.change?.operation)
+        instance.rejections.push(rejection.change?.operation)
         const named = history.changes.find(({ operation }) => operation === rejection.change?.operation)
         if (named) named.rejection ??= { atMs: world.now(), reason: rejection.reason }
         history.log(`  ${by}: onRejected ${rejection.change?.operation} ${rejection.data}: ${rejection.reason}`)
@@ -373,7 +378,7 @@ export class Cluster {
       },
       onError(error) {
         // A tab that closes without the disk reports the changes that it could not save.
-        if (!life.survives) history.count('unsaved changes reported')
+        if (!instance.survives) history.count('unsaved changes reported')
         else history.find('error', `${by}: ${errorText(error)}`)
       },
     })) as unknown as AnyStore
@@ -384,14 +389,14 @@ export class Cluster {
       const names = fields.filter(field => field.of === of && hasUndo(kinds[field.kind]!)).map(({ name }) => name)
       if (names.length > 0) undo[of] = undoOf(store as never, names as never[], { groupMs: undoGroupMs })
     }
-    const running: Running = { life, store, fields, undo, subscriptions: [] }
+    const running: Running = { instance, store, fields, undo, subscriptions: [] }
     this.tabs.set(by, running)
     for (const interest of this.interests.get(by) ?? []) this.listen(running, interest)
     const { witness } = this
     if (witness) store.subscribe(() => void (this.tabs.get(by) === running && witness.observe(running)))
     history.log(`  ${by} is ${store.status().replica}, version ${version}, storage ${store.status().storage.kind}`)
     for (const change of history.changes)
-      if (change.life.by === by) this.watch(change, store.receipt(change.operation as OperationId), life)
+      if (change.instance.by === by) this.watch(change, store.receipt(change.operation as OperationId), instance)
   }
 }
 

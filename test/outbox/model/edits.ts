@@ -8,9 +8,9 @@ import { type Change, changeText, createdKeys, type Effect, type History, keyOf 
 import { kinds } from './kinds'
 import { recordOwners } from './row-rules'
 import type { DataClass, Field, FieldEdit } from './schedule'
-import { type Counts, countsOf, digitsOf, type Pen, titleOf, tokenOf, weightOf } from './tokens'
+import { type Counts, countsOf, digitsOf, type Recorder, titleOf, tokenOf, weightOf } from './tokens'
 
-/** What a pen recorded for one field. */
+/** The data that a `Recorder` has collected for one field. */
 interface Notes {
   readonly created: string[]
   readonly again: string[]
@@ -53,7 +53,11 @@ export class Editor {
     const [first] = edits
     if (first === undefined) return undefined
     const apply = (edit: never, { field, value, notes, isBad, edit: name }: typeof first): void =>
-      void kinds[field.kind]!.edits[name]!(edit, value, this.pen(running.life.user, field, notes, pick, isBad === true))
+      void kinds[field.kind]!.edits[name]!(
+        edit,
+        value,
+        this.recorder(running.instance.user, field, notes, pick, isBad === true),
+      )
     this.recordRows(running)
     const before = edits.map(({ field }) => countsIn(running, field))
     const receipt = this.unlessRefused(() =>
@@ -78,19 +82,19 @@ export class Editor {
   }
 
   cross(running: Running, direction: 'undo' | 'redo', of: DataClass): void {
-    const { store, life } = running
+    const { store, instance } = running
     const fields = running.fields.filter(field => field.of === of)
     const before = fields.map(field => [handleOf(store, field.name).value, countsIn(running, field)] as const)
     const { pending } = store.status().server
     const receipt = this.unlessRefused(() => running.undo[of]?.[direction]().receipts[0])
-    const own = this.history.changes.filter(change => change.life.user === life.user && change.of === of)
+    const own = this.history.changes.filter(change => change.instance.user === instance.user && change.of === of)
     // One without a visible effect has no receipt.
     if (receipt?.operation !== undefined || store.status().server.pending > pending) {
       this.history.undos.push({
         changes: own,
         shown: new Map(fields.map(field => [field.name, countsIn(running, field)])),
       })
-      if (receipt?.operation === undefined) this.history.log(`${life.by}: ${direction} without a visible effect`)
+      if (receipt?.operation === undefined) this.history.log(`${instance.by}: ${direction} without a visible effect`)
     }
     if (receipt?.operation === undefined) return
     const effects = fields.flatMap((field, at) => {
@@ -99,9 +103,10 @@ export class Editor {
         ? []
         : [effectOf(field, counts, countsIn(running, field), noNotes())]
     })
-    // The history does not say which step it reverts. A step of one change shares a field with its undo.
-    const isGrouped = this.cluster.devices.get(life.user)!.undoGroupMs > 0 || this.skippers.has(`${life.user} ${of}`)
-    if (store.status().server.pending > pending + 1) this.skippers.add(`${life.user} ${of}`)
+    // The history does not expose which step it reverts. A step of one change shares a field with its undo.
+    const isGrouped =
+      this.cluster.devices.get(instance.user)!.undoGroupMs > 0 || this.skippers.has(`${instance.user} ${of}`)
+    if (store.status().server.pending > pending + 1) this.skippers.add(`${instance.user} ${of}`)
     const sharesField = (change: Change) => change.effects.some(({ field }) => effects.some(own => own.field === field))
     const reverts = own.filter(change => isGrouped || !effects[0] || sharesField(change))
     this.record(running, receipt, of, effects, reverts)
@@ -134,17 +139,17 @@ export class Editor {
     reverts: Change['reverts'],
   ): Change {
     const { history, cluster } = this
-    const { life, store } = running
+    const { instance, store } = running
     const change: Change = {
-      ...{ number: history.changes.length + 1, life, atMs: this.now(), of, operation: receipt.operation! },
+      ...{ number: history.changes.length + 1, instance, atMs: this.now(), of, operation: receipt.operation! },
       ...{ reverts, effects, answers: [], isSaved: false, shownBy: new Map() },
     }
     history.changes.push(change)
     this.recordRows(running)
     history.log(changeText(change))
-    history.count(`change in ${life.by.replace(/^\w+ /, 'tab ')}`)
-    if (cluster.devices.get(life.user)?.aheadMs) history.count('change with a fast clock')
-    cluster.watch(change, receipt, life)
+    history.count(`change in ${instance.by.replace(/^\w+ /, 'tab ')}`)
+    if (cluster.devices.get(instance.user)?.aheadMs) history.count('change with a fast clock')
+    cluster.watch(change, receipt, instance)
     // A tab that waits for the disk counts its memory as saved.
     const hasDisk = store.status().storage.kind === 'open'
     void receipt.reached('saved').then(({ kind }) => {
@@ -153,7 +158,7 @@ export class Editor {
     return change
   }
 
-  private pen(user: string, { name: field, kind }: Field, notes: Notes, pick: number, isBad: boolean): Pen {
+  private recorder(user: string, { name: field, kind }: Field, notes: Notes, pick: number, isBad: boolean): Recorder {
     let drawn = 0
     let parent: string | undefined
     const below = (count: number): number => randomBits(pick, field.length, drawn++) % count
@@ -197,7 +202,7 @@ export class Editor {
         const keys = createdKeys(this.history, field).slice(-6)
         if (keys.length === 0) return
         const key = keys[below(keys.length)]!
-        this.history.toldKeys.add(keyOf(user, key))
+        this.history.knownKeys.add(keyOf(user, key))
         use(key, titleOf(key))
       },
     }

@@ -1,5 +1,8 @@
-// What the schedule and the receipts say about each change: whether it was allowed, and whether a surviving disk holds
-// it.
+// Derives facts about each change from the schedule and the receipts: whether it was allowed, and whether a surviving
+// disk holds it.
+//
+// A *token* is a unique value that one edit writes, and a *void* change is a rejected one. Quoted limits and exceptions
+// are those of the docs.
 
 import { type Change, type Effect, type History, keyOf, type Loss, mayWrite, otherVerdicts, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
@@ -56,7 +59,7 @@ export class Facts {
 
   /** Returns true if a user has written to a row. */
   hasWrittenRow(user: string, field: string, key: string): boolean {
-    return this.history.changes.some(change => change.life.user === user && this.writesRow(change, field, key))
+    return this.history.changes.some(change => change.instance.user === user && this.writesRow(change, field, key))
   }
 
   /** An undo may write to the rows of all changes that it may revert. */
@@ -79,7 +82,9 @@ export class Facts {
     if (!this.isAlwaysPermitted(change, user)) return false
     if (!this.fieldsOf(change).some(field => this.traitsOf(field).hasRows)) return true
     const isInOutbox = this.lossesOf(change).every(loss => loss.isCrash || loss.pending?.includes(change.operation))
-    return user === change.life.user && isInOutbox && !this.meetsHiddenRow(change, user) && !this.editsLostRow(change)
+    return (
+      user === change.instance.user && isInOutbox && !this.meetsHiddenRow(change, user) && !this.editsLostRow(change)
+    )
   }
 
   /** The exception "Pending edits of the lost content are rejected", also if another store restores it later. */
@@ -89,7 +94,7 @@ export class Facts {
         other.number < change.number &&
         this.lossesOf(other).some(({ atMs }) => atMs <= failedMs) &&
         other.effects.some(({ field, slot }) => this.traitsOf(field).hasRows && this.writesRow(change, field, slot)) &&
-        (other.life !== change.life || !this.mayRestore(other, change.life.user)),
+        (other.instance !== change.instance || !this.mayRestore(other, change.instance.user)),
     )
   }
 
@@ -99,14 +104,14 @@ export class Facts {
   }
 
   /** Returns true if the user could write all fields of the change, from then until `toMs`. */
-  isAlwaysPermitted(change: Change, user = change.life.user, toMs?: number): boolean {
+  isAlwaysPermitted(change: Change, user = change.instance.user, toMs?: number): boolean {
     const fields = this.fieldsOf(change)
     return rolesOf(this.history, user, change.atMs, toMs).every(role => fields.every(field => this.covers(role, field)))
   }
 
   /** Returns true if no role since the change has let its author write the field. */
-  isNeverPermitted({ life, atMs }: Change, field: string): boolean {
-    return !rolesOf(this.history, life.user, atMs).some(role => mayWrite(role, field))
+  isNeverPermitted({ instance, atMs }: Change, field: string): boolean {
+    return !rolesOf(this.history, instance.user, atMs).some(role => mayWrite(role, field))
   }
 
   /** An edit keeps a row that another tab deletes meanwhile, and so returns the bad title of that row. */
@@ -129,13 +134,14 @@ export class Facts {
       if (reusesKeys && hasWholeRows)
         return changes.filter(
           other =>
-            this.writesRow(other, field, slot) && (other.life.user === change.life.user || hasEdge(this.schedule)),
+            this.writesRow(other, field, slot) &&
+            (other.instance.user === change.instance.user || hasEdge(this.schedule)),
         )
       const writes = (other: Change) => other.effects.some(effect => effect.field === field)
       // A server without the field cannot restore its initial content after a rejection.
       if (isBounded || (field === 'later' && /^initial/.test(this.schedule.fields.at(-1)!.kind)))
         return changes.filter(
-          other => other.number < change.number && other.life.user === change.life.user && writes(other),
+          other => other.number < change.number && other.instance.user === change.instance.user && writes(other),
         )
       // Behind an edge, an undo can restore what another user's change had written before it was rejected.
       if (!hasWholeRows)
@@ -148,7 +154,7 @@ export class Facts {
       return tokens
         .flatMap(token => [token, ...this.ancestorsOf(field, token)])
         .flatMap(token => creators.get(keyOf(field, token)) ?? [])
-        .concat(blind.filter(other => other.life.user === change.life.user))
+        .concat(blind.filter(other => other.instance.user === change.instance.user))
     })
     // The undo of a write that repeats a value restores the earlier write of that value.
     const repeated = (change.reverts ?? []).flatMap(({ effects }) =>
@@ -159,7 +165,7 @@ export class Facts {
     const hidden = (change.reverts ?? [])
       .flatMap(({ effects }) => effects)
       .flatMap(({ field, removes }) => removes.flatMap(token => creators.get(keyOf(field, token)) ?? []))
-      .filter(({ life }) => life.user === change.life.user || hasEdge(this.schedule))
+      .filter(({ instance }) => instance.user === change.instance.user || hasEdge(this.schedule))
     // The undo of such a write also restores the writes that had lost to that value.
     const losers = (change.reverts ?? []).flatMap(reverted =>
       reverted.effects
@@ -172,7 +178,7 @@ export class Facts {
             other => other.number < reverted.number && other.effects.some(effect => effect.field === field),
           ),
         )
-        .filter(({ life }) => life.user === change.life.user || hasEdge(this.schedule)),
+        .filter(({ instance }) => instance.user === change.instance.user || hasEdge(this.schedule)),
     )
     // An edit keeps a row that was deleted concurrently. The next edit replaces its mark, and an undo would restore
     // that mark.
@@ -186,7 +192,9 @@ export class Facts {
               : this.changesThat('touches', field, token).filter(other => !removers.includes(other))
           }),
         )
-        .filter(other => other.number < number && (other.life.user === change.life.user || hasEdge(this.schedule))),
+        .filter(
+          other => other.number < number && (other.instance.user === change.instance.user || hasEdge(this.schedule)),
+        ),
     )
     return [...needed, ...repeated, ...losers, ...hidden, ...keepers, ...(change.reverts ?? [])].filter(
       cause => cause.number < change.number,
@@ -235,14 +243,14 @@ export class Facts {
     )
     const removers = [token, ...items].flatMap(each => this.changesThat('removes', field, each))
     return (
-      [...removers, ...winners].some(({ life }) => life !== change.life) &&
+      [...removers, ...winners].some(({ instance }) => instance !== change.instance) &&
       this.history.undos.some(({ changes, shown }) => changes.includes(change) && !shown.get(field)?.get(token))
     )
   }
 
   /** Returns true if an undo may have reverted a removal while another store's later write was showing the token. */
   mayBeRestoredUnseen(remover: Change, field: string, token: string): boolean {
-    const isRival = ({ life, number }: Change): boolean => life !== remover.life && number > remover.number
+    const isRival = ({ instance, number }: Change): boolean => instance !== remover.instance && number > remover.number
     return (
       this.changesThat('adds', field, token).some(isRival) &&
       this.history.undos.some(({ changes, shown }) => changes.includes(remover) && shown.get(field)?.get(token))
@@ -253,20 +261,20 @@ export class Facts {
    * The limit "A fast clock wins conflicts": the server has lowered the stamp of a restored value. Either that value is
    * the token, or it had only outranked the token, which another store wrote.
    */
-  mayPickOtherWinner({ reverts, life }: Change, field: string, token: string): boolean {
-    const isFast = this.schedule.users.some(({ name, aheadMs }) => name === life.user && aheadMs > 0)
+  mayPickOtherWinner({ reverts, instance }: Change, field: string, token: string): boolean {
+    const isFast = this.schedule.users.some(({ name, aheadMs }) => name === instance.user && aheadMs > 0)
     const isRepeated = this.changesThat('adds', field, token).length > 1
-    const isOfOther = this.history.creators.get(keyOf(field, token))?.life !== life
+    const isOfOther = this.history.creators.get(keyOf(field, token))?.instance !== instance
     return isFast && (isRepeated || isOfOther) && reverts !== undefined && this.traitsOf(field).isLww === true
   }
 
   /** Returns the users whose devices kept the change to the end. */
   holdersOf(change: Change): string[] {
-    const { life, isSaved, shownBy } = change
+    const { instance, isSaved, shownBy } = change
     // After a loss, a store may have received only a part of the change.
     const lostMs = this.lossesOf(change)[0]?.atMs ?? Number.POSITIVE_INFINITY
     const holders = [...shownBy].filter(([{ survives }, atMs]) => survives && atMs <= lostMs).map(([{ user }]) => user)
-    return [...holders, ...(isSaved || life.survives ? [life.user] : [])].filter(user => user !== 'server')
+    return [...holders, ...(isSaved || instance.survives ? [instance.user] : [])].filter(user => user !== 'server')
   }
 
   /** Returns true if the server must have the change in the end, unless it rejects it. */
@@ -274,7 +282,9 @@ export class Facts {
     const holders = this.holdersOf(change)
     if (this.lossesOf(change).length > 0) return holders.some(user => this.mayRestore(change, user))
     return (
-      holders.length > 0 || change.life.user === 'server' || change.answers.some(({ isProvisional }) => !isProvisional)
+      holders.length > 0 ||
+      change.instance.user === 'server' ||
+      change.answers.some(({ isProvisional }) => !isProvisional)
     )
   }
 
@@ -327,7 +337,7 @@ export class Facts {
     const { losses } = this.history
     const wasLostSince = (sinceMs: number): boolean => losses.some(({ atMs }) => sinceMs <= atMs && atMs <= failedMs)
     const isAtOtherUser = [...change.shownBy].some(
-      ([{ user }, atMs]) => user !== change.life.user && atMs <= failedMs && wasLostSince(change.atMs),
+      ([{ user }, atMs]) => user !== change.instance.user && atMs <= failedMs && wasLostSince(change.atMs),
     )
     return losses.some(
       ({ atMs, keptMs }) =>
@@ -366,7 +376,7 @@ export class Facts {
     const failedMs =
       change.answers.find(({ kind }) => kind === 'failed')?.atMs ??
       (change.isReportedDropped ? undefined : change.rejection?.atMs)
-    const isShown = [...change.shownBy.keys()].some(({ user }) => user !== change.life.user)
+    const isShown = [...change.shownBy.keys()].some(({ user }) => user !== change.instance.user)
     const wasAccepted = isShown || change.answers.some(({ kind, isProvisional }) => kind === 'ok' && !isProvisional)
     // A removal, or an add that another change repeats, leaves no token that shows its acceptance. It counts if the
     // server has warned of a loss and named a dispute, or if it was allowed until the loss and the warning names its
@@ -377,7 +387,7 @@ export class Facts {
       ) &&
       (this.history.statistics.has(otherVerdicts)
         ? this.hasWarnedOfLoss()
-        : this.isAlwaysPermitted(change, change.life.user, untilMs) &&
+        : this.isAlwaysPermitted(change, change.instance.user, untilMs) &&
           this.fieldsOf(change).some(field => this.isReportedIncomplete(field)))
     return this.lossesOf(change).some(
       ({ atMs }) => failedMs !== undefined && atMs <= failedMs && (wasAccepted || wasAllowed(atMs)),
@@ -394,7 +404,8 @@ export class Facts {
     const losses = hasRows && hasEdge(this.schedule) ? this.history.losses : this.lossesOf(lost)
     const hasWaited = losses.some(({ atMs }) => lost.atMs <= atMs && atMs + 30_000 <= untilMs)
     const isRestricted = rolesOf(this.history, user, lost.atMs, untilMs).some(({ read, write }) => read ?? write)
-    // A client without some rows never has a whole repair, which any server needs that is cut off from the others.
+    // A server that is cut off from the other servers takes only complete repairs, which a client without some rows
+    // cannot send.
     return hasWaited && (hasRows ? serversOf(topology).length > 1 : topology === 'relay' && isRestricted)
   }
 
@@ -435,14 +446,14 @@ export class Facts {
   }
 
   /** The exception "A user who may write nothing sends changes that were made under another replica name". */
-  mayBeDropped({ life, operation }: Change): boolean {
+  mayBeDropped({ instance, operation }: Change): boolean {
     // A drop ends the writer, so it also takes the changes that were made after the user had gained permissions.
     const writer = operation.slice(0, operation.lastIndexOf('/') + 1)
     const { atMs } = this.history.changes.find(other => other.operation.startsWith(writer))!
     const isReader = ({ write }: Role): boolean => write?.every(field => field === 'later') === true
-    const { isNamed } = this.schedule.users.find(({ name }) => name === life.user)!
+    const { isNamed } = this.schedule.users.find(({ name }) => name === instance.user)!
     // A tab that waits for the storage adds a suffix to the name.
-    return (!isNamed || operation.includes('~')) && rolesOf(this.history, life.user, atMs).some(isReader)
+    return (!isNamed || operation.includes('~')) && rolesOf(this.history, instance.user, atMs).some(isReader)
   }
 
   /**
@@ -450,7 +461,7 @@ export class Facts {
    * hold it.
    */
   mayForgetVoid(change: Change): boolean {
-    const hasTabs = this.schedule.users.some(({ name, tabs }) => name === change.life.user && tabs > 1)
+    const hasTabs = this.schedule.users.some(({ name, tabs }) => name === change.instance.user && tabs > 1)
     const isForgotten = this.lossesOf(change).some(({ isCrash }) => !isCrash)
     return (
       isForgotten &&

@@ -1,10 +1,11 @@
-// What a run records for the oracle: the changes, what their authors were told, and the faults that may excuse a loss.
+// The record of a run for the oracle: the changes, their reported outcomes, and the faults that may excuse a loss. A
+// *token* is a unique value that one edit writes.
 
 import type { DataClass, Role } from './schedule'
 import type { Counts } from './tokens'
 
 /** One opening of a store in a tab or on the server. */
-export interface Life {
+export interface Instance {
   readonly by: string
   /** The user, or `server`. */
   readonly user: string
@@ -19,7 +20,7 @@ export interface Life {
   readonly rejections: (string | undefined)[]
 }
 
-/** What a change did to one field, as its author saw it. */
+/** The effect of a change on one field, as its author saw it. */
 export interface Effect {
   readonly field: string
   readonly adds: readonly string[]
@@ -37,15 +38,15 @@ export interface Answer {
   readonly kind: 'ok' | 'failed'
   /** Empty unless it failed. */
   readonly reason: string
-  /** True if it may be the word of an edge. */
+  /** True if it may come from an edge server, and so is not final. */
   readonly isProvisional: boolean
   readonly atMs: number
-  readonly to: Life
+  readonly to: Instance
 }
 
 export interface Change {
   readonly number: number
-  readonly life: Life
+  readonly instance: Instance
   readonly atMs: number
   readonly of: DataClass
   readonly operation: string
@@ -54,9 +55,9 @@ export interface Change {
   readonly effects: readonly Effect[]
   /** The fields that it writes without changing a token, as a reset of a counter at 0 does. */
   silentFields?: readonly string[]
-  /** True once a receipt has said that the server lost it. */
+  /** True once a receipt has reported that the server lost it. */
   isReportedLost?: boolean
-  /** True once a receipt has said that the server refused it without a verdict. */
+  /** True once a receipt has reported that the server refused it without a verdict. */
   isReportedDropped?: boolean
   /** When `onRejected` first named it, in any tab, and with which reason. */
   rejection?: { readonly atMs: number; readonly reason: string }
@@ -64,7 +65,7 @@ export interface Change {
   /** True once the disk of its author has it. */
   isSaved: boolean
   /** The stores that have shown one of its tokens, each with the first time. */
-  readonly shownBy: Map<Life, number>
+  readonly shownBy: Map<Instance, number>
 }
 
 /** The server lost what it had not saved by `keptMs`. */
@@ -127,8 +128,8 @@ export interface History {
   /** The owners of the rows that have shown a token, by `keyOf`. */
   readonly owners: Map<string, Set<string>>
   readonly denials: Denial[]
-  /** The keys that a user has been told outside of the store, by `keyOf(user, key)`. */
-  readonly toldKeys: Set<string>
+  /** The keys that a user has learned outside of the store, by `keyOf(user, key)`. */
+  readonly knownKeys: Set<string>
   readonly findings: Finding[]
   /** How often each feature, fault and limit occurred. */
   readonly statistics: Map<string, number>
@@ -147,7 +148,7 @@ export function newHistory(now: () => number, warnings: readonly string[]): Hist
   const history: History = {
     ...{ changes: [], losses: [], undos: [], grants: [], warnings, findings: [], trace: [] },
     ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
-    ...{ owners: new Map(), denials: [], toldKeys: new Set() },
+    ...{ owners: new Map(), denials: [], knownKeys: new Set() },
     log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${text}`),
     count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),
     find(kind, text) {
@@ -179,7 +180,7 @@ export function rolesOf({ grants }: History, user: string, fromMs: number, toMs 
     .map(({ role }) => role)
 }
 
-export function changeText({ number, life, effects, reverts, operation }: Change): string {
+export function changeText({ number, instance, effects, reverts, operation }: Change): string {
   const parts = effects.map(({ field, adds, removes, touches, slot }) =>
     [
       slot ? `${field}/${slot}` : field,
@@ -188,5 +189,5 @@ export function changeText({ number, life, effects, reverts, operation }: Change
       ...touches.map(token => `~${token}`),
     ].join(' '),
   )
-  return `#${number} (${life.by}, ${operation}${reverts ? ', undo or redo' : ''}: ${parts.join(', ')})`
+  return `#${number} (${instance.by}, ${operation}${reverts ? ', undo or redo' : ''}: ${parts.join(', ')})`
 }

@@ -25,11 +25,11 @@ import {
 } from 'meldkit'
 import { dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
 import { cardKinds, slotKinds } from './row-kinds'
-import { digitsIn, initialToken, type Pen, tokenLength, tokensIn } from './tokens'
+import { digitsIn, initialToken, type Recorder, tokenLength, tokensIn } from './tokens'
 
 /** The merge rules that the oracle must know. */
 export interface Traits {
-  /** A write replaces others, also concurrent ones that its author has not seen. */
+  /** A write replaces all earlier writes, including concurrent ones that its author has not seen. */
   readonly isLww?: boolean
   /** A write replaces everything that its author has seen. */
   readonly overwrites?: boolean
@@ -55,14 +55,14 @@ export interface Kind extends Traits {
   readonly type: (version: number) => AnyCrdt
   /** A token with a leading minus is a negative digit of a counter. */
   readonly tokens: (value: never) => readonly string[]
-  readonly edits: Readonly<Record<string, (edit: never, value: never, pen: Pen) => unknown>>
+  readonly edits: Readonly<Record<string, (edit: never, value: never, recorder: Recorder) => unknown>>
 }
 
 const kind = <Type extends AnyCrdt>(
   type: (version: number) => Type,
   traits: Traits,
   tokens: (value: Value<Type>) => readonly string[],
-  edits: Record<string, (edit: Edit<Type>, value: Value<Type>, pen: Pen) => unknown>,
+  edits: Record<string, (edit: Edit<Type>, value: Value<Type>, recorder: Recorder) => unknown>,
 ): Kind => ({ ...traits, type, tokens, edits })
 
 const rowV1 = { title: lwwRegister(''), votes: pnCounter(), note: text() }
@@ -78,37 +78,39 @@ const rowTokens = ({ title, votes, note, labels }: Row) => [
 ]
 const titled = <Item>(items: Iterable<Item>, rowOf: (item: Item) => Row) => [...items].filter(item => rowOf(item).title)
 
-function editRow(edit: RowEdit, { title, labels }: Row, pen: Pen): void {
-  pen.inside(title)
-  const choice = pen.below(3)
-  if (choice === 0) edit.votes.increment(pen.weight('even'))
-  else if (choice === 1 && labels !== undefined) edit.labels.add(pen.token())
-  else edit.note.insert(0, pen.token())
+function editRow(edit: RowEdit, { title, labels }: Row, recorder: Recorder): void {
+  recorder.inside(title)
+  const choice = recorder.below(3)
+  if (choice === 0) edit.votes.increment(recorder.weight('even'))
+  else if (choice === 1 && labels !== undefined) edit.labels.add(recorder.token())
+  else edit.note.insert(0, recorder.token())
 }
 
-const count = (edit: Edit<ReturnType<typeof pnCounter>>, _: number, pen: Pen): void => {
-  const weight = pen.weight('any')
+const count = (edit: Edit<ReturnType<typeof pnCounter>>, _: number, recorder: Recorder): void => {
+  const weight = recorder.weight('any')
   if (weight > 0) edit.increment(weight)
   else edit.decrement(-weight)
 }
 
 const set = (type: () => ReturnType<typeof addWinsSet<string>>, traits: Traits) =>
   kind(type, traits, value => [...value], {
-    add: (edit, _, pen) => edit.add(pen.token()),
-    remove: (edit, value, pen) => pen.some([...value], token => edit.delete(token)),
-    again: (edit, value, pen) => pen.some([...value], token => edit.add(pen.again(token))),
+    add: (edit, _, recorder) => edit.add(recorder.token()),
+    remove: (edit, value, recorder) => recorder.some([...value], token => edit.delete(token)),
+    again: (edit, value, recorder) => recorder.some([...value], token => edit.add(recorder.again(token))),
   })
 
 const lww = (type: () => ReturnType<typeof lwwRegister<string>>) =>
   kind(type, { isLww: true }, tokensIn, {
-    add: (edit, _, pen) => edit.set(pen.token()),
-    again: (edit, value, pen) => pen.some(tokensIn(value), token => edit.set(pen.again(token))),
+    add: (edit, _, recorder) => edit.set(recorder.token()),
+    again: (edit, value, recorder) => recorder.some(tokensIn(value), token => edit.set(recorder.again(token))),
   })
 
 const characters = (type: () => ReturnType<typeof text>) =>
   kind(type, { isRuled: true, isOrdered: true }, tokensIn, {
-    add: (edit, value, pen) => edit.insert(pen.below(value.length / tokenLength + 1) * tokenLength, pen.token()),
-    remove: (edit, value, pen) => pen.some(tokensIn(value), (_, at) => edit.delete(at * tokenLength, tokenLength)),
+    add: (edit, value, recorder) =>
+      edit.insert(recorder.below(value.length / tokenLength + 1) * tokenLength, recorder.token()),
+    remove: (edit, value, recorder) =>
+      recorder.some(tokensIn(value), (_, at) => edit.delete(at * tokenLength, tokenLength)),
   })
 
 const rows = (onConflict: 'keep' | 'delete' | undefined, isSeeded = false) =>
@@ -120,20 +122,20 @@ const rows = (onConflict: 'keep' | 'delete' | undefined, isSeeded = false) =>
     { isRuled: true, hasWholeRows: onConflict !== undefined, keeps: onConflict === 'keep' },
     value => [...value.values()].flatMap(rowTokens),
     {
-      add(edit, _, pen) {
-        const token = pen.token()
+      add(edit, _, recorder) {
+        const token = recorder.token()
         edit.at(token).title.set(token)
       },
-      edit: (edit, value, pen) =>
-        pen.some(
+      edit: (edit, value, recorder) =>
+        recorder.some(
           titled(value, ([, row]) => row),
-          ([key, row]) => editRow(edit.at(key), row, pen),
+          ([key, row]) => editRow(edit.at(key), row, recorder),
         ),
-      remove: (edit, value, pen) =>
-        pen.some(
+      remove: (edit, value, recorder) =>
+        recorder.some(
           titled(value, ([, row]) => row),
           ([key, row]) => {
-            pen.touch(row.title)
+            recorder.touch(row.title)
             edit.delete(key)
           },
         ),
@@ -141,22 +143,22 @@ const rows = (onConflict: 'keep' | 'delete' | undefined, isSeeded = false) =>
   )
 
 /** Calls `use` with one row of a list that has a title. */
-const someItem = (value: readonly Row[], pen: Pen, use: (row: Row, at: number) => void): void =>
-  pen.some(
+const someItem = (value: readonly Row[], recorder: Recorder, use: (row: Row, at: number) => void): void =>
+  recorder.some(
     titled(value.entries(), ([, row]) => row),
     ([at, row]) => {
-      pen.touch(row.title)
+      recorder.touch(row.title)
       use(row, at)
     },
   )
 
 const itemEdits = {
-  add: (edit: { insert(at: number): RowEdit }, value: readonly Row[], pen: Pen) =>
-    edit.insert(pen.below(value.length + 1)).title.set(pen.token()),
-  edit: (edit: { at(at: number): RowEdit }, value: readonly Row[], pen: Pen) =>
-    someItem(value, pen, (row, at) => editRow(edit.at(at), row, pen)),
-  remove: (edit: { delete(at: number): void }, value: readonly Row[], pen: Pen) =>
-    someItem(value, pen, (_, at) => edit.delete(at)),
+  add: (edit: { insert(at: number): RowEdit }, value: readonly Row[], recorder: Recorder) =>
+    edit.insert(recorder.below(value.length + 1)).title.set(recorder.token()),
+  edit: (edit: { at(at: number): RowEdit }, value: readonly Row[], recorder: Recorder) =>
+    someItem(value, recorder, (row, at) => editRow(edit.at(at), row, recorder)),
+  remove: (edit: { delete(at: number): void }, value: readonly Row[], recorder: Recorder) =>
+    someItem(value, recorder, (_, at) => edit.delete(at)),
 }
 
 const cards = (onConflict: 'keep' | undefined) =>
@@ -166,18 +168,19 @@ const cards = (onConflict: 'keep' | undefined) =>
     value => value.flatMap(rowTokens),
     {
       ...itemEdits,
-      move: (edit, value, pen) => someItem(value, pen, (_, at) => edit.move(at, pen.below(value.length))),
+      move: (edit, value, recorder) =>
+        someItem(value, recorder, (_, at) => edit.move(at, recorder.below(value.length))),
     },
   )
 
 type Node = Value<ReturnType<typeof outline>>['roots'][number]
 const outline = (version: number, onConflict?: 'keep') => tree(row(version), onConflict && { onConflict })
 const nodesIn = (nodes: readonly Node[]): Node[] => nodes.flatMap(node => [node, ...nodesIn(node.children)])
-const someNode = (nodes: readonly Node[], pen: Pen, use: (node: Node) => void): void =>
-  pen.some(
+const someNode = (nodes: readonly Node[], recorder: Recorder, use: (node: Node) => void): void =>
+  recorder.some(
     titled(nodes, node => node.value),
     node => {
-      pen.touch(node.value.title)
+      recorder.touch(node.value.title)
       use(node)
     },
   )
@@ -188,22 +191,22 @@ const nodes = (onConflict: 'keep' | undefined) =>
     { isRuled: true, hasWholeRows: true, keeps: true },
     value => nodesIn(value.roots).flatMap(node => rowTokens(node.value)),
     {
-      add: (edit, _, pen) => edit.at(edit.create(null)).title.set(pen.token()),
-      child: (edit, value, pen) =>
-        someNode(nodesIn(value.roots), pen, parent => {
-          pen.inside(parent.value.title)
-          edit.at(edit.create(parent.id)).title.set(pen.token())
+      add: (edit, _, recorder) => edit.at(edit.create(null)).title.set(recorder.token()),
+      child: (edit, value, recorder) =>
+        someNode(nodesIn(value.roots), recorder, parent => {
+          recorder.inside(parent.value.title)
+          edit.at(edit.create(parent.id)).title.set(recorder.token())
         }),
-      edit: (edit, value, pen) =>
-        someNode(nodesIn(value.roots), pen, node => editRow(edit.at(node.id), node.value, pen)),
-      remove: (edit, value, pen) => someNode(nodesIn(value.roots), pen, node => edit.delete(node.id)),
-      move: (edit, value, pen) =>
-        someNode(nodesIn(value.roots), pen, node => {
+      edit: (edit, value, recorder) =>
+        someNode(nodesIn(value.roots), recorder, node => editRow(edit.at(node.id), node.value, recorder)),
+      remove: (edit, value, recorder) => someNode(nodesIn(value.roots), recorder, node => edit.delete(node.id)),
+      move: (edit, value, recorder) =>
+        someNode(nodesIn(value.roots), recorder, node => {
           const parents = nodesIn(value.roots).filter(other => !nodesIn([node]).includes(other))
-          if (pen.below(4) === 0) edit.move(node.id, null, 0)
+          if (recorder.below(4) === 0) edit.move(node.id, null, 0)
           else
-            someNode(parents, pen, parent => {
-              pen.place(node.value.title, parent.value.title)
+            someNode(parents, recorder, parent => {
+              recorder.place(node.value.title, parent.value.title)
               edit.move(node.id, parent.id)
             })
         }),
@@ -234,8 +237,8 @@ export const kinds: Readonly<Record<string, Kind>> = {
     { isBounded: true },
     ({ value }) => digitsIn(value, 'bounded'),
     {
-      add: (edit, _, pen) => edit.increment(pen.weight('high')),
-      spend: (edit, _, pen) => edit.decrement(-pen.weight('low')),
+      add: (edit, _, recorder) => edit.increment(recorder.weight('high')),
+      spend: (edit, _, recorder) => edit.decrement(-recorder.weight('low')),
     },
   ),
   lwwRegister: lww(() => lwwRegister('')),
@@ -244,19 +247,19 @@ export const kinds: Readonly<Record<string, Kind>> = {
     () => mvRegister<string>(),
     { overwrites: true },
     value => value,
-    { add: (edit, _, pen) => edit.set(pen.token()) },
+    { add: (edit, _, recorder) => edit.set(recorder.token()) },
   ),
   custom: kind(opinions, { overwrites: true, isUndeclared: true }, value => value, {
-    add: (edit, _, pen) => edit.say(pen.token()),
+    add: (edit, _, recorder) => edit.say(recorder.token()),
   }),
   flags: kind(
     () => orMap(enableWinsFlag()),
     {},
     value => [...value].flatMap(([key, isOn]) => (isOn ? [key] : [])),
     {
-      add: (edit, _, pen) => edit.at(pen.token()).enable(),
-      remove: (edit, value, pen) => pen.some([...value], ([key, isOn]) => isOn && edit.at(key).disable()),
-      again: (edit, value, pen) => pen.some([...value.keys()], key => edit.at(pen.again(key)).enable()),
+      add: (edit, _, recorder) => edit.at(recorder.token()).enable(),
+      remove: (edit, value, recorder) => recorder.some([...value], ([key, isOn]) => isOn && edit.at(key).disable()),
+      again: (edit, value, recorder) => recorder.some([...value.keys()], key => edit.at(recorder.again(key)).enable()),
     },
   ),
   addWinsSet: set(() => addWinsSet<string>(), { isRuled: true }),
@@ -266,8 +269,8 @@ export const kinds: Readonly<Record<string, Kind>> = {
     { isLww: true },
     value => [...value.values()],
     {
-      add: (edit, _, pen) => edit.set(pen.slot(`key ${pen.below(3)}`), pen.token()),
-      remove: (edit, value, pen) => pen.some([...value.keys()], key => edit.delete(pen.slot(key))),
+      add: (edit, _, recorder) => edit.set(recorder.slot(`key ${recorder.below(3)}`), recorder.token()),
+      remove: (edit, value, recorder) => recorder.some([...value.keys()], key => edit.delete(recorder.slot(key))),
     },
   ),
   orMap: rows(undefined),
@@ -281,8 +284,8 @@ export const kinds: Readonly<Record<string, Kind>> = {
     { isRuled: true, isOrdered: true },
     value => [...value],
     {
-      add: (edit, value, pen) => edit.insert(pen.below(value.length + 1), pen.token()),
-      remove: (edit, value, pen) => pen.some([...value], (_, at) => edit.delete(at)),
+      add: (edit, value, recorder) => edit.insert(recorder.below(value.length + 1), recorder.token()),
+      remove: (edit, value, recorder) => recorder.some([...value], (_, at) => edit.delete(at)),
     },
   ),
   listOfRows: kind(
@@ -296,16 +299,16 @@ export const kinds: Readonly<Record<string, Kind>> = {
     { isRuled: true, hasWholeRows: true },
     value => value,
     {
-      add: (edit, value, pen) => edit.insert(pen.below(value.length + 1), pen.token()),
-      remove: (edit, value, pen) =>
-        pen.some(value, (token, at) => {
-          pen.touch(token)
+      add: (edit, value, recorder) => edit.insert(recorder.below(value.length + 1), recorder.token()),
+      remove: (edit, value, recorder) =>
+        recorder.some(value, (token, at) => {
+          recorder.touch(token)
           edit.delete(at)
         }),
-      move: (edit, value, pen) =>
-        pen.some(value, (token, at) => {
-          pen.touch(token)
-          edit.move(at, pen.below(value.length))
+      move: (edit, value, recorder) =>
+        recorder.some(value, (token, at) => {
+          recorder.touch(token)
+          edit.move(at, recorder.below(value.length))
         }),
     },
   ),
@@ -319,12 +322,14 @@ export const kinds: Readonly<Record<string, Kind>> = {
       ...new Set(spans.flatMap(({ marks }) => Object.values((marks.comment ?? {}) as Record<string, string>))),
     ],
     {
-      add: (edit, { text }, pen) => edit.insert(pen.below(text.length / tokenLength + 1) * tokenLength, pen.token()),
-      remove: (edit, { text }, pen) => pen.some(tokensIn(text), (_, at) => edit.delete(at * tokenLength, tokenLength)),
-      mark: (edit, { text }, pen) =>
-        pen.some(tokensIn(text), (token, at) => {
-          pen.inside(token)
-          edit.mark(at * tokenLength, (at + 1) * tokenLength, 'comment', pen.token())
+      add: (edit, { text }, recorder) =>
+        edit.insert(recorder.below(text.length / tokenLength + 1) * tokenLength, recorder.token()),
+      remove: (edit, { text }, recorder) =>
+        recorder.some(tokensIn(text), (_, at) => edit.delete(at * tokenLength, tokenLength)),
+      mark: (edit, { text }, recorder) =>
+        recorder.some(tokensIn(text), (token, at) => {
+          recorder.inside(token)
+          edit.mark(at * tokenLength, (at + 1) * tokenLength, 'comment', recorder.token())
         }),
     },
   ),

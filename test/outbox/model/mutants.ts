@@ -11,7 +11,7 @@ import * as ledger from '../../../src/node/outbox/ledger'
 import * as savedReports from '../../../src/node/outbox/saved-reports'
 import * as settleStep from '../../../src/node/outbox/settle-step'
 import * as rowCache from '../../../src/node/rows/cache'
-import * as rowNews from '../../../src/node/rows/news'
+import * as rowUpdates from '../../../src/node/rows/news'
 import { replicaOf } from '../../../src/replica/replica'
 import * as settle from '../../../src/replica/settle'
 import * as undoAfterVoid from '../../../src/replica/undo-after-void'
@@ -67,8 +67,8 @@ export const mutants: readonly Mutant[] = [
     apply: replacing(
       checks,
       'safeBlank',
-      real => (judging, before, change) =>
-        real(judging, before, settle.emptyChange(judging.settings[judging.of].type, change)),
+      real => (inbound, before, change) =>
+        real(inbound, before, settle.emptyChange(inbound.settings[inbound.of].type, change)),
     ),
   },
   {
@@ -96,9 +96,9 @@ export const mutants: readonly Mutant[] = [
   {
     name: 'a void is published before it is saved',
     seed: 6,
-    apply: replacing(deciding, 'receiveSubmit', real => (judging, submit) => {
-      const { settings, of } = judging
-      real({ ...judging, settings: { ...settings, [of]: { ...settings[of], isVolatile: true } } }, submit)
+    apply: replacing(deciding, 'receiveSubmit', real => (inbound, submit) => {
+      const { settings, of } = inbound
+      real({ ...inbound, settings: { ...settings, [of]: { ...settings[of], isVolatile: true } } }, submit)
     }),
   },
   {
@@ -137,8 +137,8 @@ export const mutants: readonly Mutant[] = [
     seed: 2_000_012,
     kind: 'leak',
     apply: replacing(
-      rowNews,
-      'nextNews',
+      rowUpdates,
+      'nextUpdate',
       real =>
         (reader, ...rest) =>
           real({ ...reader, canRead: undefined }, ...rest),
@@ -149,8 +149,8 @@ export const mutants: readonly Mutant[] = [
     seed: 2_000_012,
     kind: 'diverged',
     apply: replacing(
-      rowNews,
-      'nextNews',
+      rowUpdates,
+      'nextUpdate',
       real =>
         (reader, [before, after], ...rest) =>
           real(reader, [new Map([...before, ...after]), after], ...rest),

@@ -1,7 +1,8 @@
-// Judges a history by the tokens that the server shows in the end.
+// Checks a history against the tokens that the server shows in the end. A *token* is a unique value that one edit
+// writes, and a *void* change is a rejected one.
 //
-// First it decides whether each change took effect: `yes`, `no`, or `open` where nothing proves either. Then each
-// token must agree with the changes that added and removed it.
+// First it decides whether each change took effect: `yes`, `no`, or `open` where nothing proves either. Then each token
+// must agree with the changes that added and removed it.
 
 import { Facts } from './facts'
 import { type Change, changeText, type Effect, type History, keyOf } from './history'
@@ -46,7 +47,7 @@ class Oracle {
     for (const [token, count] of shown) {
       if (!isDigit(token) || count >= 0 || this.mayCount(field, token, count)) continue
       const restorers = this.addersOf(field, token).filter(change => change.reverts && this.isPossible(change))
-      if (new Set(restorers.map(({ life }) => life)).size < count + 5) continue
+      if (new Set(restorers.map(({ instance }) => instance)).size < count + 5) continue
       const next = token.replace(/\d+/, digit => String(Number(digit) + 1))
       counts.set(token, count + 5).set(next, (counts.get(next) ?? 0) + 1)
     }
@@ -64,11 +65,13 @@ class Oracle {
         facts.changesThat('adds', field, token).length <= Number(token !== initialToken) &&
         !history.parents.has(keyOf(field, token)),
     )
-    const writerOf = (token: string) => history.creators.get(keyOf(field, token))?.life
+    const writerOf = (token: string) => history.creators.get(keyOf(field, token))?.instance
     // The exception "A client has inserted next to content that the server refuses". The insertions of each store still
     // keep their order.
     const groups = facts.isReportedMoved(field)
-      ? [...new Set(plain.map(writerOf))].map(life => plain.filter(token => (writerOf(token) ?? life) === life))
+      ? [...new Set(plain.map(writerOf))].map(instance =>
+          plain.filter(token => (writerOf(token) ?? instance) === instance),
+        )
       : [plain]
     for (const group of groups) if (!this.checkOrderOf(field, group)) return
   }
@@ -118,7 +121,9 @@ class Oracle {
     }
     if (failure) {
       const isShownToOthers =
-        losses.length === 0 && !this.hasEdge && [...change.shownBy.keys()].some(({ user }) => user !== change.life.user)
+        losses.length === 0 &&
+        !this.hasEdge &&
+        [...change.shownBy.keys()].some(({ user }) => user !== change.instance.user)
       if (!isVisible && !isConfirmed && !isShownToOthers) return 'no'
       if (facts.mayForgetVoid(change)) history.count('limit: a backup forgot a void')
       else if (isConfirmed) history.find('false receipt', `${text} both failed and was accepted`)
@@ -133,30 +138,31 @@ class Oracle {
     // Without an edge, the first answer would have been final. A partial repair makes the receipts of all its changes
     // `unknown`.
     const mayBeUnknown =
-      answers.length > 0 || facts.hasReadLists() || (!change.life.survives && facts.hasWarnedOfLoss())
+      answers.length > 0 || facts.hasReadLists() || (!change.instance.survives && facts.hasWarnedOfLoss())
     const isAnswered =
       answers.some(({ isProvisional }) => !isProvisional) ||
       (change.isReportedLost && losses.length > 0 && mayBeUnknown)
-    if (isDurable && !isAnswered && change.life.user !== 'server')
+    if (isDurable && !isAnswered && change.instance.user !== 'server')
       history.find('stalled', `the receipt of ${text} never resolves`)
-    if (isVisible || isConfirmed || (isDurable && (success || change.life.user === 'server'))) return 'yes'
+    if (isVisible || isConfirmed || (isDurable && (success || change.instance.user === 'server'))) return 'yes'
     if (!isDurable) history.count('a change that no surviving disk holds')
     return 'open'
   }
 
-  /** A rejection needs a reason, and its running author must be told. */
+  /** A rejection needs a reason, and must be reported to its author if that is still running. */
   private checkRejection(change: Change): void {
     const { facts, history } = this
-    const { life, answers, operation } = change
+    const { instance, answers, operation } = change
     const failure = answers.find(({ kind }) => kind === 'failed')
     if (failure === undefined) {
-      if (this.isSure(change) && life.rejections.includes(operation) && !facts.mayForgetVoid(change))
+      if (this.isSure(change) && instance.rejections.includes(operation) && !facts.mayForgetVoid(change))
         history.find('false receipt', `onRejected named ${changeText(change)}, which took effect`)
       return
     }
-    const calls = life.rejections.filter(named => named === operation).length
-    const isTold = calls > 0 || life.rejections.includes(undefined)
-    if (failure.to === life && !isTold) history.find('untold', `onRejected was not called for ${changeText(change)}`)
+    const calls = instance.rejections.filter(named => named === operation).length
+    const isTold = calls > 0 || instance.rejections.includes(undefined)
+    if (failure.to === instance && !isTold)
+      history.find('untold', `onRejected was not called for ${changeText(change)}`)
     if (calls > 1 && facts.lossesOf(change).length === 0)
       history.find('untold', `onRejected was called ${calls} times for ${changeText(change)}`)
 
@@ -167,8 +173,8 @@ class Oracle {
         reason?.includes('that the server has lost') || (mayLackReason && reason?.endsWith('rejected the change.')),
     )
     if (facts.writesBadToken(change)) history.count('rejected by a rule')
-    else if (!facts.isAlwaysPermitted(change, life.user, failure.atMs)) history.count('rejected by a permission')
-    else if (facts.meetsHiddenRow(change, life.user, failure.atMs)) history.count('rejected edit of a hidden row')
+    else if (!facts.isAlwaysPermitted(change, instance.user, failure.atMs)) history.count('rejected by a permission')
+    else if (facts.meetsHiddenRow(change, instance.user, failure.atMs)) history.count('rejected edit of a hidden row')
     else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
     else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
@@ -204,11 +210,11 @@ class Oracle {
    * The exception "A change edits a list item whose deletion and restoring undo are both rejected", if another store
    * has edited it.
    */
-  private editsOutdatedCopy({ effects, number, life }: Change): boolean {
+  private editsOutdatedCopy({ effects, number, instance }: Change): boolean {
     const { facts } = this
     const isVoidUndo = (other: Change): boolean =>
-      other.life.user === life.user && other.number < number && !!other.reverts && !this.isPossible(other)
-    const isOfOtherStore = (other: Change): boolean => other.life !== life && this.isPossible(other)
+      other.instance.user === instance.user && other.number < number && !!other.reverts && !this.isPossible(other)
+    const isOfOtherStore = (other: Change): boolean => other.instance !== instance && this.isPossible(other)
     return effects.some(
       ({ field, touches }) =>
         facts.isSequence(field) &&
@@ -226,22 +232,25 @@ class Oracle {
    * provisional change". It covers edits of that change's content, and of what its writer added between it and the
    * edit.
    */
-  private editsRefused({ effects, life, atMs }: Change, failedMs: number): boolean {
+  private editsRefused({ effects, instance, atMs }: Change, failedMs: number): boolean {
     const { facts, history } = this
     const mayBeRefused = (other: Change | undefined): boolean =>
       other !== undefined &&
-      other.life.user !== life.user &&
+      other.instance.user !== instance.user &&
       !other.answers.some(answer => answer.level === 'all' && answer.atMs < atMs) &&
-      (!this.isSure(other) || !facts.isAlwaysPermitted(other, life.user, failedMs))
+      (!this.isSure(other) || !facts.isAlwaysPermitted(other, instance.user, failedMs))
     // The client drops the later changes of that writer too.
     const followsRefused = (adder: Change): boolean =>
       adder.atMs <= atMs &&
       history.changes.some(
         other =>
-          other.life === adder.life && other.of === adder.of && other.number < adder.number && mayBeRefused(other),
+          other.instance === adder.instance &&
+          other.of === adder.of &&
+          other.number < adder.number &&
+          mayBeRefused(other),
       )
     return (
-      facts.mayBypassEdge(life.user) &&
+      facts.mayBypassEdge(instance.user) &&
       effects.some(({ field, removes, touches }) =>
         [...removes, ...touches].some(
           token =>
@@ -256,11 +265,11 @@ class Oracle {
    * The exception "A user who may write nothing sends changes that were made under another replica name", for edits of
    * their content.
    */
-  private editsDropped({ effects, life, atMs }: Change): boolean {
+  private editsDropped({ effects, instance, atMs }: Change): boolean {
     const { facts, history } = this
     const mayBeDropped = (creator: Change | undefined): boolean =>
-      creator?.life.user === life.user &&
-      creator.life !== life &&
+      creator?.instance.user === instance.user &&
+      creator.instance !== instance &&
       facts.mayBeDropped(creator) &&
       !creator.answers.some(answer => answer.atMs < atMs)
     return effects.some(({ field, removes, touches }) =>
@@ -283,7 +292,7 @@ class Oracle {
    * The same exception, for an edit that replaces a lost element or the mark of a lost edit, or inserts next to lost,
    * deleted text.
    */
-  private followsLostEdit({ effects, number, life }: Change, failedMs: number): boolean {
+  private followsLostEdit({ effects, number, instance }: Change, failedMs: number): boolean {
     const { facts, history } = this
     const lost = history.changes.filter(other => other.number < number && facts.lossesOf(other).length > 0)
     return effects.some(({ field, adds, removes, touches }) => {
@@ -295,7 +304,7 @@ class Oracle {
       // loss.
       const wasMissing = (other: Change): boolean =>
         (!this.isSure(other) && (facts.isReportedIncomplete(field) || other.isReportedLost === true)) ||
-        facts.isRepairRefused(other, life.user, failedMs)
+        facts.isRepairRefused(other, instance.user, failedMs)
       return lost.some(
         other => wasMissing(other) && other.effects.some(each => each.field === field && isRelated(each)),
       )
@@ -324,7 +333,7 @@ class Oracle {
     const { facts, history } = this
     // The user's own change usually has an entry, and must then be rebased past.
     const wasConfirmed = (other: Change): boolean =>
-      other.life.user === change.life.user ? facts.isDisputed(other) : facts.lossesOf(other).length > 0
+      other.instance.user === change.instance.user ? facts.isDisputed(other) : facts.lossesOf(other).length > 0
     const overturned = history.changes.filter(
       other => other !== change && other.atMs < failedMs && !this.isPossible(other) && wasConfirmed(other),
     )
@@ -367,7 +376,7 @@ class Oracle {
 
   /** An undo restores no rejected content, unless another user had written it and the server had first accepted it. */
   private mayHaveWritten(change: Change, creator: Change): boolean {
-    const wasConfirmed = change.life.user !== creator.life.user && this.facts.isDisputed(creator)
+    const wasConfirmed = change.instance.user !== creator.instance.user && this.facts.isDisputed(creator)
     return this.isPossible(change) && (!change.reverts || wasConfirmed)
   }
 
@@ -404,12 +413,12 @@ class Oracle {
       // If the undo of a removal is void, the next removal does nothing, and neither does its undo.
       const isRestored = (remover: Change): boolean =>
         this.writersOf(field, token)
-          .filter(adder => adder.life === remover.life && adder.number > remover.number)
+          .filter(adder => adder.instance === remover.instance && adder.number > remover.number)
           .some((adder, at) => this.isSure(adder) && (at === 0 || !adder.reverts)) &&
         (!creator || this.isSure(creator))
       // The server may accept forbidden changes that cancel each other, since it checks them as one.
       const isPermitted = (remover: Change): boolean =>
-        !facts.isNeverPermitted(remover, field) || adders.every(adder => adder.life.user === remover.life.user)
+        !facts.isNeverPermitted(remover, field) || adders.every(adder => adder.instance.user === remover.instance.user)
       if (adders.some(adder => facts.mayBeUndoneUnseen(adder, field, token))) return true
       return facts
         .changesThat('removes', field, token)
@@ -421,8 +430,9 @@ class Oracle {
     }
     const deletes = ({ effects }: Change) => effects.some(each => each.field === field && each.touches[0] === deletion)
     // A deletion also removes the labels that an earlier version does not show.
-    const mayHide = ({ life }: Change) =>
-      facts.traitsOf(field).hasWholeRows || life.version < history.creators.get(keyOf(field, token))!.life.version
+    const mayHide = ({ instance }: Change) =>
+      facts.traitsOf(field).hasWholeRows ||
+      instance.version < history.creators.get(keyOf(field, token))!.instance.version
     const isRowDeleted = facts
       .rivalsOf(field, token)
       .some(each => this.isPossible(each) && (each.reverts || deletes(each)) && mayHide(each))
@@ -449,13 +459,13 @@ class Oracle {
       this.facts
         .changesThat('removes', field, token)
         .filter(other => !this.isSure(other) && other.number < change.number)
-        .some(other => other.life.user === change.life.user || isShownByEdge(other, change))
+        .some(other => other.instance.user === change.instance.user || isShownByEdge(other, change))
     return this.history.changes.some(change => {
       const effect = change.effects.find(effect => effect.field === field)
       if (change === writer || effect === undefined || !this.isPossible(change)) return false
       const isReset = effect.adds.some(each => this.isReset(change, field, each))
       if (!isLww) return isHiddenFrom(change) && (overwrites || isReset || effect.removes.length > 0)
-      const isEarlier = change.life === writer.life && change.number < writer.number
+      const isEarlier = change.instance === writer.instance && change.number < writer.number
       return !isEarlier && (effect.slot === slot || change.reverts !== undefined || writer.reverts !== undefined)
     })
   }
@@ -468,7 +478,9 @@ class Oracle {
     const found = new Set([earlier])
     for (const change of found) {
       const replacing = this.history.changes
-        .filter(({ life, number }) => life === change.life && change.number <= number && number < later.number)
+        .filter(
+          ({ instance, number }) => instance === change.instance && change.number <= number && number < later.number,
+        )
         .flatMap(({ effects }) => effects.flatMap(effect => (effect.field === field ? effect.adds : [])))
         .flatMap(token => this.facts.changesThat('removes', field, token))
         .filter(next => next.number > change.number)
@@ -483,7 +495,7 @@ class Oracle {
     const { facts, history } = this
     const creator = history.creators.get(keyOf(field, token))
     const isSeen = (other: Change): boolean =>
-      other === creator || other === remover || (other.life === remover.life && other.number < remover.number)
+      other === creator || other === remover || (other.instance === remover.instance && other.number < remover.number)
     const mayOutlast = (other: Change): boolean => this.isPossible(other) && !isSeen(other)
     if (!this.isSure(remover) || this.addersOf(field, token).some(mayOutlast)) return false
     if (facts.mayBeUndoneUnseen(remover, field, token) || facts.mayPickOtherWinner(remover, field, token)) return false
@@ -508,12 +520,12 @@ class Oracle {
    * Returns true if an undo reverts a write that repeats another store's value, and a void change had replaced that
    * store's write.
    */
-  private undoesOnlyRepeat(field: string, token: string, { reverts, number, life }: Change): boolean {
+  private undoesOnlyRepeat(field: string, token: string, { reverts, number, instance }: Change): boolean {
     const { facts, history } = this
     const creator = history.creators.get(keyOf(field, token))
-    if (!reverts || !creator || creator.life === life || !this.isPossible(creator)) return false
+    if (!reverts || !creator || creator.instance === instance || !this.isPossible(creator)) return false
     return (
-      facts.changesThat('adds', field, token).some(adder => adder.life === life && reverts.includes(adder)) &&
+      facts.changesThat('adds', field, token).some(adder => adder.instance === instance && reverts.includes(adder)) &&
       facts.changesThat('removes', field, token).some(other => other.number < number && !this.isPossible(other))
     )
   }
@@ -541,7 +553,7 @@ class Oracle {
       .filter(this.isPossible)
     if (count < 0) return isDigit(token) && new Set(removers).size > 1 && undos(removers).length > 0
     const restorers = new Set(undos(this.addersOf(field, token)))
-    return restorers.size > 1 && new Set(removers.map(({ life }) => life)).size > 1
+    return restorers.size > 1 && new Set(removers.map(({ instance }) => instance)).size > 1
   }
 }
 

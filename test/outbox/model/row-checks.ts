@@ -4,7 +4,7 @@ import type { RowFilter } from 'meldkit/store'
 import { type Cluster, handleOf, type Running } from './cluster'
 import { countsIn } from './edits'
 import { Facts } from './facts'
-import { type Change, changeText, type History, keyOf, type Life, mayRead, rolesOf } from './history'
+import { type Change, changeText, type History, type Instance, keyOf, mayRead, rolesOf } from './history'
 import { kinds } from './kinds'
 import { valuesIn } from './row-kinds'
 import { mayReadOwner, mayReadRow } from './row-rules'
@@ -13,9 +13,9 @@ import { type Counts, contentPattern, titleOf, valueText } from './tokens'
 
 type Rows = ReadonlyMap<string, unknown>
 
-/** What a tab showed at one moment. */
+/** A snapshot of a tab's values. */
 interface Sighting {
-  readonly life: Life
+  readonly instance: Instance
   readonly atMs: number
   readonly counts: ReadonlyMap<string, Counts>
   /** The filters that were complete, by field. */
@@ -52,9 +52,9 @@ export class RowChecks {
       const map = this.fields.find(({ name }) => history.creators.has(keyOf(name, token)))
       if (map === undefined) continue
       const field = map.name
-      const { life, atMs, effects } = history.creators.get(keyOf(field, token))!
-      if (life.user === user || history.toldKeys.has(keyOf(user, found))) continue
-      const names = life.version > 1 ? [token, effects.find(each => each.field === field)?.slot ?? ''] : [token]
+      const { instance, atMs, effects } = history.creators.get(keyOf(field, token))!
+      if (instance.user === user || history.knownKeys.has(keyOf(user, found))) continue
+      const names = instance.version > 1 ? [token, effects.find(each => each.field === field)?.slot ?? ''] : [token]
       const owners = names.flatMap(name => [...(history.owners.get(keyOf(field, name)) ?? [])])
       const roles = rolesOf(history, user, atMs - 1000)
       history.count(`row in ${where}`)
@@ -65,18 +65,18 @@ export class RowChecks {
 
   /** Records what a tab shows now. */
   observe(running: Running): void {
-    const { life, fields, subscriptions } = running
-    for (const { name } of this.fields) this.scan(life.user, 'a value', valueText(rowsIn(running, name)))
+    const { instance, fields, subscriptions } = running
+    for (const { name } of this.fields) this.scan(instance.user, 'a value', valueText(rowsIn(running, name)))
     const complete = subscriptions.filter(({ handle }) => handle.value.isComplete)
     this.sightings.push({
-      ...{ life, atMs: this.now(), complete: complete.map(({ field, filter }) => [field, filter]) },
+      ...{ instance, atMs: this.now(), complete: complete.map(({ field, filter }) => [field, filter]) },
       counts: new Map(fields.map(field => [field.name, countsIn(running, field)])),
     })
   }
 
   /** Returns how the rows of a tab differ from those that it must have at rest. */
   differences(server: Running, tab: Running, textOf: (value: unknown) => string): string[] {
-    const { by, user, isLast, onDemand } = tab.life
+    const { by, user, isLast, onDemand } = tab.instance
     const role = this.cluster.roleOf(user)
     const { lacksUndo } = this.cluster.devices.get(user)!
     return this.fields.flatMap(map => {
@@ -94,11 +94,11 @@ export class RowChecks {
         if (!held.has(key) && !isWanted(key)) return []
         return `${key} of ${name} is ${mine} in ${by}, and ${theirs} for it on the server`
       })
-      const ofFilters = own.flatMap(({ filter, handle, told }) => {
+      const ofFilters = own.flatMap(({ filter, handle, notified }) => {
         const wanted = textOf(new Map([...readable].filter(([key, row]) => selects(filter, key, row))))
         const what = `${JSON.stringify(filter)} of ${name} in ${by}`
         if (!handle.value.isComplete) return `${what} is incomplete`
-        if (told.value !== handle.value) return `the listener of ${what} has an old value`
+        if (notified.value !== handle.value) return `the listener of ${what} has an old value`
         const found = textOf(new Map(handle.value.value))
         return found === wanted ? [] : `${what} is ${found}, not ${wanted}`
       })
@@ -127,10 +127,10 @@ export class RowChecks {
         if (effect === undefined || !this.mustHold(sighting, change, field, token, slot)) continue
         history.count(effect.change === change ? 'transaction with a row seen whole' : 'cause with a row seen in order')
         if (isShown(cause)) continue
-        const { life, atMs } = sighting
+        const { instance, atMs } = sighting
         history.find(
           'torn',
-          `${life.by} showed ${effect.token} at ${atMs} ms without ${token} of ${changeText(change)}`,
+          `${instance.by} showed ${effect.token} at ${atMs} ms without ${token} of ${changeText(change)}`,
         )
         return
       }
@@ -153,9 +153,9 @@ export class RowChecks {
   /** Returns true if a tab was sure to receive a token with its change. */
   private mustHold(sighting: Sighting, change: Change, field: string, token: string, key: string): boolean {
     const { facts, history } = this
-    const { life, atMs, counts, complete } = sighting
-    const roles = rolesOf(history, life.user, 0, atMs)
-    if (!roles.every(role => mayRead(role, field)) || life.version < change.life.version) return false
+    const { instance, atMs, counts, complete } = sighting
+    const roles = rolesOf(history, instance.user, 0, atMs)
+    if (!roles.every(role => mayRead(role, field)) || instance.version < change.instance.version) return false
     const map = this.fields.find(({ name }) => name === field)
     if (map === undefined) return field !== 'later'
     const [title = token] = facts.ancestorsOf(field, token)
@@ -166,14 +166,17 @@ export class RowChecks {
     const isHeld = !!counts.get(field)?.get(title)
     if (title !== token && (!isHeld || facts.lossesOf(creator).length > 0)) return false
     // A row that its user has written may be there only for a pending change.
-    if (isHeld && title !== token && !facts.hasWrittenRow(life.user, field, key)) return true
+    if (isHeld && title !== token && !facts.hasWrittenRow(instance.user, field, key)) return true
     // A tab may get its rows from one that loads them on demand.
     return (
-      !this.cluster.devices.get(life.user)!.onDemand?.flat().includes(field) ||
+      !this.cluster.devices.get(instance.user)!.onDemand?.flat().includes(field) ||
       complete.some(([name, filter]) => name === field && !filter.where && selects(filter, key, {}))
     )
   }
 }
 
 const follows = (later: Change, earlier: Change): boolean =>
-  later.of === 'causal' && earlier.of === 'causal' && later.life === earlier.life && later.number > earlier.number
+  later.of === 'causal' &&
+  earlier.of === 'causal' &&
+  later.instance === earlier.instance &&
+  later.number > earlier.number

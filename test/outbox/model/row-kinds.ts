@@ -2,7 +2,7 @@
 
 import { addWinsSet, type Edit, lwwMap, lwwRegister, mvMap, orMap, pnCounter, struct, text, type Value } from 'meldkit'
 import type { Kind, Traits } from './kinds'
-import { deletion, digitsIn, keyFor, type Pen, tokenLength, tokensIn } from './tokens'
+import { deletion, digitsIn, keyFor, type Recorder, tokenLength, tokensIn } from './tokens'
 
 /** Everybody may read the rows of `all`. Nobody may read a row without an owner. */
 export const teams = ['red', 'blue'] as const
@@ -19,7 +19,7 @@ interface Placed {
 /** The row of an `mvMap` has several values. */
 export const valuesIn = (row: unknown): readonly Placed[] => [row].flat() as Placed[]
 
-const any = <Item>(items: readonly Item[], pen: Pen): Item => items[pen.below(items.length)]!
+const any = <Item>(items: readonly Item[], recorder: Recorder): Item => items[recorder.below(items.length)]!
 
 const cardV1 = {
   ...{ owner: lwwRegister(''), column: lwwRegister(''), title: lwwRegister('') },
@@ -31,27 +31,27 @@ type CardEdit = Edit<typeof cardV2>
 type Cards = ReadonlyMap<string, Card>
 type CardsEdit = { at(key: string): CardEdit; delete(key: string): void }
 
-function place(edit: CardEdit, pen: Pen): void {
-  edit.owner.set(any(owners, pen))
-  edit.column.set(any(columns, pen))
+function place(edit: CardEdit, recorder: Recorder): void {
+  edit.owner.set(any(owners, recorder))
+  edit.column.set(any(columns, recorder))
 }
 
-function vote({ votes }: CardEdit, pen: Pen): void {
-  const weight = pen.weight('any')
+function vote({ votes }: CardEdit, recorder: Recorder): void {
+  const weight = recorder.weight('any')
   votes[weight > 0 ? 'increment' : 'decrement'](Math.abs(weight))
 }
 
-function fill(edit: CardEdit, pen: Pen): void {
-  const choice = pen.below(3)
-  if (choice === 0) vote(edit, pen)
-  else if (choice === 1 && edit.labels !== undefined) edit.labels.add(pen.token())
-  else edit.note.insert(0, pen.token())
+function fill(edit: CardEdit, recorder: Recorder): void {
+  const choice = recorder.below(3)
+  if (choice === 0) vote(edit, recorder)
+  else if (choice === 1 && edit.labels !== undefined) edit.labels.add(recorder.token())
+  else edit.note.insert(0, recorder.token())
 }
 
-const erase = (edit: CardEdit, { note }: Card, pen: Pen): void =>
-  pen.some(tokensIn(note), (_, at) => edit.note.delete(at * tokenLength, tokenLength))
+const erase = (edit: CardEdit, { note }: Card, recorder: Recorder): void =>
+  recorder.some(tokensIn(note), (_, at) => edit.note.delete(at * tokenLength, tokenLength))
 
-type Edits = Record<string, (edit: CardsEdit, value: Cards, pen: Pen) => unknown>
+type Edits = Record<string, (edit: CardsEdit, value: Cards, recorder: Recorder) => unknown>
 
 const cardsKind = (onConflict: 'keep' | 'delete' | undefined, traits: Traits, edits: Edits): Kind => ({
   ...{ hasRows: true, hasWholeRows: onConflict !== undefined, keeps: onConflict === 'keep', ...traits, edits },
@@ -66,63 +66,64 @@ const cardsKind = (onConflict: 'keep' | 'delete' | undefined, traits: Traits, ed
 
 /** Makes an edit of a loaded card. */
 const ofCard =
-  (use: (edit: CardEdit, card: Card, pen: Pen) => unknown): Edits[string] =>
-  (edit, value, pen) =>
-    pen.some(
+  (use: (edit: CardEdit, card: Card, recorder: Recorder) => unknown): Edits[string] =>
+  (edit, value, recorder) =>
+    recorder.some(
       [...value].filter(([, { title }]) => title),
       ([key, card]) => {
-        pen.inside(card.title)
-        use(edit.at(pen.slot(key)), card, pen)
+        recorder.inside(card.title)
+        use(edit.at(recorder.slot(key)), card, recorder)
       },
     )
 
 /** Makes an edit of a card that the store need not have, and that its user may not be allowed to read. */
 const ofAnyCard =
-  (use: (edit: CardEdit, pen: Pen) => unknown): Edits[string] =>
-  (edit, _, pen) =>
-    pen.anyRow((key, title) => {
-      pen.inside(title)
-      use(edit.at(pen.slot(key)), pen)
+  (use: (edit: CardEdit, recorder: Recorder) => unknown): Edits[string] =>
+  (edit, _, recorder) =>
+    recorder.anyRow((key, title) => {
+      recorder.inside(title)
+      use(edit.at(recorder.slot(key)), recorder)
     })
 
 /** Each card has a key of its own. */
 const ownKeys: Edits = {
-  add(edit, _, pen) {
-    const token = pen.token()
-    const card = edit.at(pen.slot(keyFor(any(prefixes, pen), token)))
+  add(edit, _, recorder) {
+    const token = recorder.token()
+    const card = edit.at(recorder.slot(keyFor(any(prefixes, recorder), token)))
     card.title.set(token)
-    place(card, pen)
+    place(card, recorder)
   },
-  edit: ofCard((edit, _, pen) => fill(edit, pen)),
+  edit: ofCard((edit, _, recorder) => fill(edit, recorder)),
   erase: ofCard(erase),
-  give: ofCard((edit, _, pen) => edit.owner.set(any(owners, pen))),
-  move: ofCard((edit, _, pen) => edit.column.set(any(columns, pen))),
+  give: ofCard((edit, _, recorder) => edit.owner.set(any(owners, recorder))),
+  move: ofCard((edit, _, recorder) => edit.column.set(any(columns, recorder))),
   blind: ofAnyCard(fill),
   vote: ofAnyCard(vote),
-  remove: (edit, value, pen) =>
-    pen.some(
+  remove: (edit, value, recorder) =>
+    recorder.some(
       [...value].filter(([, { title }]) => title),
       ([key, { title }]) => {
-        pen.touch(title)
-        edit.delete(pen.slot(key))
+        recorder.touch(title)
+        edit.delete(recorder.slot(key))
       },
     ),
 }
 
 /** All users create, edit and delete the same few keys. */
 const reusedKeys: Edits = {
-  add(edit, value, pen) {
-    const key = pen.slot(any(sharedKeys, pen))
-    if (!value.has(key) || pen.below(3) === 0) place(edit.at(key), pen)
-    fill(edit.at(key), pen)
+  add(edit, value, recorder) {
+    const key = recorder.slot(any(sharedKeys, recorder))
+    if (!value.has(key) || recorder.below(3) === 0) place(edit.at(key), recorder)
+    fill(edit.at(key), recorder)
   },
-  blind: (edit, _, pen) => fill(edit.at(pen.slot(any(sharedKeys, pen))), pen),
-  vote: (edit, _, pen) => vote(edit.at(pen.slot(any(sharedKeys, pen))), pen),
-  erase: (edit, value, pen) => pen.some([...value], ([key, card]) => erase(edit.at(pen.slot(key)), card, pen)),
-  remove: (edit, value, pen) =>
-    pen.some([...value.keys()], key => {
-      pen.touch(deletion)
-      edit.delete(pen.slot(key))
+  blind: (edit, _, recorder) => fill(edit.at(recorder.slot(any(sharedKeys, recorder))), recorder),
+  vote: (edit, _, recorder) => vote(edit.at(recorder.slot(any(sharedKeys, recorder))), recorder),
+  erase: (edit, value, recorder) =>
+    recorder.some([...value], ([key, card]) => erase(edit.at(recorder.slot(key)), card, recorder)),
+  remove: (edit, value, recorder) =>
+    recorder.some([...value.keys()], key => {
+      recorder.touch(deletion)
+      edit.delete(recorder.slot(key))
     }),
 }
 
@@ -134,13 +135,14 @@ const seats = (type: Kind['type'], traits: Traits): Kind => ({
   ...{ type, hasRows: true, ...traits },
   tokens: (value: Seats) => [...value.values()].flat().map(({ token }) => token),
   edits: {
-    add: (edit: SeatsEdit, _: Seats, pen: Pen) =>
-      edit.set(pen.slot(any(sharedKeys, pen)), {
-        owner: any(owners, pen),
-        column: any(columns, pen),
-        token: pen.token(),
+    add: (edit: SeatsEdit, _: Seats, recorder: Recorder) =>
+      edit.set(recorder.slot(any(sharedKeys, recorder)), {
+        owner: any(owners, recorder),
+        column: any(columns, recorder),
+        token: recorder.token(),
       }),
-    remove: (edit: SeatsEdit, value: Seats, pen: Pen) => pen.some([...value.keys()], key => edit.delete(pen.slot(key))),
+    remove: (edit: SeatsEdit, value: Seats, recorder: Recorder) =>
+      recorder.some([...value.keys()], key => edit.delete(recorder.slot(key))),
   },
 })
 

@@ -33,7 +33,7 @@ export function withRows(
   const drawOnDemand = (first = someMaps()) => [first, below(4) === 0 ? someMaps() : first]
   const roles = new Map<string, Role>()
   function withTeams(user: string, role: Role): Role {
-    // A user who reads no such map has nothing to hide from the others on a hub.
+    // A user who reads no such map has nothing to hide from other users on a hub.
     const read = hasHub && role.read && { read: [...new Set([...role.read, cards.name])] }
     roles.set(user, { ...role, ...read, teams: pick([[teams[0]], [teams[1]], teams, teams, []]) })
     return roles.get(user)!

@@ -1,4 +1,4 @@
-// Runs a schedule with real stores, ends all faults, and checks that the stores recover. Then the oracle judges the
+// Runs a schedule with real stores, ends all faults, and checks that the stores recover. Then the oracle checks the
 // history.
 
 import type { OperationId } from 'meldkit'
@@ -70,7 +70,7 @@ class Run {
     await this.startServers()
     // If its transport declares no role, a new edge acts as the only server until it has met its own.
     if (hasEdge(schedule) && !schedule.hasRoles) await this.world.pass(100)
-    // Only a server tells a store who its user is. Until then it trusts its peers.
+    // A store learns its user only from a server. Until then it trusts its peers.
     for (const { name, isOnHub } of schedule.users) {
       if (!isOnHub) continue
       cluster.hub.cut(`${name} 1`)
@@ -196,7 +196,9 @@ class Run {
   private async replaceDisk(disk: Disk, keptMs: number, what: string): Promise<void> {
     await this.cluster.end('server', 'crash')
     this.cluster.servers.get('server')!.disk = disk
-    const offline = [...this.cluster.tabs.values()].filter(({ life }) => this.cluster.devices.get(life.user)!.isCut)
+    const offline = [...this.cluster.tabs.values()].filter(
+      ({ instance }) => this.cluster.devices.get(instance.user)!.isCut,
+    )
     const pending = this.rows ? offline.flatMap(({ store }) => pendingChanges(store).map(each => each.operation)) : []
     this.history.losses.push({ atMs: this.world.now(), keptMs, isCrash: false, pending })
     this.history.count(what)
@@ -213,10 +215,15 @@ class Run {
         const creator = history.creators.get(keyOf(field.name, token))
         const isAdder = (change: typeof creator) =>
           change!.effects.some(effect => effect.field === field.name && effect.adds.includes(token))
-        if (count > 0 && creator && !creator.shownBy.has(running.life) && history.changes.filter(isAdder).length === 1)
-          creator.shownBy.set(running.life, this.world.now())
-        if (isBad(token) && creator?.life.user !== running.life.user && this.schedule.topology !== 'lax edge')
-          history.find('forbidden', `${running.life.by} shows ${token} in ${field.name}`)
+        if (
+          count > 0 &&
+          creator &&
+          !creator.shownBy.has(running.instance) &&
+          history.changes.filter(isAdder).length === 1
+        )
+          creator.shownBy.set(running.instance, this.world.now())
+        if (isBad(token) && creator?.instance.user !== running.instance.user && this.schedule.topology !== 'lax edge')
+          history.find('forbidden', `${running.instance.by} shows ${token} in ${field.name}`)
       }
     }
   }
@@ -230,7 +237,7 @@ class Run {
     for (const [token] of text.matchAll(tokenPattern)) {
       const field = schedule.fields.find(({ name }) => history.creators.has(keyOf(name, token)))?.name
       if (token === initialToken || field === undefined) continue
-      if (history.creators.get(keyOf(field, token))!.life.user === user) continue
+      if (history.creators.get(keyOf(field, token))!.instance.user === user) continue
       const roles = rolesOf(history, user, arrivedMs - inFlightMs)
       if (roles.every(({ read }) => read)) history.count('token in a frame under a read list')
       if (!roles.some(role => mayRead(role, field))) history.find('leak', `${user} received ${token} of ${field}`)
@@ -253,7 +260,7 @@ class Run {
     }
   }
 
-  /** Leaves one tab per user, which is asked again about all changes of that user. */
+  /** Leaves one tab per user, and requests the receipts of all that user's changes there. */
   private async reloadAll(): Promise<void> {
     const { cluster, history } = this
     for (const by of [...cluster.tabs.keys(), ...[...cluster.servers.keys()].reverse()]) await cluster.end(by, 'close')
@@ -262,10 +269,10 @@ class Run {
     await this.startServers()
     for (const device of cluster.devices.values()) {
       device.version = 2
-      await cluster.with(`${device.name} 1`, ({ store, life }) => {
+      await cluster.with(`${device.name} 1`, ({ store, instance }) => {
         for (const change of history.changes)
-          if (change.life.user === life.user && change.life.by !== life.by)
-            cluster.watch(change, store.receipt(change.operation as OperationId), life)
+          if (change.instance.user === instance.user && change.instance.by !== instance.by)
+            cluster.watch(change, store.receipt(change.operation as OperationId), instance)
       })
     }
   }
@@ -278,7 +285,7 @@ class Run {
       const tabs = [...cluster.tabs.values()]
       const probes = [server, ...tabs].flatMap(running =>
         (['eventual', 'causal'] as const).flatMap(of => {
-          const role = cluster.roleOf(running.life.user)
+          const role = cluster.roleOf(running.instance.user)
           const isFit = (field: Field) => field.of === of && field.since === 1 && mayWrite(role, field.name)
           // The last field is a set, where a probe overwrites nothing.
           const field = running.fields.findLast(field => isFit(field) && !/egister|custom|lww/.test(field.kind))
@@ -286,7 +293,9 @@ class Run {
         }),
       )
       const unanswered = () =>
-        probes.filter(({ life, answers }) => life !== server.life && !answers.some(({ level }) => level === 'accepted'))
+        probes.filter(
+          ({ instance, answers }) => instance !== server.instance && !answers.some(({ level }) => level === 'accepted'),
+        )
       const others: Running[] = []
       for (const name of [...cluster.servers.keys()].slice(1)) await cluster.with(name, other => others.push(other))
       const differences = () => [
@@ -301,10 +310,11 @@ class Run {
       for (const text of differences()) history.find('diverged', text)
       for (const tab of tabs) {
         this.observe(tab)
-        this.rows?.scan(tab.life.user, 'an export', textIn(tab.store.export()))
-        if (!hasServerConnection(tab.life.by)) continue
+        this.rows?.scan(tab.instance.user, 'an export', textIn(tab.store.export()))
+        if (!hasServerConnection(tab.instance.by)) continue
         const outcome = await world.wait(tab.store.synced({ deadline: 10_000 }))
-        if (outcome.kind !== 'ok') history.find('stalled', `synced() of ${tab.life.by} is ${JSON.stringify(outcome)}`)
+        if (outcome.kind !== 'ok')
+          history.find('stalled', `synced() of ${tab.instance.by} is ${JSON.stringify(outcome)}`)
       }
     })
   }
@@ -324,19 +334,21 @@ class Run {
   }
 
   private differences(server: Running, tab: Running): string[] {
-    const role = this.cluster.roleOf(tab.life.user)
+    const role = this.cluster.roleOf(tab.instance.user)
     const isSameVersion = tab.fields.length === server.fields.length
     const textOf = (value: unknown): string => {
       const text = valueText(value) ?? 'absent'
       return isSameVersion ? text : text.replace(/"labels":\[[^\]]*\],?/g, '').replaceAll(',}', '}')
     }
     const shown = ({ store }: Running, field: string): string => textOf(handleOf(store, field).value)
-    const rows = tab.life.user === 'server' ? undefined : this.rows
+    const rows = tab.instance.user === 'server' ? undefined : this.rows
     return tab.fields
       .filter(({ kind }) => !(rows && kinds[kind]!.hasRows))
       .filter(({ name }) => mayRead(role, name) && server.fields.some(field => field.name === name))
       .filter(({ name }) => shown(tab, name) !== shown(server, name))
-      .map(({ name }) => `${name} is ${shown(tab, name)} in ${tab.life.by}, and ${shown(server, name)} on the server`)
+      .map(
+        ({ name }) => `${name} is ${shown(tab, name)} in ${tab.instance.by}, and ${shown(server, name)} on the server`,
+      )
       .concat(rows?.differences(server, tab, textOf) ?? [])
   }
 }

@@ -1,4 +1,4 @@
-// A schedule is plain data that follows from a seed. Its steps stay valid when others are removed, so it can be shrunk.
+// A schedule is plain data that is generated from a seed. Any subset of its steps is valid, so it can be shrunk.
 
 import type { RowFilter } from 'meldkit/store'
 import { randomBits, saltOf } from '../../../src/lab/simulate/keyed-random'
@@ -105,7 +105,7 @@ export type Step =
   | { readonly do: 'cut' | 'heal'; readonly user: string }
   | { readonly do: 'latency' | 'disk delay'; readonly user: string; readonly ms: number }
   | { readonly do: 'permit'; readonly user: string; readonly role: Role }
-  /** Connects a tab to these servers, and to no others. */
+  /** Connects a tab to exactly these servers. */
   | { readonly do: 'move'; readonly by: string; readonly to: readonly string[] }
   /** A tab subscribes again after a reload. Empty `keys` stand for some rows that exist by then. */
   | { readonly do: 'subscribe'; readonly by: string; readonly field: string; readonly filter: RowFilter }

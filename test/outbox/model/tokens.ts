@@ -1,8 +1,8 @@
 // Tokens identify what a change wrote. In a counter, a token is one digit in balanced base 5, so a doubled or negative
 // amount shows.
 
-/** What an edit may ask for. It also records what the oracle cannot see in the values. */
-export interface Pen {
+/** Supplies an edit with tokens and random choices, and records what the oracle cannot see in the values. */
+export interface Recorder {
   /** Returns a seeded number from 0 to `count` - 1. */
   readonly below: (count: number) => number
   /** Calls `use` with one of the items, if there are any. */
@@ -45,7 +45,7 @@ export const keyFor = (prefix: string, title: string): string => `${prefix}[${ti
 export const titleOf = (key: string): string => `<${key.slice(-6, -1)}>`
 export const contentPattern = /<(?:ok|no)\d{3}>|[ab]\[(?:ok|no)\d{3}\]/g
 
-/** What the deletion of a reused key touches. */
+/** The token that the deletion of a reused key touches. */
 export const deletion = 'row'
 
 /** A value as text. The rights of a bounded counter and the ids of a tree are part of it. */

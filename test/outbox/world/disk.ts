@@ -1,4 +1,4 @@
-// A disk in virtual time: it has a lock, its writes take time, and a crash loses the writes under way.
+// A disk in virtual time: it has a lock, its writes take time, and a crash loses the unfinished writes.
 
 import { type RecordChange, type Storage, StorageError, type StorageSession } from 'meldkit/store'
 import type { Process, Time } from './time'

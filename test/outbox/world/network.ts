@@ -13,7 +13,7 @@ export interface Peer {
   readonly transport: (process: Process) => Transport
 }
 
-/** A place where one server listens at a time. */
+/** An address at which one server listens at a time. */
 export interface Address extends Peer {
   /** Listens until the process crashes, or the result is called. `accept` receives the room that a client asks for. */
   readonly listen: (process: Process, accept: (end: End, room: string) => ConnectionHandlers) => () => void
@@ -33,7 +33,7 @@ export interface Line extends Peer {
 
 /** Connects each of its stores to every other, like a `BroadcastChannel`. */
 export interface Channel extends Peer {
-  /** Separates the process of this name from the others. */
+  /** Disconnects the process with this name from the channel. */
   readonly cut: (name: string) => void
   readonly heal: (name: string) => void
 }

@@ -38,7 +38,7 @@ export interface ServeOptions<S> extends RoomsOptions<S> {
   readonly disk?: Disk
   /** Keeps the rooms with the options `load` and `save`. */
   readonly bucket?: Disk
-  /** A feed whose calls take 5 ms each way, and end with the process. */
+  /** A feed whose requests and responses take 5 ms each, and end with the process. */
   readonly feed?: Feed<S>
 }
 
@@ -55,11 +55,11 @@ export interface World extends Time {
   readonly crash: (running: object) => void
   /** Leaves the page of a store as a browser does: only synchronous work completes. */
   readonly leave: (store: object) => void
-  /** What the default `onError` received. A test removes the errors that it expects. */
+  /** The errors that the default `onError` received. A test removes those that it expects. */
   readonly errors: unknown[]
-  /** What the default `onRejected` received. */
+  /** The calls of the default `onRejected`. */
   readonly rejections: Rejection[]
-  /** What stores logged with `console.warn`. */
+  /** The messages that stores logged with `console.warn`. */
   readonly warnings: string[]
 }
 
