@@ -10,12 +10,11 @@
 import { randomBytes } from 'node:crypto'
 import type { Clock } from '../store/platform'
 import type { Cluster } from './cluster/cluster'
-import type { Lanes } from './hooks'
-import type { NameSet } from './name-set'
-import type { Registration } from './registration'
-import type { Registry } from './registry'
+import type { Registration, Registry } from './registry'
 import type { Room } from './room'
-import { ignore, signal, sleep } from './waiting'
+import type { Lanes } from './scheduling'
+import { ignore, signal, sleep } from './scheduling'
+import type { NameSet } from './server-stores'
 
 type Work = 'feeds' | 'follow-ups'
 

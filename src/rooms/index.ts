@@ -4,11 +4,11 @@
  * @packageDocumentation
  */
 
-export type { TextDifference, VersionDifference } from './compare'
-export type { Feed, FeedBatch, FeedRow, RoomValue } from './feeds/feed'
-export { forgetRoom, withoutRoom } from './forget-room'
 export type {
   ClientFilter,
+  Feed,
+  FeedBatch,
+  FeedRow,
   RoomAdmission,
   RoomChange,
   RoomEvent,
@@ -17,9 +17,10 @@ export type {
   RoomServerOptions,
   RoomsBudget,
   RoomsOptions,
+  RoomValue,
 } from './options'
 export type { RateLimit, RateLimits } from './rate-limits'
-export { type ReadRoomOptions, readRoom, type SavedRoom } from './read-room'
+export { forgetRoom, type ReadRoomOptions, readRoom, type SavedRoom, withoutRoom } from './saved-rooms'
 export type { ManagedRoomServer, RoomServer } from './server'
 export { rooms } from './socket-server'
-export type { RoomVersion, RoomVersions } from './versions'
+export type { RoomVersion, RoomVersions, TextDifference, VersionDifference } from './versions'

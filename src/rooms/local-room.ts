@@ -23,7 +23,6 @@ import type { Store } from '../store/store'
 import type { StructState } from '../types/struct'
 import { type FeedsHost, hasFeedRecords, type RoomFeeds, roomFeeds } from './feeds/room-feeds'
 import { type FollowUpsHost, type RoomFollowUps, roomFollowUps } from './follow-ups/room-follow-ups'
-import { changeReporter, type Lanes } from './hooks'
 import { type MemoryBudget, outOfMemory } from './memory-budget'
 import { checkRoomName } from './names'
 import type { RoomServerOptions } from './options'
@@ -32,8 +31,8 @@ import type { Opener } from './registry'
 import type { Admitted, Holding, Room } from './room'
 import { type DiskOwner, RoomDisk } from './room-disk'
 import type { Loaded, RoomSession } from './saved-storage'
+import { changeReporter, ignore, type Lanes, sleep, within } from './scheduling'
 import { openSession } from './storages'
-import { ignore, sleep, within } from './waiting'
 
 /** The configuration that all rooms of one schema share. */
 export interface RoomKind extends Pick<RoomServerOptions, 'onOpen' | 'onChange' | 'onClose'> {

@@ -9,11 +9,22 @@
 import { show } from '../core/base/error'
 import { type RecordChange, StorageError } from '../store/adapter'
 import { storageFailure } from './errors'
-import { cannotOpen, closedError, type LogReader, type LogSource, loadMs, openLog } from './log-reader'
 import { type Records, replacing, revisionIn, revisionKey, revisionRecord } from './records'
-import { encodeEntry, encodeSnapshot, entriesOf, type LogEntry, type Owner } from './room-log'
+import {
+  cannotOpen,
+  closedError,
+  encodeEntry,
+  encodeSnapshot,
+  entriesOf,
+  type LogEntry,
+  type LogReader,
+  type LogSource,
+  loadMs,
+  type Owner,
+  openLog,
+} from './room-log'
 import type { RoomSession } from './saved-storage'
-import { ignore, sleep, within } from './waiting'
+import { ignore, sleep, within } from './scheduling'
 
 export interface Claim extends LogSource {
   /** Returns the key and address for the next claim. */

@@ -14,7 +14,6 @@ import { openCopy } from './feeds/content'
 import { feedPrefix } from './feeds/journal'
 import { type FeedsHost, feedDeletion } from './feeds/room-feeds'
 import { hasFollowUps } from './follow-ups/room-follow-ups'
-import type { NameSet } from './name-set'
 import { checkRoomName, isRoomName, versionsSuffix } from './names'
 import type { RoomServerOptions } from './options'
 import {
@@ -27,13 +26,13 @@ import {
   type Records,
   revisionKey,
 } from './records'
-import type { Registration } from './registration'
-import type { Registry } from './registry'
+import type { Registration, Registry } from './registry'
 import type { Room } from './room'
 import type { Loaded } from './saved-storage'
+import { endsWithin } from './scheduling'
 import type { ManagedRoomServer } from './server'
+import type { NameSet } from './server-stores'
 import type { Backend, Replacement } from './storages'
-import { endsWithin } from './waiting'
 
 export interface ManagementHost {
   readonly schema: Schema

@@ -2,16 +2,72 @@
 
 import type { IncomingHttpHeaders } from 'node:http'
 import type { WebSocketServerOptions } from '../adapters/transport/websocket-listener'
-import type { Duration } from '../core/base/duration'
+import { checkValue } from '../codec/check-value'
+import { isPlainObject } from '../codec/value'
+import { type Duration, duration } from '../core/base/duration'
+import { invariant, kindOf, show } from '../core/base/error'
+import { publicAddress } from '../core/base/public-address'
 import type { Actions } from '../guarantees/actions/declared'
+import type { Weak } from '../schema/fields/weak'
 import type { Rules } from '../store/access/rule-check'
 import type { Storage } from '../store/adapter'
 import type { Permissions, Refusal } from '../store/connections/grant'
 import type { RelayEngine } from '../store/engine-adapter'
-import type { StoreOptions } from '../store/options'
+import { checkEngines, checkOptions, type StoreOptions } from '../store/options'
 import type { Store } from '../store/store'
-import type { Feed } from './feeds/feed'
-import type { RateLimits } from './rate-limits'
+import type { AnyCrdt, Value } from '../types/contract'
+import { checkArgument } from './errors'
+import { type RateLimits, ratesMin } from './rate-limits'
+
+/** The values of all fields that a room saves, by name. Weak fields are not saved. */
+export type RoomValue<S> = {
+  readonly [Name in keyof S as S[Name] extends Weak<AnyCrdt> ? never : Name]: S[Name] extends {
+    readonly type: infer T extends AnyCrdt
+  }
+    ? Value<T>
+    : never
+}
+
+/**
+ * An entry of a map, an element of a set, or a whole field of another type, whose `key` is `''`.
+ *
+ * `value` is undefined if the row was deleted.
+ */
+export type FeedRow<S> = {
+  [Field in keyof RoomValue<S> & string]: RoomValue<S>[Field] extends ReadonlyMap<infer Key, infer Row>
+    ? { readonly field: Field; readonly key: Key; readonly value: Row | undefined }
+    : RoomValue<S>[Field] extends ReadonlySet<infer Element>
+      ? { readonly field: Field; readonly key: Element; readonly value: Element | undefined }
+      : { readonly field: Field; readonly key: ''; readonly value: RoomValue<S>[Field] }
+}[keyof RoomValue<S> & string]
+
+/** The rows of a room that differ between two positions, with their saved values at the second. */
+export interface FeedBatch<S> {
+  readonly room: string
+  /** The position that the copy must have. Undefined if it has none. */
+  readonly from: string | undefined
+  /** The position to store with these rows. */
+  readonly to: string
+  /** True if `rows` has all rows of the room, and replaces those of the copy. */
+  readonly isWhole: boolean
+  /** True if the room was deleted. The batch is then whole and has no rows. */
+  readonly isDeleted: boolean
+  readonly rows: readonly FeedRow<S>[]
+}
+
+/**
+ * A copy of some fields of all rooms in another system, such as SQL tables.
+ *
+ * @see docs/feeds.md
+ */
+export interface Feed<S> {
+  /** The fields to copy. They cannot be weak. */
+  readonly fields: readonly (keyof S & string)[]
+  /** Returns the position that `apply` has stored last for a room, or undefined or null if there is none. */
+  readonly position: (room: string) => string | null | undefined | Promise<string | null | undefined>
+  /** Writes the rows and moves the position in one transaction. It must throw if the stored position is not `from`. */
+  readonly apply: (batch: FeedBatch<S>) => unknown
+}
 
 /** A client's request to join a room. None of it is verified yet: that is the job of `authorize`. */
 export interface RoomRequest {
@@ -74,7 +130,7 @@ export interface RoomsBudget {
 }
 
 /** The options that are passed unchanged to the store of each room. */
-export const storeOptions = ['replica', 'sync', 'connections', 'limits', 'observer', 'clock', 'random'] as const
+const storeOptions = ['replica', 'sync', 'connections', 'limits', 'observer', 'clock', 'random'] as const
 
 /**
  * The basic options of `rooms`. Only `port` or `server` is required. `RoomServerOptions` has all.
@@ -199,4 +255,131 @@ export interface RoomServerOptions<S = unknown, User = unknown> extends Omit<Roo
   readonly feeds?: { readonly [name: string]: Feed<S> }
   /** The time that `close` and a handover wait for saves, hooks and feeds. Default: 20 s. */
   readonly closeDeadline?: Duration
+}
+
+const hooks = [
+  'exists',
+  'authorize',
+  'storage',
+  'load',
+  'save',
+  'remove',
+  'list',
+  'onOpen',
+  'onChange',
+  'onClose',
+  'onRefused',
+  'onError',
+] as const
+const known: readonly (keyof RoomServerOptions)[] = [
+  'port',
+  'host',
+  'server',
+  'path',
+  'allowedOrigins',
+  'isOriginAllowed',
+  'bufferedBytesMax',
+  'connectionsMax',
+  'requestMs',
+  'rules',
+  'saveAfter',
+  'engine',
+  'address',
+  'idle',
+  'version',
+  'budget',
+  'rateLimits',
+  'feeds',
+  'actions',
+  'closeDeadline',
+  ...hooks,
+  ...storeOptions,
+]
+
+/** Returns the options that are passed on to the store of each room. */
+export function storeOptionsOf(options: RoomServerOptions): StoreOptions {
+  return Object.fromEntries(
+    [...storeOptions, 'rules' as const].flatMap(name => (options[name] ? [[name, options[name]]] : [])),
+  )
+}
+
+/** Checks an option that is an object. Each of its properties is a number of at least the one in `least`. */
+function checkNumbers(name: string, given: object | undefined, least: Readonly<Record<string, number>>): void {
+  checkKeys(name, given, Object.keys(least))
+  for (const [key, value] of Object.entries(given ?? {})) {
+    const isValid = value === undefined || (typeof value === 'number' && value >= (least[key] as number))
+    checkArgument(isValid, () => `${name}.${key} must be a number of at least ${least[key]}, got ${show(value)}.`)
+  }
+}
+
+function checkKeys(name: string, given: object | undefined, keys: readonly string[]): void {
+  const isValid = given === undefined || (isPlainObject(given) && Object.keys(given).every(key => keys.includes(key)))
+  checkArgument(isValid, () => `${name} must be an object with ${keys.join(' or ')}, got ${show(given)}.`)
+}
+
+/**
+ * Messages never show a value that may be a connection string.
+ *
+ * @throws InvariantError `argument`, also for a misspelt option: that could leave a server without `authorize`.
+ */
+export function checkRoomsOptions(options: RoomServerOptions): void {
+  checkArgument(
+    typeof options === 'object' && options !== null,
+    () => `expected options such as { port: 8080 }, got ${kindOf(options)}.`,
+  )
+  for (const name of Object.keys(options) as (keyof RoomServerOptions)[])
+    checkArgument(known.includes(name), () => `there is no option ${show(name)}. The options are ${known.join(', ')}.`)
+  for (const name of hooks)
+    checkArgument(
+      options[name] === undefined || typeof options[name] === 'function',
+      () => `${name} must be a function, got ${kindOf(options[name])}.`,
+    )
+  const { path = '', storage, load, save, engine, address, idle = 0, saveAfter = 0 } = options
+  checkArgument(
+    typeof path === 'string' && /^(\/[^?#]*)?$/.test(path),
+    () => `path must look like "/rooms", got ${show(path)}.`,
+  )
+  checkArgument(!load === !save, () => 'load and save belong together. Pass both.')
+  checkArgument(
+    [storage, save, engine].filter(Boolean).length <= 1,
+    () => 'storage, save and engine are alternatives. Pass only one.',
+  )
+  checkArgument(
+    engine === undefined || engine?.capability === 'relay',
+    () => 'engine must come from redisRelay, natsRelay or postgresRelay.',
+  )
+  checkArgument(
+    address === undefined || (/^wss?:\/\/[^/]+\/?$/.test(address) && URL.canParse(address)),
+    () => `address must look like "ws://10.0.0.5:8080", without a path, got ${show(publicAddress(String(address)))}.`,
+  )
+  const { remove, version = '', budget, rateLimits, feeds = {}, closeDeadline = 0 } = options
+  checkArgument(
+    !remove || save !== undefined,
+    () => 'remove belongs to load and save. A storage or an engine needs none.',
+  )
+  checkArgument(typeof version === 'string', () => `version must be a string, got ${kindOf(version)}.`)
+  checkArgument(
+    isPlainObject(feeds),
+    () => `feeds must be an object such as { sql: { fields, position, apply } }, got ${kindOf(feeds)}.`,
+  )
+  checkNumbers('budget', budget, { memoryBytesMax: 2 ** 20, bufferBytesMax: 2 ** 20 })
+  checkKeys('rateLimits', rateLimits, ['user', 'room'])
+  for (const scope of ['user', 'room'] as const) checkNumbers(`rateLimits.${scope}`, rateLimits?.[scope], ratesMin)
+  for (const time of [idle, saveAfter, closeDeadline]) duration(time)
+  const ofStores = storeOptionsOf(options)
+  checkOptions({ ...ofStores, ...('actions' in options && { actions: options.actions }) })
+  checkEngines(ofStores)
+}
+
+/** Returns a filter as plain data. @throws InvariantError `argument` */
+export function checkedFilter(given: ClientFilter): ClientFilter {
+  const keys = typeof given === 'object' && given !== null ? Object.keys(given) : ['']
+  invariant(
+    keys.every(key => key === 'room' || key === 'user'),
+    'argument',
+    () => {
+      return `reauthorize: expected a filter such as { room: "board-7" } or { user: { id: "ann" } }, got ${show(given)}.`
+    },
+  )
+  return checkValue(given)
 }

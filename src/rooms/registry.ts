@@ -6,7 +6,18 @@
 
 import { InvariantError } from '../core/base/error'
 import type { Clock } from '../store/platform'
-import { ignore, setTail } from './waiting'
+import { ignore, setTail } from './scheduling'
+
+/** An entry in the list of rooms with unfinished work (`due.ts`). */
+export interface Registration {
+  /** Resolves once it is saved. */
+  readonly saved: Promise<void>
+  /**
+   * Call it when the room has closed. The entry stays if the room is behind. With `atMs`, the room is opened again at
+   * that time.
+   */
+  readonly end: (isBehind: boolean, atMs?: number) => void
+}
 
 export interface Closable {
   /** Saves it. Resolves to false if that fails: it then stays open, so that nothing is lost. */

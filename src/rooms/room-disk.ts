@@ -8,8 +8,8 @@ import { trialKey } from '../store/persistence/disk'
 import { storageFailure } from './errors'
 import { identityIn } from './records'
 import type { Loaded, RoomSession } from './saved-storage'
+import { ignore, type Signal, signal } from './scheduling'
 import { openSession, recordsIn } from './storages'
-import { ignore, type Signal, signal } from './waiting'
 
 /** The room that a disk belongs to. */
 export interface DiskOwner {

@@ -1,5 +1,6 @@
 /** Assembles a room server: the listener, the admission of clients, the open rooms, and with an engine the cluster. */
 
+import nodeCluster from 'node:cluster'
 import { duration } from '../core/base/duration'
 import { escapeControls } from '../core/base/escape'
 import type { Schema } from '../schema/schema'
@@ -7,40 +8,81 @@ import { rulesOf } from '../store/access/content-rules'
 import type { Storage } from '../store/adapter'
 import { linkLimits } from '../store/connections/link-limits'
 import { Strangers } from '../store/connections/pending-peers'
+import type { RelayEngine } from '../store/engine-adapter'
 import { features } from '../store/features'
 import type { RefusalCause, RoomsStatus } from '../store/observer'
 import { codeForPeers, openWithParts } from '../store/open'
 import type { Plan } from '../store/plan'
-import { quietly, reportError, systemClock } from '../store/platform'
+import { logWarning, quietly, reportError, systemClock } from '../store/platform'
 import { admit } from './admission'
-import { bufferBudget } from './buffer-budget'
-import { checkedFilter, storeOptionsOf } from './check-options'
 import type { Cluster, cluster } from './cluster/cluster'
 import { otherProcess } from './cluster/forward'
-import { startEngine } from './cluster/start'
 import { dueRooms } from './due'
 import type { openEntrance } from './entrance'
 import { storageFailure } from './errors'
 import { type FeedsHost, namedFeeds } from './feeds/room-feeds'
 import type { FollowUpsHost } from './follow-ups/room-follow-ups'
 import { targets } from './follow-ups/targets'
-import { lanes as newLanes } from './hooks'
 import { openRoom, type RoomKind } from './local-room'
 import { management } from './manage'
-import { heapBytesMax, memoryBudget, memoryOf } from './memory-budget'
-import { nameSet, nameSetSchema } from './name-set'
+import { bufferBudget, heapBytesMax, memoryBudget, memoryOf } from './memory-budget'
 import { checkRoomName, deletedRoom, dueRoom, isRoomName, versionsSuffix } from './names'
-import type { ClientFilter, RoomServerOptions } from './options'
+import { type ClientFilter, checkedFilter, type RoomServerOptions, storeOptionsOf } from './options'
 import { limiter } from './rate-limits'
 import { type Registry, registry } from './registry'
 import type { Room } from './room'
+import { endsWithin, lanes as newLanes, within } from './scheduling'
 import type { ManagedRoomServer } from './server'
-import { serverStores } from './server-stores'
+import { nameSet, nameSetSchema, serverStores } from './server-stores'
 import { noCounts, ownRooms, statusOf } from './status'
 import { backendOf } from './storages'
 import { freeRemoved, roomVersions, versionsSchema } from './versions'
 import type { Lobby } from './visit'
-import { endsWithin, within } from './waiting'
+
+export interface StartedEngine {
+  /** The engine, whose calls the observer sees. */
+  readonly relay: RelayEngine
+  /** True if it has answered. A failure of the first write is then a mistake in its configuration. */
+  readonly isChecked: boolean
+  /** True if it could not be reached, which `onError` has received. It may start later than this process. */
+  readonly isDown: boolean
+}
+
+const checkMs = 3000
+
+/**
+ * Checks the engine at startup, and logs a warning for each setting that can lose data.
+ *
+ * @throws StorageError if the engine refuses this configuration. It is closed then.
+ */
+async function startEngine(
+  { engine, observer }: RoomServerOptions,
+  onError: (error: unknown) => void,
+): Promise<StartedEngine | undefined> {
+  if (engine === undefined) {
+    if (nodeCluster.isWorker)
+      logWarning(
+        'Meldkit: this is a worker of node:cluster. Without an engine, several workers have separate copies of a room.',
+      )
+    return undefined
+  }
+  const { label, inspector } = engine
+  const outcome = await inspector?.check({ deadlineMs: checkMs })
+  if (outcome?.kind === 'failed') {
+    await engine.close()
+    throw storageFailure(`rooms: ${label} cannot be used. ${outcome.reason}`)
+  }
+  if (outcome?.kind === 'unknown')
+    onError(storageFailure(`rooms: ${label} cannot be reached, so this server is not ready. ${outcome.reason}`))
+  else for (const warning of outcome?.value ?? []) logWarning(`Meldkit: ${label} is not safe for rooms. ${warning}`)
+  if (observer !== undefined) await features.observer.load()
+  const observed = observer && features.observer.get().observedOptions({ observer, engine: { relay: engine } }, onError)
+  return {
+    relay: observed?.engine?.relay ?? engine,
+    isChecked: outcome?.kind === 'ok',
+    isDown: outcome?.kind === 'unknown',
+  }
+}
 
 /** The parts of a server that use sockets. `meldkit/testing` replaces them, and so needs no `ws`. */
 interface Sockets {

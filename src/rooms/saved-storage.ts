@@ -25,7 +25,7 @@ import {
   revisionIn,
   revisionRecord,
 } from './records'
-import { ignore, retryPauseMs, signal, sleep } from './waiting'
+import { ignore, retryPauseMs, signal, sleep } from './scheduling'
 
 /** The session of a room's storage, with what its server needs besides. */
 export interface RoomSession extends StorageSession {

@@ -2,10 +2,10 @@
 
 import type { Schema } from '../schema/schema'
 import type { CheckedSchema } from '../store/checked-schema'
-import { checkRoomsOptions } from './check-options'
 import { cluster } from './cluster/cluster'
 import { openEntrance } from './entrance'
 import type { RoomServerOptions } from './options'
+import { checkRoomsOptions } from './options'
 import { serve } from './rooms'
 import type { ManagedRoomServer } from './server'
 

@@ -19,7 +19,7 @@ import {
   savedStorage,
   saveOnce,
 } from './saved-storage'
-import { signal, within } from './waiting'
+import { signal, within } from './scheduling'
 
 /** Returns the new records of a room from its old ones. It throws to change nothing. */
 export type Replacement = (old: Loaded) => Records

@@ -6,8 +6,10 @@ import { randomUUID } from 'node:crypto'
 import { promisify } from 'node:util'
 import { deflateRaw, inflateRaw } from 'node:zlib'
 import { invariant, named, show } from '../core/base/error'
+import { type Difference, differences } from '../edit/differences'
 import { classScope, partAt } from '../edit/field'
 import { classes, type DataClass } from '../node/node-message'
+import type { Path } from '../replica/places'
 import { reconcileIn } from '../replica/reconcile'
 import { eventual } from '../schema/fields/eventual'
 import type { Schema } from '../schema/schema'
@@ -20,10 +22,48 @@ import type { Clock } from '../store/platform'
 import type { LocalNames, Store, StoreValue } from '../store/store'
 import { lwwMap } from '../types/lww-map'
 import { partScope } from '../types/product'
-import { compareValues, type VersionDifference } from './compare'
+import { replacements } from '../types/sequences/myers'
 import { storageFailure } from './errors'
 import { versionsSuffix } from './names'
 import { contextOf } from './server-stores'
+
+/** A replacement of words in a text. `index` counts UTF-16 code units, after the preceding differences are applied. */
+export interface TextDifference {
+  readonly kind: 'text'
+  readonly path: Path
+  readonly index: number
+  readonly before: string
+  readonly after: string
+}
+
+/** One difference between two versions. Its `path` starts with the name of the field. */
+export type VersionDifference = Difference | TextDifference
+
+/** Compares the values of two stores. */
+export function compareValues(before: unknown, after: unknown): readonly VersionDifference[] {
+  return differences(before, after).flatMap<VersionDifference>(difference =>
+    typeof difference.before === 'string' && typeof difference.after === 'string'
+      ? textDifferences(difference.path, difference.before, difference.after, [/[^\n]*\n|[^\n]+/g, /\s+|\S+/g])
+      : difference,
+  )
+}
+
+/** Compares by the first pattern, and what differs by the next: the search is bounded, so lines come before words. */
+function textDifferences(
+  path: Path,
+  before: string,
+  after: string,
+  [pattern, ...finer]: readonly RegExp[],
+  index = 0,
+): readonly TextDifference[] {
+  if (pattern === undefined) return [{ kind: 'text', path, index, before, after }]
+  const [old, now] = [before.match(pattern) ?? [], after.match(pattern) ?? []] as [string[], string[]]
+  let [passed, offset] = [0, index]
+  return replacements(old.length, now.length, (i, j) => old[i] === now[j]).flatMap(({ at, removed, from, to }) => {
+    for (; passed < from; passed++) offset += (now[passed] as string).length
+    return textDifferences(path, old.slice(at, at + removed).join(''), now.slice(from, to).join(''), finer, offset)
+  })
+}
 
 /** A saved version of a room. */
 export interface RoomVersion {

@@ -6,7 +6,7 @@ import type { Clock, PageEvent, Storage, StorageSession, Transport } from 'meldk
 import { webSocket } from 'meldkit/transport/websocket'
 import { expect, onTestFinished } from 'vitest'
 import { WebSocket } from 'ws'
-import { localLocks } from '../../src/rooms/client/locks'
+import { localLocks } from '../../src/rooms/client/host'
 import { clear } from '../../src/rooms/client/records'
 import { systemClock } from '../../src/store/platform'
 import { manualClock } from './clock'

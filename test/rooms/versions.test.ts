@@ -8,7 +8,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { open } from 'meldkit/store'
 import { expect, onTestFinished, test } from 'vitest'
 import { random } from '../../bench/random'
-import { compareValues, type TextDifference } from '../../src/rooms/compare'
+import { compareValues, type TextDifference } from '../../src/rooms/versions'
 import { systemClock } from '../../src/store/platform'
 import { deadline, items, serve, table, until } from './support'
 

@@ -4,8 +4,7 @@
 
 import { contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
 import { hlcTick, perMs, type Stamp } from '../../clocks/hlc'
-import type { ReplicaId } from '../../clocks/replica-id'
-import { replicaIdParts } from '../../clocks/replica-id'
+import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
 import { getOf, mapReplicas } from '../../clocks/replica-map'
 import { aheadIn } from '../../codec/hash-writer'
 import { latestStamp, type Mark, replacementStamp } from '../../replica/chain'
@@ -26,15 +25,16 @@ import { type AnyCrdt, shownState } from '../../types/contract'
 import { showsSame } from '../../types/shows-same'
 import { timeSpan } from '../steady-clock'
 import { latestStampIn } from '../sync/change-filter'
-import { fieldsAcross } from '../sync/leaf-fields'
+import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
 import type { Rejection } from '../sync/rejection'
-import { isConnected, ledgerIn, ownerOf } from './context'
+import { isConnected, isUpstream, keepReasons, ledgerIn, ownerOf, post } from './context'
 import type { Entry } from './entry'
 import type { Confirmed } from './field-join'
-import { growthProblem, limitError, typeOf } from './incoming'
+import { checkedDots, growthProblem, limitError, typeOf } from './incoming'
 import { commonDots, hasDots, hasMissing, type Ledger, missingIn } from './ledger'
+import { replicaWithout } from './pending'
 import type { Inbound } from './settings'
-import { needsLost } from './settle-step'
+import { needsLost, needsVoid } from './settle-step'
 
 type Version = Replica<AnyCrdt>
 
@@ -184,4 +184,46 @@ export function withValidStamps(inbound: Inbound, version: Delta<AnyCrdt>, delta
     })
   })
   return makeDelta<AnyCrdt>(delta.names, delta.seen, delta.ahead, chains, latestStamp(chains), state)
+}
+
+/**
+ * Checks an entry at an edge, which cannot reject it for good. Returns the entry if it is allowed, or else its blank,
+ * which asks the authority to reject it. Returns undefined if the edge keeps neither.
+ *
+ * @param isAfterVeto true if the sender has yet to settle. Its entries may build on a void, so only a lack of
+ * permission counts.
+ */
+export function checkAtEdge(
+  inbound: Inbound,
+  shown: Replica<AnyCrdt>,
+  entry: Entry,
+  isAfterVeto: boolean,
+): Entry | undefined {
+  const { context, settings, from, of } = inbound
+  const { type, judge } = settings[of]
+  const { delta } = entry
+  const dots = checkedDots(entry)
+  const isNew = contextsDisjoint(dots, shown.seen)
+  const before = isNew ? shown : replicaWithout(shown, dots)
+  const written = namesHeld(type, delta.state)
+  const denied = entry.isVoid ? undefined : permissionProblem(inbound, written)
+  if (isAfterVeto && denied === undefined) return undefined
+  const after = merge(type, before, delta)
+  const tooLarge = growthProblem(inbound, before, after, delta)
+  const refusal = denied ?? tooLarge
+  const problem = entry.isVoid
+    ? { reason: needsVoid, data: [] }
+    : (judge?.(from, { before, after }, delta) ?? (refusal ? { reason: refusal, data: written } : undefined))
+  if (problem === undefined) return entry
+  const isAbove = isUpstream(context, from)
+  if (isAbove && !entry.isVoid) return undefined
+  const reason = { dots, reason: problem.reason, data: problem.data }
+  if (!isAbove && !contextLeq(dots, ledgerIn(context, of).voids) && !(isNew && mayVoid(inbound, entry))) {
+    post(context, from, { kind: 'drop', of, reason })
+    return undefined
+  }
+  const blank = safeBlank(inbound, before, delta).delta
+  if (entry.isVoid) return { ...entry, delta: blank }
+  keepReasons(context, of, [{ ...reason, sender: from }])
+  return { delta: blank, undoes: undefined, isVoid: true, saw: entry.saw }
 }

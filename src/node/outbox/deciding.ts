@@ -2,11 +2,11 @@
  * The code of an authority or an edge. A store loads it when it opens with that role, or with its first submit.
  */
 
+import { checkAtEdge } from './checks'
 import { decideHeld, receiveChanges, receiveSubmit, releaseVoids } from './decide'
-import { checkAtEdge } from './edge-check'
 import { compareWith, receiveFromEqual, receiveNotice } from './equal-servers'
 import { advanceHolds, repeatHolds } from './holds'
-import { stopAwaitingAuthors } from './lost-rows'
+import { stopAwaitingAuthors } from './lost-entries'
 import { receiveRepair, resumeRepairs, takeFields } from './repair'
 import type { Deciding } from './settings'
 

@@ -3,18 +3,28 @@
  * alone.
  */
 
-import type { CausalContext } from '../../clocks/causal-context'
-import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  subtractContexts,
+} from '../../clocks/causal-context'
+import { replicaIdParts } from '../../clocks/replica-id'
+import { getOf } from '../../clocks/replica-map'
 import { merge } from '../../replica/merge'
 import { authorOf } from '../../replica/settle'
-import { noFields, sameFields, unite } from '../field-set'
+import { covers, noFields, sameFields, unite } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
+import { lacksOf } from '../replicated/partial-state'
 import { rowsHooks } from '../rows/hooks'
+import { hasMarkedMaps, usersIn } from '../rows/markers'
 import { canCombine, haveSameHistory, joinLedgers, waitsForMissing, withoutHidden } from './agreement'
-import { hasOutgrown } from './change-role'
+import { hasOutgrown } from './arrange'
 import {
   addIrreversible,
   confirmedOf,
@@ -22,6 +32,9 @@ import {
   followerOf,
   hasDeferredRepair,
   hasSinks,
+  isAuthority,
+  isAuthorityPeer,
+  isFollower,
   isServer,
   ledgerIn,
   markDirty,
@@ -41,9 +54,10 @@ import type { Reason, Repair, Submit } from './messages'
 import { withEntry } from './pages'
 import { isDecided } from './pending'
 import type { Inbound, OutboxSettings } from './settings'
+import { hasSecondServer, passOn, stopSending } from './several-sources'
 import { answerFollow, canAnswer, lacksFor } from './source'
-import type { Link } from './state'
-import { postInOrder } from './submit'
+import type { Follower, Link } from './state'
+import { isOpenTo, postInOrder, submitTo } from './submit'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
 export function receiveEntries(inbound: Inbound, submit: Submit): void {
@@ -171,7 +185,7 @@ export function addProvisional(
  * Sends `accepted` to a follower: as an edge for the entries that it has saved, and otherwise for those that the edge
  * above has.
  */
-export function sendAccepted(context: StepContext, { options }: OutboxSettings, name: string, of: DataClass): void {
+function sendAccepted(context: StepContext, { options }: OutboxSettings, name: string, of: DataClass): void {
   const { event, hello, [of]: link } = contactOf(context, name)
   const { outbox, provisional } = followerOf(context, of)
   const isClient = event.role === 'client' || (options.authorizes && !hello?.decides)
@@ -258,4 +272,66 @@ function mergeRepair(inbound: Inbound, repair: Repair): boolean {
   adoptLedger(context, settings, of, joinLedgers(ours, theirs))
   keepOwn(context, settings[of], after, delta)
   return true
+}
+
+export function submitToAll(context: StepContext, settings: OutboxSettings): void {
+  const { contacts, upstream } = context.outbox
+  const passesOn = upstream !== undefined && hasSecondServer(context)
+  for (const [name, { isSlow, isSink, source, queue }] of contacts) {
+    // Nothing else wakes an authority that sends its state to an equal.
+    if (isSlow && isAuthority(context) && queue.length > 0) startTimer(context, 'submit', 100)
+    if (isSlow) continue
+    if (source?.isOpen && passesOn) passOn(context, settings, name)
+    // The server's anti-entropy does not know about the dots that came with single rows, so they would be sent back.
+    if (name === upstream && hasMarkedMaps(context.partial.lacks) && isServer(context.outbox, contactOf(context, name)))
+      for (const of of classes) stopSending(context, settings, name, of)
+    if (isSink && isFollower(context)) for (const of of classes) sendAccepted(context, settings, name, of)
+    submitTo(context, settings, name, of => isFollower(context) && getsEntries(context, settings[of], name))
+  }
+}
+
+/**
+ * Returns true if a peer gets the entries of a class: the upstream server once it is open, or a neighbor that may read
+ * all that this store may. An edge sends them only to clients that follow it.
+ */
+function getsEntries(context: StepContext, settings: ClassSettings, name: string): boolean {
+  const contact = contactOf(context, name)
+  const { hello, event, isSink } = contact
+  if (isServer(context.outbox, contact)) return isOpenTo(context, name, settings.of)
+  if (hello?.role !== 'follower' || event.hidden?.length || (event.role === 'client' && !isSink)) return false
+  // Only a class with a read rule names its user.
+  const users = classes.flatMap(of => usersIn(hello.lacks[of], of))
+  return (
+    users.every(user => context.partial.lacks.includes(user)) &&
+    covers(lacksOf(context, settings), hello.lacks[settings.of])
+  )
+}
+
+/** Returns true if some entries may not go to a peer yet. */
+export function mustWait(context: StepContext, name: string, of: DataClass, dots: CausalContext): boolean {
+  const contact = contactOf(context, name)
+  // An edge passes on to its clients only what it has saved. Otherwise they could return it under their own
+  // permissions.
+  if (context.outbox.decides && contact.isSink) return !contextLeq(dots, savedOf(context, of))
+  return isServer(context.outbox, contact) && isLeftToAuthor(context, of, dots, isAuthorityPeer(contact))
+}
+
+/**
+ * Returns true if another user's changes will probably reach the server without this store: their author is online, or
+ * an edge has them. That is better, because the server applies the sender's permissions. The stall timeout ends the
+ * wait.
+ */
+function isLeftToAuthor(
+  { self, outbox }: StepContext,
+  of: DataClass,
+  dots: CausalContext,
+  isForAuthority: boolean,
+): boolean {
+  const { provisional } = outbox[of].follower as Follower
+  if ((outbox.contacts.size === 1 && !hasDots(provisional)) || outbox.stall.count > 0) return false
+  return dots.ids.some(id => {
+    const path = outbox.contacts.get(replicaIdParts(id).name)?.hello?.path ?? []
+    const isAtEdge = isForAuthority && getOf(provisional, id) !== undefined
+    return ownerOf(id) !== ownerOf(self) && (isAtEdge || path.length === 1 || path.at(-1) === outbox.upstream)
+  })
 }

@@ -2,7 +2,7 @@
  * The part of eventual and causal data, which every node has. It passes each event to the steps of the node's role.
  */
 
-import { subtractContexts } from '../../clocks/causal-context'
+import { contextLeq, countDots, subtractContexts } from '../../clocks/causal-context'
 import { ok } from '../../core/base/outcome'
 import { reply } from '../effects'
 import type { NodeStart, ReplicatedRequest, RequestEvent } from '../node-event'
@@ -11,10 +11,10 @@ import type { NodeState } from '../node-state'
 import { editionOf } from '../old-storage/edition'
 import type { Part, StepContext, Timer } from '../part'
 import { findWriters } from '../replicated/handover'
-import type { ReplicatedTimer } from '../replicated/part'
 import {
   joinsOf,
   loadClasses,
+  type ReplicatedTimer,
   replicatedTimerOut,
   requestReplicated,
   savedUpTo,
@@ -23,8 +23,8 @@ import {
   tellMembers,
 } from '../replicated/part'
 import { refuseMovedFields } from '../schema/moved-fields'
-import { connected, forget } from './contacts'
 import {
+  allContacts,
   byClass,
   followerOf,
   isConnected,
@@ -44,19 +44,59 @@ import {
   upstreamOf,
 } from './context'
 import { endLinksAndResets, requestSavedReports } from './follow'
-import { hasDots } from './ledger'
+import { commonDots, hasDots } from './ledger'
 import { outboxCodec } from './message-codec'
 import { endOf } from './pages'
 import { checkpoint, guarded, type Message, receive, showJoined } from './receive'
 import { loadOutbox } from './records'
-import { arrange, firstRole } from './roles'
+import { arrange, connected, firstRole, forget } from './roles'
 import type { OutboxSettings } from './settings'
 import { startFollower, trimOutbox } from './shown'
-import { checkStall, watchStall } from './stall'
-import type { OutboxState, TimerName } from './state'
+import type { Follower, OutboxState, TimerName } from './state'
 import { submitAll } from './submit'
-import { takeOverFrom } from './takeover'
-import { importEntries, importVoids, settledHere } from './transfer'
+import { importEntries, importVoids, settledHere, takeOverFrom } from './transfer'
+
+const stallMs = 10_000
+const stallDoublingsMax = 5
+
+/** Returns a fingerprint of a follower's sync progress, or an empty string if it waits for nothing. */
+function progressOf(context: StepContext): string {
+  const upstream = upstreamOf(context)
+  const isAsking = allContacts(context).some(({ source }) => source?.isOpen === false)
+  const { role, path } = upstream?.hello ?? {}
+  // An edge server that is cut off from its own server can only accept entries provisionally.
+  const isOpen = ({ outbox, provisional }: Follower): boolean =>
+    role === 'follower' && path?.length === 0 ? !contextLeq(outbox.dots, provisional) : hasDots(outbox.dots)
+  const isWaiting = upstream !== undefined && classes.some(of => isOpen(followerOf(context, of)))
+  if (!isAsking && !isWaiting) return ''
+  const { queue = [], isSlow = false } = upstream ?? {}
+  const decided = classes.map(of => {
+    const { outbox, reset } = followerOf(context, of)
+    return `${outbox.first} ${countDots(commonDots(outbox.dots, syncedOf(context, of).seen))} ${!reset}`
+  })
+  // A slow connection may still be delivering.
+  const isBusy = isSlow || isResetting(context)
+  return `${decided} ${queue.length} ${isBusy ? context.moment.monotonicMs : ''}`
+}
+
+/** Starts the stall timer if the follower waits for something. */
+function watchStall(context: StepContext): void {
+  if (context.outbox.timers.stall) return
+  const mark = progressOf(context)
+  const { count } = context.outbox.stall
+  if (mark === '' && count === 0) return
+  setOutbox(context, { stall: { mark, count: mark === '' ? 0 : count } })
+  if (mark !== '') startTimer(context, 'stall', stallMs << Math.min(count, stallDoublingsMax))
+}
+
+/** Restarts the sync if there was no progress since the timer was set. */
+function checkStall(context: StepContext, settings: OutboxSettings): void {
+  const { stall } = context.outbox
+  const mark = progressOf(context)
+  const isStalled = mark !== '' && mark === stall.mark
+  setOutbox(context, { stall: { mark, count: isStalled ? stall.count + 1 : 0 } })
+  if (isStalled) settings.settling().restartSync(context, settings)
+}
 
 export function replicatedPart(settings: OutboxSettings): Part {
   const part: Part<unknown, Message, ReplicatedRequest> = {

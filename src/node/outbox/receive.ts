@@ -2,11 +2,17 @@
  * Handles the messages that a follower gets from its sources. `receive-served.ts` routes all others.
  */
 
-import type { CausalContext } from '../../clocks/causal-context'
-import { emptyContext, joinContexts } from '../../clocks/causal-context'
+import {
+  type CausalContext,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+  sameContexts,
+  subtractContexts,
+} from '../../clocks/causal-context'
 import { DecodeError } from '../../codec/decode-error'
 import { ForkedReplicaError } from '../../replica/chain'
-import { type ClassMessage, classes } from '../node-message'
+import { type ClassMessage, classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { hearMessage } from '../replicated/part'
 import { markNeedsUpgrade } from '../sync/receive-changes'
@@ -21,17 +27,42 @@ import {
   isFollower,
   isSourceOpen,
   isUpstream,
+  keepReasons,
+  ledgerIn,
   post,
   setContact,
   setFollower,
   setLink,
+  syncedOf,
 } from './context'
-import { endLinks, receiveAnswer, restartMachine } from './follow'
-import type { Body, OutboxMessage } from './messages'
-import { receiveVoids } from './receive-voids'
+import { adoptLedger, endLinks, receiveAnswer, restartMachine } from './follow'
+import { withVoids } from './ledger'
+import type { Body, OutboxMessage, Reason } from './messages'
 import { arrange } from './roles'
 import type { OutboxSettings } from './settings'
 import { dropSaved, showConfirmed } from './shown'
+
+/**
+ * Adds new voids to the ledger. Returns false if they contradict confirmed state, which only those from another
+ * follower can.
+ */
+function receiveVoids(
+  context: StepContext,
+  settings: OutboxSettings,
+  { of, dots, reasons }: { readonly of: DataClass; readonly reasons: readonly Reason[] } & Pick<Reason, 'dots'>,
+): boolean {
+  const { reset } = followerOf(context, of)
+  const before = reset?.ledger ?? ledgerIn(context, of)
+  if (!contextsDisjoint(subtractContexts(dots, before.voids), syncedOf(context, of).seen)) return false
+  const ledger = withVoids(before, dots)
+  // An edge server keeps its own reason for a rejection that it has requested, which is more specific.
+  const vetoes = context.outbox.isEdge ? context.outbox[of].reasons : []
+  const news = reasons.filter(({ dots }) => !vetoes.some(veto => sameContexts(veto.dots, dots)))
+  keepReasons(context, of, news)
+  if (reset === undefined) adoptLedger(context, settings, of, ledger)
+  else setFollower(context, of, { reset: { ...reset, ledger } })
+  return true
+}
 
 export type Message = ClassMessage | OutboxMessage
 

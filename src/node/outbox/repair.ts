@@ -34,7 +34,15 @@ import { lacksOf } from '../replicated/partial-state'
 import { withMarkedMaps, withoutMarkers } from '../rows/markers'
 import { newsFor } from '../sync/apply-delta'
 import { namesHeld, placeAlong, withPlace } from '../sync/leaf-fields'
-import { haveSameMissing, haveSameVerdicts, listedFields, withoutHidden } from './agreement'
+import {
+  haveSameMissing,
+  haveSameVerdicts,
+  listedFields,
+  markedDots,
+  markersFor,
+  markersOf,
+  withoutHidden,
+} from './agreement'
 import { forgetsRemoval, permissionProblem, problemOf, withValidStamps } from './checks'
 import {
   contactOf,
@@ -64,7 +72,6 @@ import { commonDots, filterWriters, hasDots, type Ledger, missingAnywhere, missi
 import type { Reason, Repair } from './messages'
 import { rebuildShown } from './pending'
 import { guarded, showJoined } from './receive'
-import { markedDots, markersFor, markersOf } from './rewrites'
 import { arrange, isFollowing } from './roles'
 import { otherVoters } from './saved-reports'
 import type { Inbound, OutboxSettings } from './settings'

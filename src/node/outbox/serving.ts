@@ -3,20 +3,120 @@
  * first use.
  */
 
+import { joinContexts } from '../../clocks/causal-context'
+import { once } from '../../core/base/memo'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { arrangeAll, meet, termsOf } from './arrange'
-import { endFollower } from './change-role'
-import { isFollower, serversOf } from './context'
-import { hideUnknown, startOver } from './direct-peers'
-import { tendNeighbors } from './neighbors'
-import { receiveFromFollower, route } from './receive-served'
-import { reportSaved, watchSaved } from './saved-reports'
-import type { OutboxSettings, Serving } from './settings'
-import { openMutual } from './several-sources'
-import { publishVoids } from './source'
-import type { TimerName } from './state'
-import { mustWait, submitToAll } from './submit-to-all'
+import { hearMessage } from '../replicated/part'
+import { arrangeAll, endFollower, meet, sendHello, termsOf } from './arrange'
+import {
+  contactOf,
+  isAuthority,
+  isAuthorityPeer,
+  isEqualServer,
+  isFollower,
+  isFollowerPeer,
+  isUpstream,
+  serversOf,
+  setContact,
+  setLink,
+} from './context'
+import { hideUnknown, refusesEarlier, startOver } from './direct-peers'
+import { endLink, endLinks, postAwait } from './follow'
+import { receiveChunk } from './incoming'
+import type { Body } from './messages'
+import { addProvisional, mustWait, passRepair, receiveEntries, submitToAll, tendNeighbors } from './neighbors'
+import { type Message, showJoined } from './receive'
+import { assumedHello, forget } from './roles'
+import { addAwaited, reportSaved, watchSaved } from './saved-reports'
+import type { Inbound, OutboxSettings, Serving } from './settings'
+import { openMutual, receiveCheckedBody, receiveCheckedSync } from './several-sources'
+import { answerFollow, closeSink, publishVoids } from './source'
+import { type Contact, newContact, type TimerName } from './state'
+
+const clientHello = /* @__PURE__ */ once(() => assumedHello('follower', false))
+
+/** Routes a message by the roles of this store and of the sender. */
+function route(context: StepContext, settings: OutboxSettings, contact: Contact, message: Message): void {
+  const { event, isDirect, isSink, source } = contact
+  const from = event.peer
+  if (message.to === 'outbox') {
+    if (event.hasOutbox) receiveBody(context, settings, from, message.body)
+    return
+  }
+  const { kind } = message.sync
+  const isAcknowledging = isSink && kind !== 'changes' && kind !== 'fragment' && kind !== 'part'
+  if (isDirect) {
+    if (event.hasOutbox || !refusesEarlier(context, from, message)) hearMessage(context, settings, from, message)
+  } else if (isFollower(context)) {
+    if (source?.isOpen || isAcknowledging) receiveCheckedSync(context, settings, from, message)
+  } else if (isSink && message.sync.kind === 'changes')
+    settings.deciding().receiveChanges({ context, settings, from, of: message.to }, message.sync)
+  else if (isAcknowledging) hearMessage(context, settings, from, message)
+}
+
+function receiveBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+  const contact = contactOf(context, from)
+  if (body.kind === 'hello') {
+    // The peer has reconnected without this store noticing.
+    const isRenewed = body.isAsking && contact.hello !== undefined && contact.event.role !== 'server'
+    if (isRenewed) {
+      forget(context, settings, from)
+      setContact(context, from, { ...contact, ...newContact })
+    }
+    setContact(context, from, { hello: body, hasAsked: contact.hasAsked || body.isAsking })
+    if (isRenewed || (body.isAsking && contact.event.role !== undefined)) sendHello(context, settings, from)
+    // Messages that were sent to the peer in its previous role are obsolete.
+    if (isFollower(context) && contact.hello !== undefined && contact.hello.role !== body.role) {
+      // If it seemed to be a second server, the upstream has not compared all data.
+      if (isUpstream(context, from) || isAuthorityPeer(contact)) endLinks(context, settings)
+      else endLink(context, settings, from)
+    }
+    arrangeAll(context, settings, from)
+  } else if (body.kind === 'chunk') {
+    const whole = context.outbox.role === 'equal' ? undefined : receiveChunk(context, settings, from, body)
+    if (whole?.kind === 'submit' || whole?.kind === 'repair') receiveBody(context, settings, from, whole)
+  } else if (isEqualServer(context.outbox, contact)) settings.deciding().receiveFromEqual(context, settings, from, body)
+  else if (isAuthority(context)) receiveFromFollower(context, settings, from, body)
+  else if (isFollower(context)) receiveCheckedBody(context, settings, from, body)
+}
+
+/** Handles a follower's message, as its authority or as its neighbor. */
+function receiveFromFollower(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {
+  // Clients send no `hello`.
+  if (contactOf(context, from).hello === undefined) setContact(context, from, { hello: clientHello() })
+  if (!isFollowerPeer(contactOf(context, from))) return
+  if (body.kind === 'follow') answerFollow(context, settings, from, body)
+  else if (body.kind === 'unfollow') closeSink(context, settings, from)
+  else if ('of' in body) {
+    const receive = isAuthority(context) ? receiveAsAuthority : receiveAsNeighbor
+    receive({ context, settings, from, of: body.of }, body)
+  }
+}
+
+function receiveAsAuthority(inbound: Inbound, body: Body): void {
+  const { context, settings, from } = inbound
+  if (body.kind === 'submit') settings.deciding().receiveSubmit(inbound, body)
+  else if (body.kind === 'repair') settings.deciding().receiveRepair(inbound, body)
+  else if (body.kind === 'await' && contactOf(context, from).isSink) addAwaited(inbound, body.dots)
+}
+
+function receiveAsNeighbor(inbound: Inbound, body: Body): void {
+  const { context, settings, from, of } = inbound
+  const { upstream, decides } = context.outbox
+  if (body.kind === 'taken')
+    setLink(context, from, of, { received: joinContexts(contactOf(context, from)[of].received, body.dots) })
+  else if (body.kind === 'accepted' && from === upstream) addProvisional(context, settings, of, body.dots)
+  else if (body.kind === 'submit') receiveEntries(inbound, body)
+  else if (body.kind === 'repair') {
+    if (decides) settings.deciding().receiveRepair(inbound, body)
+    else passRepair(inbound, body)
+    showJoined(context, settings)
+  } else if (body.kind === 'await' && upstream !== undefined) {
+    addAwaited(inbound, body.dots)
+    postAwait(context, of, body.dots)
+  }
+}
 
 function timerOut(context: StepContext, settings: OutboxSettings, name: TimerName): void {
   if (name === 'saved') reportSaved(context, settings)

@@ -2,9 +2,7 @@
  * The code that a follower needs after a rejection, or after its authority lost data. A store loads it on first use.
  */
 
-import { compareTakenOver } from './compare-taken-over'
-import { finishReset, repairOrReset } from './reset'
-import { restartSync } from './restart'
+import { compareTakenOver, finishReset, repairOrReset, restartSync } from './reset'
 import type { Settling } from './settings'
 import { dropEntry, settleOutbox } from './settle'
 import { settleAll } from './settle-step'

@@ -42,8 +42,8 @@ import {
   withCells,
 } from './fields'
 import type { PatchEnd } from './messages'
-import { isSelected } from './news'
 import { type Cache, cachedMaps, filtersOf, type Patch, type RowsContext, rowId, setCache } from './state'
+import { isSelected } from './updates'
 
 /** The rows of the eventual or causal maps while a step changes them. */
 export interface Draft {

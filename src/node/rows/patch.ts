@@ -41,16 +41,6 @@ import {
 } from './fields'
 import { type Filter, type Filters, isCovered } from './filter'
 import type { PatchEnd } from './messages'
-import {
-  type Difference,
-  differenceOf,
-  type Entry,
-  firstUpdate,
-  nextUpdate,
-  offeredUpdate,
-  type Reader,
-  type RowUpdate,
-} from './news'
 import { filtersIn } from './sinks'
 import {
   cachedMaps,
@@ -62,6 +52,16 @@ import {
   type Stream,
   type Unsent,
 } from './state'
+import {
+  type Difference,
+  differenceOf,
+  type Entry,
+  firstUpdate,
+  nextUpdate,
+  offeredUpdate,
+  type Reader,
+  type RowUpdate,
+} from './updates'
 
 /** One class at the end of a step, with the work that its followers share. */
 export interface Step {

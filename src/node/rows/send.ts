@@ -14,10 +14,10 @@ import type { NodeState } from '../node-state'
 import { broadcastTo, contactOf, findContact, syncedOf } from '../outbox/context'
 import type { RowsSettings } from './fields'
 import type { RowsMessage } from './messages'
-import { holderOf, holdsAny } from './news'
 import { patchFor, readerOf, type Sending, type Step, stepOf } from './patch'
 import { mention, setSink, streamsOf } from './sinks'
 import { type RowsContext, type Sink, setRows, type Unsent } from './state'
+import { holderOf, holdsAny } from './updates'
 
 /** Sends the patches of a step, and puts them before its anti-entropy messages. */
 export function sendPatches(context: RowsContext, settings: RowsSettings, earlier: NodeState): void {

@@ -19,7 +19,7 @@ import { mapsOf } from './fields'
 import type { Filter, Filters } from './filter'
 import { markedMaps } from './markers'
 import type { Interest, PatchEnd, Want } from './messages'
-import type { Holder } from './news'
+import type { Holder } from './updates'
 
 export const filtersOf = (filters: Iterable<Filter>): Filters => new Map(Array.from(filters, each => [each.id, each]))
 

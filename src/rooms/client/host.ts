@@ -1,13 +1,56 @@
 /** The environment of a room client: its options, the platform, and the names of its storages, locks and channels. */
 
 import type { BroadcastChannelLike, BroadcastChannelOptions } from '../../adapters/transport/broadcast-channel'
+import type { LifeLocksLike } from '../../adapters/transport/liveness-lock'
+import { once } from '../../core/base/memo'
 import type { Storage } from '../../store/adapter'
 import { newName } from '../../store/persistence/own-name'
 import { type PageEvent, type PageEvents, pageEvents } from '../../store/persistence/page-events'
 import { type Clock, quietly, reportError, systemClock, systemRandom } from '../../store/platform'
-import { type Locks, platformLocks } from './locks'
 import type { AnyOptions } from './options'
 import type { RoomAddress } from './types'
+
+type Locks = Pick<LifeLocksLike, 'request'>
+
+/** Returns Web Locks, or an in-process substitute on platforms without them, such as React Native. */
+const platformLocks = (): Locks => (globalThis as { navigator?: { locks?: Locks } }).navigator?.locks ?? processLocks()
+
+const processLocks = /* @__PURE__ */ once(localLocks)
+
+interface Request {
+  readonly isShared: boolean
+  readonly grant: () => void
+}
+
+/** Returns locks that are granted in the order of their requests. */
+export function localLocks(): Locks {
+  const queues = new Map<string, readonly Request[]>()
+
+  function update(name: string, queue: readonly Request[]): void {
+    if (queue.length === 0) queues.delete(name)
+    else queues.set(name, queue)
+    for (const request of queue) {
+      if (request.isShared || request === queue[0]) request.grant()
+      if (!request.isShared) break
+    }
+  }
+
+  return {
+    async request(name, { mode, signal }, hold) {
+      let own: Request | undefined
+      try {
+        await new Promise<void>((grant, reject) => {
+          signal?.addEventListener('abort', () => reject(new Error('The lock request was aborted.')))
+          own = { isShared: mode === 'shared', grant }
+          update(name, [...(queues.get(name) ?? []), own])
+        })
+        return await hold()
+      } finally {
+        update(name, queues.get(name)?.filter(request => request !== own) ?? [])
+      }
+    },
+  }
+}
 
 export interface Host {
   readonly options: AnyOptions

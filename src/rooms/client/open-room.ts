@@ -1,4 +1,4 @@
-/** Opens the store of one room, and counts its unsent changes. */
+/** Opens the store of one room, counts its unsent changes, and keeps that count in the list of rooms. */
 
 import { broadcastChannel } from '../../adapters/transport/broadcast-channel'
 import { webSocket } from '../../adapters/transport/websocket'
@@ -9,18 +9,97 @@ import { shownOf } from '../../node/outbox/context'
 import { hasDots } from '../../node/outbox/ledger'
 import { countPending, reachesServer } from '../../node/outbox/queries'
 import type { Schema } from '../../schema/schema'
-import type { Storage, Transport } from '../../store/adapter'
+import type { Storage, StorageSession, Transport } from '../../store/adapter'
 import { features } from '../../store/features'
 import { openWithParts } from '../../store/open'
 import type { OpenStore } from '../../store/open-store'
 import type { StoreOptions } from '../../store/options'
 import type { StoreVerbs } from '../../store/store'
 import { type Host, keyOf, nothing, roomName } from './host'
-import { listedStorage } from './listed-storage'
 import type { PathOptions } from './options'
-import type { Unsent } from './room-list'
+import type { Listed, Unsent } from './room-list'
 import type { Tab } from './tab'
 import type { RoomAddress } from './types'
+
+export interface ListedStorage extends Storage {
+  /** Writes the current count to the list, if this tab holds the storage. */
+  readonly report: () => Promise<void>
+}
+
+/** @param unsentIn returns the count of a session, or undefined if the store has not loaded that session. */
+export function listedStorage(
+  storage: Storage,
+  tab: Tab,
+  key: string,
+  unsentIn: (session: StorageSession) => Unsent | undefined,
+): ListedStorage {
+  let held: StorageSession | undefined
+
+  async function marked(session: StorageSession): Promise<StorageSession> {
+    let before: Listed = { count: 0, isOpen: true }
+    let failure: { readonly error: unknown } | undefined
+    await tab
+      .edit(({ rooms }) => {
+        before = { ...(rooms.get(key) ?? before), clearedFor: undefined }
+        rooms.set(key, { ...before, isOpen: true })
+      })
+      // The store then works in memory, and retries as it does for any failing storage.
+      .catch(error => (failure = { error }))
+    const own: StorageSession = {
+      ...session,
+      records: session.records,
+      damaged: session.damaged,
+      write: changes => (failure ? Promise.reject(failure.error) : session.write(changes)),
+      async close() {
+        if (held === own) {
+          held = undefined
+          const unsent = unsentIn(own)
+          // If this fails, the room stays marked as open and is counted again later.
+          await tab.edit(({ rooms }) => rooms.set(key, unsent ? { ...unsent, isOpen: false } : before)).catch(nothing)
+        }
+        await session.close()
+      },
+      ...(session.closeNow && {
+        closeNow(changes) {
+          if (held === own) held = undefined
+          session.closeNow?.(failure ? [] : changes)
+        },
+      }),
+    }
+    if (!failure) held = own
+    return own
+  }
+
+  return {
+    label: storage.label,
+    async open(whenFree) {
+      // A closing store makes a last attempt to save.
+      if (!tab.ending) await tab.ready()
+      await tab.edit(({ rooms }) => rooms.set(key, rooms.get(key) ?? { count: 0, isOpen: false }))
+      let isCancelled = false
+      const freed = async (session: StorageSession): Promise<void> => {
+        const own = await marked(session)
+        if (isCancelled) await own.close().catch(nothing)
+        else whenFree?.(own)
+      }
+      const opened = await storage.open(whenFree && freed)
+      if ('records' in opened) return marked(opened)
+      return {
+        kind: 'waiting',
+        cancel() {
+          isCancelled = true
+          opened.cancel()
+        },
+      }
+    },
+    report: () =>
+      tab.edit(({ rooms }) => {
+        const unsent = held && unsentIn(held)
+        const clearedFor = unsent?.count === 0 ? rooms.get(key)?.clearedFor : undefined
+        if (unsent) rooms.set(key, { ...unsent, isOpen: true, clearedFor })
+      }),
+  }
+}
 
 export interface OpenRoom {
   readonly store: StoreVerbs<Schema>

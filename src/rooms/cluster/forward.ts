@@ -14,7 +14,7 @@ import { grantOf } from '../../store/connections/grant'
 import type { Clock } from '../../store/platform'
 import type { Ticket } from '../admission'
 import type { Admitted, Room } from '../room'
-import { ignore, sleep } from '../waiting'
+import { ignore, sleep } from '../scheduling'
 import { decodeValue, encodeValue } from './notices'
 import { type Process, type Processes, silentTicks, suspectTicks, tickMs } from './processes'
 

@@ -19,7 +19,7 @@ import { looksSame } from '../../types/looks-same'
 import type { StructState } from '../../types/struct'
 import { identityIn, type Records } from '../records'
 import { keptStorage, type Loaded } from '../saved-storage'
-import { ignore } from '../waiting'
+import { ignore } from '../scheduling'
 import { type QuorumCopies, quorumCopiesAfter, quorumCopiesOf, quorumValue } from './quorum-copies'
 import { isSameStrong, type StrongCopies, strongCopiesAfter, strongCopiesOf, strongValue } from './strong-copies'
 

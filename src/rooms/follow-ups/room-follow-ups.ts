@@ -13,9 +13,9 @@ import type { ActionsRequest } from '../../guarantees/actions/part'
 import type { WithActions } from '../../guarantees/actions/state'
 import type { RecordChange } from '../../store/adapter'
 import type { OpenStore } from '../../store/open-store'
-import type { Registration } from '../registration'
+import type { Registration } from '../registry'
 import type { RoomDisk } from '../room-disk'
-import { retryPauseMs, sleep } from '../waiting'
+import { retryPauseMs, sleep } from '../scheduling'
 
 /** The answer of a room. `done` must be called; with true, the room may forget the result. */
 export interface Delivered {

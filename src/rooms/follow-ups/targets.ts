@@ -3,9 +3,9 @@
 import { entryOf, type WithCalls } from '../../guarantees/actions/calls'
 import { callerFor } from '../../guarantees/actions/handle-caller'
 import { failure } from '../../guarantees/actions/messages'
+import { ignore } from '../scheduling'
 import type { Lent } from '../server-stores'
 import type { Lobby } from '../visit'
-import { ignore } from '../waiting'
 import type { FollowUpsHost } from './room-follow-ups'
 
 export interface Targets extends Pick<FollowUpsHost, 'deliver'> {

@@ -4,5 +4,5 @@
  * @packageDocumentation
  */
 
-export type { TestClientOptions, TestRooms } from './app'
+export type { TestClientOptions, TestRooms } from './test-rooms'
 export { testRooms } from './test-rooms'

@@ -6,8 +6,8 @@ import { openPair, type Route } from '../../adapters/transport/in-process-pair'
 import type { Connection, Transport, TransportHost } from '../../store/adapter'
 import type { Entrance } from '../entrance'
 import { checkRoomName } from '../names'
+import { ignore } from '../scheduling'
 import { type Lobby, type Visit, visit } from '../visit'
-import { ignore } from '../waiting'
 import type { Time } from './time'
 
 /** The clients of one server, which may restart. */

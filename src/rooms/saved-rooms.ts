@@ -1,16 +1,64 @@
-/** Reads a saved room from any process, without opening it there. */
+/** Reads and edits saved rooms from any process, without a running server. */
 
-import { invariant } from '../core/base/error'
+import { isBytes } from '../codec/byte-values'
+import { invariant, show } from '../core/base/error'
 import type { Schema } from '../schema/schema'
+import type { Storage } from '../store/adapter'
 import type { CheckedSchema } from '../store/checked-schema'
+import { roomKey } from '../store/persistence/own-room'
 import { systemClock } from '../store/platform'
 import { fieldValue, openCopy, savedFields } from './feeds/content'
-import type { RoomValue } from './feeds/feed'
-import { readLog } from './log-reader'
 import { checkRoomName, streamPrefix } from './names'
-import type { RoomServerOptions } from './options'
-import { isEmpty, revisionIn } from './records'
-import { loadRoom } from './storages'
+import type { RoomServerOptions, RoomValue } from './options'
+import { decodeRoom, encodeRoom, isEmpty, isExport, revisionIn } from './records'
+import { readLog } from './room-log'
+import { loadRoom, openSession } from './storages'
+
+/**
+ * Makes a closed storage forget its room, so that the next room to open it adopts its data. A running server has `copy`
+ * for that.
+ *
+ * @throws StorageError `locked` if the storage is in use.
+ *
+ * @example
+ * ```ts
+ * import { forgetRoom } from 'meldkit/rooms'
+ * import { memoryStorage } from 'meldkit/storage/memory'
+ *
+ * await forgetRoom(memoryStorage())
+ * ```
+ *
+ * @see docs/deployment.md#copy-or-rename
+ */
+export async function forgetRoom(storage: Storage): Promise<void> {
+  invariant(typeof storage?.open === 'function', 'argument', () => {
+    return `forgetRoom: expected a storage, got ${show(storage)}. For the bytes of save, use withoutRoom.`
+  })
+  const session = await openSession(storage)
+  await session.write([{ key: roomKey, value: undefined }]).finally(() => session.close())
+}
+
+/**
+ * Returns the bytes that `save` received without their room's name, so that `load` can return them for another room.
+ *
+ * @throws DecodeError if the bytes are damaged.
+ *
+ * @example
+ * ```ts
+ * import { withoutRoom } from 'meldkit/rooms'
+ *
+ * const copy = (bucket: Map<string, Uint8Array>, bytes: Uint8Array) => bucket.set('board-8', withoutRoom(bytes))
+ * ```
+ *
+ * @see docs/deployment.md#copy-or-rename
+ */
+export function withoutRoom(bytes: Uint8Array): Uint8Array {
+  invariant(isBytes(bytes), 'argument', () => `withoutRoom: expected the bytes that save received, got ${show(bytes)}.`)
+  if (isExport(bytes)) return bytes
+  const records = decodeRoom(bytes)
+  records.delete(roomKey)
+  return encodeRoom(records)
+}
 
 /** Options of `readRoom`: the server's `engine` and `path`, or its `load`. */
 export type ReadRoomOptions = Pick<RoomServerOptions, 'engine' | 'path' | 'load'>
