@@ -10,12 +10,11 @@ import { type WebSocketServerTransport, webSocketListener } from '../adapters/tr
 import type { Connection, ConnectionHandlers, TransportHost } from '../store/adapter'
 import type { Plan } from '../store/plan'
 import { systemRandom } from '../store/platform'
-import { forwardedTicket } from './admission'
 import { type Forwarded, forwardedIn, later } from './cluster/forward'
 import { checkArgument } from './errors'
 import { isRoomName, roomNameForm } from './names'
 import type { RoomServerOptions } from './options'
-import { type Lobby, visit } from './visit'
+import { forwardedTicket, type Lobby, visit } from './visit'
 
 export interface Entrance extends Pick<WebSocketServerTransport, 'address'> {
   /** Returns the URL at which other processes reach the rooms of this one. */

@@ -13,7 +13,7 @@ import { checkArgument, storageFailure } from './errors'
 import { openCopy } from './feeds/content'
 import { feedPrefix } from './feeds/journal'
 import { type FeedsHost, feedDeletion } from './feeds/room-feeds'
-import { hasFollowUps } from './follow-ups/room-follow-ups'
+import { hasFollowUps } from './follow-ups'
 import { checkRoomName, isRoomName, versionsSuffix } from './names'
 import type { RoomServerOptions } from './options'
 import {

@@ -4,7 +4,7 @@ import type { Connection, ConnectionHandlers } from '../store/adapter'
 import type { Permissions } from '../store/connections/grant'
 import type { Opened } from '../store/open'
 import type { RoomFeeds } from './feeds/room-feeds'
-import type { RoomFollowUps } from './follow-ups/room-follow-ups'
+import type { RoomFollowUps } from './follow-ups'
 import type { Closable } from './registry'
 import type { Loaded } from './saved-storage'
 

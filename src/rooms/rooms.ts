@@ -1,28 +1,31 @@
 /** Assembles a room server: the listener, the admission of clients, the open rooms, and with an engine the cluster. */
 
 import nodeCluster from 'node:cluster'
+import { countDots, subtractContexts } from '../clocks/causal-context'
 import { duration } from '../core/base/duration'
 import { escapeControls } from '../core/base/escape'
+import { classes } from '../node/node-message'
+import { confirmedOf, savedOf } from '../node/outbox/context'
 import type { Schema } from '../schema/schema'
 import { rulesOf } from '../store/access/content-rules'
 import type { Storage } from '../store/adapter'
 import { linkLimits } from '../store/connections/link-limits'
 import { Strangers } from '../store/connections/pending-peers'
+import type { StoreContext } from '../store/context'
 import type { RelayEngine } from '../store/engine-adapter'
 import { features } from '../store/features'
 import type { RefusalCause, RoomsStatus } from '../store/observer'
 import { codeForPeers, openWithParts } from '../store/open'
 import type { Plan } from '../store/plan'
 import { logWarning, quietly, reportError, systemClock } from '../store/platform'
-import { admit } from './admission'
 import type { Cluster, cluster } from './cluster/cluster'
 import { otherProcess } from './cluster/forward'
 import { dueRooms } from './due'
 import type { openEntrance } from './entrance'
 import { storageFailure } from './errors'
 import { type FeedsHost, namedFeeds } from './feeds/room-feeds'
-import type { FollowUpsHost } from './follow-ups/room-follow-ups'
-import { targets } from './follow-ups/targets'
+import { targets } from './follow-up-targets'
+import type { FollowUpsHost } from './follow-ups'
 import { openRoom, type RoomKind } from './local-room'
 import { management } from './manage'
 import { bufferBudget, heapBytesMax, memoryBudget, memoryOf } from './memory-budget'
@@ -34,10 +37,48 @@ import type { Room } from './room'
 import { endsWithin, lanes as newLanes, within } from './scheduling'
 import type { ManagedRoomServer } from './server'
 import { nameSet, nameSetSchema, serverStores } from './server-stores'
-import { noCounts, ownRooms, statusOf } from './status'
 import { backendOf } from './storages'
 import { freeRemoved, roomVersions, versionsSchema } from './versions'
-import type { Lobby } from './visit'
+import type { Counts, Lobby } from './visit'
+import { admit } from './visit'
+
+const noCounts = (): Counts => ({
+  refusals: { unauthorized: 0, unknown: 0, deleted: 0, memory: 0, invalid: 0, failed: 0 },
+  takeovers: 0,
+  throttled: 0,
+})
+
+/** O(open rooms). @param due the number of closed rooms whose feeds are behind. */
+function statusOf(lobby: Lobby, engineProblem: string | undefined, due: number): RoomsStatus {
+  const { registry, visits, budget, counts, isClosing } = lobby
+  const problem = isClosing ? 'The server closes.' : engineProblem
+  const rooms = ownRooms(registry).map(([, { room }]) => room)
+  return {
+    isReady: problem === undefined,
+    problem,
+    rooms: rooms.length,
+    clients: [...visits].filter(visit => visit.isAccepted?.()).length,
+    unsavedWrites: rooms.reduce((sum, { opened }) => sum + (opened ? unsavedIn(opened.context) : 0), 0),
+    feedsBehind: due + rooms.filter(({ feeds }) => feeds?.isBehind()).length,
+    memoryBytes: Math.round(budget.used()),
+    memoryBytesMax: budget.bytesMax,
+    ...counts,
+    refusals: { ...counts.refusals },
+  }
+}
+
+/** Returns the writes that a room has accepted and that a crash would take back. */
+function unsavedIn(context: StoreContext): number {
+  const state = context.state()
+  return classes.reduce(
+    (sum, of) => sum + countDots(subtractContexts(confirmedOf(state, of).seen, savedOf(state, of))),
+    0,
+  )
+}
+
+/** Returns the application's rooms whose stores are in this process. */
+const ownRooms = (registry: Registry<Room>): ReturnType<Registry<Room>['all']> =>
+  registry.all().filter(([name, { room }]) => room.opened && isRoomName(name))
 
 export interface StartedEngine {
   /** The engine, whose calls the observer sees. */

@@ -20,10 +20,10 @@ import { type Opened, openWithParts } from '../store/open'
 import { afterTurn } from '../store/platform'
 import type { Store } from '../store/store'
 import { type AddWinsSetEdit, addWinsSet } from '../types/add-wins-set'
-import type { Ticket } from './admission'
 import { storageFailure } from './errors'
 import type { RoomKind } from './local-room'
 import { ignore, within } from './scheduling'
+import type { Ticket } from './visit'
 import { type Lobby, visit } from './visit'
 
 /** `forward` exempts its changes from the rules. */

@@ -54,8 +54,8 @@ test('filters that cover another one select all of its rows', () => {
     .record({ keys: fc.array(key), prefix: key, where: row }, { requiredKeys: [] })
     .map(each => filterOf('map', each))
   const property = fc.property(filter, fc.array(filter, { maxLength: 3 }), key, row, (narrow, wide, key, row) => {
-    const isOwed = isCovered(narrow, filtersOf(wide)) && matches(narrow, key, row)
-    expect(!isOwed || wide.some(each => matches(each, key, row))).toBe(true)
+    const isExpected = isCovered(narrow, filtersOf(wide)) && matches(narrow, key, row)
+    expect(!isExpected || wide.some(each => matches(each, key, row))).toBe(true)
   })
   fc.assert(property, { numRuns: byDepth(2000, 20_000, 1_000_000) })
 })

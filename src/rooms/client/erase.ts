@@ -5,8 +5,7 @@
  */
 
 import { type Host, listName, nothing, roomName, tabsChannel, tabsName } from './host'
-import { deleteStorage, transact } from './records'
-import { headIn, roomsIn, type Snapshot } from './room-list'
+import { deleteStorage, headIn, roomsIn, type Snapshot, transact } from './room-list'
 
 /** The messages between the tabs of one sign-in. */
 export type TabMessage =

@@ -9,7 +9,7 @@ import type { Store } from '../../store/store'
 import { checkRoomName } from '../names'
 import { type Host, keyOf, nothing, roomName } from './host'
 import { listedStorage, type OpenRoom, openRoom } from './open-room'
-import { clear, enqueue } from './records'
+import { clear, enqueue } from './room-list'
 import { endError, type Tab } from './tab'
 import type { RoomAddress, RoomState } from './types'
 

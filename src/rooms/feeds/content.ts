@@ -1,17 +1,29 @@
 /** The saved content of a room: the values of its fields, and the rows that differ between two versions of it. */
 
 import { createHash } from 'node:crypto'
-import { champGet } from '../../core/collections/champ'
+import { show } from '../../core/base/error'
+import { memoByIdentity } from '../../core/base/memo'
+import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
+import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
+import { recordPrefix } from '../../guarantees/quorum/codec'
+import { type Copy, copiesOf } from '../../guarantees/quorum/copy'
+import { copiesIn, fieldOfRecord } from '../../guarantees/quorum/records'
+import type { WithQuorum } from '../../guarantees/quorum/state'
+import { decodeAcceptor } from '../../guarantees/strong/codec'
+import { valueIn, versionsKnownTo } from '../../guarantees/strong/field-data'
+import { datumIn, isSameDatum, type RegisterValue } from '../../guarantees/strong/register-value'
+import type { StrongAcceptor, WithStrong } from '../../guarantees/strong/state'
+import { recordsByKey, votePrefix, withRecords } from '../../guarantees/strong/vote-records'
 import { byClass, confirmedOf } from '../../node/outbox/context'
+import { schemasOf } from '../../node/schema/state'
 import type { Schema } from '../../schema/schema'
-import type { RecordChange } from '../../store/adapter'
+import { type RecordChange, StorageError } from '../../store/adapter'
 import type { StoreContext } from '../../store/context'
 import { openWithParts } from '../../store/open'
 import { storedName } from '../../store/persistence/own-name'
-import type { Field, LocalField } from '../../store/plan'
-import { type Plan, shownFields } from '../../store/plan'
+import { type Field, type LocalField, type Plan, shownFields } from '../../store/plan'
 import { versionsOf } from '../../store/versions'
 import { behindView } from '../../types/champ-view'
 import { fieldView } from '../../types/contract'
@@ -20,8 +32,94 @@ import type { StructState } from '../../types/struct'
 import { identityIn, type Records } from '../records'
 import { keptStorage, type Loaded } from '../saved-storage'
 import { ignore } from '../scheduling'
-import { type QuorumCopies, quorumCopiesAfter, quorumCopiesOf, quorumValue } from './quorum-copies'
-import { isSameStrong, type StrongCopies, strongCopiesAfter, strongCopiesOf, strongValue } from './strong-copies'
+
+// The saved copies of a room's quorum fields. A write costs as much as its records, and unchanged rows keep their
+// identity.
+
+/** Copies by key. That of an unreadable field is `null`. */
+type QuorumCopies = Champ<string, Copy | null>
+
+/** Returns the copies of a store that has just read its records. */
+function quorumCopiesOf(context: StoreContext): QuorumCopies {
+  const { quorum } = context.state<Partial<WithQuorum>>()
+  return (
+    quorum?.lost.reduce<QuorumCopies>((all, key) => champSet(all, key, null), quorum.replica.copies) ?? emptyChamp()
+  )
+}
+
+/** Returns the copies after a write. */
+function quorumCopiesAfter(
+  context: StoreContext,
+  before: QuorumCopies,
+  changes: readonly RecordChange[],
+): QuorumCopies {
+  let all = before
+  for (const { key: name, value } of changes) {
+    const key = fieldOfRecord(name)
+    if (key === undefined) continue
+    if (value === undefined && name === recordPrefix + key) all = champDelete(all, key)
+    const field = value && context.plan.agreed.find(each => each.key === key)
+    if (value === undefined || field === undefined) continue
+    const copies = copiesOf(field.type)
+    for (const copy of copiesIn(copies, name, value, schemasOf(context.state()))) {
+      const held = champGet(all, key)
+      all = champSet(all, key, held ? copies.join(held, copy) : copy)
+    }
+  }
+  return all
+}
+
+/** Returns the value of a quorum field. Throws if it is unreadable, since it would look empty. */
+function quorumValue({ key, label, type }: Field, all: QuorumCopies): unknown {
+  const copy = champGet(all, key)
+  if (copy === null) throw new StorageError('damaged', `rooms: the saved data of ${show(label)} is unreadable.`)
+  return copiesOf(type).shown(copy)
+}
+
+type StrongCopies = OrderedMap<StrongAcceptor>
+
+/** Returns the registers of a store that has just read its records. */
+function strongCopiesOf(context: StoreContext): StrongCopies {
+  return context.state<Partial<WithStrong>>().strong?.acceptors ?? orderedMap()
+}
+
+/** Returns the registers after a write. */
+function strongCopiesAfter(before: StrongCopies, changes: readonly RecordChange[]): StrongCopies {
+  const written = changes.flatMap(({ key, value }) => (value ? [[key, value] as const] : []))
+  let copies = before
+  for (const [key, { whole, diffs }] of recordsByKey(votePrefix, written)) {
+    const start = whole ? decodeAcceptor(whole) : before.get(key)
+    // Number 0 has only ballots.
+    const records = [...diffs].filter(([number]) => number > 0).sort(([a], [b]) => a - b)
+    if (start !== undefined)
+      copies = copies.with(
+        key,
+        withRecords(
+          start,
+          records.map(([, bytes]) => bytes),
+        ),
+      )
+  }
+  return copies
+}
+
+const unwritten: RegisterValue = {}
+
+const registerIn = (copies: StrongCopies, { key }: Field): RegisterValue => copies.get(key)?.value?.value ?? unwritten
+
+/** The values that were read from a register, since decoding a text costs as much as the text. */
+const valuesIn = /* @__PURE__ */ memoByIdentity((_: RegisterValue) => new WeakMap<Field, unknown>())
+
+function strongValue(context: StoreContext, field: Field, copies: StrongCopies): unknown {
+  const data = registerIn(copies, field)
+  const known = valuesIn(data)
+  if (!known.has(field)) known.set(field, valueIn(field, data, versionsKnownTo(context.state())))
+  return known.get(field)
+}
+
+function isSameStrong(field: Field, before: StrongCopies, after: StrongCopies): boolean {
+  return isSameDatum(datumIn(registerIn(before, field), field.name), datumIn(registerIn(after, field), field.name))
+}
 
 /** The state of all saved fields, by guarantee. A room has one member, so its strong and quorum records are final. */
 export interface Content {
@@ -55,7 +153,7 @@ export function contentAfter(context: StoreContext, before: Content, changes: re
 }
 
 /** A room that was opened on a copy of its records, and closed again. */
-export interface Copy {
+export interface RoomCopy {
   readonly context: StoreContext
   readonly content: Content
   /** They include a room's initial export. */
@@ -65,7 +163,7 @@ export interface Copy {
 /**
  * Rejects if the schema cannot open the records. A store reads them, so that migrations apply as they do in a server.
  */
-export async function openCopy(schema: Schema, { records: given, exported }: Loaded): Promise<Copy> {
+export async function openCopy(schema: Schema, { records: given, exported }: Loaded): Promise<RoomCopy> {
   const records = new Map(given)
   const storage = keptStorage(records)
   const replica = storedName(storage) ?? 'server'

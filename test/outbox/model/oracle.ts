@@ -160,8 +160,8 @@ class Oracle {
       return
     }
     const calls = instance.rejections.filter(named => named === operation).length
-    const isTold = calls > 0 || instance.rejections.includes(undefined)
-    if (failure.to === instance && !isTold)
+    const isReported = calls > 0 || instance.rejections.includes(undefined)
+    if (failure.to === instance && !isReported)
       history.find('untold', `onRejected was not called for ${changeText(change)}`)
     if (calls > 1 && facts.lossesOf(change).length === 0)
       history.find('untold', `onRejected was called ${calls} times for ${changeText(change)}`)
@@ -557,6 +557,6 @@ class Oracle {
   }
 }
 
-export function judge(schedule: Schedule, history: History, end: ReadonlyMap<string, Counts>): void {
+export function checkHistory(schedule: Schedule, history: History, end: ReadonlyMap<string, Counts>): void {
   new Oracle(schedule, history, end).judge()
 }

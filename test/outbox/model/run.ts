@@ -19,7 +19,7 @@ import {
   rolesOf,
 } from './history'
 import { kinds } from './kinds'
-import { judge } from './oracle'
+import { checkHistory } from './oracle'
 import { RowChecks } from './row-checks'
 import type { Field, Schedule, Step } from './schedule'
 import { hasEdge, serversOf } from './schedule'
@@ -97,7 +97,7 @@ class Run {
       return new Map<string, Counts>(server.fields.map(field => [field.name, countsIn(server, field)]))
     })
     if (history.statistics.has(disputed)) return
-    judge(schedule, history, end)
+    checkHistory(schedule, history, end)
     this.rows?.checkSplits(end)
   }
 

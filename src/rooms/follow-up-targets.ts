@@ -1,12 +1,12 @@
 /** Runs a follow-up in another room, as a call by the server itself. The room may be in another process. */
 
-import { entryOf, type WithCalls } from '../../guarantees/actions/calls'
-import { callerFor } from '../../guarantees/actions/handle-caller'
-import { failure } from '../../guarantees/actions/messages'
-import { ignore } from '../scheduling'
-import type { Lent } from '../server-stores'
-import type { Lobby } from '../visit'
-import type { FollowUpsHost } from './room-follow-ups'
+import { entryOf, type WithCalls } from '../guarantees/actions/calls'
+import { callerFor } from '../guarantees/actions/handle-caller'
+import { failure } from '../guarantees/actions/messages'
+import type { FollowUpsHost } from './'
+import { ignore } from './scheduling'
+import type { Lent } from './server-stores'
+import type { Lobby } from './visit'
 
 export interface Targets extends Pick<FollowUpsHost, 'deliver'> {
   readonly close: () => Promise<void>

@@ -3,19 +3,19 @@
  * and delivers the follow-ups for other rooms.
  */
 
-import { failed, ok } from '../../core/base/outcome'
-import { emptyChamp } from '../../core/collections/champ'
-import { eachDifference } from '../../core/collections/champ-diff'
-import { pauseOf } from '../../guarantees/actions/batch'
-import { type FollowUp, type FollowUps, followUpPrefix } from '../../guarantees/actions/follow-ups'
-import type { Result } from '../../guarantees/actions/messages'
-import type { ActionsRequest } from '../../guarantees/actions/part'
-import type { WithActions } from '../../guarantees/actions/state'
-import type { RecordChange } from '../../store/adapter'
-import type { OpenStore } from '../../store/open-store'
-import type { Registration } from '../registry'
-import type { RoomDisk } from '../room-disk'
-import { retryPauseMs, sleep } from '../scheduling'
+import { failed, ok } from '../core/base/outcome'
+import { emptyChamp } from '../core/collections/champ'
+import { eachDifference } from '../core/collections/champ-diff'
+import { pauseOf } from '../guarantees/actions/batch'
+import { type FollowUp, type FollowUps, followUpPrefix } from '../guarantees/actions/follow-ups'
+import type { Result } from '../guarantees/actions/messages'
+import type { ActionsRequest } from '../guarantees/actions/part'
+import type { WithActions } from '../guarantees/actions/state'
+import type { RecordChange } from '../store/adapter'
+import type { OpenStore } from '../store/open-store'
+import type { Registration } from './registry'
+import type { RoomDisk } from './room-disk'
+import { retryPauseMs, sleep } from './scheduling'
 
 /** The answer of a room. `done` must be called; with true, the room may forget the result. */
 export interface Delivered {
