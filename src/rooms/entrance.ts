@@ -97,7 +97,8 @@ function boundOf(listener: WebSocketServerTransport, server: Server | undefined)
   checkArgument(
     typeof at === 'object' && at !== null && !(server && 'setSecureContext' in server),
     () =>
-      'other processes cannot find this server, since it uses TLS or listens on no port yet. Pass address, such as "ws://10.0.0.5:8080".',
+      'other processes cannot find this server, since it uses TLS or listens on no port yet. ' +
+      'Pass address, such as "ws://10.0.0.5:8080".',
   )
   return { host: at.address, port: at.port }
 }

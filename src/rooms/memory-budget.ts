@@ -190,7 +190,10 @@ export function memoryBudget({ bytesMax, clock, keptBytes, closeUnused }: Memory
     isExhausted: () => used() > reserveShare * bytesMax,
     checkGrowth(bytes) {
       if (bytes >= largeBytes && used() + bytes > bytesMax)
-        return `The server has no memory for a change of ${bytes} bytes. Nothing was changed. Remove something first, or raise budget.memoryBytesMax on the server.`
+        return (
+          `The server has no memory for a change of ${bytes} bytes. ` +
+          'Nothing was changed. Remove something first, or raise budget.memoryBytesMax on the server.'
+        )
       added += Math.max(0, bytes)
       return undefined
     },

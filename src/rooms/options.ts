@@ -378,7 +378,10 @@ export function checkedFilter(given: ClientFilter): ClientFilter {
     keys.every(key => key === 'room' || key === 'user'),
     'argument',
     () => {
-      return `reauthorize: expected a filter such as { room: "board-7" } or { user: { id: "ann" } }, got ${show(given)}.`
+      return (
+        'reauthorize: expected a filter such as { room: "board-7" } or { user: { id: "ann" } }, got ' +
+        `${show(given)}.`
+      )
     },
   )
   return checkValue(given)

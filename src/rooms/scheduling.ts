@@ -1,4 +1,6 @@
-/** Asynchronous helpers of a room server: timeouts, retries, and queues that keep the calls of hooks from overlapping. */
+/**
+ * Asynchronous helpers of a room server: timeouts, retries, and queues that keep the calls of hooks from overlapping.
+ */
 
 import type { Clock } from '../store/platform'
 

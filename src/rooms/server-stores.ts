@@ -1,5 +1,6 @@
 /**
- * The stores that `open(room)` hands to the server's own code. Each keeps its room open until it is closed.
+ * The stores through which the server's own code uses rooms: those of `open(room)`, and its internal lists of names.
+ * Each keeps its room open until it is closed.
  */
 
 import { highestOf } from '../clocks/causal-context'

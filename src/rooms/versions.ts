@@ -223,7 +223,10 @@ function fieldsNamed(plan: Plan, names: readonly unknown[] | undefined): readonl
   const isValid =
     names === undefined || (Array.isArray(names) && names.every(name => fields.some(({ label }) => label === name)))
   invariant(isValid, 'argument', () => {
-    return `Versions: restore expects an array of eventual and causal fields (${fields.map(({ label }) => label).join(', ')}), got ${show(names)}.`
+    return (
+      'Versions: restore expects an array of eventual and causal fields ' +
+      `(${fields.map(({ label }) => label).join(', ')}), got ${show(names)}.`
+    )
   })
   return fields.filter(({ label }) => names?.includes(label) ?? true)
 }

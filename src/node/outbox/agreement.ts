@@ -1,5 +1,8 @@
 /**
- * Compares the confirmed state of two stores by their dots and ledgers.
+ * Decides whether the confirmed states of two stores can be merged.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. The *ledger* lists the rejected changes (*voids*), and those
+ * whose content a server has lost (*missing*).
  */
 
 import {

@@ -1,5 +1,10 @@
 /**
- * Chooses the role and the upstream of a store that is no plain client, and announces both to its peers.
+ * Chooses a store's role and its sources of data, and announces them to its peers. A client whose only peer is its
+ * server needs none of this.
+ *
+ * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. Its
+ * *upstream* is the peer that it gets confirmed state from. A *neighbor* is another follower, such as a tab. An *edge*
+ * is a server that is itself a follower. An *equal* is a store without any server, whose changes are final at once.
  */
 
 import { contextsDisjoint, countDots, subtractContexts } from '../../clocks/causal-context'
@@ -144,7 +149,7 @@ export function endFollower(context: StepContext, settings: ClassSettings): void
     markDirty(context, settings, true)
 }
 
-/** @param changed the peer that has come or announced something. An authority looks at no other, since it may have thousands. */
+/** @param changed the peer that has connected or sent `hello`. A server checks only this one of its many peers. */
 function nextRole(context: StepContext, settings: OutboxSettings, changed: Contact | undefined): Role {
   const { role, decides, isEdge, expectsServer } = context.outbox
   if (settings.options.isRelayed || isVoter(context)) return 'authority'

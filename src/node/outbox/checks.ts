@@ -1,5 +1,10 @@
 /**
- * An authority's checks of a change: permissions, rules and limits, its stamps, and what its blank may hold.
+ * A server's checks of a submitted change: permissions, rules, limits and timestamps.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them. An *edge* is a server that is itself a follower. The *ledger* lists
+ * the rejected changes (*voids*), and those whose content a server has lost (*missing*). A *blank* is the placeholder
+ * that replaces a rejected change: the same ids, no visible content.
  */
 
 import { contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'

@@ -1,5 +1,10 @@
 /**
- * Reads and changes the outbox state in the step context.
+ * Reads and updates the outbox state during a step of the node. `state.ts` describes that state.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. An
+ * *edge* is a server that is itself a follower. The *ledger* lists the rejected changes (*voids*), and those whose
+ * content a server has lost (*missing*).
  */
 
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
@@ -266,8 +271,11 @@ export function broadcastTo(
   effect: Extract<NodeEffect, { kind: 'broadcast' }>,
   isKept: (peer: string) => boolean,
 ): NodeEffect {
-  const lives = effect.lives.filter((_, at) => isKept(effect.to[at] as string))
-  return { ...effect, to: effect.to.filter(isKept), lives }
+  return {
+    ...effect,
+    to: effect.to.filter(isKept),
+    lives: effect.lives.filter((_, at) => isKept(effect.to[at] as string)),
+  }
 }
 
 /** Sets a timer, unless it is running. */

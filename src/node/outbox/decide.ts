@@ -1,8 +1,14 @@
 /**
- * An authority decides about submitted entries. Each is accepted or void, and both consume its dots.
+ * A server's verdicts on submitted changes. Each is accepted or rejected, and both consume its ids.
  *
- * A void is saved first, and only then is it published and its blank merged. So no crash can reverse a void that a
- * follower knows. With equal servers, an entry that cannot be accepted as it is waits for their holds (`holds.ts`).
+ * A rejection is saved before it is published, so no crash can reverse one that a client knows. The changes after it
+ * are *parked* until then. With several servers, a change that cannot be accepted as it is first needs their *holds*
+ * (`holds.ts`).
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them. The *ledger* lists the rejected changes (*voids*), and those whose
+ * content a server has lost (*missing*). A *blank* is the placeholder that replaces a rejected change: the same ids, no
+ * visible content.
  */
 
 import {

@@ -1,5 +1,6 @@
 /**
- * The code of an authority or an edge. A store loads it when it opens with that role, or with its first submit.
+ * The lazy module that checks the changes of clients. A store loads it when it opens as a server, or when it first
+ * receives such a change.
  */
 
 import { checkAtEdge } from './checks'

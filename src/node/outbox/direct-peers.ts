@@ -1,6 +1,8 @@
 /**
- * Starts and ends plain anti-entropy with equals and with peers of earlier releases. It refuses those that would need
- * an outbox.
+ * Starts and ends plain anti-entropy with peers that use no outbox: other servers, stores without any server, and
+ * earlier releases. It refuses peers that would need an outbox.
+ *
+ * A *class* is all eventual fields, or all causal ones.
  */
 
 import { contextsDisjoint } from '../../clocks/causal-context'

@@ -1,5 +1,7 @@
 /**
- * The entries of an outbox, and their bytes on disk and on a connection.
+ * The entries of an outbox, and their encoding for the disk and for connections.
+ *
+ * *Dots* are the ids of changes: a writer and a counter.
  */
 import { type CausalContext, emptyContext, rangeContext, subtractContexts } from '../../clocks/causal-context'
 import { counterMax } from '../../clocks/dot'

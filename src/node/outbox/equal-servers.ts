@@ -1,9 +1,12 @@
 /**
- * Connects authorities with each other. They sync by anti-entropy while their ledgers agree, and send each other their
- * new voids first.
+ * Syncs servers of equal rank. They use anti-entropy while their ledgers agree, and send each other new rejections
+ * first.
  *
- * If they disagree, they join their whole states. That can change the content under known dots. So a dispute about a
- * verdict or a form leaves a mark in the ledger, and every version without that mark is replaced in turn.
+ * If they disagree, they merge their whole states, which can change the content of known changes. Such a *dispute*
+ * leaves a marker in the ledger, and every replica without that marker then replaces its state.
+ *
+ * The *ledger* lists the rejected changes (*voids*), and those whose content a server has lost (*missing*). A *blank*
+ * is the placeholder that replaces a rejected change: the same ids, no visible content.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -128,7 +131,8 @@ function compare(
   setContact(context, from, { isDirect: !isApart && agrees })
   if (isApart) {
     const reason =
-      'The two servers have different histories. Let them write all fields of each other, or start one with an empty storage.'
+      'The two servers have different histories. Let them write all fields of each other, or start one with ' +
+      'an empty storage.'
     disconnect(context, from, reason)
   } else if (!agrees) {
     for (const of of differing) sendRepair(context, settings, from, of, deltaOf(syncedOf(context, of)))
@@ -162,9 +166,12 @@ interface Joined extends Confirmed {
 }
 
 const twoVerdicts =
-  'decided differently about a change while they could not reach each other. It now counts as rejected, but a part of its effect may remain. Make both servers members to prevent this.'
+  'decided differently about a change while they could not reach each other. ' +
+  'It now counts as rejected, but a part of its effect may remain. ' +
+  'Make both servers members to prevent this.'
 const forgottenRemoval =
-  'could not keep a removal, because one of them had lost its content. The removed value may return when a client restores that content.'
+  'could not keep a removal, because one of them had lost its content. ' +
+  'The removed value may return when a client restores that content.'
 
 function joinedState(
   context: StepContext,

@@ -1,5 +1,9 @@
 /**
- * Joins two versions field by field, each field with the dots that it really has.
+ * Merges two versions field by field, for repairs after a server has lost data. Each field is joined with the dots
+ * whose content it really has.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. The *ledger* lists the rejected changes (*voids*), and those
+ * whose content a server has lost (*missing*).
  */
 
 import type { CausalContext } from '../../clocks/causal-context'

@@ -1,8 +1,11 @@
 /**
- * Keeps equal servers from deciding differently about one entry. Each accepts alone. To void, rebase or restamp
- * entries, a server first gets a *hold* from all others: their saved promise not to decide about those dots alone.
+ * Keeps several servers from deciding differently about one submitted change (an *entry*). Each may accept it alone. To
+ * reject it, rebase it or lower its timestamp, a server first needs a *hold* from every other server: a saved promise
+ * not to decide about it alone.
  *
- * If two servers ask for the same dots, the first name goes first (Ricart & Agrawala, CACM 1981).
+ * If two servers request the same entry, the lower name has priority (Ricart & Agrawala, CACM 1981).
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *void* is a rejected change.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -119,7 +122,9 @@ function warnOfWait(context: StepContext, settings: OutboxSettings, { from, answ
   const silent = names.map(name => (name === stream ? 'the relay engine' : show(name))).join(', ') || 'another server'
   warn(
     context,
-    `Store: changes of ${show(from)} wait for ${silent}. To reject a change, all members must be reachable, run this release, and may read and write all fields.`,
+    `Store: changes of ${show(from)} wait for ${silent}. ` +
+      'To reject a change, all members must be reachable, run this release, and may read and write all ' +
+      'fields.',
   )
 }
 

@@ -1,5 +1,7 @@
 /**
- * Decodes what a follower sends, within this store's limits, and refuses forgeries.
+ * Decodes the changes that a client submits, checks their size, and refuses forged ones.
+ *
+ * *Dots* are the ids of changes: a writer and a counter.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'

@@ -1,5 +1,6 @@
 /**
- * The ledger of a class: the dots that were rejected, and the dots that some fields lack after a partial repair.
+ * The *ledger* records the changes that were rejected (*voids*), and those whose content a server has lost in some
+ * fields (*missing*). Changes are identified by their *dots*: a writer and a counter.
  *
  * Two versions with the same dots have the same content only if their ledgers agree, so peers compare ledgers before
  * they sync.

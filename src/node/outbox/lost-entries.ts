@@ -1,6 +1,8 @@
 /**
- * Lets an entry wait for a row that a crash has cost the server. Only the row's author can return it, and may reconnect
- * later.
+ * Handles submitted changes (*entries*) that a server has accepted and then lost, or that need such lost content.
+ *
+ * A *void* is a rejected change. A *blank* is the placeholder that replaces a rejected change: the same ids, no visible
+ * content. A *veto* asks the server to reject an entry.
  */
 
 import { contextLeq, contextsDisjoint } from '../../clocks/causal-context'

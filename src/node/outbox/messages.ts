@@ -1,8 +1,11 @@
 /**
- * The messages of the outbox protocol. They need an ordered, lossless connection.
+ * The messages of the outbox protocol. They need an ordered, lossless connection. A short *join* (several entries
+ * merged into one delta) travels as a `changes` message of the sync protocol instead, which connections compress.
  *
- * A follower submits short joins to its authority as `changes` messages of the sync protocol, which connections
- * compress.
+ * *Dots* are the ids of changes: a writer and a counter. A *class* is all eventual fields, or all causal ones. A
+ * *neighbor* is another follower, such as a tab. The *ledger* lists the rejected changes (*voids*), and those whose
+ * content a server has lost (*missing*). A *repair* returns lost changes to a server, and a *reset* fetches its whole
+ * state again.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'

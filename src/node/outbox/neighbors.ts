@@ -1,6 +1,12 @@
 /**
- * Takes entries and repairs from neighbors. A follower with an entry also has its pending causes, so it can settle
- * alone.
+ * Exchanges pending changes and repairs between followers. One that holds an entry also holds its pending causes, so it
+ * can rebase the entry alone.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. A
+ * *neighbor* is another follower, such as a tab. An *edge* is a server that is itself a follower. The *ledger* lists
+ * the rejected changes (*voids*), and those whose content a server has lost (*missing*). To *settle* is to rebase the
+ * outbox past a rejection. A *repair* returns lost changes to a server, and a *reset* fetches its whole state again.
  */
 
 import {

@@ -1,6 +1,9 @@
 /**
- * Finds the pending changes that were made on top of an *overturned* one: a change that the server had confirmed, then
- * lost, and has now rejected. The follower has no entry for it, and so cannot rebase past it.
+ * Finds the pending changes (*entries*) that were made on top of an *overturned* one: a change that the server had
+ * confirmed, then lost, and has now rejected. The client no longer has it as a separate change, and so cannot rebase
+ * past it.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *void* is a rejected change.
  */
 
 import {

@@ -1,6 +1,8 @@
 /**
- * The outbox: pending changes in order. Full pages keep the join of their entries, so a long outbox opens and uploads
- * in few merges.
+ * The outbox: pending changes (*entries*) in order. A full page also keeps their *join*, the merge of their deltas, so
+ * a long outbox opens and uploads in few merges.
+ *
+ * *Dots* are the ids of changes: a writer and a counter.
  */
 
 import {
@@ -60,7 +62,7 @@ export const standingDots = (outbox: Outbox): CausalContext => subtractContexts(
 /** The position after the last entry. */
 export const endOf = ({ recent, recentFirst }: Outbox): number => recentFirst + recent.length
 
-/** @param recentMax the number of recent entries that become a page. Entries that will soon be gone are rarely worth one. */
+/** @param recentMax the number of recent entries that become a page. Short-lived entries are rarely worth one. */
 export function withEntry(type: AnyCrdt, outbox: Outbox, entry: Entry, recentMax = pageEntries): Outbox {
   const { first, pages, recentFirst } = outbox
   const recent = logPush(outbox.recent, entry)

@@ -1,5 +1,9 @@
 /**
- * The part of eventual and causal data, which every node has. It passes each event to the steps of the node's role.
+ * The part of a node that handles eventual and causal data. It dispatches each event by the node's role, and detects a
+ * stalled sync.
+ *
+ * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. Its
+ * *upstream* is the peer that it gets confirmed state from. A *neighbor* is another follower, such as a tab.
  */
 
 import { contextLeq, countDots, subtractContexts } from '../../clocks/causal-context'

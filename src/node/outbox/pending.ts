@@ -1,5 +1,5 @@
 /**
- * Finds the entries of a follower that are still undecided, and joins them with confirmed state.
+ * Finds the outbox entries that the server has not decided yet.
  */
 
 import {

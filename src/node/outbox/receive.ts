@@ -1,5 +1,8 @@
 /**
- * Handles the messages that a follower gets from its sources. `receive-served.ts` routes all others.
+ * Handles the messages that a follower gets from the peers that it syncs from. `serving.ts` routes the rest.
+ *
+ * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. The
+ * *ledger* lists the rejected changes (*voids*), and those whose content a server has lost (*missing*).
  */
 
 import {

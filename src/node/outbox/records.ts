@@ -1,8 +1,12 @@
 /**
- * The ledger and the outbox on disk. Both are written in the same atomic write as confirmed state.
+ * The ledger and the outbox on disk. Both are written atomically with confirmed state.
  *
- * `<class>/ledger` holds the ledger, and what a follower knows about its server. `<class>/outbox/<number>` holds a page
- * with its join, or the recent entries of one write.
+ * `<class>/ledger` holds the ledger, and a follower's knowledge of its server. `<class>/outbox/<number>` holds a page
+ * of entries with their merged delta, or the recent entries of one write.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *class* is all eventual fields, or all causal ones. A
+ * *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. The *ledger*
+ * lists the rejected changes (*voids*), and those whose content a server has lost (*missing*).
  */
 
 import { type CausalContext, emptyContext, subtractContexts } from '../../clocks/causal-context'
@@ -241,7 +245,9 @@ function readRecord<Content>(
     if (error.code !== 'checksum')
       throw new InvariantError(
         'schema',
-        `The pending changes in the record ${key} are of another type. ${error.message} Declare the change with evolve(previousSchema, …) of meldkit/schema. Nothing was written.`,
+        `The pending changes in the record ${key} are of another type. ` +
+          `${error.message} Declare the change with evolve(previousSchema, …) of meldkit/schema. ` +
+          'Nothing was written.',
       )
   }
   context.damaged = [...context.damaged, key]

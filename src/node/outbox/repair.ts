@@ -1,9 +1,14 @@
 /**
- * A server takes back changes that it has lost, field by field.
+ * A *repair* returns changes that a server has lost from one of its clients, field by field.
  *
- * Where the sender may not restore a field, the ledger records the dots as missing there. So the first follower to
- * return does not destroy what only another one may restore. Where another server may still bring the changes, such a
- * partial repair waits.
+ * Where the sender may not restore a field, the changes are recorded as missing there. So the first client to reconnect
+ * does not destroy what only another one may restore. Such a partial repair waits if another server may still deliver
+ * the changes.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them. A *neighbor* is another follower, such as a tab. An *edge* is a server
+ * that is itself a follower. The *ledger* lists the rejected changes (*voids*), and those whose content a server has
+ * lost (*missing*).
  */
 
 import {
@@ -210,7 +215,8 @@ function refusePassedOn({ context, from, of }: Inbound, refusals: readonly Reaso
   setContact(context, from, { refusals: { ...before, [of]: refusals } })
   warn(
     context,
-    `Store: ${show(from)} passes on changes from another server, and this one refuses them: ${refusals[0]?.reason} It receives no more ${of} data of that server through this client.`,
+    `Store: ${show(from)} passes on changes from another server, and this one refuses them: ` +
+      `${refusals[0]?.reason} It receives no more ${of} data of that server through this client.`,
   )
 }
 
@@ -456,6 +462,8 @@ function warnOfLoss(context: StepContext, ledger: Ledger): void {
   const fields = incompleteIn(ledger)
   warn(
     context,
-    `Store: this server lost changes, and its clients have restored only a part of them. ${fields.join(', ') || 'Some fields'} may lack changes until a client connects that has them and may write there.`,
+    'Store: this server lost changes, and its clients have restored only a part of them. ' +
+      `${fields.join(', ') || 'Some fields'} may lack changes until a client connects that has them and may ` +
+      'write there.',
   )
 }

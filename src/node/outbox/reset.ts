@@ -1,6 +1,12 @@
 /**
- * A follower whose confirmed state differs from its upstream's first offers it as a repair. If they still differ, it
- * fetches theirs.
+ * Recovers a follower whose sync has stalled, or whose confirmed state conflicts with its storage or its upstream. It
+ * first offers its state to the upstream as a *repair*. If they still differ, it *resets*: it fetches the upstream's
+ * state.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. A
+ * *neighbor* is another follower, such as a tab. The *ledger* lists the rejected changes (*voids*), and those whose
+ * content a server has lost (*missing*). To *settle* is to rebase the outbox past a rejection.
  */
 
 import {

@@ -1,5 +1,9 @@
 /**
- * A store's first role, and the upstream of a plain client. `arrange.ts` handles all other stores.
+ * Tracks a store's peers, and chooses its first role. It also connects a client to its only server; `arrange.ts`
+ * handles all other topologies.
+ *
+ * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. Its
+ * *upstream* is the peer that it gets confirmed state from.
  */
 
 import { noFields } from '../field-set'

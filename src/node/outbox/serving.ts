@@ -1,6 +1,8 @@
 /**
- * The code of every store but a plain client: an authority, an equal, or a follower with neighbors. A store loads it on
- * first use.
+ * The lazy module for every store except a client whose only peer is its server. It routes messages and timers by role.
+ *
+ * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. Its
+ * *upstream* is the peer that it gets confirmed state from. A *neighbor* is another follower, such as a tab.
  */
 
 import { joinContexts } from '../../clocks/causal-context'

@@ -1,5 +1,9 @@
 /**
- * What the steps of the outbox protocol need besides the state. This file has types only.
+ * The settings of the outbox protocol, and the interfaces of its lazy modules. A *plain client* has its server as its
+ * only peer.
+ *
+ * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. An *edge*
+ * is a server that is itself a follower.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'

@@ -1,5 +1,11 @@
 /**
- * Settles a follower's outbox after a rejection, in one pass, and reports the rejected changes to the application.
+ * *Settles* the outbox after a rejection: one pass removes the rejected content, rebases the later changes, and reports
+ * to the application. A *drop* is a refusal that the server does not record.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them. A *neighbor* is another follower, such as a tab. The *ledger* lists
+ * the rejected changes (*voids*), and those whose content a server has lost (*missing*). A *blank* is the placeholder
+ * that replaces a rejected change: the same ids, no visible content.
  */
 
 import {
@@ -174,7 +180,9 @@ function fieldsWithMoves(type: AnyCrdt, made: Entry, settled: Entry): readonly s
 function warnOfMoves(context: StepContext, fields: readonly string[]): void {
   warn(
     context,
-    `Store: the server refused a change that this store only passed on. Insertions next to its content stay in ${[...new Set(fields)].join(', ')}. If that content is accepted later, their order can change.`,
+    'Store: the server refused a change that this store only passed on. ' +
+      `Insertions next to its content stay in ${[...new Set(fields)].join(', ')}. ` +
+      'If that content is accepted later, their order can change.',
   )
 }
 
@@ -284,7 +292,8 @@ export function dropEntry(
   if (!isLost) return
   warn(
     context,
-    `Store: the server lost an accepted change, and this store may not restore it. ${reason.reason} Its receipt is unknown.`,
+    'Store: the server lost an accepted change, and this store may not restore it. ' +
+      `${reason.reason} Its receipt is unknown.`,
   )
 }
 

@@ -1,5 +1,5 @@
 /**
- * The code that a follower needs after a rejection, or after its authority lost data. A store loads it on first use.
+ * The lazy module that a client needs after a rejection, or after its server has lost data.
  */
 
 import { compareTakenOver, finishReset, repairOrReset, restartSync } from './reset'

@@ -1,5 +1,9 @@
 /**
- * Keeps what a follower's application sees equal to confirmed state joined with the outbox.
+ * Maintains `shown`, the replica that the application sees: confirmed state merged with the undecided entries of the
+ * outbox.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them.
  */
 
 import { contextsDisjoint, emptyContext, highestOf, joinContexts, subtractContexts } from '../../clocks/causal-context'

@@ -1,5 +1,10 @@
 /**
- * Serves followers: compares their confirmed state with this store's, and tells them what is void and what is saved.
+ * The serving side of the handshake: compares a follower's confirmed state with this store's, starts the sync, and
+ * publishes rejections.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. The
+ * *ledger* lists the rejected changes (*voids*), and those whose content a server has lost (*missing*).
  */
 
 import {
@@ -90,7 +95,9 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   }
   const [eventual, causal] = classes.map(of => verdictOn(context, settings, from, of, asked))
   if (eventual === undefined || causal === undefined) {
-    const text = `Store: ${show(from)} has data from another server, whose history or read list differs. It takes nothing from this one.`
+    const text =
+      `Store: ${show(from)} has data from another server, whose history or read list differs. ` +
+      'It takes nothing from this one.'
     if (isAuthority(context)) warn(context, text)
     return
   }

@@ -1,5 +1,10 @@
 /**
- * Sends a follower's outbox, in order, to its authority and its neighbors.
+ * Sends the outbox, in order, to the server and to neighbors. A *join* is several entries merged into one delta, and a
+ * *restart* sends the outbox from its beginning.
+ *
+ * A *class* is all eventual fields, or all causal ones. A *follower* keeps its changes as outbox *entries* until an
+ * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. A
+ * *neighbor* is another follower, such as a tab.
  */
 
 import {

@@ -137,7 +137,7 @@ export interface WithRows {
 /** The other properties last for one step. */
 export interface RowsContext extends StepContext, WithRows {
   outboxBefore?: OutboxState
-  /** What confirmed rows have gained. Undefined stands for a change that is no delta. */
+  /** The deltas that this step has merged into confirmed rows. Undefined stands for any other kind of change. */
   rowGains?: Map<object, { readonly of: DataClass; readonly delta: Delta<AnyCrdt> | undefined }>
   /** True if a follower of this store has changed its filters. */
   hasNewDemand?: boolean

@@ -1,4 +1,10 @@
-/** x */
+/**
+ * The list of a user's rooms on this device. It is a storage with one record per room, and a head. Tabs edit it in
+ * short transactions, under the lock of the storage.
+ *
+ * A room is listed before its storage exists, so a sign-out finds every storage. It is marked as open before anything
+ * is written to it, so no crash hides an unsent change. Only the tab that holds a room's storage changes its record.
+ */
 
 import type { Storage, StorageSession } from '../../store/adapter'
 import { textIn, textRecord } from '../../store/persistence/disk'

@@ -197,7 +197,8 @@ export function cluster(host: ClusterHost): Cluster {
       closed.end()
     }
     throw storageFailure(
-      `rooms: the process at ${owner.address} has not handed over ${show(room)}. ${board.problem() ?? 'Check its log.'}`,
+      `rooms: the process at ${owner.address} has not handed over ${show(room)}. ` +
+        `${board.problem() ?? 'Check its log.'}`,
     )
   }
 

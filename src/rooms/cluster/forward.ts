@@ -119,7 +119,8 @@ function answerOf(
         if (tick % 2 === 0 && !(await processes.answers(owner, silentTicks - 2))) return resolve(notOwner)
       }
       throw new Error(
-        `rooms: the process at ${socket.url} is alive, but does not accept connections. Check its load and its address.`,
+        `rooms: the process at ${socket.url} is alive, but does not accept connections. ` +
+          'Check its load and its address.',
       )
     }
     watch()

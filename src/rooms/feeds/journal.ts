@@ -66,7 +66,7 @@ function entryOf(number: number, all: readonly Iterable<readonly [string, Iterab
   return { number, keys, size: [...keys.values()].reduce((sum, { size }) => sum + size, 0) }
 }
 
-/** @param isTrusted false if the room may differ from what its journal says. No earlier position is known then. */
+/** @param isTrusted false if the room may differ from its journal. No earlier position is known then. */
 export function openJournal(
   name: string,
   shape: string,

@@ -1,4 +1,7 @@
-/** The feeds of a room: it follows each write to the storage, and adds their journals to it. */
+/**
+ * The feeds of a room. Each write to the storage also updates their journals. Saved changes are then delivered to each
+ * feed in order, one call at a time, with retries.
+ */
 
 import { randomBytes } from 'node:crypto'
 import { show } from '../../core/base/error'
