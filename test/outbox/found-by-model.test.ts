@@ -299,7 +299,7 @@ describe('a rejected change of another tab, which the author had not seen,', () 
 })
 
 test.each([false, true])(
-  'a client restores the other fields after the server has lost a change and then rejected it, also after a restart: %s',
+  'a client restores the other fields after the server has lost and then rejected a change (restart: %s)',
   story(true, async (w, restarts: boolean) => {
     let isReader = false
     const authorize = (_: unknown, { name }: { name: string }) => ({

@@ -38,7 +38,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 
   test.each(['note', 'steps'] as const)(
-    'an insertion into %s next to a rejected one counts after a crash, although a client without that field returns first',
+    'an insertion into %s next to a rejected one counts after a crash, if a client without that field returns first',
     story(hasRoles, async (w, field: 'note' | 'steps') => {
       const disk = w.disk()
       const rules = rulesOf(schema, { tags })

@@ -124,7 +124,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
   )
 
   test.each(['itself', 'another tab'])(
-    'the receipt of a change that a hidden field lacks is unknown in a store that syncs through %s, and never had the change',
+    'a change lost in a hidden field has an unknown receipt in a store that syncs through %s and never had it',
     story(hasRoles, async (w, through: string) => {
       const lost = await w.serve(schema)
       const author = await w.open(schema, { peers: [w.at.line()] })

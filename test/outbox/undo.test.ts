@@ -54,7 +54,8 @@ const hiding: readonly Case[] = [
   ['list of rows', list(row()), e => fill(e.push(), 'old'), e => fill(e.at(0), 'rejected'), e => e.delete(0, 1)],
   ['movableList', movableList(), e => e.push('old'), e => e.push('rejected'), e => e.delete(0, 2)],
   ['orMap', orMap(row()), e => fill(e.at('k'), 'old'), e => fill(e.at('k'), 'rejected'), e => e.remove('k')],
-  ['tree', tree(), e => (nodes = [0, 1, 2].map(() => e.create(null))), e => e.move(nodes[0], nodes[1]), e => e.move(nodes[0], nodes[2])],
+  ['tree', tree(), e => (nodes = [0, 1, 2].map(() => e.create(null))),
+    e => e.move(nodes[0], nodes[1]), e => e.move(nodes[0], nodes[2])],
 ]
 
 // biome-ignore format: a table

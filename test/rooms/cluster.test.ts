@@ -152,7 +152,7 @@ test('long writes, repeated messages and snapshots load again', async () => {
   expect([bob.note.value === ann.note.value, await bob.stock.read()]).toMatchObject([true, { value: 9 }])
 })
 
-test('while the engine is down, open rooms work but confirm no saves, and closed rooms are not served empty', async () => {
+test('while the engine is down, open rooms confirm no saves, and no room is served empty', async () => {
   const [one, , engine] = await two()
   const [ann, bob] = [await one.join('a'), await one.join('a')]
   engine.cut()

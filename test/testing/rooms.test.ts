@@ -43,6 +43,17 @@ describe('the server', () => {
     expect(bob.likes.value).toBe(1)
   })
 
+  test('keeps a client connected until its credentials expire, also after more than a day', async () => {
+    const until = Date.now() + 25 * 3_600_000
+    const authorize = vi.fn(() => ({ write: true, until }))
+    await using app = await testRooms(schema, { authorize })
+    const ann = await app.client('jazz', { onRefused() {} })
+    await app.advance(24.5 * 3_600_000)
+    expect(authorize).toHaveBeenCalledTimes(1)
+    await app.advance(31 * 60_000)
+    expect(refusalOf(ann)).toContain('expired')
+  })
+
   test('lets a refused client retry as time passes', async () => {
     let isOpen = false
     await using app = await testRooms(schema, { authorize: () => isOpen })
