@@ -3,7 +3,7 @@
 import { entryOf, type WithCalls } from '../guarantees/actions/calls'
 import { callerFor } from '../guarantees/actions/handle-caller'
 import { failure } from '../guarantees/actions/messages'
-import type { FollowUpsHost } from './'
+import type { FollowUpsHost } from './follow-ups'
 import { ignore } from './scheduling'
 import type { Lent } from './server-stores'
 import type { Lobby } from './visit'

@@ -245,9 +245,8 @@ function readRecord<Content>(
     if (error.code !== 'checksum')
       throw new InvariantError(
         'schema',
-        `The pending changes in the record ${key} are of another type. ` +
-          `${error.message} Declare the change with evolve(previousSchema, …) of meldkit/schema. ` +
-          'Nothing was written.',
+        `The pending changes in the record ${key} are of another type. ${error.message} \
+Declare the change with evolve(previousSchema, …) of meldkit/schema. Nothing was written.`,
       )
   }
   context.damaged = [...context.damaged, key]

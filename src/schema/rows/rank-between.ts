@@ -43,8 +43,8 @@ export function rankBetween(before: string | undefined, after: string | undefine
   const low = before ?? ''
   invariant(after === undefined || low < after, 'argument', () => {
     return low === after
-      ? `rankBetween: both neighbours have the rank ${show(low)}. ` +
-          "Give one of them a new rank first. To avoid ties, pass each row's key."
+      ? `rankBetween: both neighbours have the rank ${show(low)}. \
+Give one of them a new rank first. To avoid ties, pass each row's key.`
       : `rankBetween: ${show(low)} does not sort before ${show(after)}. Pass the previous row's rank first.`
   })
   const rank = after === undefined ? above(low) : between(low, after)
