@@ -102,7 +102,7 @@ export function readLedger(head: ByteReader): Ledger {
     : emptyLedger
 }
 
-/** The start of the ids that mark rebased or restamped changes (`rewrites.ts`). */
+/** The start of the ids that mark rebased or restamped changes (`agreement.ts`). */
 export const rewriteName = '~rewritten'
 
 export const hasRewrite = ({ ids }: CausalContext): boolean => ids.some(id => id.startsWith(rewriteName))
