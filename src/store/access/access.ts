@@ -1,5 +1,5 @@
 /**
- * Permissions in both directions: those of peers at this store, which `rules.ts` enforces, and this store's at its
+ * Permissions in both directions: those of peers at this store, which `open/rules.ts` enforces, and this store's at its
  * servers.
  */
 

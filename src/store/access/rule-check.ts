@@ -1,5 +1,6 @@
 /**
- * The interface through which a store calls its rules. `content-rules.ts` declares them, and is bundled only when used.
+ * The interface through which a store calls its rules. `open/content-rules.ts` declares them, and is bundled only when
+ * used.
  */
 
 import type { OperationId } from '../../core/base/operation-id'

@@ -1,7 +1,7 @@
 /**
  * Applies `authorize` to connections: admits peers, and notifies them when their permissions change.
  *
- * A store loads this with `rules.ts`, which checks the application's answers and enforces them.
+ * A store loads this with `open/rules.ts`, which checks the application's answers and enforces them.
  */
 
 import type { Connection } from '../adapter'
