@@ -155,3 +155,17 @@ describe('a rejection', () => {
     expect(found).toMatchObject([{ origin: 'mixed', data: [] }])
   })
 })
+
+test('a peer that falls behind the outbox with a message in flight catches up in fragments', () => {
+  const net = network(Board, ['ann', 'hub'], 'arrival', { isReliable: true, outboxMax: 2, messageBytes: 100 })
+  connect(net, 'ann', 'hub')
+  net.change('ann', ({ tags }) => tags.add('in flight'))
+  net.step('ann', { kind: 'pressed', peer: 'hub', isSlow: true })
+  for (let i = 0; i < 20; i++) net.change('ann', ({ tags }) => tags.add(`tag ${(i * 7919) % 10_007}`))
+  net.advance(10)
+  const effects = net.step('ann', { kind: 'pressed', peer: 'hub', isSlow: false })
+  expect(effects.filter(({ kind }) => kind === 'send')).toHaveLength(1)
+  expect(net.notes('ann')).toContain('state in fragments')
+  net.pass(100)
+  expect(view(Board, net.replica('hub')).tags.size).toBe(21)
+})

@@ -50,8 +50,11 @@ export function sendTo(step: Step, name: string, isBatch = false): void {
   for (let mayGo = maySend(step, name, isBatch); mayGo; ) {
     const { length } = step.effects
     const peer = editPeer(step, name) as Receiver
+    const { next } = peer.out
     sendNext(step, peer)
-    mayGo = step.effects.length > length && isByWriter(step, peer) && maySend(step, name, true)
+    // A transfer that starts behind messages in flight leaves the position unchanged, and would be resent endlessly.
+    const hasAdvanced = step.effects.length > length && peer.out.next !== next
+    mayGo = hasAdvanced && isByWriter(step, peer) && maySend(step, name, true)
   }
 }
 
