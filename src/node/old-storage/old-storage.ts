@@ -35,7 +35,7 @@ import { restoreWriters, withoutEdition } from './retired-writers'
 const retryMs = 2000
 const keyOf = (of: DataClass, number: number | ''): string => `${of}/aside/${number}`
 
-function deferMerge(
+function setAside(
   context: StepContext,
   { of, type, isVolatile }: ClassSettings,
   version: Delta<AnyCrdt>,
@@ -102,4 +102,4 @@ function mergeDeferred(context: StepContext, settings: ClassSettings): void {
   setDeferred(context, of, context[of].deferred.filter(stays))
 }
 
-export const oldStorage: OldStorage = { restoreWriters, loadDeferred, setAside: deferMerge, mergeDeferred }
+export const oldStorage: OldStorage = { restoreWriters, loadDeferred, setAside, mergeDeferred }
