@@ -1,8 +1,8 @@
 /**
- * What operations cost that ask the members: those of quorum and strong data.
+ * Predicts the cost of quorum and strong operations, which wait for the members.
  *
- * Assumed: nothing is lost on the way, nobody is up but slow, and no other operation on the datum is under way. Left
- * out: conflicts, which cost two round trips each, and repair, which costs a read one more where members differ.
+ * It assumes no lost messages, slow members or concurrent operations. A conflict would add two round trips, and read
+ * repair one.
  */
 
 import { freshProbability, type StalenessEstimate, staleness } from '../../quorum/estimates/wars'
@@ -14,26 +14,25 @@ import type { OperationCost, Staleness } from './explained'
 import { type Pair, type Places, pairsOf } from './topology'
 import { type Answers, answersOf, type Drawer, drawerOf, meanOf, quantilesOf, tried } from './trials'
 
-/** How predictions are tried. */
+/** The options of `explain`, with defaults. */
 export interface Tries {
   readonly trials: number
   readonly seed: number
-  /** The times at which freshness is told. */
   readonly afterMs: readonly number[]
 }
 
-/** How long a node of strong data waits after the first refusal, at most: as `cas-paxos.ts` does. */
+/** The longest backoff after a first rejection, as in `cas-paxos.ts`. */
 const backOffMostMs = 10
 
-/** How many members take part in the reads and writes of quorum data. */
+/** Returns the sizes of the read and write quorums. */
 export function sizesOf({ read, write }: Quorum<AnyCrdt>, members: readonly string[]): ReadWrite {
   const sizes = { read: sizeAmong(read, members), write: sizeAmong(write, members) }
-  // Refuses sizes that there are not.
+  // Throws for impossible sizes.
   counts(members, sizes)
   return sizes
 }
 
-/** Reads of quorum data ask once, writes twice: for the newest version, and to store the next. */
+/** A read takes one round trip. A write takes two: it reads the newest version, then stores the next. */
 export function quorumCosts(places: Places, { read, write }: ReadWrite, tries: Tries) {
   const answers = answersOf(places, drawerOf(tries.seed))
   const { readers, writers } = places
@@ -48,8 +47,8 @@ export function quorumCosts(places: Places, { read, write }: ReadWrite, tries: T
 }
 
 /**
- * Strong data are agreed on in one round trip by whoever made the last change or read, since it was promised the next;
- * for another it takes three: the promise is refused, a new one is asked for, and the change is accepted.
+ * The last proposer holds a Paxos promise for the next round, so it needs one round trip. Any other needs three: a
+ * rejected attempt, a prepare and an accept.
  */
 export function strongCosts(places: Places, tries: Tries) {
   const { readers, writers } = places
@@ -59,7 +58,7 @@ export function strongCosts(places: Places, tries: Tries) {
   const needed = majorityOf(places.members.length)
   const costs = (askers: readonly string[]) => {
     const latenciesMs = tried(tries.trials, at => {
-      // Each asker in turn, and of its operations one of so many follows one of its own.
+      // Callers take turns. With n of them, one operation in n follows one of the same caller.
       const isPromised = Math.floor(at / askers.length) % takingPart === 0
       const from = nameAt(askers, at)
       const round = () => answers(from, true)[needed - 1] as number
@@ -71,13 +70,13 @@ export function strongCosts(places: Places, tries: Tries) {
   return { read: costs(readers), write: costs(writers) }
 }
 
-/** Until so many have refused that the others cannot suffice, or a while after the first. */
+/** A proposer retries once a majority is impossible, or after a backoff from the first rejection. */
 function refusedMs(refusals: ReturnType<Answers>, needed: number, drawer: Drawer): number {
   const last = refusals[refusals.length - needed] as number
   return Math.min(last, (refusals[0] as number) + 1 + Math.floor(drawer.below(backOffMostMs)))
 }
 
-/** How fresh reads of R members are of what was written to W: at once and always when R + W > N, else by chance. */
+/** Estimates how likely a read is to see a write if R + W ≤ N. */
 export function quorumStaleness(places: Places, sizes: ReadWrite, { trials, seed, afterMs }: Tries): Staleness {
   const pairs = pairsOf(places)
   const each = Math.ceil(trials / pairs.length)
@@ -98,7 +97,7 @@ function estimateOf(
 ): StalenessEstimate {
   const latencies = members.map(member => {
     const [there, back] = [between(writer, member), between(reader, member)]
-    // It is read as soon as it is there, and acknowledged when it is on disk.
+    // A write is readable on arrival, but acknowledged only once it is on disk.
     const ack = { kind: 'sum', parts: [disk, there] } as const
     return { write: there, ack, request: back, response: back }
   })
@@ -126,9 +125,9 @@ function costOf(
   }
 }
 
-/** How likely so many members are up where one asks: as `availability` of counts, without a rule to take apart. */
+/** Returns the probability that `needed` members are up, given that the caller is. */
 function chanceOf({ members, upOf }: Places, asker: string, needed: number): number {
-  // How likely at least so many are up of those looked at.
+  // `least[k]` is the probability that at least k of the members so far are up.
   const least = [1, ...members.map(() => 0)]
   for (const member of members.toReversed()) {
     const chance = member === asker ? 1 : upOf(member)

@@ -1,12 +1,10 @@
-/**
- * The declaration of a datum as code, from what it is and the guarantee that it needs.
- */
+/** Writes the declaration of a field as code. */
 import type { Guarantee } from '../../schema/catalog'
 import type { FieldAnswers } from './questions'
 
 type Kind = FieldAnswers['kind']
 
-/** The type that merges what several write at once. */
+/** The CRDT for each kind of data. */
 const merging: { readonly [K in Kind]: string } = {
   value: "lwwRegister('')",
   flag: 'enableWinsFlag()',
@@ -21,31 +19,29 @@ const merging: { readonly [K in Kind]: string } = {
   presence: 'presence<string>()',
 }
 
-/** The type where one write comes after the other. */
+/** Simpler types, for guarantees that order all writes. */
 const replacing: { readonly [K in Kind]?: string } = {
   value: "register('')",
   flag: 'register(false)',
   count: 'register(0)',
   stock: 'register(0)',
-  // Strong data have one writer, which would have one slot for all: so each writes under its own name.
+  // A strong field has a single writer id, so `presence` would have one slot for all users.
   presence: 'lwwMap<string>()',
 }
 
-/** The type of a datum, as code; undefined where the guarantee has none for it. */
+/** Returns undefined if the guarantee does not support this kind of data. */
 export function typeText(guarantee: Guarantee, kind: Kind): string | undefined {
   if (guarantee === 'weak') {
     return kind === 'flag' ? 'lwwRegister(false)' : kind === 'value' || kind === 'presence' ? merging[kind] : undefined
   }
   if (guarantee === 'strong') return replacing[kind] ?? merging[kind]
-  // Rights end with the store that holds them: a bounded counter is the weaker choice that is told of, and never
-  // enough.
+  // A lost device loses its quota, so a bounded counter is only offered as the weaker alternative.
   if (kind === 'stock' && guarantee !== 'eventual') return undefined
-  // Quorum data are not agreed on: numbers are joined, or one of two changes would be overwritten.
+  // Quorum writes have no consensus, so numbers need a CRDT. A register would lose concurrent changes.
   if (guarantee === 'quorum' && (kind === 'value' || kind === 'flag')) return replacing[kind]
   return merging[kind]
 }
 
-/** The whole declaration. */
 export function declarationText(guarantee: Guarantee, { kind, offline, order }: FieldAnswers): string | undefined {
   const type = typeText(guarantee, kind)
   if (type === undefined) return undefined

@@ -140,7 +140,7 @@ function sideWords(read: InSplit, write: InSplit): string {
   return read === write ? `reads and writes ${words[read]}` : `reads ${words[read]}, writes ${words[write]}`
 }
 
-/** Rows as a table in Markdown whose columns also stand below each other as text. The first row is the head. */
+/** Formats an aligned Markdown table. The first row is the header. */
 function markdownTable(rows: readonly (readonly string[])[]): string {
   const cells = rows.map(row => row.map(cell => cell.replaceAll('|', '\\|')))
   const widths = (cells[0] ?? []).map((_, at) => Math.max(3, ...cells.map(row => (row[at] ?? '').length)))

@@ -131,11 +131,11 @@ function localFacts(datum: Local, places: Places, tries: Tries): ExplainedFacts 
   const common = { write: atOnce, split, ...classesOf(split, false, false) }
   switch (datum.guarantee) {
     case 'weak': {
-      // They are in memory alone.
+      // Weak fields are only in memory.
       return { ...common, read: atOnce, staleness, crash: { process: everything, disk: nothing, machine: everything } }
     }
     case 'session': {
-      // Who has just written elsewhere waits for what it wrote, as long as somebody has it who can be reached.
+      // A read waits for the session's last write, so it needs that writer to be reachable.
       const read = {
         ...atOnce,
         latencyMs: staleness.freshAfterMs,
@@ -160,7 +160,7 @@ function localFacts(datum: Local, places: Places, tries: Tries): ExplainedFacts 
   }
 }
 
-/** The sentence. */
+/** Describes the trade-off in one sentence. */
 function givesUp(datum: Guaranteed, facts: ExplainedFacts): string {
   const { read, write, staleness, split } = facts
   const membersCount = split.larger.members + split.smaller.members
@@ -196,7 +196,7 @@ function quorumRisk({ type, read, write }: Quorum<AnyCrdt>, { staleness }: Expla
   return 'a read may miss a write in progress'
 }
 
-/** Both sides of the most even split. `sizes`: how many members reads and writes need, of data that ask them. */
+/** Describes the most even partition. `sizes` is undefined for fields that need no quorum. */
 function splitOf(datum: Guaranteed, members: number, sizes: ReadWrite | undefined): Split {
   const larger = Math.ceil(members / 2)
   return { larger: sideOf(datum, larger, members, sizes), smaller: sideOf(datum, members - larger, members, sizes) }
@@ -216,12 +216,11 @@ function sideOf(datum: Guaranteed, here: number, members: number, sizes: ReadWri
   return { members: here, read: 'works', write: 'works' }
 }
 
-/** How many members strong data need. */
 function majoritySizes(members: number): ReadWrite {
   return { read: majorityOf(members), write: majorityOf(members) }
 }
 
-/** The classes of CAP and PACELC. `isFresh`: no read misses a write that was answered, while all are there. */
+/** `isFresh` means that, without a partition, every read sees all acknowledged writes. */
 function classesOf(
   { larger, smaller }: Split,
   isLinearizable: boolean,

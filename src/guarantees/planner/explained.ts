@@ -29,7 +29,6 @@ export interface Explained {
   readonly givesUp: string
 }
 
-/** All but the names and the last sentence. */
 export type ExplainedFacts = Omit<Explained, 'guarantee' | 'type' | 'givesUp'>
 
 /** The cost of one read or write. */

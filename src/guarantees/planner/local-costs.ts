@@ -1,21 +1,18 @@
 /**
- * What is true of data that are read and written at once: when changes arrive elsewhere, and what a crash takes with
- * it.
+ * Predicts replication delay, provable age and crash losses for fields that are read and written locally.
  *
- * Assumed: writes come at random, each travels from its writer to its reader alone, and nothing is lost on the way.
- * Left out: what arrives earlier because others passed it on, and what arrives late because somebody was away.
+ * It assumes that writes arrive at random and travel directly to each reader. Relays, lost messages and offline peers
+ * are not modeled.
  */
 import type { Tries } from './asked-costs'
 import type { CrashLosses, Loss, OperationCost, Staleness } from './explained'
 import { type Pair, type Places, pairsOf } from './topology'
 import { type Drawer, drawerOf, meanOf, quantilesOf, tried } from './trials'
 
-/**
- * How long changes are gathered for a peer while others are on their way to it, as `sync` does unless told otherwise.
- */
+/** The default time for which `sync` batches changes while earlier ones are unacknowledged. */
 export const batchMostMs = 5
 
-/** What an operation costs that waits for nobody. */
+/** The cost of a local operation. */
 export const atOnce: OperationCost = {
   roundTrips: 0,
   messages: 0,
@@ -24,7 +21,7 @@ export const atOnce: OperationCost = {
 }
 
 /**
- * How long each of many changes takes to another place, ascending.
+ * Samples the time from a write to its arrival at a reader, in ascending order.
  *
  * @param gatherMs for how long changes are gathered at most: weak data have a time of their own, others wait for
  * acknowledgements.
@@ -36,7 +33,6 @@ export function deliveriesMs(places: Places, gatherMs: 'acknowledged' | number, 
   return tried(tries.trials, at => (ways[at % ways.length] as () => number)())
 }
 
-/** How fresh reads are when changes take so long. */
 export function stalenessOf(deliveries: readonly number[], { afterMs }: Tries): Staleness {
   const fresh = afterMs.map(at => {
     return { afterMs: at, probability: deliveries.filter(ms => ms <= at).length / deliveries.length }
@@ -45,9 +41,8 @@ export function stalenessOf(deliveries: readonly number[], { afterMs }: Tries): 
 }
 
 /**
- * The changes of one writer on their way to one reader, one after another. A lone change leaves at once. While others
- * are on their way and not acknowledged it waits, for as long as changes are gathered at most. Weak data wait for their
- * time alone.
+ * Returns a sampler of consecutive delays on one link. A change is sent at once if the link is idle. Otherwise it waits
+ * for the acknowledgment, but at most `batchMostMs`. Weak fields are only throttled by `gatherMs`.
  */
 function wayOf(
   { between, gapMs }: Places,
@@ -70,7 +65,7 @@ function wayOf(
   }
 }
 
-/** What breaks with a writer of eventual or causal data: what was neither on its disk nor anywhere else. */
+/** A failure loses the writes that are neither on a surviving disk nor on another machine. */
 export function localLosses(places: Places, tries: Tries): CrashLosses {
   const drawer = drawerOf(tries.seed)
   const { writers, members, between, disk, gapMs } = places

@@ -1,10 +1,8 @@
-/**
- * What answers ask of a guarantee, and which guarantee keeps what.
- */
+/** Maps answers to needs, and lists the needs that each guarantee meets. */
 import type { Guarantee } from '../../schema/catalog'
 import type { FieldAnswers, QuestionName } from './questions'
 
-/** Something that a guarantee must keep. Each text goes on from "because". */
+/** Each text completes a sentence after "because". */
 export const needs = {
   limit: 'the exact remaining amount must be available, even after a restart',
   kept: 'updates must not be lost',
@@ -17,10 +15,9 @@ export const needs = {
   exact: 'it must always be correct',
 } as const
 
-/** The name of a need. */
 export type Need = keyof typeof needs
 
-/** Which need follows from which answer. */
+/** Keys are a question and its answer. */
 const needOf: { readonly [answer: string]: Need } = {
   'kind stock': 'limit',
   'lost no': 'kept',
@@ -33,7 +30,6 @@ const needOf: { readonly [answer: string]: Need } = {
   'exact yes': 'exact',
 }
 
-/** What the answers need, with the question of each. */
 export function needsOf(answers: FieldAnswers): readonly (readonly [Need, QuestionName])[] {
   return (Object.keys(answers) as QuestionName[]).flatMap(question => {
     const need = needOf[`${question} ${answers[question]}`]
@@ -41,7 +37,7 @@ export function needsOf(answers: FieldAnswers): readonly (readonly [Need, Questi
   })
 }
 
-/** What each guarantee keeps. Bounded data can be over causal ones, and can go on being shown when they are too old. */
+/** A bounded field is causal with `over: 'causal'`, and works offline with `otherwise: 'serve'`. */
 const keeps: { readonly [G in Guarantee]?: readonly Need[] } = {
   weak: ['offline'],
   eventual: ['offline', 'kept'],
@@ -52,9 +48,8 @@ const keeps: { readonly [G in Guarantee]?: readonly Need[] } = {
   strong: ['kept', 'own', 'causes', 'bounded', 'current', 'exclusive', 'exact', 'limit'],
 } as const
 
-/** Whether a guarantee keeps something for data of a kind. */
 export function isKept(guarantee: Guarantee, need: Need, kind: FieldAnswers['kind']): boolean {
-  // Presence is repeated, and expires: what is shown was true a while ago at most.
+  // Presence is resent and expires, which bounds its age.
   if (need === 'bounded' && kind === 'presence' && guarantee === 'weak') return true
   return keeps[guarantee]?.includes(need) === true
 }

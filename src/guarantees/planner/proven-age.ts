@@ -1,7 +1,4 @@
-/**
- * How old bounded data can be proven to be: members are asked what they have now and then, and the age counts from the
- * question.
- */
+/** The provable age of bounded fields. */
 
 import type { Bounded } from '../../schema/fields/bounded'
 import type { AnyCrdt } from '../../types/contract'
@@ -9,9 +6,7 @@ import type { Tries } from './asked-costs'
 import type { Places } from './topology'
 import { type Drawer, drawerOf, tried } from './trials'
 
-/**
- * Members are asked three times within the bound, and somewhat earlier by chance, as `guarantees/bounded/part.ts` does.
- */
+/** A bounded field polls the members three times per bound, with jitter, as in `guarantees/bounded/part.ts`. */
 function pauseMs(stalenessMs: number, { below }: Drawer): number {
   const mostMs = stalenessMs / 3
   for (;;) {
@@ -21,7 +16,7 @@ function pauseMs(stalenessMs: number, { below }: Drawer): number {
   }
 }
 
-/** The age at any time, ascending: since the last question that all members have answered. */
+/** Samples the time since the start of the last poll that all members answered, in ascending order. */
 export function provenAgesMs(
   { stalenessMs }: Bounded<AnyCrdt>,
   places: Places,
@@ -38,10 +33,7 @@ export function provenAgesMs(
   })
 }
 
-/**
- * How likely a read is fresh: when all members are up, since each of them might have something newer, and the bound is
- * kept.
- */
+/** Returns the probability of a fresh read. All members must be up, because any of them may have a newer write. */
 export function provenPart(
   { stalenessMs }: Bounded<AnyCrdt>,
   { readers, members, upOf }: Places,

@@ -79,7 +79,7 @@ function isFit(guarantee: Guarantee, answers: FieldAnswers): boolean {
   return declarationText(guarantee, answers) !== undefined && missing(guarantee, answers).length === 0
 }
 
-/** What a guarantee does not keep. */
+/** Returns the needs that a guarantee does not meet. */
 function missing(guarantee: Guarantee, answers: FieldAnswers): readonly Need[] {
   return needsOf(answers).flatMap(([need]) => (isKept(guarantee, need, answers.kind) ? [] : [need]))
 }
@@ -108,7 +108,7 @@ function alternatives(others: readonly Guarantee[], answers: FieldAnswers): read
   })
 }
 
-/** What the weakest guarantees do not keep is why it is none of them. */
+/** The reason is the list of needs that the cheapest guarantees miss. */
 function becauseOf(guarantee: Guarantee, answers: FieldAnswers): string {
   if (guarantee === 'weak') return 'It meets all the needs at the lowest cost.'
   const basic = guarantee === 'eventual' ? 'weak' : 'eventual'
@@ -117,10 +117,7 @@ function becauseOf(guarantee: Guarantee, answers: FieldAnswers): string {
   return 'A weak field holds only one value per writer, so it cannot store this kind of data.'
 }
 
-/**
- * Only a majority can say what is true now, and only who is here answers without a network: all contradictions are
- * between these.
- */
+/** Every contradiction is between working offline and a need that requires other replicas. */
 function contradiction(answers: FieldAnswers): Contradiction {
   const against = needsOf(answers).filter(([need]) => {
     const both = [need, 'offline'] as const
@@ -136,7 +133,7 @@ function contradiction(answers: FieldAnswers): Contradiction {
   }
 }
 
-/** The answers that ask for nothing. */
+/** The answers that imply no need. */
 const relaxing: Partial<FieldAnswers> = { kind: 'count', both: 'yes', moves: 'no', age: 'any', exact: 'no' }
 
 function listed(some: readonly Need[]): string {

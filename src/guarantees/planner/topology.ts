@@ -1,7 +1,7 @@
 /**
- * Where data live and how far it is from one place to another: what predictions of `explain` are made from.
+ * Describes and validates a deployment for `explain`.
  *
- * Left out: links that differ by direction, and failures that come together. A region that fails as one is one member.
+ * Asymmetric links and correlated failures are not modeled. Treat a region that fails together as one member.
  */
 import { show } from '../../core/base/error'
 import { checkLatency, type Latency } from '../../quorum/estimates/latency'
@@ -37,39 +37,36 @@ export interface TopologyLink {
   readonly latency: number | Latency
 }
 
-/** A topology that was checked, with all its parts. */
+/** A validated topology, with defaults. */
 export interface Places {
   readonly members: readonly string[]
   readonly writers: readonly string[]
   readonly readers: readonly string[]
-  /** One way; nothing from a place to itself. */
+  /** The one-way latency, which is zero from a machine to itself. */
   readonly between: (from: string, to: string) => Latency
   readonly disk: Latency
-  /** Whoever asks is up, or would not ask: the chance of any other member. */
+  /** The probability that a member other than the caller is up. */
   readonly upOf: (member: string) => number
   /** The mean time from one write of a writer to its next. */
   readonly gapMs: number
 }
 
-/** Where a write is made, and where it is read. */
 export interface Pair {
   readonly writer: string
   readonly reader: string
 }
 
-/** All who write with all who read elsewhere; with themselves when there is nobody else. */
+/** Pairs each writer with each reader on another machine, or with itself if there is only one machine. */
 export function pairsOf({ writers, readers }: Pick<Places, 'writers' | 'readers'>): readonly Pair[] {
   const all = writers.flatMap(writer => readers.map(reader => ({ writer, reader })))
   const elsewhere = all.filter(({ writer, reader }) => writer !== reader)
   return elsewhere.length > 0 ? elsewhere : all
 }
 
-/** A latency that is always the same. */
 export function always(ms: number): Latency {
   return { kind: 'uniform', fromMs: ms, toMs: ms }
 }
 
-/** Checks a topology and fills in what it leaves out. */
 export function placesOf(topology: Topology): Places {
   const { members, links = [], disk = 1, up = 0.99, writesPerSecond = 1 } = topology
   const { writers = members, readers = members } = topology

@@ -1,7 +1,4 @@
-/**
- * What predictions are made of: many tries with latencies drawn from a seed, and how long one round of asks takes in
- * each.
- */
+/** Seeded Monte Carlo sampling of latencies. */
 import { ln } from '../../core/base/math'
 import { type Random, randomFraction, randomFrom } from '../../core/base/random'
 import { drawLatency, type Latency } from '../../quorum/estimates/latency'
@@ -15,16 +12,15 @@ export interface QuantilesMs {
   readonly p999: number
 }
 
-/** Draws, one after another, from one seed. */
+/** A stateful source of samples. */
 export interface Drawer {
   readonly ms: (latency: Latency) => number
-  /** From 0, and below `most`. */
+  /** Uniform in [0, most). */
   readonly below: (most: number) => number
-  /** The time to the next of events that come at random, `meanMs` apart. */
+  /** The gap between two events of a Poisson process. */
   readonly gapMs: (meanMs: number) => number
 }
 
-/** Draws from a seed; alive during one prediction. */
 export function drawerOf(seed: number): Drawer {
   let random: Random = randomFrom(seed)
   const fraction = (): number => {
@@ -44,35 +40,30 @@ export function drawerOf(seed: number): Drawer {
   }
 }
 
-/** The quantiles of an ascending list. */
 export function quantilesOf(ascending: readonly number[]): QuantilesMs {
   return { p50: quantileOf(ascending, 0.5), p99: quantileOf(ascending, 0.99), p999: quantileOf(ascending, 0.999) }
 }
 
-/** What each try gives, ascending. */
+/** Returns `count` samples in ascending order. */
 export function tried(count: number, one: (number: number) => number): readonly number[] {
   const results = new Float64Array(count)
   for (let i = 0; i < count; i++) results[i] = one(i)
   return Array.from(results.sort())
 }
 
-/** The mean of a list that is not empty. */
 export function meanOf(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length
 }
 
-/** Most topologies say what a latency is, not how it varies. */
+/** Constant latencies are the common case, and need no sampling. */
 function isFixed(latency: Latency): latency is Extract<Latency, { kind: 'uniform' }> {
   return latency.kind === 'uniform' && latency.fromMs === latency.toMs
 }
 
-/**
- * How long it takes until each member has answered `from`, ascending; `isStored`: until each has what it is asked to
- * keep on disk.
- */
+/** Samples the response time of each member, in ascending order. `isStored` adds a disk write. */
 export type Answers = (from: string, isStored: boolean) => ArrayLike<number>
 
-/** Asks all members, again and again. Where nothing varies it is computed once. */
+/** Caches the result if all latencies are constant. */
 export function answersOf({ members, between, disk }: Places, { ms }: Drawer): Answers {
   const known = new Map<string, ArrayLike<number>>()
   return (from, isStored) => {

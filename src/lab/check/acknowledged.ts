@@ -70,7 +70,7 @@ function lostUpdate(acknowledged: readonly Operation[], seenAtEnd: readonly Fina
   return undefined
 }
 
-/** The newest dot of each replica and key is all that later reads must have, as a vector has all dots before it. */
+/** Only the newest write of each replica and key is checked, because a version vector includes all earlier ones. */
 function unreadUpdate(operations: readonly Operation[], acknowledged: readonly Operation[]) {
   const byEnd = acknowledged.slice().sort((a, b) => endOf(a) - endOf(b))
   const newest = new Map<string, Map<string, Operation>>()

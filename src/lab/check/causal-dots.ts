@@ -1,7 +1,6 @@
 /**
- * Causal consistency of any data type, from the dots of writes and the version vectors of reads.
- *
- * `causal.ts` checks the registers of systems that report neither.
+ * Checks causal consistency for any data type, from the dots (replica and counter) of writes and the version vectors of
+ * reads. For registers without this metadata, see `causal.ts`.
  */
 
 import { jsonText } from '../../codec/byte-values'
@@ -115,7 +114,7 @@ function lostBy(later: Operation, earlier: Operation): Problem {
   return ['went back', [earlier, later], `${at} had not seen ${dotText(missing)}, which ${before} had seen.`]
 }
 
-/** Whether what an operation had seen lacks something that a write among it had seen. */
+/** Finds an operation that had seen a write without one of its causes. */
 function gapProblem(told: History): Problem | undefined {
   const needs = needsOf(told)
   for (const operation of told) {
@@ -135,7 +134,6 @@ function gapProblem(told: History): Problem | undefined {
   return
 }
 
-/** For each replica its writes by counter, each with all that it and those before it had seen. */
 function needsOf(told: History) {
   const needs = new Map<string, { write: Operation; dot: SeenDot; counter: number; needed: Seen }[]>()
   for (const write of told) {

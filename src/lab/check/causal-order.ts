@@ -1,37 +1,33 @@
 /**
- * Causal order (CO): what an operation may have known of. The least transitive relation over the order of each process
- * and from each write to the reads of its value.
+ * Causal order (CO): the transitive closure of program order and reads-from.
  *
- * Kept as vectors: for each operation, how many of the first operations of each process come before it. That says all,
- * as a process has known whatever it knew. n · p numbers for n operations of p processes.
+ * It is stored as one vector clock per operation, which takes n · p numbers for n operations of p processes.
  */
 import { entryOf, type RegisterNode, type Registers } from './causal-registers'
 
-/** An order of operations that may grow: `rows[at][by]` operations of process `by` come before the one at `at`. */
+/** A partial order as vector clocks: the first `row(at)[by]` operations of process `by` precede operation `at`. */
 export interface Rows {
-  /** The row of an operation, for reading. */
   readonly row: (at: number) => Int32Array
 }
 
-/** Causal order, or the operations among which it has a cycle. */
 export interface CausalOrder extends Rows {
-  /** All operations, each after those that come before it. */
+  /** The operations in topological order. */
   readonly sorted: readonly RegisterNode[]
-  /** Not empty when there is a cycle: operations from which going back never ends. */
+  /** The operations on or after a cycle. */
   readonly unsorted: readonly RegisterNode[]
 }
 
-/** One step of the order: which operation comes before which, and why. */
+/** An order between two writes that a read forces, in addition to causal order. */
 export interface Edge {
   readonly from: RegisterNode
   readonly to: RegisterNode
-  /** The read that forces the order, of an edge between two writes; absent when the order is causal. */
+  /** The read that forces it. */
   readonly because?: RegisterNode
-  /** How many edges were known when it was found: its reason rests on causal order and those alone. */
+  /** The number of edges found before it. Only those may be used to explain it. */
   readonly rank: number
 }
 
-/** The causal order. O(n · p). */
+/** O(n · p). */
 export function causalOrder(registers: Registers): CausalOrder {
   const width = registers.chains.length
   const cells = new Int32Array(registers.nodes.length * width)
@@ -46,7 +42,7 @@ export function causalOrder(registers: Registers): CausalOrder {
   return { row, sorted, unsorted: registers.nodes.filter(node => !placed.has(node)) }
 }
 
-/** Adds to a row what is before `node`, and `node`; whether anything was new. O(p). */
+/** Merges `node` and its clock `before` into `row`. Returns true if `row` changed. O(p). */
 export function raise(row: Int32Array, before: Int32Array, node: RegisterNode): boolean {
   let grown = false
   for (let by = 0; by < row.length; by++) {
@@ -58,12 +54,11 @@ export function raise(row: Int32Array, before: Int32Array, node: RegisterNode): 
   return grown
 }
 
-/** Whether `a` comes before `b`. */
 export function precedes(order: Rows, a: RegisterNode, b: RegisterNode): boolean {
   return (order.row(b.at)[a.by] as number) > a.place
 }
 
-/** The last of the writes of one process, in program order, that comes before the node. O(log n). */
+/** Returns the last of one process's `writes` that precedes `node`. O(log n). */
 export function lastBefore(order: Rows, writes: readonly RegisterNode[], node: RegisterNode): RegisterNode | undefined {
   const count = order.row(node.at)[(writes[0] as RegisterNode).by] as number
   let low = 0
@@ -76,10 +71,7 @@ export function lastBefore(order: Rows, writes: readonly RegisterNode[], node: R
   return writes[low - 1]
 }
 
-/**
- * Each operation after those that come before it, by causal order and `edges`; what hangs on a cycle is left out. O(n +
- * e).
- */
+/** Sorts topologically by causal order and `edges`. Omits operations on or after a cycle. O(n + e). */
 export function sortedBy(registers: Registers, edges: readonly Edge[]): readonly RegisterNode[] {
   const { nodes, chains } = registers
   const after = new Map<RegisterNode, RegisterNode[]>()
@@ -104,7 +96,7 @@ export function sortedBy(registers: Registers, edges: readonly Edge[]): readonly
   return sorted
 }
 
-/** What comes directly before an operation: its predecessor in the process, and the write that it read. */
+/** Returns the direct predecessors: the previous operation of the process, and the write that was read. */
 export function causesOf({ chains }: Registers, node: RegisterNode): readonly RegisterNode[] {
   const last = (chains[node.by] as readonly RegisterNode[])[node.place - 1]
   const causes = last === undefined ? [] : [last]

@@ -1,17 +1,14 @@
-/**
- * The patterns that a causally consistent history does not have, each with the first place where it occurs.
- */
+/** Finds and explains the "bad patterns" of Bouajjani et al. Each function returns the first occurrence. */
 import { type CausalOrder, causesOf, type Edge, lastBefore, precedes, sortedBy } from './causal-order'
 import { entryOf, type RegisterNode, type Registers, valueName } from './causal-registers'
 import { operationText } from './history'
 
-/** A pattern that was found: the operations that make it up, and what is wrong. */
 export interface Occurrence {
   readonly nodes: Iterable<RegisterNode>
   readonly explanation: string
 }
 
-/** A read of a value that nobody wrote. O(n). */
+/** Finds a read of a value that was never written. O(n). */
 export function thinAirRead({ nodes, failed }: Registers): Occurrence | undefined {
   const read = nodes.find(node => node.from === 'nowhere' && !node.writes)
   if (read === undefined) return
@@ -23,13 +20,13 @@ export function thinAirRead({ nodes, failed }: Registers): Occurrence | undefine
   }
 }
 
-/** Operations that each come before themselves. O(n). */
+/** Finds a cycle in causal order. O(n). */
 export function cyclicCo(registers: Registers, order: CausalOrder): Occurrence | undefined {
   if (order.unsorted.length === 0) return
   return cycleAmong(registers, order.unsorted, [], 'These operations form a causal cycle')
 }
 
-/** A read of nothing after a write. O(reads · p · log n). */
+/** Finds a read of the initial value that causally follows a write. O(reads · p · log n). */
 export function writeCoInitRead(registers: Registers, order: CausalOrder): Occurrence | undefined {
   for (const read of registers.nodes) {
     if (read.from !== 'initial') continue
@@ -41,7 +38,7 @@ export function writeCoInitRead(registers: Registers, order: CausalOrder): Occur
   return
 }
 
-/** A read of nothing after a write, where the order of the two rests on `edges` as well. */
+/** Explains why `read` must not return the initial value after `write`. */
 export function initReadAfter(
   registers: Registers,
   write: RegisterNode,
@@ -54,13 +51,13 @@ export function initReadAfter(
   return { nodes, explanation: [...sentences, `${said}: ${pathText(path)}.`].join(' ') }
 }
 
-/** A read of a value after it was overwritten. O(reads · p · log n). */
+/** Finds a read of an overwritten value. O(reads · p · log n). */
 export function writeCoRead(registers: Registers, order: CausalOrder): Occurrence | undefined {
   for (const read of registers.nodes) {
     const { from } = read
     if (typeof from !== 'object') continue
     for (const writes of registers.writers.get(read.operation.key) ?? []) {
-      // The last one of a process is enough: if an earlier one comes after the write that was read, the last does too.
+      // The last write of each process is enough: if an earlier one follows `from`, the last one does too.
       const over = lastBefore(order, writes, read)
       if (over === undefined || over === from || !precedes(order, from, over)) continue
       const paths = [pathOf(registers, from, over, []), pathOf(registers, over, read, [])]
@@ -71,7 +68,7 @@ export function writeCoRead(registers: Registers, order: CausalOrder): Occurrenc
   return
 }
 
-/** Writes that must be arbitrated before themselves. O(reads · p · log n). */
+/** Finds a cycle in the order that resolves conflicts between writes. O(reads · p · log n). */
 export function cyclicCf(registers: Registers, order: CausalOrder): Occurrence | undefined {
   const edges = conflictsOf(registers, order)
   const sorted = new Set(sortedBy(registers, edges))
@@ -80,7 +77,7 @@ export function cyclicCf(registers: Registers, order: CausalOrder): Occurrence |
   return cycleAmong(registers, unsorted, edges, 'So no order of the writes is valid')
 }
 
-/** For each read the other writes that it knew of: they lose against the one that it returned. */
+/** Every other write that a read had seen must be ordered before the write that it returned. */
 function conflictsOf(registers: Registers, order: CausalOrder): readonly Edge[] {
   const edges: Edge[] = []
   for (const because of registers.nodes) {
@@ -94,7 +91,7 @@ function conflictsOf(registers: Registers, order: CausalOrder): readonly Edge[] 
   return edges
 }
 
-/** A cycle among operations from which going back never ends. O(n + e). */
+/** Walks backwards through the operations that a topological sort left over, until one repeats. O(n + e). */
 function cycleAmong(
   registers: Registers,
   unsorted: readonly RegisterNode[],
@@ -126,7 +123,7 @@ export function cycleThrough(
   return { nodes, explanation: [...sentences, `${said}: ${pathText(path)}.`].join(' ') }
 }
 
-/** The operations on ways and on the ways that justify their edges, and a sentence for each of these edges. */
+/** Collects the operations on `paths`, and explains each forced edge on them recursively. */
 function reasonsOf(registers: Registers, paths: readonly (readonly PathStep[])[], edges: readonly Edge[]) {
   const nodes = new Set<RegisterNode>()
   const sentences: string[] = []
@@ -152,19 +149,15 @@ function reasonsOf(registers: Registers, paths: readonly (readonly PathStep[])[]
   return { nodes, sentences }
 }
 
-// Why one operation comes before another: the shortest way from one to the other, and that way in words.
 
-/** One step of a way. A process goes on to any later operation of its own in one step. */
+/** One step of a path. A step in program order may skip operations. */
 export interface PathStep {
   readonly node: RegisterNode
-  /** How the way comes here. */
+  /** The relation that leads to this node. */
   readonly how: 'start' | 'program order' | 'reads' | Edge
 }
 
-/**
- * A shortest way from one operation to another, or back to itself: in program order, from a write to a read of it, and
- * along `edges`. The caller knows that there is one. O(n + e).
- */
+/** Finds a shortest path by breadth-first search, or a cycle if `start` is `end`. It must exist. O(n + e). */
 function pathOf(
   registers: Registers,
   start: RegisterNode,
@@ -174,7 +167,7 @@ function pathOf(
   const reached = new Map<RegisterNode, readonly [from: RegisterNode, how: PathStep['how']]>()
   const lines = new Map<RegisterNode, Edge[]>()
   for (const edge of edges) entryOf(lines, edge.from).push(edge)
-  // All of a process from this place on has been reached.
+  // For each process, the position from which all its operations have been reached.
   const seen = registers.chains.map(chain => chain.length)
   const queue = [start]
   const reach = (node: RegisterNode, from: RegisterNode, how: PathStep['how']) => {
@@ -212,7 +205,6 @@ function walkBack(
   return steps.reverse()
 }
 
-/** A way in words. */
 function pathText(path: readonly PathStep[]): string {
   return path
     .map(({ node, how }) => {

@@ -1,8 +1,8 @@
 /**
- * A history of registers as causal checkers see it: who did what after what, and which write each read is of.
+ * Turns a register history into the graph of the causal checkers: program order, and the write that each read returns.
  *
- * Times do not count here, but for the order within a process. Left out of it is what certainly or possibly did
- * nothing: failed operations, reads without an answer, and unknown writes that nobody read.
+ * Times only order the operations within a process. Failed operations, unanswered reads and unknown writes that were
+ * never read are dropped.
  */
 
 import { jsonText } from '../../codec/byte-values'
@@ -11,22 +11,20 @@ import { requireValue } from './completeness'
 import { type History, type Operation, operationText } from './history'
 import { byCall, wellFormed } from './well-formed'
 
-/** One operation, with its place. */
 export interface RegisterNode {
   readonly operation: Operation
-  /** Its index among all. */
+  /** The index in `nodes`. */
   readonly at: number
-  /** The index of its process, and its own among the operations of that process. */
+  /** The index of its process in `chains`, followed by its position in that chain. */
   readonly by: number
   readonly place: number
   readonly writes: boolean
-  /** Of a read: the write of the value; `initial` when nothing was written, `nowhere` when nobody wrote it. */
+  /** For a read, the write that it returned. `nowhere` means that the value was never written. */
   readonly from: RegisterNode | 'initial' | 'nowhere'
-  /** Of a write: who read its value. */
+  /** For a write, the reads that returned it. */
   readonly readers: readonly RegisterNode[]
 }
 
-/** A history of registers. */
 export interface Registers {
   readonly nodes: readonly RegisterNode[]
   /** The operations of each process in program order. */
@@ -37,13 +35,13 @@ export interface Registers {
   readonly failed: ReadonlyMap<string, Operation>
 }
 
-/** The name under which a value of a key is known. Values are the same when their JSON is. */
+/** Identifies a value of a key. Values are compared as JSON. */
 export function valueName(key: string, value: unknown): string {
   return (typeof value === 'object' ? jsonText : JSON.stringify)([key, value ?? null]) as string
 }
 
 /**
- * Reads the history; `initial` is what a register holds before it is written. O(n log n).
+ * `initial` is the value of a register before its first write. O(n log n).
  *
  * @throws InvariantError `argument` when it is no history, has operations other than `read` and `write`, or a value is
  * written twice to one key or is the initial one.
@@ -81,7 +79,7 @@ function checkName(operation: Operation): void {
   })
 }
 
-/** The writes that may have happened, and those that certainly did not, by the names of their values. */
+/** Indexes the failed writes and all other writes by `valueName`. */
 function valuesOf(operations: History, initial: unknown) {
   const written = new Map<string, Operation>()
   const failed = new Map<string, Operation>()
@@ -114,7 +112,7 @@ function counts(operation: Operation, read: ReadonlySet<string>): boolean {
   )
 }
 
-/** Fills in the two sides of a read; the only place where nodes change after they were made. */
+/** Links a read and its write. Nothing else mutates nodes. */
 function linkRead(
   node: RegisterNode,
   written: ReadonlyMap<string, Operation>,
@@ -144,7 +142,6 @@ function writersOf(nodes: readonly RegisterNode[]) {
   return new Map([...writers].map(([key, chains]) => [key, [...chains.values()]] as const))
 }
 
-/** The list under a key, which is made when there is none. */
 export function entryOf<Key, Item>(map: Map<Key, Item[]>, key: Key): Item[] {
   const items = map.get(key) ?? []
   map.set(key, items)

@@ -1,8 +1,6 @@
 /**
- * Causal consistency of registers, at three levels, by the patterns that a history must not have.
- *
- * Left out: objects other than registers, whose operations must have dots (`causal-dots.ts`), and real time, which
- * causality does not know.
+ * Checks three levels of causal consistency for registers, by looking for forbidden patterns. Real time is ignored. For
+ * other objects, see `causal-dots.ts`.
  */
 
 import { type CausalOrder, causalOrder, type Edge, lastBefore, precedes, raise } from './causal-order'
@@ -60,9 +58,7 @@ export interface CausalReport {
 
 const guarantees = { CC: 'causal consistency', CM: 'causal memory', CCv: 'causal convergence' } as const
 
-/**
- * Larger illegal parts are not looked through for operations to leave out, which takes as many checks as operations.
- */
+/** Larger violations are not shrunk, because that takes one check per operation. */
 const shrinkMax = 300
 
 // Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency", POPL 2017, section 5. We keep causal order as
@@ -111,7 +107,7 @@ export function checkCausal(history: History, level: CausalLevel, options: Causa
   }
   const fails = (rest: History) => again(rest) !== undefined
   const part = operations.length > shrinkMax ? operations : smallestPart(operations, fails, without)
-  // What was left out may have been part of the explanation.
+  // The first explanation may mention operations that shrinking removed.
   const { explanation } = (part.length < operations.length && again(part)) || whole
   return { kind: 'violation', guarantee, steps, anomaly, operations: part, explanation }
 }
@@ -162,14 +158,14 @@ function basicPatterns(registers: Registers, order: CausalOrder): readonly Found
   const all: readonly (readonly [CausalPattern, Occurrence | undefined])[] = [
     ['ThinAirRead', thinAirRead(registers)],
     ['CyclicCO', cycle],
-    // Causal order says nothing more when it has a cycle.
+    // These two need an acyclic order.
     ['WriteCOInitRead', cycle ? undefined : writeCoInitRead(registers, order)],
     ['WriteCORead', cycle ? undefined : writeCoRead(registers, order)],
   ]
   return all.filter((found): found is Found => found[1] !== undefined)
 }
 
-/** A write goes together with the reads of its value: what is left of a causal history is causal then. */
+/** Removes a write together with its reads, so that a valid history stays valid. */
 function without(part: History, operation: Operation): History {
   const { name, key, input } = operation
   const isRead = (other: Operation) =>
@@ -177,23 +173,18 @@ function without(part: History, operation: Operation): History {
   return part.filter(other => other !== operation && !isRead(other))
 }
 
-// What causal memory asks for besides causal consistency: that each process sees all writes in one order of its own
-// (HB).
+// Causal memory also requires that each process sees all writes in one order (HB, for "happens before").
 //
-// The order that a process must have is the causal order of what it knows of, and whatever its reads force: a write
-// that it knew of when it read another one of the same key comes before that one. Forced orders force others, until
-// nothing is new. The last operation of a process knows of most, so that it alone is looked at.
+// That order contains causal order and the edges that the process's reads force: a write that a read had seen precedes
+// the write that it returned. Each edge can force more, so we iterate to a fixed point. Only the last operation of a
+// process is checked, because it has seen the most.
 
-/** Which of the two patterns occur, each with its first place. */
 export interface MemoryPatterns {
   readonly WriteHBInitRead?: Occurrence
   readonly CyclicHB?: Occurrence
 }
 
-/**
- * The patterns in the orders of all processes. O(reads · p · log n), and p for each time that a forced order says more
- * of an operation.
- */
+/** O(reads · p · log n), plus p each time that a forced edge raises the clock of an operation. */
 function memoryPatterns(registers: Registers, order: CausalOrder): MemoryPatterns {
   let found: MemoryPatterns = {}
   for (const chain of registers.chains) found = { ...patternsFor(registers, order, chain), ...found }
@@ -210,9 +201,7 @@ function patternsFor(registers: Registers, order: CausalOrder, chain: readonly R
   }
 }
 
-/**
- * What the reads of one process force: edges between writes, a write before itself, a write before a read of nothing.
- */
+/** Returns the forced `edges` of one process, a write on a cycle, and a `late` read of the initial value. */
 function forcedOrder(registers: Registers, order: CausalOrder, chain: readonly RegisterNode[]) {
   const rows = rowsOver(order)
   const last = chain[chain.length - 1] as RegisterNode
@@ -256,7 +245,7 @@ function forcedOrder(registers: Registers, order: CausalOrder, chain: readonly R
   return { edges, cyclic, late }
 }
 
-/** Rows that start as those of an order and grow apart from it. */
+/** A copy-on-write view of the clocks of `order`. */
 function rowsOver(order: CausalOrder) {
   const own = new Map<number, Int32Array>()
   const row = (at: number) => own.get(at) ?? order.row(at)

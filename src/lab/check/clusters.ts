@@ -1,7 +1,4 @@
-/**
- * Clusters: each write with all reads of its value, where every value is written once. What orders clusters is all that
- * matters for the checkers of registers.
- */
+/** Groups each write with the reads of its value. If values are unique, a checker only has to order these clusters. */
 import { InvariantError } from '../../core/base/error'
 import { endOf, type History, type Operation, operationText } from './history'
 import { type RegisterOptions, type RegisterPart, registerParts, valueIn, valueKey } from './register-history'
@@ -13,15 +10,14 @@ export interface Cluster {
   readonly write: Operation | undefined
   readonly writeCall: number
   readonly writeEnd: number
-  /** The operation of the cluster that ended first, and when; the write of the initial value is none. */
+  /** The operation that ended first, followed by its end. Undefined for the initial value. */
   readonly ended: Operation | undefined
   readonly firstEnd: number
-  /** The read that was called last, and when; minus infinity when there is none. */
+  /** The read that was called last, followed by its call time, which is -Infinity without reads. */
   readonly lastRead: Operation | undefined
   readonly lastReadCall: number
 }
 
-/** A read that no order of the writes explains. */
 export interface Impossible {
   readonly anomaly: string
   readonly operations: readonly Operation[]
@@ -64,7 +60,6 @@ function clustered(part: RegisterPart, initial: unknown): Clustered {
   return { key: part.key, clusters: [...clusters.values()] }
 }
 
-/** A cluster while reads are put into it. */
 type Growing = { -readonly [Field in keyof Cluster]: Cluster[Field] }
 
 function growing(write: Operation | undefined): Growing {
@@ -93,7 +88,7 @@ function grow(cluster: Growing, read: Operation): void {
   }
 }
 
-/** Why a read has no source: its value was written too late, by a write that failed, or never. */
+/** Explains a read whose value was written too late, only by a failed write, or never. */
 export function impossibleRead(
   read: Operation,
   later: Operation | undefined,

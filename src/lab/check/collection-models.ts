@@ -78,7 +78,7 @@ export function queueModel(): Model<readonly unknown[]> {
     },
     stateKey: valueText,
     isRead: operation => operation.name === 'dequeue' && resultOf(operation) === null,
-    // Without a value that comes and goes, all others come and go in the same order.
+    // Removing the enqueue and dequeue of one value keeps the order of the rest.
     about(operation) {
       const value = operation.name === 'enqueue' ? inputOf(operation) : resultOf(operation)
       return value === undefined || value === null ? [] : [valueText(value)]
@@ -124,17 +124,14 @@ function ascending(elements: readonly unknown[]): readonly unknown[] {
   return pairs.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)).map(([, element]) => element)
 }
 
-/**
- * What is read is there because it was added: without that, and without all that read it, the other reads show what
- * they showed.
- */
+/** A history stays valid if an element's writes are removed together with all reads that contain it. */
 function elementsOf(operation: Operation): readonly string[] {
   if (operation.name !== 'read') return [valueText(inputOf(operation))]
   const read = answerOf(operation)
   return Array.isArray(read) ? read.map(valueText) : []
 }
 
-/** Whether these elements were read, in any order; an element that was read twice makes the lists differ. */
+/** Ignores order, but not duplicates. */
 function isSame(elements: readonly unknown[], read: unknown): boolean {
   return Array.isArray(read) && valueText(ascending(read)) === valueText(elements)
 }

@@ -56,7 +56,7 @@ export const operationFields: readonly (keyof Operation)[] = [
   'version',
 ]
 
-/** Returns the names of the properties that an operation does not have. */
+/** Returns the property names that are not part of `Operation`. */
 export function extraFields(fields: object): readonly string[] {
   return Object.keys(fields).filter(name => !operationFields.includes(name as keyof Operation))
 }

@@ -1,6 +1,4 @@
-/**
- * Strong eventual consistency, seen from inside: replicas with the same dots always have the same bytes.
- */
+/** Checks strong eventual consistency: replicas that have seen the same writes have the same bytes. */
 
 import { isBytes } from '../../codec/byte-values'
 import { isPlainObject } from '../../codec/value'
@@ -98,16 +96,14 @@ function hasShrunk(before: Observation['seen'], now: Observation['seen']): boole
   return Object.keys(before).some(id => (before[id] ?? 0) > (Object.hasOwn(now, id) ? (now[id] ?? 0) : 0))
 }
 
-/**
- * The same text for the same dots: ids sorted, those of which nothing was seen left out. A text has a mark before it.
- */
+/** Returns a canonical key. A leading quote keeps strings apart from version vectors. */
 function seenText(seen: Observation['seen']): string {
   if (typeof seen === 'string') return `"${seen}`
   const ids = Object.keys(seen).filter(id => seen[id] !== 0)
   return JSON.stringify(ids.sort().map(id => [id, seen[id]]))
 }
 
-/** The same text for the same bytes; a text and bytes are never the same. */
+/** Returns a canonical key. A leading quote keeps strings apart from bytes. */
 function bytesText(bytes: string | Uint8Array): string {
   if (typeof bytes === 'string') return `"${bytes}`
   let text = ''

@@ -1,24 +1,22 @@
-/**
- * Which operations of a history can matter to a search; the fewer, the faster, and the smaller what a violation shows.
- */
+/** Selects the operations that matter to a search. */
 import { refuseNoOutput } from './completeness'
 import type { History, Operation } from './history'
 import { illegal, type Model } from './model'
 import { byCall, wellFormed } from './well-formed'
 
 /**
- * The operations that say something, by time of call.
+ * Returns the operations that constrain the search, sorted by call time.
  *
- * Left out are failed ones, which had no effect; reads that nobody heard the answer of; and unknown ones about values
- * that no known operation is about, as unknown writes of a register that nobody read. The last follows from two rules:
- * what may not have happened can be left out of an illegal history, and all that is about one value out of a legal one.
+ * Drops failed operations, unanswered reads, and unknown operations on values that no successful one involves, such as
+ * an unknown write that was never read. The latter is sound in both directions: an invalid history stays invalid
+ * without an unknown operation, and a valid one stays valid without all operations on one value.
  *
  * @throws InvariantError `argument` when it is no history, or the model does not have such an operation.
  */
 export function evidenceOf<State>(model: Model<State>, history: History): readonly Operation[] {
   wellFormed(history)
   const telling = byCall(history).filter(operation => saysSomething(model, operation))
-  // The model refuses what it does not know, before the search and not by chance in it.
+  // Makes the model throw for unsupported operations now, because the search may never reach them.
   for (const operation of telling) model.step(model.initial, operation)
   requireOutputs(model, telling)
   const valuesOf = valuesIn(model, telling)
@@ -56,16 +54,16 @@ function rejects<State>(model: Model<State>, operation: Operation): boolean {
   }
 }
 
-/** Whether an operation is more than a failure or a read without an answer. */
+/** False for a failed operation and for an unanswered read. */
 export function saysSomething<State>(model: Model<State>, operation: Operation): boolean {
   return operation.outcome === 'ok' || (operation.outcome === 'unknown' && !model.isRead(operation))
 }
 
 /**
- * What tells the values, each with its key, that operations are about; undefined where no value can be left out.
+ * Returns a function that lists the values (with their key) that an operation involves.
  *
- * It can where each operation that certainly happened is a read or about one: a `dequeue` that tells no value takes
- * another one when its own is missing.
+ * Returns undefined if removing a value is unsound, because a successful update names none. For example, a `dequeue`
+ * without a result would take another value instead.
  */
 export function valuesIn<State>(
   { about, isRead }: Model<State>,

@@ -1,11 +1,9 @@
-/**
- * One line of a history as text: JSON with its fields checked one by one, since it comes from outside.
- */
+/** Validates the fields of one JSON record of a history. */
 import { DecodeError } from '../../codec/decode-error'
 import { isPlainObject } from '../../codec/value'
 import type { Operation } from './history'
 
-/** One line that is not empty, as JSON, with how to complain of it. */
+/** One JSON record. `refuse` throws an error with its line number. */
 export interface Line {
   readonly fields: Readonly<Record<string, unknown>>
   /** Counted from 1. */
@@ -14,7 +12,7 @@ export interface Line {
 }
 
 /**
- * The line of a text.
+ * Parses one record.
  *
  * @throws DecodeError `malformed` when it is no JSON object.
  */
@@ -30,22 +28,21 @@ export function lineOf(content: string, number: number): Line {
     refuse(lackOf(content), content)
   }
   if (!isPlainObject(json)) refuse('a JSON object', json)
-  // Without a prototype, a field that is not there is undefined, whatever it is called.
+  // Without a prototype, names such as `constructor` are ordinary fields.
   const fields = Object.assign(Object.create(null) as Record<string, unknown>, json)
   return { fields, number, refuse }
 }
 
-/** What a text would have to be, to be JSON: the faults that other notations allow are named. */
+/** Describes the expected syntax, with a hint for common mistakes. */
 function lackOf(content: string): string {
   if (/,\s*[\]}]/.test(content)) return 'a JSON object without a trailing comma'
   if (/[:,[]\s*-?(NaN|Infinity)\b/.test(content)) return 'a JSON object with null instead of NaN and Infinity'
   return 'a JSON object'
 }
 
-/** An operation with any of its fields undefined. */
 type Loose = { readonly [Field in keyof Operation]: Operation[Field] | undefined } & Operation
 
-/** The operation with the fields that it has, in their usual order. */
+/** Puts the fields into their usual order, and drops undefined ones. */
 export function written(operation: { readonly [Field in keyof Operation]?: Operation[Field] | undefined }): Operation {
   const { process: who, key, name, input, output, outcome, call, return: end, seen, dot, version } = operation
   const fields = { process: who, key, name, input, output, outcome, call, return: endless(end), seen, dot, version }
@@ -61,12 +58,12 @@ export function textOf(line: Line, field: string, value: unknown): string {
   return typeof value === 'string' ? value : line.refuse(`a string as ${field}`, value)
 }
 
-/** A word that may be in capital letters or between blanks; other values as they are. */
+/** Normalizes the case and whitespace of a string. */
 export function wordOf(value: unknown): unknown {
   return typeof value === 'string' ? value.trim().toLowerCase() : value
 }
 
-/** A time. Whole numbers that a double cannot hold have already lost digits, and with them the order. */
+/** Rejects unsafe integers, because rounding may have changed their order. */
 export function timeOf(line: Line, field: string, value: unknown): number {
   const isTime =
     typeof value === 'number' && Number.isFinite(value) && (Number.isSafeInteger(value) || !Number.isInteger(value))
@@ -78,7 +75,7 @@ export function timeOf(line: Line, field: string, value: unknown): number {
       )
 }
 
-/** The fields with which a system tells of itself, as far as there are any. */
+/** Validates the optional metadata of white-box checks. */
 export function whiteBoxOf(line: Line, { seen, dot, version }: Pick<Line['fields'], string>): Partial<Operation> {
   if (seen !== undefined && !isVector(seen)) line.refuse('counters by replica as seen', seen)
   if (dot !== undefined && !(isPair(dot) && typeof dot[0] === 'string' && isCount(dot[1]))) {

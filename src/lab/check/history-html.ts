@@ -43,14 +43,14 @@ export function historyHtml(history: History, verdict: Verdict): string {
   return htmlPage({ title: `${verdict.guarantee}: ${title}`, body, style: historyStyle, script: scrollScript })
 }
 
-/** What a verdict says in a few words, and the class of a heading with it. */
+/** Returns the heading for a verdict. `tone` is its class attribute. */
 export function verdictTitle(verdict: Verdict): { readonly title: string; readonly tone: string } {
   if (verdict.kind === 'ok') return { title: `${capital(verdict.guarantee)} holds`, tone: ' class="good"' }
   if (verdict.kind === 'unknown') return { title: 'The check gave up', tone: '' }
   return { title: `Violated: ${verdict.anomaly}`, tone: ' class="bad"' }
 }
 
-/** The words of a verdict; the operations of a violation as a numbered list. */
+/** Renders the explanation and the numbered operations of a violation. Those that `isLinked` accepts become links. */
 export function verdictHtml(verdict: Verdict, link?: (operation: Operation, number: number) => string): string {
   if (verdict.kind === 'ok') return ''
   if (verdict.kind === 'unknown') return `<p>${escapeHtml(verdict.reason)}</p>`
@@ -63,10 +63,9 @@ export function verdictHtml(verdict: Verdict, link?: (operation: Operation, numb
   return `<p>${escapeHtml(verdict.explanation)}</p>\n<ol>${listed.join('\n')}</ol>${rest}`
 }
 
-/** The most illegal operations that are listed in words. */
 const listedMax = 12
 
-/** Brings the illegal part into sight when the picture is wider than the window. */
+/** Scrolls to the violation if the diagram is wider than the window. */
 export const scrollScript = `const wide = document.querySelector('.scroll'), marked = document.querySelector('.region')
 if (wide && marked) wide.scrollLeft = marked.getAttribute('x') - 60
 `
@@ -82,17 +81,16 @@ function capital(text: string): string {
   return text.slice(0, 1).toUpperCase() + text.slice(1)
 }
 
-// The picture of a history as SVG: a lane for each process, a bar for each operation from its call to its return.
+// The diagram has one lane per process and one bar per operation.
 //
-// Said twice, by colour and by shape: illegal operations have a number in a disc and a thick edge, those that may still
-// happen fade out to the right, those that failed are dashed. Where an order explains everything, each bar has its
-// place in it and a pin where it takes effect.
+// Nothing relies on color alone: violating operations have a number and a thick border, unknown ones fade out, and
+// failed ones are dashed. If there is a valid order, each bar shows its rank and a pin where it takes effect.
 
 const laneHeight = 38
 const barHeight = 22
 const top = 12
 
-/** The picture: names of the processes on the left, which stay, and the lanes, which scroll sideways. */
+/** The process names stay fixed while the lanes scroll sideways. */
 export function historySvg(layout: HistoryLayout, links = false): string {
   const { processes, bars, width, region } = layout
   const height = top + processes.length * laneHeight + 12
@@ -143,7 +141,6 @@ function centre(lane: number): number {
   return top + lane * laneHeight + laneHeight / 2
 }
 
-/** The style of the picture. */
 export const historyStyle = `.history { display: flex; margin: 10px 0 22px; max-width: 100vw; position: sticky; left: 0; }
 .names { position: relative; flex: none; width: 118px; border-right: 1px solid var(--line); }
 .names span { position: absolute; right: 12px; left: 10px; line-height: ${laneHeight}px; text-align: right; font-size: 13px; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }

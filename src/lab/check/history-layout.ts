@@ -1,16 +1,13 @@
 /**
- * Where everything stands in the picture of a history: which operations are drawn, and how far right each begins and
- * ends.
+ * Lays out the diagram of a history.
  *
- * Only the order of calls and returns counts, so time is not drawn to scale: every bar is as long as its label needs,
- * and of any two calls or returns the later one stands further right. Of a long history only the illegal part and what
- * lies around it is drawn.
+ * Time is not to scale: calls and returns keep their order, and each bar is as wide as its label needs. A long history
+ * is reduced to the operations around the violation.
  */
 import { endOf, type History, type Operation } from './history'
 import { countText, cutText, valueText } from './report-text'
 import type { Verdict } from './verdict'
 
-/** An operation as a bar. */
 export interface HistoryBar {
   readonly operation: Operation
   readonly label: string
@@ -18,34 +15,32 @@ export interface HistoryBar {
   readonly x: number
   readonly end: number
   readonly open: boolean
-  /** Its place, from 1, among the illegal ones; 0 when it is not one of them. */
+  /** Its number in the violation, from 1, or 0 if it is not part of it. */
   readonly illegal: number
-  /** Its place, from 1, in the order that explains the history; 0 when there is none. */
+  /** Its number in the valid order, from 1, or 0 if there is none. */
   readonly place: number
-  /** Where in that order it takes effect; absent when the order does not keep to real time. */
+  /** The x at which it takes effect. Absent if the order does not respect real time. */
   readonly point?: number
 }
 
-/** The whole picture. */
 export interface HistoryLayout {
   readonly processes: readonly string[]
   readonly bars: readonly HistoryBar[]
   readonly width: number
-  /** From where to where the illegal part reaches, if there is one. */
+  /** The horizontal extent of the violation. */
   readonly region?: readonly [x: number, end: number]
-  /** What is not drawn, in sentences; empty when everything is. */
+  /** A note about omitted operations, or an empty string. */
   readonly leftOut: string
 }
 
-/** The most operations that are drawn; more would be no picture any more. */
+/** More operations would be unreadable. */
 const drawnMax = 240
 
-/** What tells an operation from all others: a process calls one at a time. */
+/** Unique, because a process calls one operation at a time. */
 export function operationKey(operation: Pick<Operation, 'process' | 'call'>): string {
   return `${operation.call} ${operation.process}`
 }
 
-/** The layout of a history under a verdict. */
 export function historyLayout(history: History, verdict: Verdict): HistoryLayout {
   const illegal = verdict.kind === 'violation' ? verdict.operations : []
   const { drawn, leftOut } = selection(history, illegal)
@@ -83,7 +78,7 @@ export function historyLayout(history: History, verdict: Verdict): HistoryLayout
   return { processes, bars, width, leftOut, ...region }
 }
 
-/** `write x 3 → ok`, cut. */
+/** Returns a short label, such as `write x 3 → ok`. */
 export function operationLabel(operation: Operation, withKey: boolean): string {
   const { name, key, input, output, outcome } = operation
   const told = outcome === 'ok' ? (output === undefined ? '' : ` → ${valueText(output)}`) : ` → ${outcome}`
@@ -91,7 +86,7 @@ export function operationLabel(operation: Operation, withKey: boolean): string {
   return cutText(`${name}${withKey && key !== '' ? ` ${key}` : ''}${given}`, 24) + cutText(told, 20)
 }
 
-/** What is drawn, by time of call: all, or the operations of the illegal part and those called nearest to it. */
+/** Selects the operations to draw: the violation first, then those closest to it in time. */
 function selection(history: History, illegal: readonly Operation[]) {
   const byCall = [...history].sort((a, b) => a.call - b.call)
   const keys = new Set(illegal.map(operation => operation.key))
@@ -121,7 +116,7 @@ function leftOutText(history: History, ofKeys: History, drawn: History, illegal:
   ].join(' ')
 }
 
-/** Gives every call and every return its place from left to right, so that each bar has room for its label. */
+/** Assigns an x to each call and return, so that each bar has room for its label. */
 function spread(drawn: History, labels: readonly string[]) {
   const moments = drawn.flatMap((operation, at) => [
     { at, time: operation.call, isReturn: false },
@@ -155,8 +150,8 @@ function places(operations: readonly Operation[]): ReadonlyMap<string, number> {
 }
 
 /**
- * Where each operation takes effect when they do so in this order, each as early as it can; undefined when the order
- * does not keep to real time, as that of sequential consistency.
+ * Returns the earliest x at which each operation can take effect in this order. Returns undefined if the order
+ * contradicts real time, which sequential consistency allows.
  */
 function pointsOf(order: readonly Operation[], spans: ReadonlyMap<string, readonly [number, number]>) {
   const points = new Map<string, number>()

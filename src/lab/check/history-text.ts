@@ -71,21 +71,21 @@ export function parseHistory(text: string): History {
 
 function linesOf(text: string): readonly Line[] {
   const lines: JsonItem[] = []
-  // A byte order mark may stand before the first line.
+  // Skip a byte order mark.
   const raw = text.replace(/^\ufeff/, '').split(/\r\n?|\n/)
   for (const [at, each] of raw.entries()) {
     const content = each.trim()
     if (content === '' || content.startsWith('#') || content.startsWith('//')) continue
-    // Records over several lines, which begin where the first line does.
+    // The first line shows that records span several lines.
     if (lines.length === 0 && (content === '{' || content.startsWith('[')))
       return jsonItems(raw.slice(at).join('\n')).map(item => lineOf(item.content, item.number + at))
-    // Lines out of an array end with a comma.
+    // Lines copied from an array end with a comma.
     lines.push({ content: content.replace(/\}\s*,$/, '}'), number: at + 1 })
   }
   return lines.map(({ content, number }) => lineOf(content, number))
 }
 
-/** What the words for an outcome mean; those of events are taken as well. */
+/** Includes Jepsen's names, `fail` and `info`. */
 const outcomes: ReadonlyMap<unknown, Operation['outcome']> = new Map([
   ['ok', 'ok'],
   ['failed', 'failed'],
@@ -94,7 +94,7 @@ const outcomes: ReadonlyMap<unknown, Operation['outcome']> = new Map([
   ['info', 'unknown'],
 ])
 
-/** The field that a name was to be, if it differs in case or in the order of letters only. */
+/** Finds the field that differs from `name` only in case or in the order of its characters. */
 function meantBy(name: string): string | undefined {
   const letters = (word: string): string => [...word.toLowerCase()].sort().join('')
   return operationFields.find(field => letters(field) === letters(name))
@@ -128,20 +128,16 @@ function checkedFields(line: Line, others: object, fields: Parameters<typeof wri
   return misnamed === undefined ? operation : line.refuse(`the field ${misnamed.meant}`, misnamed.got)
 }
 
-// From events to operations: a call and, later, what its process was told. What the fields of an event mean is said at
-// `parseHistory`.
 
-/** Takes events in their order. */
 export interface EventReader {
   readonly take: (line: Line) => void
-  /** The operations by call; those that did not end are unknown. */
   readonly history: () => History
 }
 
-/** Makes a reader of the events; the first line says whether they have times. */
+/** Pairs each invoke event with its outcome. The first line decides if events have times. */
 function eventReader({ fields: { time: first } }: Line): EventReader {
   const operations: Operation[] = []
-  /** Where the operation of a process stands that has not ended, and that of one that must not call again. */
+  /** By process: the index of its open operation, and the line of the `info` after which it must not call again. */
   const open = new Map<string, number>()
   const retired = new Map<string, number>()
   let last = 0
@@ -149,7 +145,7 @@ function eventReader({ fields: { time: first } }: Line): EventReader {
   function timeAt(line: Line): number {
     const { time } = line.fields
     if (first === undefined && time !== undefined) line.refuse('no time, as on the first line', time)
-    // Several may stand on one line.
+    // One line may hold several events.
     if (first === undefined) last = Math.max(last + 1, line.number)
     return first === undefined ? last : timeOf(line, 'time', time)
   }
@@ -195,7 +191,7 @@ function eventReader({ fields: { time: first } }: Line): EventReader {
   }
 }
 
-/** What the types of events say of an operation; a call says nothing yet. */
+/** An `invoke` has no outcome. */
 const eventOutcomes: ReadonlyMap<unknown, Operation['outcome'] | ''> = new Map([
   ['invoke', ''],
   ['ok', 'ok'],
@@ -209,7 +205,7 @@ function processOf(line: Line): string {
   return typeof who === 'string' ? who : line.refuse('a string or an integer as process', who)
 }
 
-/** What an `ok` adds. Jepsen repeats the input of a write, and of a `cas` that swapped. */
+/** Reads the result of an `ok` event. Jepsen repeats the input of a write, and of a `cas` that swapped. */
 function answerOf(line: Line, { input, name }: Operation): Partial<Operation> {
   const { value, seen, dot, version } = line.fields
   const isRepeated = name !== 'txn' && !isReadName(name) && input !== undefined && valuesEqual(input, value)
@@ -217,9 +213,6 @@ function answerOf(line: Line, { input, name }: Operation): Partial<Operation> {
   return { output, ...whiteBoxOf(line, { seen, dot, version }) }
 }
 
-// Cuts JSON that holds many records into them, each with its line: an array, or objects one after another over several
-// lines, as `jq` writes them. So a fault in one of them is named by its line. Left out: whether each is JSON, which its
-// reader finds out.
 
 /** One record as text; `number` is its line, counted from 1. */
 export interface JsonItem {
@@ -227,7 +220,10 @@ export interface JsonItem {
   readonly number: number
 }
 
-/** The records of a text that starts with `[` or `{`; the last one is empty where the end of an array is missing. */
+/**
+ * Splits an array, or consecutive objects as `jq` writes them, into unparsed records, so that errors can name a line.
+ * An unterminated array yields an empty last record.
+ */
 function jsonItems(text: string): readonly JsonItem[] {
   const isArray = /^\s*\[/.test(text)
   const items: JsonItem[] = []
@@ -255,7 +251,7 @@ function jsonItems(text: string): readonly JsonItem[] {
   return items
 }
 
-/** What a JSON text holds: its value, or, if it holds several records one after another, an array of them. */
+/** Parses JSON. Consecutive objects are returned as an array. */
 export function jsonOf(text: string): unknown {
   const items = /^\s*\{/.test(text) ? jsonItems(text) : []
   if (items.length < 2) return JSON.parse(text) as unknown

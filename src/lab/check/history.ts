@@ -1,11 +1,4 @@
-/**
- * A history: what processes asked of a system and what they were told, as plain data. It is all that a checker looks
- * at.
- *
- * It may come from a simulator or from real processes; JSON lines are its text form (`history-text.ts`). Left out: how
- * the system works inside. What a system tells of itself, the dots that an answer rests on or the version of a value,
- * has optional fields of its own.
- */
+/** The input of every checker: the calls that processes made and their outcomes, from a simulator or a real system. */
 
 import { jsonText } from '../../codec/byte-values'
 import { escapeControls } from '../../core/base/escape'

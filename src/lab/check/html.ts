@@ -1,12 +1,9 @@
 /**
- * The frame of the pictures: one HTML page that needs nothing else, light or dark as its reader has it, and the
- * escaping.
+ * The self-contained HTML page around histories and timelines.
  *
- * A page may load nothing (its own policy forbids it) and everything that comes from a history or a run goes through
- * `escapeHtml`, so a hostile name or value in a recorded history is only ever text.
+ * Histories are untrusted. All their text goes through `escapeHtml`, and the page's CSP forbids loading anything.
  */
 
-/** A page: its title, what it shows, and the style and script that only this kind of page needs. */
 export interface Page {
   readonly title: string
   readonly body: string
@@ -36,16 +33,14 @@ ${script}</script>
 `
 }
 
-/**
- * A text as HTML, for content and for quoted attributes. Control characters, which HTML forbids, become their pictures.
- */
+/** Escapes content and quoted attributes. HTML forbids control characters, so they become symbols such as ␀. */
 export function escapeHtml(text: string): string {
   return text
     .replace(/[&<>"']/g, character => entities[character as keyof typeof entities])
     .replace(forbidden, character => String.fromCharCode(0x2400 + (character.charCodeAt(0) & 0x1f)))
 }
 
-/** A list of names with their values, as in a table of facts. Values are HTML already. */
+/** Renders a definition list. The values must already be HTML. */
 export function factsHtml(facts: readonly (readonly [name: string, html: string])[]): string {
   return `<dl class="facts">${facts.map(([name, html]) => `<div><dt>${escapeHtml(name)}</dt><dd>${html}</dd></div>`).join('')}</dl>`
 }
@@ -57,10 +52,7 @@ const entities = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', "'": '
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what must not reach a page.
 const forbidden = /[\u0000-\u0008\u000b-\u001f]/g
 
-/**
- * Colours by meaning. Each meaning also has a shape of its own in the pictures, for those who do not tell colours
- * apart.
- */
+/** Each color also has a distinct shape in the diagrams, for color-blind readers. */
 const palette = `:root {
   --paper: #fcfbf8; --raised: #f3f1ec; --ink: #24272c; --soft: #676b73; --faint: #e4e1da; --line: #bcb8af;
   --message: #4b6c9e; --copy: #2b7f78; --late: #83589f; --lost: #9a5b22; --fault: #b3700a; --wash: #b3700a1c;

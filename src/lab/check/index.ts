@@ -5,7 +5,6 @@
  */
 
 export { type AcknowledgedOptions, checkAcknowledged, type FinalSeen } from './acknowledged'
-// Causality and sessions
 export {
   type CausalLevel,
   type CausalOptions,
@@ -17,13 +16,10 @@ export {
 export { checkCausalDots, type ValueOf } from './causal-dots'
 export { listAppendModel, queueModel, setModel } from './collection-models'
 export { checkConvergence, type Observation } from './convergence'
-// Histories and verdicts
 export { endOf, type History, type Operation, operationText } from './history'
-// Pictures
 export { historyHtml } from './history-html'
 export { historyText, parseHistory } from './history-text'
 export { checkLinearizable, type LinearizableOptions } from './linearizable'
-// Models
 export { illegal, type Model } from './model'
 export { type Answered, type Asked, type HistoryRecorder, historyRecorder, type PendingCall } from './recorder'
 export type { RegisterOptions } from './register-history'
@@ -34,7 +30,6 @@ export { checkSequential, type SequentialOptions } from './sequential'
 export { checkSessionVersions } from './session-versions'
 export { checkSessions, type SessionGuarantee, sessionGuarantees } from './sessions'
 export { checkTimeStaleness, type KeyStaleness, type TimeStaleness, timeStaleness } from './time-staleness'
-// Transactions
 export {
   checkTransactions,
   type IsolationLevel,

@@ -1,17 +1,13 @@
 /**
- * The search for a linearization of the operations on one object: Wing and Gong's, with Lowe's memory.
+ * A resumable backtracking search for a linearization of the operations on one object.
  *
- * A place in the search is a set of operations that have been put in order, and the state after them. From there any
- * operation can be next that was called before the first return among the rest. When none fits, the last choice is
- * undone. What makes it fast, beyond the memory of places that were left for good:
+ * A configuration is the set of operations placed in the order so far, and the state after them. Any operation can be
+ * next if it was called before the first return among the rest. Optimizations:
  *
- * - A read that fits is taken at once and never put off: as it changes nothing, an order that has it later can have it
- *   now.
- * - Of interchangeable operations one that begins and ends no later comes first.
- * - Operations that need not happen are tried last. Early they would be used up when a later read needs them.
- * - A place is told by the next return, by one bit for each operation in progress, and by the number of the state.
- *
- * It can be stopped after so many steps and go on later. Left out: who decides how long (`linearizable.ts`).
+ * - Visited configurations are cached. The key is the next return, the state, and one bit per operation in progress.
+ * - A matching read is placed at once. It changes nothing, so postponing it cannot help.
+ * - Of two interchangeable operations, the one that starts and ends no later goes first.
+ * - Unknown operations are tried last, because a later read may need them.
  *
  * Sources: Wing and Gong, "Testing and verifying concurrent objects" (JPDC 1993); Lowe, "Testing for linearizability"
  * (CCPE 2017), section 4.
@@ -21,42 +17,39 @@ import type { Model } from './model'
 import { type StateTable, stateTable } from './state-table'
 import { type Visited, visited } from './visited'
 
-/** A search in progress. */
 export interface LinearSearch {
   readonly operations: readonly Operation[]
   readonly states: StateTable
   readonly times: Intervals
   readonly isRead: Uint8Array
   readonly seen: Visited
-  /**
-   * The operations without a place, as two rings in order of call: those that return, then those that need not happen.
-   */
+  /** The unplaced operations in call order, as two circular linked lists: completed operations and unknown ones. */
   readonly next: Int32Array
   readonly previous: Int32Array
   readonly isPlaced: Uint8Array
-  /** The operations with a place, in order, each with the state and the number of returns before it. */
+  /** The placed operations. The next two arrays hold the values to restore when backtracking. */
   readonly order: Int32Array
   readonly stateBefore: Int32Array
   readonly returnedBefore: Int32Array
   placed: number
   state: number
-  /** How many of the returns, from the first on, belong to operations with a place. */
+  /** The length of the prefix of `times.returns` that is placed. */
   returned: number
-  /** The operation to try next, or -1 when the place is new. */
+  /** The operation to try next, or -1 on entering a configuration. */
   cursor: number
-  /** Trials of an operation in a state. */
+  /** One step tries one operation in one state. */
   steps: number
-  /** The most returns that any order got by, and the states that it could be in then, some of them. */
+  /** The largest `returned` so far and some of the states there, to explain a violation. */
   readonly furthest: { returned: number; states: number[] }
 }
 
-/** How a search stands. `full`: it met more states than can be kept. */
+/** `none`: no order exists. `more`: the steps ran out. `full`: the state table is full. */
 export type Progress = 'found' | 'none' | 'more' | 'full'
 
 const furthestStatesMax = 8
 
 /**
- * A search that has not begun.
+ * Prepares a search.
  *
  * @param operations by time of call; failed ones and reads of unknown outcome are left out.
  */
@@ -85,7 +78,7 @@ export function linearSearch<State>(model: Model<State>, operations: readonly Op
   }
 }
 
-/** Goes on for about so many steps. */
+/** Continues for about `budget` steps. */
 export function searchOn(search: LinearSearch, budget: number): Progress {
   const limit = search.steps + budget
   while (search.steps < limit) {
@@ -102,17 +95,17 @@ export function searchOn(search: LinearSearch, budget: number): Progress {
   return 'more'
 }
 
-/** The operations in the order that was found; those that need not happen may be missing. */
+/** Unknown operations may be missing from the order. */
 export function foundOrder({ operations, order, placed }: LinearSearch): readonly Operation[] {
   return Array.from(order.subarray(0, placed), i => operations[i] as Operation)
 }
 
-/** Of an operation that does not return. */
+/** The return time of an unknown operation. */
 const never = 0x7fffffff
-/** What `undo` gives when there is nothing left to undo. */
+/** Returned by `undo` when no choice is left. */
 const exhausted = never
 
-/** Both rings: entry `count` begins and ends that of the operations that return, `count + 1` the other. */
+/** Builds both lists. Index `count` is the sentinel of completed operations, and `count + 1` that of unknown ones. */
 function ringsOf({ count, returnAt }: Intervals): Pick<LinearSearch, 'next' | 'previous'> {
   const next = new Int32Array(count + 2)
   const previous = new Int32Array(count + 2)
@@ -130,10 +123,7 @@ function ringsOf({ count, returnAt }: Intervals): Pick<LinearSearch, 'next' | 'p
   return { next, previous }
 }
 
-/**
- * Gives a place to every read that fits now, in one pass: reads leave the state, so what did not fit before still does
- * not.
- */
+/** Appends every read that matches the state. One pass is enough, because reads do not change it. */
 function placeReads(search: LinearSearch): void {
   const { times, isRead, next, states } = search
   let i = next[times.count] as number
@@ -147,7 +137,7 @@ function placeReads(search: LinearSearch): void {
   }
 }
 
-/** Takes the next operation that fits, from the cursor on; false when there is none. */
+/** Appends the first valid operation from the cursor on. Returns false if there is none. */
 function choose(search: LinearSearch): boolean {
   const { times, isRead, isPlaced, next, states } = search
   const { count, callAt, twin } = times
@@ -165,14 +155,14 @@ function choose(search: LinearSearch): boolean {
       }
       i = next[i] as number
     } else {
-      // The end of a ring, or of what was called in time: go to the second ring, or stop when this was the second.
+      // This list has no more candidates. Continue with the unknown operations, or stop after them.
       if (i === count + 1 || (i < count && times.returnAt[i] === never)) return false
       i = next[count + 1] as number
     }
   }
 }
 
-/** The number of the first return among the operations without a place: all that come next were called before it. */
+/** Returns the first return among the unplaced operations. The next operation must have been called before it. */
 function deadline({ times, returned }: LinearSearch): number {
   return returned < times.returns.length ? (times.returnAt[times.returns[returned] as number] as number) : never
 }
@@ -194,7 +184,7 @@ function place(search: LinearSearch, i: number, state: number): void {
   }
 }
 
-/** Undoes the last choice and what followed from it; gives the operation to try after it, or `exhausted`. */
+/** Backtracks to the last choice. Returns the next operation to try, or `exhausted`. */
 function undo(search: LinearSearch): number {
   const { times, next, previous, isPlaced, isRead, order } = search
   while (search.placed > 0) {
@@ -210,16 +200,13 @@ function undo(search: LinearSearch): number {
     isPlaced[i] = 0
     next[previous[i] as number] = i
     previous[next[i] as number] = i
-    // Reads were no choice.
+    // Reads were forced, so they have no alternative.
     if (isRead[i] === 0) return next[i] as number
   }
   return exhausted
 }
 
-/**
- * A bit is set while its operation is in progress and has a place. The bits come after the two other numbers of a
- * place.
- */
+/** An operation's bit is set while it is in progress and placed. Words 0 and 1 hold `returned` and `state`. */
 function flip({ times, seen }: LinearSearch, i: number): void {
   const slot = times.slot[i] as number
   const word = 2 + (slot >>> 5)
@@ -240,14 +227,13 @@ function isNew(search: LinearSearch): boolean {
   return true
 }
 
-// Operations as intervals in typed arrays: what a search for a linearization needs to know of them before it starts.
-//
-// Operations are numbers, in order of call. Events, calls and returns together, are numbered in order of time, calls
-// before returns at equal times. An operation holds a slot from its call to its return, which the next one may take
-// over; one that is open for ever keeps it. So the operations in progress at any moment fit into as many bits as ever
-// were in progress at once, however long the history.
 
-/** The intervals of some operations. */
+/**
+ * Operations are numbered in call order. Calls and returns are numbered together by time, with calls first on a tie.
+ *
+ * An operation holds a slot from its call to its return, and an unknown one keeps it. Slots are reused, so their number
+ * depends on the concurrency, not on the length of the history.
+ */
 export interface Intervals {
   readonly count: number
   /** By operation: the number of its call among the events. */
@@ -256,13 +242,13 @@ export interface Intervals {
   readonly returnAt: Int32Array
   /** The operations that return, in order of return. */
   readonly returns: Int32Array
-  /** By operation: the bit that tells of it while it is in progress. */
+  /** By operation: the index of its bit in the cache key. */
   readonly slot: Int32Array
-  /** How many words of 32 bits all slots take. */
+  /** The number of 32-bit words for all slots. */
   readonly words: number
   /**
-   * By operation: one that is interchangeable with it and begins and ends no later, or -1. Of two such the search takes
-   * the first one first: in any order that has them the other way round they can change places.
+   * By operation: an interchangeable one that starts and ends no later, or -1. The search tries that one first, because
+   * the two can be swapped in any order that has them reversed.
    */
   readonly twin: Int32Array
 }

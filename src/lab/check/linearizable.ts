@@ -69,17 +69,16 @@ const guarantee = 'linearizability'
 const stepsMaxDefault = 20_000_000
 const firstShare = 1000
 
-/** How the searches of all objects ended. */
 export interface Searched {
   readonly searches: readonly LinearSearch[]
-  /** The first that found that there is no order. */
+  /** The first search that proved that no order exists. */
   readonly refuted?: LinearSearch
-  /** Those that were given up; none when one was refuted. */
+  /** The searches that reached a limit. Empty if one was refuted. */
   readonly undecided: readonly LinearSearch[]
   readonly steps: number
 }
 
-/** Searches every object, without a word about what was found. */
+/** Searches every object, without shrinking or explaining a violation. */
 export function searchObjects<State>(
   model: Model<State>,
   history: History,
@@ -92,10 +91,7 @@ export function searchObjects<State>(
   )
 }
 
-/**
- * Every search gets its share, in each round twice that of the last, until all are decided, one is refuted, or steps
- * run out.
- */
+/** Runs round-robin with a doubling budget, so that a hard object cannot hide a violation in an easy one. */
 function searchInTurn(searches: readonly LinearSearch[], stepsMax: number): Searched {
   let open = searches
   const full: LinearSearch[] = []
@@ -126,9 +122,8 @@ function givenUp(undecided: readonly LinearSearch[], steps: number): Undecided {
 }
 
 /**
- * One order of all objects' operations. Each takes effect when it was called, or when the one before it in its object's
- * order does, if that is later: this is before its return, since that order exists. So times tell how the orders
- * interleave, and what returned before another was called comes first.
+ * Interleaves the orders of all objects. An operation takes effect at its call, or with its predecessor if that is
+ * later. This is always before its return, so sorting by these times respects real time.
  */
 export function mergedOrder(searches: readonly LinearSearch[]): readonly Operation[] {
   const timed = searches.flatMap(search => {
@@ -141,9 +136,7 @@ export function mergedOrder(searches: readonly LinearSearch[]): readonly Operati
   return timed.sort((a, b) => a.at - b.at).map(({ operation }) => operation)
 }
 
-// The smallest part of an illegal history that can be shown, and why it is illegal, in words.
 
-/** What a violation is made of. */
 export interface IllegalPart {
   readonly anomaly: string
   readonly operations: readonly Operation[]
@@ -152,11 +145,11 @@ export interface IllegalPart {
 }
 
 /**
- * Cuts an illegal history of one object down.
+ * Shrinks and explains the invalid history of one object.
  *
- * First to the shortest illegal prefix by returns, in which what had been called and not returned is open, with any
- * answer: whoever stopped the system there could have said so. Then reads and values go. What was open is shown as
- * open, unless it told no answer, and so could not be wrong: then it is shown as it was.
+ * 1. Find the shortest invalid prefix. Operations in progress at its end count as unknown.
+ * 2. Remove reads and values.
+ * 3. Restore the original of each operation without an output, because it has no result that could be wrong.
  *
  * @param refuted the search that found no order.
  * @param stepsMax how many steps may be spent; what was not refuted in time counts as legal, so the part is larger.
@@ -184,7 +177,6 @@ interface Budget {
   readonly spent: () => number
 }
 
-/** A part is given a few times as many steps as the whole took: mostly it takes far fewer. */
 function budgetOf<State>(model: Model<State>, refuted: LinearSearch, stepsMax: number): Budget {
   const each = 1000 + 4 * refuted.steps
   let spent = 0
@@ -204,10 +196,7 @@ interface Cut {
   readonly operation: Operation
 }
 
-/**
- * The shortest illegal prefix. What the search got by is legal up to there, so the first candidate is where it got
- * stuck, which mostly is the one; then the rest is halved again and again.
- */
+/** Binary search. The first guess is the return at which the search got stuck, which is usually right. */
 function shortestPrefix(
   refuted: LinearSearch,
   isIllegal: (operations: readonly Operation[]) => boolean,
@@ -225,7 +214,7 @@ function shortestPrefix(
   return cutAt(illegal)
 }
 
-/** What was called before so many operations had returned; those that had not are open. */
+/** Cuts the history after `returned` returns. Updates in progress become unknown, and reads are dropped. */
 function prefixOf({ operations, times, isRead }: LinearSearch, returned: number): readonly Cut[] {
   const last = times.returnAt[times.returns[returned - 1] as number] as number
   const cuts: Cut[] = []
@@ -238,7 +227,6 @@ function prefixOf({ operations, times, isRead }: LinearSearch, returned: number)
   return cuts
 }
 
-/** The operation with nobody having been told an answer. */
 function opened({ output: _answer, return: _end, ...rest }: Operation): Operation {
   return { ...rest, outcome: 'unknown' }
 }

@@ -1,6 +1,4 @@
-/**
- * A sequential specification: what one object answers when operations come one at a time. Searching checkers ask it.
- */
+/** Sequential specifications, against which the searching checkers test an order of operations. */
 import { InvariantError } from '../../core/base/error'
 import { type Operation, operationText } from './history'
 
@@ -51,14 +49,13 @@ export interface Model<State> {
   readonly isOutputOptional?: (operation: Operation) => boolean
 }
 
-// What all models say the same way: which answers count, and that an operation is none of theirs.
 
-/** The answer that was told; undefined when none was, or none that counts, as the outcome is unknown. */
+/** Returns the output, or undefined unless the operation succeeded. */
 export function answerOf({ outcome, output }: Operation): unknown {
   return outcome === 'ok' ? output : undefined
 }
 
-/** Refuses an operation that the object does not have. */
+/** Throws for an operation that the model does not support. */
 export function notOf(model: string, names: string, operation: Operation): never {
   throw new InvariantError(
     'argument',

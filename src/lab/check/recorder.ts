@@ -1,6 +1,4 @@
-/**
- * Records what real processes do as a history: say when each call is made, and what came of it.
- */
+/** Records the calls of real clients and their outcomes as a history. */
 import { invariant, show } from '../../core/base/error'
 import type { History, Operation } from './history'
 
@@ -103,7 +101,7 @@ export function historyRecorder(options: { readonly now?: () => number } = {}): 
   }
 }
 
-/** A time after the last: the clock's, or a little more than the last where the clock did not go on. */
+/** Keeps times strictly increasing, even if the clock stalls or goes back. */
 function after(last: number, now: number, isFirst: boolean): number {
   if (isFirst || now > last) return now
   let step = 1 / 1024
@@ -111,7 +109,7 @@ function after(last: number, now: number, isFirst: boolean): number {
   return last + step
 }
 
-/** Under which name a process goes on: after an unknown outcome it needs another, which nobody had before. */
+/** Assigns an unused name to a process after each unknown outcome. */
 function successorNames() {
   const nameOf = new Map<string, string>()
   const taken = new Set<string>()

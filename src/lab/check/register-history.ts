@@ -1,9 +1,4 @@
-/**
- * A history of registers, key by key: which reads have an answer that binds, and which writes may have happened.
- *
- * The checkers that need no search work on these. Left out: every operation but `read` and `write`; compare-and-swap
- * needs the search of `checkLinearizable`.
- */
+/** Splits a history of reads and writes by key, for the register checkers that need no search. */
 
 import { checkValue } from '../../codec/check-value'
 import { InvariantError } from '../../core/base/error'
@@ -22,14 +17,13 @@ export interface RegisterPart {
   readonly key: string
   /** Successful reads. */
   readonly reads: readonly Operation[]
-  /** Writes that happened or may have: those of unknown outcome are open for ever. */
+  /** Successful and unknown writes. */
   readonly writes: readonly Operation[]
-  /** Writes that certainly did not happen. */
   readonly failed: readonly Operation[]
 }
 
 /**
- * The history by key; keys by their first call. O(n log n).
+ * Keys are in the order of their first call. O(n log n).
  *
  * @throws InvariantError `argument` when it is no history, or has an operation other than `read` and `write`.
  */
@@ -50,14 +44,13 @@ export function registerParts(history: History): readonly RegisterPart[] {
   return [...parts.values()]
 }
 
-/** The value that a read answered or a write gave. */
+/** Returns the output of a read or the input of a write. */
 export function valueIn(operation: Operation): unknown {
   return (operation.name === 'read' ? operation.output : operation.input) ?? null
 }
 
 /**
- * The same scalar for the same JSON, to find values in a map. Texts get a quote in front, so that none is taken for the
- * JSON of a record or list.
+ * Returns a Map key that is equal for equal JSON. A leading quote keeps strings apart from serialized objects.
  *
  * @throws InvariantError `value` when a record or list is no JSON.
  */

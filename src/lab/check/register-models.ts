@@ -83,15 +83,14 @@ function readAs(value: unknown, operation: Operation): unknown {
 }
 
 /**
- * Without the writes and reads of one value, each other read still follows the write that it followed. With
- * compare-and-set this does not hold: it takes one value for another.
+ * Without the writes and reads of one value, every other read still follows its write. This does not hold for
+ * compare-and-set, which links two values.
  */
 function writtenOrRead(operation: Operation): readonly string[] {
   const value = operation.name === 'write' ? inputOf(operation) : resultOf(operation)
   return value === undefined ? [] : [valueText(value)]
 }
 
-// One key of a store of texts as a sequential object. Keys are independent, so a checker looks at them one at a time.
 
 /**
  * Creates the model of one key in a string store: `put` and `append` have a string as input, and `get` returns the

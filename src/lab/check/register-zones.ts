@@ -1,4 +1,4 @@
-/** Turns a conflict between two clusters into a verdict with a minimal set of operations. */
+/** Checks registers with unique values without a search, and explains conflicts between clusters. */
 
 import { show } from '../../core/base/error'
 import { type Cluster, clustersByKey } from './clusters'
@@ -9,7 +9,7 @@ import type { Verdict } from './verdict'
 import { byCall } from './well-formed'
 import { atomicZone, type Conflict, conflictOf, type Zone } from './zones'
 
-/** The verdict on registers with unique values, where `zoneOf` says what the guarantee takes for order. O(n log n). */
+/** `zoneOf` defines the guarantee, by choosing which operations constrain the order. O(n log n). */
 export function clusterVerdict(
   history: History,
   options: RegisterOptions,
@@ -33,7 +33,7 @@ export function clusterVerdict(
   return satisfied(history, { guarantee, steps: history.length })
 }
 
-/** The conflict again, among as few of its reads as still show it; its writes are needed. */
+/** Removes the reads that the conflict does not need. */
 export function smallestConflict(
   conflict: Conflict,
   options: RegisterOptions,
@@ -59,7 +59,7 @@ export function operationsOf(conflict: Conflict): readonly Operation[] {
   return byCall([...shown])
 }
 
-/** Why each of two values must come before the other. */
+/** Explains why each of two values must precede the other. */
 export function explanationOf([a, b]: Conflict): string {
   const text = `${reason(a, b)}; ${reason(b, a)}. No order of the two fits.`
   return text.slice(0, 1).toUpperCase() + text.slice(1)
@@ -73,17 +73,17 @@ function anomalyOf([a, b]: Conflict): string {
     : 'two values alternate'
 }
 
-/** Whether a value was read after another, written later, had been written. */
+/** True if `old` was read after a later write had completed. */
 function isStale(old: Cluster, later: Cluster): boolean {
   return old.writeEnd < later.writeCall && later.writeEnd < old.lastReadCall
 }
 
-/** Whether a value was read after another, written later, had been read. */
+/** True if `old` was read after a later write had been read. */
 function isInversion(old: Cluster, later: Cluster): boolean {
   return old.writeEnd < later.writeCall && later.firstEnd < old.lastReadCall
 }
 
-/** Whether a value had been written when the other was read. */
+/** True if `written` had completed before `other` was read. */
 function isSettled(written: Cluster, other: Cluster): boolean {
   return written.writeEnd < other.lastReadCall
 }
@@ -100,7 +100,6 @@ function valueText({ cluster }: Zone): string {
   return cluster.write === undefined ? 'the initial value' : show(valueIn(cluster.write))
 }
 
-// Linearizability of registers whose written values are unique, without search: as fast as sorting.
 
 // Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We add open writes and an
 // initial value, and reduce a conflict to two writes and at most four reads. Failed and unknown reads are ignored.

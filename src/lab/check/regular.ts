@@ -69,16 +69,13 @@ function weakFault({ reads, writes, failed }: RegisterPart, initial: unknown) {
     if (write === undefined && valueKey(value) !== initial) {
       return impossibleRead(read, source(value, Number.POSITIVE_INFINITY), failed)
     }
-    // The value is superseded when all of its writes had ended before a write was called that had ended before the
-    // read.
+    // The read is stale if another write ran entirely between the last write of its value and the read.
     if (later !== undefined && (write === undefined || endOf(write) < later.call)) return staleRead(read, write, later)
   }
   return undefined
 }
 
-/**
- * For a time, the write that was called last among those that had ended before. O(n log n) to make, O(log n) to ask.
- */
+/** Builds a lookup of the last-called write that ended before a time. O(n log n), then O(log n) per lookup. */
 function latestEnded(writes: readonly Operation[]): (time: number) => Operation | undefined {
   const ended: Operation[] = writes.filter(write => Number.isFinite(endOf(write))).sort((a, b) => endOf(a) - endOf(b))
   const latest: Operation[] = []

@@ -1,14 +1,11 @@
-/**
- * Numbers and cut texts as the reports of checkers and simulations print them: short, and the same on every engine.
- */
+/** Formats numbers and values for reports. It avoids `Intl`, so the output is the same on every JavaScript engine. */
 import { jsonText } from '../../codec/byte-values'
 
-/** A text of at most so many characters; a longer one ends in `…`. */
 export function cutText(text: string, max: number): string {
   return text.length > max ? `${text.slice(0, max - 1)}…` : text
 }
 
-/** Microseconds in the unit that a reader would take: `870 µs`, `12.4 ms`, `3.2 s`, `2 days`. */
+/** Formats microseconds: `870 µs`, `12.4 ms`, `3.2 s`, `2 days`. */
 export function durationText(us: number): string {
   if (us < 1000) return `${us} µs`
   if (us < 1_000_000) return `${short(us / 1000)} ms`
@@ -26,7 +23,7 @@ export function numberText(value: number): string {
   return String(value).replace(/\B(?=(\d{3})+$)/g, ',')
 }
 
-/** A value as short JSON; a string that is a plain word stands without quotes. */
+/** Formats a value as JSON, but a single word without quotes. */
 export function valueText(value: unknown): string {
   if (typeof value === 'string' && /^[\w-]+$/.test(value)) return value
   return jsonText(value) ?? String(value)

@@ -1,29 +1,25 @@
-/** What an operation had seen, as histories tell it: plain records, whose names are any text. */
+/** Version vectors as plain objects, as histories record them. A dot is the id of a write: its replica and counter. */
 import type { Operation } from './history'
 
-/** A version vector as it stands in a history. */
 export type Seen = NonNullable<Operation['seen']>
 
-/** A dot as it stands in a history. */
 export type SeenDot = NonNullable<Operation['dot']>
 
-/** Whether the dot is among those of the vector. */
 export function hasSeen(seen: Seen, [replica, counter]: SeenDot): boolean {
   return countOf(seen, replica) >= counter
 }
 
-/** How much of a replica was seen; a name that objects have by birth, as `constructor`, is nothing special. */
+/** Ignores inherited properties, so a replica may be named `constructor`. */
 export function countOf(seen: Seen, replica: string): number {
   return Object.hasOwn(seen, replica) ? (seen[replica] as number) : 0
 }
 
-/** Whether the vector has all that is needed. */
 export function covers(seen: Seen, needed: ReadonlyMap<string, number>): boolean {
   for (const [replica, counter] of needed) if (countOf(seen, replica) < counter) return false
   return true
 }
 
-/** A dot of the second vector that the first one lacks, the last one of its replica. */
+/** Returns the first entry of `needed` that `seen` does not cover. */
 export function firstMissing(seen: Seen, needed: Seen): SeenDot | undefined {
   for (const [replica, counter] of Object.entries(needed)) {
     if (countOf(seen, replica) < counter) return [replica, counter]
@@ -31,12 +27,10 @@ export function firstMissing(seen: Seen, needed: Seen): SeenDot | undefined {
   return
 }
 
-/** A dot as `3@alice`. */
 export function dotText([replica, counter]: SeenDot): string {
   return `${counter}@${replica}`
 }
 
-/** The last of the items, which ascend by counter, that is not beyond one. O(log n). */
 export function lastUpTo<Item extends { readonly counter: number }>(
   items: readonly Item[],
   counter: number,

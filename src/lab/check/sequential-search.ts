@@ -1,13 +1,11 @@
 /**
- * The search for one order of all operations that keeps each process's own order: sequential consistency.
+ * A backtracking search for one order of all operations that preserves the order of each process.
  *
- * A place in the search is how far each process has come, and the state of each object. From there the next operation
- * of any process can be next. As in `linear-search.ts` reads that fit are taken at once, operations that need not
- * happen come last, and places that were left for good are remembered. Which process goes first is a guess by time of
- * call: systems that keep this guarantee mostly answer in about that order.
+ * A configuration is the progress of each process and the state of each key. As in `linear-search.ts`, matching reads
+ * are placed at once, unknown operations are tried last, and visited configurations are cached. Candidates are tried in
+ * call order, which real systems mostly follow.
  *
- * Left out: objects one by one. Each may have an order of its own that fits while none fits all, so the states of all
- * keys are one state here.
+ * All keys are searched together, because each may have a valid order while no common one exists.
  */
 import type { Operation } from './history'
 import type { Progress } from './linear-search'
@@ -16,7 +14,7 @@ import { groupsBy } from './shrink-history'
 import { type StateTable, stateTable } from './state-table'
 import { type Visited, visited } from './visited'
 
-/** A search in progress. Operations are numbers in order of call; processes and keys are numbers as well. */
+/** Operations are numbered in call order. Processes and keys are numbered too. */
 export interface SequentialSearch {
   readonly operations: readonly Operation[]
   /** The operations of each process, in its order. */
@@ -26,25 +24,25 @@ export interface SequentialSearch {
   readonly keyOf: Int32Array
   readonly inKey: Int32Array
   readonly isRead: Uint8Array
-  /** By operation: which are tried first; those that need not happen have the highest. */
+  /** By operation: its priority, lowest first. Unknown operations come last. */
   readonly rank: Int32Array
   /** By key. */
   readonly tables: readonly StateTable[]
-  /** How far each process has come, then the state of each key, in the record of `seen`. */
+  /** `seen.record` is the current configuration: the progress of each process, then the state of each key. */
   readonly seen: Visited
   readonly order: Int32Array
   readonly stateBefore: Int32Array
   placed: number
-  /** How many operations that certainly happened have no place yet. */
+  /** The number of successful operations that are not placed yet. */
   missing: number
-  /** The rank after which to go on, or -1 when the place is new. */
+  /** The rank after which to continue, or `fresh` on entering a configuration. */
   cursor: number
   steps: number
-  /** The most operations that any order had, and its record. */
+  /** The configuration with the most placed operations, to explain a violation. */
   furthest: { placed: number; record: Int32Array }
 }
 
-/** A search that has not begun; `operations` by time of call, without failed ones and reads of unknown outcome. */
+/** `operations` must be sorted by call time, without failed operations and unanswered reads. */
 export function sequentialSearch<State>(model: Model<State>, operations: readonly Operation[]): SequentialSearch {
   const count = operations.length
   const numbers = new Map(operations.map((operation, i) => [operation, i]))
@@ -81,7 +79,7 @@ export function sequentialSearch<State>(model: Model<State>, operations: readonl
   }
 }
 
-/** Goes on for about so many steps. */
+/** Continues for about `budget` steps. */
 export function searchSequentially(search: SequentialSearch, budget: number): Progress {
   const limit = search.steps + budget
   while (search.steps < limit) {
@@ -102,18 +100,18 @@ const first = -1
 const fresh = -2
 const exhausted = -3
 
-/** The next operation of a process at this place, or -1 at its end. */
+/** Returns the next operation of a process, or -1 at its end. */
 function nextOf({ queues, seen }: SequentialSearch, q: number): number {
   return queues[q]?.[seen.record[q] as number] ?? -1
 }
 
-/** The state after an operation at this place, or -1. */
+/** Returns -1 if the operation is invalid in the current state. */
 function stateAfter({ tables, keyOf, inKey, seen, queues }: SequentialSearch, i: number): number {
   const key = keyOf[i] as number
   return (tables[key] as StateTable).step(seen.record[queues.length + key] as number, inKey[i] as number)
 }
 
-/** One pass: reads leave the states, so what did not fit before still does not. */
+/** One pass is enough, because reads change no state. */
 function placeReads(search: SequentialSearch): void {
   const { queues, isRead } = search
   for (let q = 0; q < queues.length; q++) {
@@ -126,7 +124,7 @@ function placeReads(search: SequentialSearch): void {
   }
 }
 
-/** Takes the operation that fits with the lowest rank after the cursor. */
+/** Appends the valid operation with the lowest rank after the cursor. */
 function choose(search: SequentialSearch): boolean {
   const { queues, isRead, rank } = search
   for (;;) {
@@ -159,7 +157,7 @@ function place(search: SequentialSearch, i: number, state: number): void {
   if ((search.rank[i] as number) === i) search.missing--
 }
 
-/** Undoes the last choice and what followed from it; gives the rank after which to go on. */
+/** Backtracks to the last choice, and returns the rank after which to continue. */
 function undo(search: SequentialSearch): number {
   const { seen, queues, queueOf, keyOf, isRead, rank } = search
   while (search.placed > 0) {
@@ -168,7 +166,7 @@ function undo(search: SequentialSearch): number {
     seen.record[queues.length + (keyOf[i] as number)] = search.stateBefore[search.placed] as number
     seen.record[queueOf[i] as number]!--
     if ((rank[i] as number) === i) search.missing++
-    // Reads were no choice.
+    // Reads were forced, so they have no alternative.
     if (isRead[i] === 0) return rank[i] as number
   }
   return exhausted

@@ -1,9 +1,4 @@
-/**
- * The check for sequential consistency: is there one order of all operations that keeps the order of each process and
- * explains every answer? Times between processes do not count, so clocks need not agree.
- *
- * Left out: the search itself (`sequential-search.ts`).
- */
+/** Checks sequential consistency. Times are not compared across processes, so their clocks need not agree. */
 import { satisfied } from './completeness'
 import { evidenceOf } from './evidence'
 import { type History, type Operation, operationText } from './history'
@@ -68,18 +63,13 @@ export function checkSequential<State>(
 const guarantee = 'sequential consistency'
 
 /**
- * Cuts the history down to what is illegal by itself.
- *
- * What may go, with an order of the whole in mind that explains every answer: without a key, that order explains all
- * other keys. Without a read it explains the other operations, and without all that is about one value as well, by the
- * model. A tail of a process may not go: another process may have read what it wrote. A written value that nobody reads
- * any more goes by the rule for values.
+ * Shrinks an invalid history by removing keys, values and reads, none of which can invalidate a valid order. The tail
+ * of a process must stay, because another process may have read its writes.
  */
 function violation<State>(model: Model<State>, refuted: SequentialSearch, stepsMax: number): Violation {
   let spent = 0
   const isIllegal = (operations: readonly Operation[]): boolean => {
     const search = sequentialSearch(model, operations)
-    // A part mostly takes far fewer steps than the whole; one that takes more counts as legal and stays.
     const progress = searchSequentially(search, Math.min(1000 + 4 * refuted.steps, stepsMax - spent))
     spent += search.steps
     return progress === 'none'
@@ -94,7 +84,7 @@ function violation<State>(model: Model<State>, refuted: SequentialSearch, stepsM
   return { kind: 'violation', guarantee, steps, anomaly: 'no common order', operations: left, explanation: why(search) }
 }
 
-/** Where the order with the most operations got stuck: what each process had next, and what its object held. */
+/** Describes where the longest order got stuck: the next operation of each process, and the state of its key. */
 function why({ operations, queues, keyOf, tables, furthest }: SequentialSearch): string {
   const { record, placed } = furthest
   const stuck = queues.flatMap((queue, q) => {

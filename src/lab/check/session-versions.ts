@@ -7,9 +7,7 @@ import { sameValue } from './value-text'
 import type { Verdict } from './verdict'
 import { byCall, wellFormed } from './well-formed'
 
-/**
- * That a version of a key, or a newer one, must be there, and the operations by which this came about, newest first.
- */
+/** The minimum version of a key that must be visible. `by` and `earlier` link the operations that imply it. */
 interface Floor {
   readonly version: Version
   readonly by: Operation
@@ -95,7 +93,7 @@ function requireVersions(history: History): void {
 
 const remedy = 'Record "version" as [counter, writer] for each write and read'
 
-/** An operation at which a newer version must have been there. */
+/** An operation whose version is below its floor. */
 interface Broken {
   readonly at: Operation
   readonly floor: Floor
@@ -106,14 +104,14 @@ function isTold({ name, outcome, version }: Operation): boolean {
   return name === 'write' && outcome !== 'failed' && version !== undefined
 }
 
-/** All ways to choose from the guarantees, the smaller ones first. */
+/** Returns all subsets, smallest first. */
 function subsetsOf(guarantees: readonly SessionGuarantee[]): readonly (readonly SessionGuarantee[])[] {
   const unique = [...new Set(guarantees)]
   const subsets = Array.from({ length: 1 << unique.length }, (_, bits) => unique.filter((_, at) => bits & (1 << at)))
   return subsets.sort((a, b) => a.length - b.length)
 }
 
-/** The first operation, by time of call, that shows the guarantees broken together. `told` is by time of call. */
+/** Finds the first operation that violates the combination of `guarantees`. The history must be sorted by call time. */
 function brokenBy(told: History, guarantees: readonly SessionGuarantee[]): Broken | undefined {
   const written = new Map<string, Floors>()
   for (const write of told) {
@@ -122,7 +120,7 @@ function brokenBy(told: History, guarantees: readonly SessionGuarantee[]): Broke
     written.set(versionName(key, version), new Map([[key, { version, by: write, earlier: undefined }]]))
   }
   let broken: Broken | undefined
-  // Again, as long as a write is found to need more: reads may be of writes that were called later.
+  // Iterate to a fixed point, because a read may return a write that was called later.
   for (let grown = true; grown; ) {
     grown = false
     broken = undefined
@@ -142,10 +140,7 @@ function brokenBy(told: History, guarantees: readonly SessionGuarantee[]): Broke
   return broken
 }
 
-/**
- * What must be there with the version that was read or written; with one that nobody is known to have written, it
- * alone.
- */
+/** Returns the versions that must be visible with that of `at`. An unrecorded write implies only itself. */
 function comesWith(at: Operation, written: ReadonlyMap<string, Floors>): Floors {
   const { key, version } = at
   if (version === undefined) return new Map()

@@ -1,8 +1,6 @@
 /**
- * The four session guarantees, from the dots of writes and the version vectors of reads.
- *
- * Left out: systems that report no vectors (`session-versions.ts`), and the causal order of all sessions together
- * (`causal-dots.ts`).
+ * Checks the four session guarantees from the dots (replica and counter) of writes and the version vectors of reads.
+ * For systems without vectors, see `session-versions.ts`.
  */
 
 import { invariant, show } from '../../core/base/error'
@@ -82,7 +80,6 @@ export function checkSessions(history: History, guarantees: readonly SessionGuar
   return satisfied(history, { guarantee: guarantees.join(', '), steps })
 }
 
-/** Throws for what is no session guarantee. */
 export function checkGuarantees(guarantees: readonly SessionGuarantee[]): void {
   for (const guarantee of guarantees) {
     invariant(sessionGuarantees.includes(guarantee), 'argument', () => {
@@ -104,12 +101,12 @@ function isTold({ outcome, dot, seen }: Operation): boolean {
   return outcome === 'ok' ? dot !== undefined || seen !== undefined : outcome === 'unknown' && dot !== undefined
 }
 
-/** What was there when the operation took place. */
+/** Returns the writes that the operation had seen, including itself. */
 function presentAt({ seen = {}, dot }: Operation): Seen {
   return dot === undefined || hasSeen(seen, dot) ? seen : { ...seen, [dot[0]]: dot[1] }
 }
 
-/** What an operation asks of later ones of its session: its dot if it is a write, what it rested on if it is a read. */
+/** Returns the dependencies that an operation adds to its session: a write's dot, or a read's vector. */
 function relevant({ dot, seen = {} }: Operation, guarantee: SessionGuarantee): Seen | undefined {
   const ofWrites = guarantee === 'read your writes' || guarantee === 'monotonic writes'
   if (ofWrites) return dot && { [dot[0]]: dot[1] }
@@ -149,11 +146,9 @@ interface Need {
   readonly counter: number
   readonly write: Operation
   readonly session: Session
-  /** What must be there wherever this write and those with lower counters are. */
   readonly needed: ReadonlyMap<string, number>
 }
 
-/** For each replica its writes by counter, each with what must be there besides. */
 function needsByReplica(
   sessions: readonly Session[],
   guarantee: SessionGuarantee,
@@ -179,7 +174,7 @@ function needsByReplica(
   return needs
 }
 
-/** The violation when an earlier operation of the session than `after` is not where `after` is, as `observer` saw. */
+/** Finds an operation before `after` in its session whose dependencies `observer` had not seen. */
 function lostAt(
   session: Session,
   after: Operation,

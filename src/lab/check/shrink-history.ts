@@ -1,17 +1,15 @@
 /**
- * Makes evidence smaller: takes groups of operations out of an illegal history for as long as it stays illegal.
+ * Reduces a history: drops irrelevant operations before a search, and shrinks a violation after it.
  *
- * Only groups are offered whose absence cannot make a legal history illegal: reads, and all that is about one value
- * where the model says so. So what is left is illegal by itself, and not for want of what was taken out. As legal
- * histories stay legal when more is taken out, a group that could not go once cannot go later, and one pass over all
- * suffices.
+ * Shrinking only removes groups whose absence keeps a valid history valid: a read, or all operations on one value. So
+ * the rest is a violation by itself. A group that is needed once stays needed, so one pass is enough.
  */
 
 import { valuesIn } from './evidence'
 import type { History, Operation } from './history'
 import type { Model } from './model'
 
-/** The groups that may be taken out one by one, those of values first. */
+/** Returns the groups that are safe to remove: one per value, then one per read. */
 export function removableGroups<State>(
   model: Model<State>,
   operations: readonly Operation[],
@@ -21,7 +19,7 @@ export function removableGroups<State>(
   return valuesOf === undefined ? reads : [...groupsBy(operations, valuesOf), ...reads]
 }
 
-/** The operations of each name; one with several names is in several groups. */
+/** Groups operations by name. One with several names is in several groups. */
 export function groupsBy(
   operations: readonly Operation[],
   namesOf: (operation: Operation) => readonly string[],
@@ -38,7 +36,7 @@ export function groupsBy(
 }
 
 /**
- * The operations without as many of the groups as possible, halves of the groups first, then quarters, to single ones.
+ * Removes as many groups as possible, in chunks that halve down to single groups.
  *
  * @param isIllegal whether these operations are certainly illegal.
  */
@@ -65,11 +63,10 @@ export function withoutGroups(
   return left
 }
 
-// The smallest illegal part of a history.
 
 /**
- * The operations without those that can be left out while `fails` holds. One pass is enough where to leave out an
- * operation never makes a legal history illegal; `without` leaves out more than one where it could.
+ * Removes one operation at a time while `fails` holds. `without` must keep a valid history valid, if necessary by
+ * removing dependent operations too.
  */
 export function smallestPart(
   operations: History,

@@ -1,9 +1,7 @@
 /**
- * The states of a model as small numbers, and what each operation does to each state, computed once.
+ * Interns the states of a model as integers and memoizes its transitions, for the duration of one search.
  *
- * Searches try the same operation in the same state thousands of times. Here the second time is an array access, states
- * are compared as numbers, and operations that agree in all that a model looks at share a column. Left out: forgetting.
- * A table lives as long as one search.
+ * A search tries the same operation in the same state thousands of times. Interchangeable operations share a column.
  */
 import type { Operation } from './history'
 import { illegal, type Model } from './model'
@@ -11,19 +9,18 @@ import { valueText } from './value-text'
 
 /** States by number; 0 is the initial one. */
 export interface StateTable {
-  /** The number of the state after an operation, given by its number, or -1 when its answer is wrong in this state. */
+  /** Returns the next state, or -1 if the operation's result is impossible in this state. */
   readonly step: (state: number, operation: number) => number
   /** For each operation a number that it shares with those that are interchangeable with it. */
   readonly columns: Int32Array
-  /** Whether there are more states than can be kept; what comes after is not reliable. */
+  /** Once this is true, the results of `step` are unreliable. */
   readonly isFull: () => boolean
-  /** A state for people. */
   readonly text: (state: number) => string
 }
 
-/** About 2 million; their texts are kept, so that this bounds the memory. */
+/** About 2 million. This bounds memory, because the key of each state is kept. */
 const statesMax = 0x200000
-/** Cells of four bytes that are spent on remembered steps; beyond, the model is asked again. */
+/** The size of the transition cache, in 4-byte cells. Further transitions are recomputed. */
 const cellsMax = 0x800000
 const unasked = -2
 
@@ -77,8 +74,7 @@ function columnsOf(operations: readonly Operation[]): { readonly columns: Int32A
   const known = new Map<string, number>()
   const columns = new Int32Array(operations.length)
   operations.forEach(({ name, input, output, outcome }, i) => {
-    // In lists, as JSON does not tell what is absent from null: a `dequeue` that told nothing from one that found
-    // nothing.
+    // Arrays keep an absent value apart from null: a `dequeue` without a result differs from one on an empty queue.
     const told = outcome === 'ok' && output !== undefined ? [output] : []
     const text = valueText([name, outcome, input === undefined ? [] : [input], told])
     let column = known.get(text)

@@ -1,6 +1,4 @@
-/**
- * How old reads are, in time: the least lag that explains all of them. To compare with the bound of a policy.
- */
+/** Measures the staleness of reads in time: the smallest lag that explains all of them. */
 
 import { invariant, show } from '../../core/base/error'
 import { type Cluster, clustersByKey, type Impossible } from './clusters'
@@ -107,7 +105,7 @@ function tooStale(clusters: readonly Cluster[], lagMax: number, options: Registe
   }
 }
 
-/** The least lag without a conflict. Below `low` there is one for sure; at `high` there is none. */
+/** Bisects for the smallest lag without a conflict. Every lag below `low` has one, and `high` has none. */
 function leastLag(clusters: readonly Cluster[]): number {
   const conflictAt = (lag: number) => conflictOf(clusters.map(cluster => laggingZone(cluster, lag)))
   let low = 0
@@ -124,12 +122,12 @@ function leastLag(clusters: readonly Cluster[]): number {
   }
 }
 
-/** What a conflict needs, and more than `lag` in any case, also where a difference of times was rounded. */
+/** Returns the lag that resolves a conflict. It must exceed `lag` despite rounding, so that the search ends. */
 function raised(lag: number, conflict: Conflict): number {
   return Math.max(neededLag(conflict), lag + lag * 2.3e-16)
 }
 
-/** The least lag with which one of two values can come first: its last reads move before the first end of the other. */
+/** One value can precede the other once its last read is moved before the other's first end. */
 function neededLag([a, b]: Conflict): number {
   return Math.min(lagToPrecede(a.cluster, b.cluster), lagToPrecede(b.cluster, a.cluster))
 }
@@ -149,7 +147,7 @@ function largestLag(clusters: readonly Cluster[]): number {
   return lastCall - firstEnd
 }
 
-/** For each key the lags of its reads alone. */
+/** Returns the lag of each single read, by key. */
 function readLags(history: History, { initial = null }: RegisterOptions) {
   return registerParts(history).map(({ reads, writes }) => {
     const firstEnd = firstEnds(writes)

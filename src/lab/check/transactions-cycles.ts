@@ -1,49 +1,43 @@
 /**
- * The weakest cycle among transactions: the one that the fewest levels of isolation allow, and of these the shortest.
+ * Finds the weakest dependency cycle: the shortest of those that the most isolation levels forbid.
  *
- * Whether there is a cycle is decided exactly and in linear time. To find the shortest takes a search from each
- * transaction that is on one; it stops after a fixed amount of work, with the shortest so far.
+ * Detection is exact and linear. Finding the shortest cycle takes one search per transaction, so that work is limited.
  */
 import { type Dependencies, edgeKind, type KeptOrder } from './transactions-graph'
 
-/** One transaction comes before the next in the cycle; the last one before the first. */
 export interface CycleStep {
   readonly from: number
   readonly to: number
   readonly kind: number
-  /** The number of the list that says so, or -1. */
+  /** The index of the list that causes the dependency, or -1. */
   readonly list: number
 }
 
-/** A cycle by the name that the literature gives to its kind. */
+/** `name` is the anomaly in Adya's and Elle's terms, such as `G1c`. */
 export interface Cycle {
   readonly name: string
   readonly steps: readonly CycleStep[]
 }
 
-/** Which cycles a level forbids: of written and read values only, also those with `rw` edges apart, or all. */
+/** The cycles that a level forbids: without `rw` edges (`values`), without adjacent ones (`apart`), or `all`. */
 export type Forbidden = 'values' | 'apart' | 'all'
 
 const { ww, wr, rw, process: session, realtime } = edgeKind
 
-/** How many steps the searches for short cycles may take together. */
+/** The total step limit of the searches for short cycles. */
 const workMax = 5_000_000
 
-/** The walks of which a level allows no cycle. */
+/** Returns the subgraph that must be acyclic. */
 export function forbiddenWalks(graph: Dependencies, forbidden: Forbidden): Walks {
   const kinds = ww | wr | session | realtime | (forbidden === 'values' ? 0 : rw)
   return walksOf(graph, { kinds, isApart: forbidden === 'apart' })
 }
 
-/** Whether there is a cycle. */
 export function hasCycle({ sizes }: Walks): boolean {
   return sizes.some(size => size > 1)
 }
 
-/**
- * The weakest cycle; undefined when there is none. Those that need no more than values come before those of the kept
- * order.
- */
+/** Prefers cycles of data dependencies to those that need process order or real time. */
 export function weakestCycle(graph: Dependencies, forbidden: Forbidden, kept?: KeptOrder): Cycle | undefined {
   const work = { left: workMax }
   for (const order of kept === undefined ? [0] : [0, edgeKind[kept]]) {
@@ -67,7 +61,7 @@ function nameOf(steps: readonly CycleStep[]): string {
   return `${name}${count(session) > 0 ? '-process' : ''}${count(realtime) > 0 ? '-realtime' : ''}`
 }
 
-/** A cycle without two `rw` edges in a row, with one of them if there is such a cycle. */
+/** Finds a cycle without adjacent `rw` edges, preferably with a single one. */
 function apartCycle(graph: Dependencies, others: number, work: Work): readonly CycleStep[] | undefined {
   const walks = walksOf(graph, { kinds: others | rw, isApart: true })
   if (!hasCycle(walks)) return
@@ -95,7 +89,7 @@ function shortestCycle(walks: Walks, work: Work): readonly CycleStep[] | undefin
   return best
 }
 
-/** How many rounds of a search may find a shorter cycle than this one. */
+/** Limits the search depth to cycles shorter than `best`. */
 function roundsUnder(best: readonly CycleStep[] | undefined): number {
   return best === undefined ? Number.POSITIVE_INFINITY : best.length - 1
 }
@@ -104,7 +98,7 @@ function isOnCycle({ component, sizes }: Walks, place: number): boolean {
   return (sizes[component[place] as number] as number) > 1
 }
 
-/** The edges of a cycle without those out of hubs, each up to where the next one starts. */
+/** Skips the hubs of a cycle, so that each step connects two transactions. */
 function cycleSteps({ from, kind, list }: Dependencies, edges: readonly number[]): readonly CycleStep[] {
   const real = edges.filter(edge => kind[edge] !== edgeKind.out)
   return real.map((edge, i) => ({
@@ -120,8 +114,8 @@ interface Work {
 }
 
 /**
- * The edges of a way from one place to another that comes by the fewest transactions; undefined if so many rounds find
- * none. It has at least one edge, so that a way from a place to itself is a cycle.
+ * Finds the path through the fewest transactions, by breadth-first search up to depth `roundsMax`. It has at least one
+ * edge, so a path from a vertex to itself is a cycle.
  */
 function shortestWay(
   walks: Walks,
@@ -132,17 +126,17 @@ function shortestWay(
 ): readonly number[] | undefined {
   const { graph, first, target, edge, component } = walks
   const [from, to] = [component[start] as number, component[end] as number]
-  /** By place: the step that reached it, and the place where that began. */
+  /** By vertex: its predecessor, and the edge from there. */
   const reached = new Map<number, readonly [place: number, step: number]>()
   let level = [start]
   for (let round = 0; level.length > 0 && round < roundsMax; round++) {
     const next: number[] = []
-    // Hubs are no transactions, so what is reached through them is looked at in the same round.
+    // Hubs do not count towards the depth, so they are expanded in the same round.
     for (const place of level) {
       for (let step = first[place] as number; step < (first[place + 1] as number); step++) {
         work.left--
         const here = target[step] as number
-        // Components ascend against the direction of steps: from elsewhere there is no way to the end.
+        // Components are in reverse topological order, so those outside this range cannot be on the path.
         if ((component[here] as number) < to || (component[here] as number) > from || reached.has(here)) continue
         reached.set(here, [place, edge[step] as number])
         if (here === end) return wayTo(reached, start, end)
@@ -170,34 +164,30 @@ function wayTo(
   return edges.reverse()
 }
 
-// Walks through the graph of transactions under a rule, and which transactions lie on a common cycle of such walks.
-//
-// A walk that may not have two `rw` edges in a row remembers whether its last one was: each node of the graph is two
-// places here, `2 · node` and `2 · node + 1`. So one pass over strongly connected components decides snapshot isolation
-// as well.
+// To forbid adjacent `rw` edges, each node becomes two vertices: `2 · node + 1` directly after such an edge, and
+// `2 · node` otherwise. One pass over strongly connected components then also decides snapshot isolation.
 
-/** Which edges a walk may take. */
 export interface WalkRule {
-  /** Kinds of edges, as bits; those out of hubs are always allowed. */
+  /** A bit mask of `edgeKind`. Edges out of hubs are always allowed. */
   readonly kinds: number
-  /** Whether two `rw` edges must have another one between them. */
+  /** Forbids adjacent `rw` edges. */
   readonly isApart: boolean
 }
 
-/** The places and steps of all such walks; the steps out of place p are `first[p]` to `first[p + 1]`. */
+/** A subgraph as compressed sparse rows: the steps out of vertex v are `first[v]` up to `first[v + 1]`. */
 export interface Walks {
   readonly graph: Dependencies
   readonly first: Int32Array
   readonly target: Int32Array
   /** By step: the edge that it takes. */
   readonly edge: Int32Array
-  /** By place: its component. A step never leads into a component with a higher number. */
+  /** By vertex: its component. A step never leads to a component with a higher number. */
   readonly component: Int32Array
-  /** By component: how many places it has; there is a cycle where it has more than one. */
+  /** By component: the number of its vertices. More than one means a cycle. */
   readonly sizes: Int32Array
 }
 
-/** Makes them. O(n + e). */
+/** O(n + e). */
 function walksOf(graph: Dependencies, rule: WalkRule): Walks {
   const places = 2 * graph.nodes
   const first = new Int32Array(places + 1)
@@ -230,7 +220,7 @@ function forEachStep(
     if ((why & (kinds | out)) === 0) continue
     const isRw = isApart && why === rw
     visit(start, isRw ? end + 1 : end, edge)
-    // After an rw edge: another must wait, and to go through a hub is no edge of its own.
+    // Steps that follow an rw edge. Leaving a hub still counts as part of that edge.
     if (isApart && !isRw) visit(start + 1, why === out ? end + 1 : end, edge)
   }
 }
@@ -243,7 +233,7 @@ function forEachStep(
 function components(first: Int32Array, target: Int32Array): Pick<Walks, 'component' | 'sizes'> {
   const places = first.length - 1
   const component = new Int32Array(places).fill(-1)
-  /** When a place was first reached, from 1; and the earliest place on the stack that it leads back to. */
+  /** Tarjan's index, from 1, and lowlink. */
   const reached = new Int32Array(places)
   const lowest = new Int32Array(places)
   const next = first.slice()

@@ -1,30 +1,30 @@
 /**
- * What must come before what, as a graph of transactions (Adya's direct serialization graph).
+ * Builds Adya's direct serialization graph of transactions.
  *
- * Where all of one group come before all of another, as every transaction that had ended before all that were called
- * later, edges go through *hubs*: nodes that are no transactions. So there are O(n) edges, and not O(n²).
+ * Where one whole group precedes another, as in real-time order, the edges go through auxiliary nodes called hubs. This
+ * takes O(n) edges instead of O(n²).
  */
 import { endOf } from './history'
 import type { Transaction } from './transactions-history'
 import type { ListOrder } from './transactions-lists'
 
 /**
- * Why one comes before the other, each a bit. `ww`: its value stands before the other's. `wr`: the other read it. `rw`:
- * it did not see what the other appended. `out`: from a hub, for the reason that led into it.
+ * The kinds of dependency, as bits. `ww`: the target appended later. `wr`: the target read the source's append. `rw`:
+ * the source missed the target's append. `out`: leaves a hub, and continues the edge that entered it.
  */
 export const edgeKind = { ww: 1, wr: 2, rw: 4, process: 8, realtime: 16, out: 32 } as const
 
 /** An order that transactions must also respect: that of each process, or real time. */
 export type KeptOrder = 'process' | 'realtime'
 
-/** Edges as columns. Nodes below the number of transactions are these, by their numbers, the others hubs. */
+/** Edges as parallel arrays. The first `transactions` nodes are transactions, and the rest are hubs. */
 export interface Dependencies {
   readonly transactions: number
   readonly nodes: number
   readonly from: readonly number[]
   readonly to: readonly number[]
   readonly kind: readonly number[]
-  /** By edge: the number of the list that it is about, or -1. */
+  /** By edge: the index of its list, or -1. */
   readonly list: readonly number[]
 }
 
@@ -33,7 +33,7 @@ interface Builder {
   readonly hub: () => number
 }
 
-/** The graph of transactions that happened. O(v + n log n), v = values in the longest reads. */
+/** Builds the graph of committed transactions. O(v + n log n) for v values in the longest reads. */
 export function dependencies(
   all: readonly Transaction[],
   happened: readonly boolean[],
@@ -77,8 +77,8 @@ function listEdges({ edge, hub }: Builder, { part, versions, unseen }: ListOrder
 }
 
 /**
- * Puts a transaction before all those whose values nobody read, but for itself: one chain of hubs leads to all up to a
- * place, another to all from a place on.
+ * Returns a function that orders a transaction before all `writers` of unread values, except itself. One chain of hubs
+ * reaches each prefix of `writers`, and another each suffix.
  */
 function unseenEdges({ edge, hub }: Builder, writers: readonly number[], list: number) {
   const chain = (order: readonly number[]) => {
@@ -102,7 +102,7 @@ function unseenEdges({ edge, hub }: Builder, writers: readonly number[], list: n
   }
 }
 
-/** The transactions of a process, in order: what it did before leads into a hub, what it does next comes out of it. */
+/** Links the transactions of each process through a chain of hubs. */
 function processEdges({ edge, hub }: Builder, those: readonly Transaction[]): void {
   const lasts = new Map<string, number>()
   for (const { at, operation } of those) {
@@ -117,7 +117,7 @@ function processEdges({ edge, hub }: Builder, those: readonly Transaction[]): vo
   }
 }
 
-/** A hub for each end, which comes after the hub of the end before; who is called later comes out of the last one. */
+/** Builds a chain with one hub per return. Each transaction follows the last hub before its call. */
 function timeEdges({ edge, hub }: Builder, those: readonly Transaction[]): void {
   const ended = those.filter(({ operation }) => endOf(operation) !== Number.POSITIVE_INFINITY)
   const ends = ended.sort((a, b) => endOf(a.operation) - endOf(b.operation))

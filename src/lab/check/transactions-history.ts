@@ -20,7 +20,7 @@ export type TransactionStep =
   | readonly [name: 'append', key: string | number, value: unknown]
   | readonly [name: 'r', key: string | number, list: readonly unknown[] | null]
 
-/** A transaction that happened, or may have. */
+/** A transaction that succeeded or has an unknown outcome. */
 export interface Transaction {
   readonly operation: Operation
   /** Its number, by time of call. */
@@ -33,29 +33,29 @@ export interface Append {
   readonly value: unknown
   /** How many values the same transaction had appended to the same list before. */
   readonly nth: number
-  /** The last one of its transaction on this list; the others were never meant to be seen alone. */
+  /** True for its transaction's last append to this list. No other transaction may read a list that ends earlier. */
   isLast: boolean
-  /** Where it stands in the list; infinity as long as nobody read it. */
+  /** Its index in the list, or Infinity if it was never read. */
   place: number
 }
 
-/** A list that was read by a transaction that happened. */
+/** A read by a successful transaction. */
 export interface ListRead {
   readonly by: Transaction
   readonly list: readonly unknown[]
-  /** What the transaction appended to this list itself, in order, also after the read. */
+  /** All appends of the same transaction to this list, in order. */
   readonly own: readonly Append[]
-  /** How many of them before the read. */
+  /** The number of those before the read. */
   readonly ownBefore: number
 }
 
-/** All that happened to one list. */
+/** All operations on one list. */
 export interface ListPart {
   readonly key: string | number
-  /** By `valueKey` of the value, those that may have happened. */
+  /** The appends that may have committed, by `valueKey`. */
   readonly appends: ReadonlyMap<unknown, Append>
   readonly reads: readonly ListRead[]
-  /** By `valueKey` of the value, who certainly did not append it. */
+  /** The transactions of failed appends, by `valueKey`. */
   readonly failed: ReadonlyMap<unknown, Operation>
 }
 
@@ -72,7 +72,7 @@ interface Growing extends ListPart {
 }
 
 /**
- * Reads them. O(n log n + s), s = steps.
+ * Validates and indexes the transactions. O(n log n + s) for s steps.
  *
  * @throws InvariantError `argument` when it is no history, an operation is no transaction over lists, or a value was
  * appended twice to one list.
@@ -121,7 +121,7 @@ function takeSteps(by: Transaction, steps: readonly TransactionStep[], listOf: (
   }
 }
 
-/** What it did, with answers where there are any. */
+/** Returns the steps of the output if there is one, otherwise those of the input. */
 function stepsOf(operation: Operation): readonly TransactionStep[] {
   const { name, input, output, outcome } = operation
   if (name !== 'txn') refuse('operations must be called txn', operation)
@@ -166,28 +166,23 @@ function refuseTwice(operation: Operation, other: Operation, key: string | numbe
   })
 }
 
-// What is wrong with transactions, in words.
 
-/** Transactions that no system of some level would have answered like this. */
 export type Anomaly = Pick<Violation, 'anomaly' | 'operations' | 'explanation'>
 
-/** Makes one; an operation may be named twice. */
 export function anomaly(name: string, operations: readonly Operation[], explanation: string): Anomaly {
   return { anomaly: name, operations: byCall([...new Set(operations)]), explanation }
 }
 
-/** A transaction by who and when: its steps would make each sentence long, and stand beside it. */
+/** Names a transaction by process and time. Its steps are too long for a sentence, and are listed separately. */
 export function named(operation: Operation): string {
   const end = endOf(operation)
   return `${operation.process} (${operation.call} to ${end === Number.POSITIVE_INFINITY ? 'open' : end})`
 }
 
-/** A value and its list. */
 export function placeText(key: string | number, value: unknown): string {
   return `${textOf(value)} in ${textOf(key)}`
 }
 
-/** A value or key as short JSON. */
 export function textOf(value: unknown): string {
   return show(value)
 }

@@ -1,6 +1,6 @@
 /**
- * In which order the values of a list were appended, from what was read: the longest read tells, and all others must be
- * its beginnings. What no order explains is an anomaly at every level of isolation.
+ * Infers the order of appends from the longest read of each list, of which every other read must be a prefix. A read
+ * that fits no order is an anomaly at every isolation level.
  */
 import type { Operation } from './history'
 import { valueKey } from './register-history'
@@ -17,28 +17,24 @@ import {
   textOf,
 } from './transactions-history'
 
-/** A list with its order. */
 export interface ListOrder {
   readonly part: ListPart
   /** The values that were read, in order. */
   readonly versions: readonly Append[]
-  /** A read of all of them; undefined when nobody read the list, or only empty. */
+  /** Undefined if no read returned a value. */
   readonly longest: ListRead | undefined
-  /**
-   * Values of transactions that happened, which nobody read: they come after all others, nobody knows in which order.
-   */
+  /** Committed values that were never read. They follow `versions`, in unknown order. */
   readonly unseen: readonly Append[]
 }
 
-/** The order of all lists, or why there is none for one of them. */
 export interface ListOrders {
   readonly orders: readonly ListOrder[]
-  /** By number of the transaction. One of unknown outcome has happened when something of it was read. */
+  /** By transaction: true if it committed. An unknown one did if any of its appends was read. */
   readonly happened: readonly boolean[]
   readonly anomalies: readonly Anomaly[]
 }
 
-/** Finds them. O(v), v = values in all reads together. */
+/** O(v) for v values in all reads. */
 export function listOrders({ all, lists }: Transactions): ListOrders {
   const happened = all.map(({ operation }) => operation.outcome === 'ok')
   const anomalies: Anomaly[] = []
@@ -70,7 +66,7 @@ function longestOf(reads: readonly ListRead[]): ListRead | undefined {
   return longest
 }
 
-/** What is wrong with a list whatever the others are: values that nobody appended, or not like this. */
+/** Checks one read for values that were never appended, are duplicated, or break their transaction's order. */
 function impossibleList(part: ListPart, read: ListRead): Anomaly | undefined {
   const seen = new Set<Append>()
   const counts = new Map<Transaction, number>()

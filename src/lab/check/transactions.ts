@@ -177,7 +177,7 @@ function refuse(what: string, allowed: readonly string[], got: unknown): never {
 interface Judgement {
   readonly found?: Anomaly
   readonly steps: number
-  /** Without a cycle, where there is no anomaly. */
+  /** The acyclic graph, if there is no anomaly. */
   readonly walks?: Walks
 }
 
@@ -194,7 +194,7 @@ function judge({ all }: Transactions, lists: ListOrders, level: IsolationLevel, 
   return { found: 'steps' in found ? cycleEvidence(found, all, orders) : found, steps }
 }
 
-/** What transactions show by themselves is weaker than a cycle that only snapshots forbid, and clearer. */
+/** A lost update or non-repeatable read is weaker and clearer than a cycle with `rw` edges, so it is preferred. */
 function weakestOf(graph: Dependencies, level: IsolationLevel, torn: Anomaly | undefined, kept?: KeptOrder) {
   const ofValues = torn && weakestCycle(graph, 'values')
   return (
@@ -202,7 +202,7 @@ function weakestOf(graph: Dependencies, level: IsolationLevel, torn: Anomaly | u
   )
 }
 
-/** Those that happened, in an order that keeps all edges: components are numbered against them. */
+/** Sorts the committed transactions topologically. Components are numbered in the reverse of that order. */
 function sortedBy(
   { component }: Walks,
   all: readonly Transaction[],
@@ -213,12 +213,11 @@ function sortedBy(
   return those.sort((a, b) => placeOf(b) - placeOf(a)).map(({ operation }) => operation)
 }
 
-// A cycle as evidence: its transactions, whoever read in which order they had appended, and why each comes before the
-// next.
-//
-// So the evidence is illegal by itself, when values of others are taken out of its lists.
 
-/** The cycle with its operations and its reasons. */
+/**
+ * Explains each edge of a cycle. The reads that reveal the order of appends are included, so that the reported
+ * transactions are a violation by themselves.
+ */
 function cycleEvidence({ name, steps }: Cycle, all: readonly Transaction[], orders: readonly ListOrder[]): Anomaly {
   const inCycle = new Set(steps.map(({ from }) => all[from] as Transaction))
   const operations: Operation[] = [...inCycle].map(({ operation }) => operation)
@@ -233,7 +232,7 @@ function cycleEvidence({ name, steps }: Cycle, all: readonly Transaction[], orde
 
 interface Reason {
   readonly why: string
-  /** Who saw the order of two appended values. */
+  /** A read that shows the order of two appends. */
   readonly witness?: ListRead
 }
 
@@ -258,7 +257,7 @@ function reasonOf(
   return { why: `whose ${placeText(key, next(read)?.value)} it did not see` }
 }
 
-/** Two values stand next to each other, or nobody read the second one, which so comes after all that were read. */
+/** The two values are adjacent, or the second was never read and so follows all that were. */
 function appendReason(
   { part, versions, unseen, longest }: ListOrder,
   a: Transaction,
@@ -280,21 +279,19 @@ function lastOf({ versions }: ListOrder, length: number): Append | undefined {
   return versions[length - 1]
 }
 
-// What transactions that each read from one snapshot never answer, and that shows without the order of others: a list
-// that changes between two reads of one transaction, and two appends that each were made without knowing of the other.
 
-/** The first of them in each list. O(r), r = reads. */
+/** Finds the first non-repeatable read or lost update in each list. Neither needs the graph. O(reads). */
 function snapshotAnomalies(orders: readonly ListOrder[]): readonly Anomaly[] {
   return orders.flatMap(order => changingList(order) ?? lostUpdate(order) ?? [])
 }
 
-/** How many values of others a read shows: the version of the list that it rests on. */
+/** Identifies the snapshot of a read by the number of values from other transactions. */
 function versionOf({ list, ownBefore }: ListRead): number {
   return list.length - ownBefore
 }
 
 function changingList({ part, versions }: ListOrder): Anomaly | undefined {
-  // The reads of one transaction stand together.
+  // The reads of one transaction are adjacent.
   for (let i = 1; i < part.reads.length; i++) {
     const [before, read] = [part.reads[i - 1], part.reads[i]] as [ListRead, ListRead]
     if (before.by !== read.by || versionOf(before) === versionOf(read)) continue

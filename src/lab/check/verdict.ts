@@ -1,7 +1,4 @@
-/**
- * What a checker says: yes, no with evidence, or that it does not know. Never a boolean: a search that gave up is no
- * yes.
- */
+/** The result of a checker. It is not a boolean, because an undecided search must not pass as a success. */
 import { escapeControls } from '../../core/base/escape'
 import type { Operation } from './history'
 

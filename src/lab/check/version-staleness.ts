@@ -76,7 +76,7 @@ interface LeastK {
   readonly steps: number
 }
 
-/** Whatever explains k versions explains more, so k is doubled until it suffices; then what lies between is halved. */
+/** A history that is valid for k is valid for any larger k. So k doubles until it is enough, then we bisect. */
 function leastK(search: (k: number) => Searched, kMax: number): LeastK {
   let [tooFew, enough, steps] = [0, kMax + 1, 0]
   let found: LeastK['found']
@@ -95,20 +95,16 @@ function leastK(search: (k: number) => Searched, kMax: number): LeastK {
 
 const guaranteeOf = (k: number): string => (k === 1 ? 'linearizability' : `reads of the ${k} newest versions`)
 
-/** The initial version and those that operations made: no read can lag further. */
+/** Counts all versions, including the initial one. No read can lag further. */
 function versionsOf<State>(model: Model<State>, history: History): number {
   return 1 + history.filter(operation => saysSomething(model, operation) && !model.isRead(operation)).length
 }
 
-// An object whose readers may lag: the last few states of another model are its state.
 
-/** The states of an object, newest first, at most so many. */
+/** The last `k` states, newest first. */
 export type Versions<State> = readonly State[]
 
-/**
- * The object of a model, of which an operation that changes nothing may see any of the `k` newest versions. Every other
- * operation acts on the newest and makes a new version, also when it writes what was there before.
- */
+/** Wraps a model so that a read may see any of the `k` newest versions. */
 function staleModel<State>(model: Model<State>, k: number): Model<Versions<State>> {
   const { about, isOutputOptional } = model
   return {

@@ -1,16 +1,14 @@
 /**
- * What a search has been through: a set of records of whole numbers, all of one width, in one typed array.
+ * The visited set of a search: an open-addressing hash set of fixed-width integer records in one typed array.
  *
- * A native Set of texts ends at 2^24 entries and needs some hundred bytes for each. Here a record takes its numbers,
- * twice for the gaps of open addressing. The memory is bounded: a full table forgets, so that a search may do things
- * twice but never goes wrong. Left out: removal.
+ * A native Set of strings is limited to 2^24 entries and needs about a hundred bytes for each. This one needs twice the
+ * record's size. When full, it overwrites entries, so a search may repeat work but stays correct.
  */
 
-/** A set of records. */
 export interface Visited {
-  /** The record to ask about; written in place before each `add`. */
+  /** The caller fills this buffer before each `add`. */
   readonly record: Int32Array
-  /** Adds the record; false when it is in already. */
+  /** Returns false if the record was already present. */
   readonly add: () => boolean
 }
 
@@ -44,10 +42,10 @@ export function visited(width: number, cellsLimit: number = cellsMax): Visited {
     record,
     add() {
       const isLast = slots * width * 2 > cellsLimit
-      // Before it is half full every search of the table ends soon; in the last one it is cut short.
+      // Probe sequences are short below half load. A table that cannot grow exceeds that load, so it needs a limit.
       const at = find(cells, slots, record, isLast ? probesMax : slots)
       if (at < 0) return false
-      // What a full table held here is forgotten.
+      // A full table overwrites another record here.
       if (cells[at] === -1) count++
       cells.set(record, at)
       if (count * 2 > slots && !isLast) grow()
@@ -56,7 +54,7 @@ export function visited(width: number, cellsLimit: number = cellsMax): Visited {
   }
 }
 
-/** The cell at which the record is to be put, or -1 when it is there already. */
+/** Returns the offset for a new record, or -1 if it is present. */
 function find(cells: Int32Array, slots: number, record: Int32Array, probes: number): number {
   const width = record.length
   const home = hash(record) & (slots - 1)

@@ -1,14 +1,11 @@
-/**
- * What a history must be before anything is said about the system: processes that do one thing after another, and times
- * that make sense. What is not a history is refused, so that a wrong recorder does not look like a wrong system.
- */
+/** Validates and sorts a history, so that a bug in the recorder is not reported as a bug in the system. */
 
 import { InvariantError, show } from '../../core/base/error'
 import { extraFields, misnamedField } from './completeness'
 import { endOf, type History, type Operation, operationText } from './history'
 
 /**
- * Throws unless the operations are a history. O(n log n).
+ * Validates a history and returns it sorted by call time. O(n log n).
  *
  * @throws InvariantError `argument` when a process, key or name is no text, or an outcome is none of the three.
  * @throws InvariantError `argument` when a call is no finite number, or an `ok` or `failed` operation has no finite
@@ -22,7 +19,6 @@ export function wellFormed(history: History): void {
   inOrder(history)
 }
 
-/** The operations by time of call, when they are a history. Throws as {@link wellFormed}, with one sort. */
 export function inOrder(history: History): readonly Operation[] {
   for (const operation of history) checkOperation(operation)
   const operations = byCall(history)
@@ -35,9 +31,7 @@ export function inOrder(history: History): readonly Operation[] {
   return operations
 }
 
-/**
- * The operations by time of call; of equal calls the one that ends first, then the one that stands first. O(n log n).
- */
+/** Sorts by call time, then by end. O(n log n). */
 export function byCall(history: History): readonly Operation[] {
   return history.slice().sort((a, b) => a.call - b.call || compare(endOf(a), endOf(b)))
 }
@@ -53,7 +47,7 @@ export function byProcess(history: History): ReadonlyMap<string, readonly Operat
   return processes
 }
 
-/** As a difference would do, but that infinity minus infinity is no number. */
+/** Subtraction would return NaN for two infinities. */
 function compare(a: number, b: number): number {
   return a < b ? -1 : a > b ? 1 : 0
 }

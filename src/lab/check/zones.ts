@@ -1,25 +1,22 @@
 /**
- * Zones: of each cluster the span between the first end and the last call of its operations. Two clusters cannot be put
- * in order when an operation of each had ended before one of the other was called; zones show in O(n log n) whether
- * there are such two.
+ * A zone spans from the first end to the last call in a cluster (a write and its reads). Two clusters conflict if each
+ * has an operation that ended before one of the other was called. Zones reveal such a pair in O(n log n).
  *
- * Source: Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We differ: what
- * counts as the end is a parameter, so that the same search decides regularity and staleness.
+ * Source: Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We make the bounds a
+ * parameter, so that the same algorithm also decides regularity and staleness.
  */
 
 import type { Cluster } from './clusters'
 import { endOf, type Operation } from './history'
 import { valueIn, valueKey } from './register-history'
 
-/** The span of a cluster. Forward when the end lies before the call, else backward. */
+/** A zone is forward if `end < call`, otherwise backward. */
 export interface Zone {
   readonly cluster: Cluster
-  /**
-   * When the operation ended that another cluster must come after if it was called later; `ended` is that operation.
-   */
+  /** Clusters with a later call must follow this one. `ended` is the operation that ends at this time. */
   readonly end: number
   readonly ended: Operation | undefined
-  /** The last call of an operation that must come after other clusters that ended before. */
+  /** Clusters with an earlier end must precede this one. */
   readonly call: number
   readonly called: Operation | undefined
 }
@@ -27,12 +24,12 @@ export interface Zone {
 /** Two zones that must each come before the other. */
 export type Conflict = readonly [Zone, Zone]
 
-/** The zone of a register in which every operation takes effect at once. */
+/** For linearizability. */
 export function atomicZone(cluster: Cluster): Zone {
   return zone(cluster, cluster.firstEnd, cluster.ended, 0)
 }
 
-/** The zone of a register in which only writes order other operations: that one read had ended says nothing. */
+/** For regularity, where a completed read does not constrain later reads. */
 export function regularZone(cluster: Cluster): Zone {
   return zone(cluster, cluster.writeEnd, cluster.write, 0)
 }
@@ -43,9 +40,8 @@ export function laggingZone(cluster: Cluster, lag: number): Zone {
 }
 
 /**
- * Two zones that must each come before the other, or undefined: two forward zones that overlap, or a backward one
- * inside of a forward one. Zones that only touch are concurrent. A write that is open and was never read has a zone
- * without end and so is in no conflict. O(n log n).
+ * Finds two forward zones that overlap, or a backward zone inside a forward one. Zones that only touch are concurrent.
+ * An unknown write that was never read has no end, so it never conflicts. O(n log n).
  */
 export function conflictOf(zones: readonly Zone[]): Conflict | undefined {
   const forward = zones.filter(({ end, call }) => end < call).sort((a, b) => compare(a.end, b.end))
@@ -75,15 +71,13 @@ function compare(a: number, b: number): number {
   return a < b ? -1 : a > b ? 1 : 0
 }
 
-// Of each written value the write that lasted longest among those called by some time. It decides for one read, alone,
-// whether a write can explain it, also where values are written more than once.
 
-/** The write of a value that ended last, among those that were called at `time` or before. */
+/** Returns the best candidate for a read: of the writes of `value` called by `time`, the one that ended last. */
 export type Source = (value: unknown, time: number) => Operation | undefined
 
-/** Makes the lookup. O(n) to make, O(log n) to ask; `writes` are sorted by call. */
+/** `writes` must be sorted by call time, and may repeat values. O(n), then O(log n) per lookup. */
 export function sourcesOf(writes: readonly Operation[]): Source {
-  /** Of each value, for each of its writes, the one up to it that ended last. */
+  /** By value: a running maximum of the ends of its writes. */
   const lasting = new Map<unknown, { readonly call: number; readonly write: Operation }[]>()
   for (const write of writes) {
     const value = valueKey(valueIn(write))
@@ -99,7 +93,6 @@ export function sourcesOf(writes: readonly Operation[]): Source {
   }
 }
 
-/** How many rows from the start keep a rule that, once broken, stays broken. O(log n). */
 export function countWhere<Row>(rows: readonly Row[], keeps: (row: Row) => boolean): number {
   let low = 0
   let high = rows.length

@@ -1,14 +1,10 @@
-/**
- * The arguments of a command, parsed by Node's own parser, with complaints that say what to do.
- */
+/** Parses and validates command-line arguments. */
 import { type ParseArgsConfig, parseArgs } from 'node:util'
 import { counted } from './text'
 import { messageOf, UsageError } from './usage-error'
 
-/** The options of a command by name: whether each takes a value. */
 export type OptionTypes = Readonly<Record<string, 'string' | 'boolean'>>
 
-/** What was given: the values of the options, and the rest. */
 export interface Given<Types extends OptionTypes> {
   readonly values: { readonly [Name in keyof Types]?: Types[Name] extends 'string' ? string : true }
   readonly files: readonly string[]
@@ -30,7 +26,7 @@ export function parseCommand<const Types extends OptionTypes>(
   }
 }
 
-/** Node's complaint, without its advice about positional arguments, and with the option that is nearest. */
+/** Shortens Node's message to one sentence, and suggests a similar option. */
 function complaint(message: string, types: OptionTypes): string {
   const unknown = /^Unknown option '(-+)([^']*)'/.exec(message)
   if (unknown === null) return message.split(/(?<=\.)\s/)[0]!.replace(/\.?$/, '.')
@@ -39,7 +35,7 @@ function complaint(message: string, types: OptionTypes): string {
   return `There is no option ${dashes}${name}${near === undefined ? '.' : `; did you mean --${near}?`}`
 }
 
-/** Whether one letter more, less, or other makes the words equal. */
+/** True if the edit distance is at most 1. */
 function isNear(a: string, b: string): boolean {
   let same = 0
   while (same < a.length && a[same] === b[same]) same++
@@ -47,7 +43,6 @@ function isNear(a: string, b: string): boolean {
   return restA.slice(1) === restB || restA === restB.slice(1) || restA.slice(1) === restB.slice(1)
 }
 
-/** A whole number of at least `min` from an option. */
 export function wholeNumber(option: string, text: string, min: number): number {
   const value = Number(text.replaceAll('_', ''))
   if (text.trim() === '' || !Number.isSafeInteger(value) || value < min) {
@@ -56,7 +51,6 @@ export function wholeNumber(option: string, text: string, min: number): number {
   return value
 }
 
-/** A number above 0 from an option. */
 export function positiveNumber(option: string, text: string): number {
   const value = Number(text)
   if (text.trim() === '' || !Number.isFinite(value) || value <= 0) {
@@ -65,7 +59,6 @@ export function positiveNumber(option: string, text: string): number {
   return value
 }
 
-/** One of some words from an option. */
 export function oneOf<Word extends string>(option: string, text: string, words: readonly Word[]): Word {
   const word = words.find(word => word === text)
   if (word === undefined) {
@@ -74,7 +67,6 @@ export function oneOf<Word extends string>(option: string, text: string, words: 
   return word
 }
 
-/** The one file that a command works on. */
 export function onlyFile(command: string, what: string, files: readonly string[]): string {
   const [file, ...more] = files
   if (file === undefined || more.length > 0) {

@@ -1,4 +1,4 @@
-/** `meldkit check`: says of each recorded history whether it keeps a guarantee. */
+/** `meldkit check`: checks recorded histories against a guarantee. */
 
 import { join } from 'node:path'
 import { escapeControls } from '../../core/base/escape'
@@ -16,7 +16,7 @@ import type { Shell } from './shell'
 import { counted, fileName, grouped } from './text'
 import { isUsersFault, messageOf, UsageError } from './usage-error'
 
-/** Runs the command and gives its exit code. Ctrl-C ends it at once: what was decided is told already. */
+/** Ctrl-C needs no handler, because each verdict is printed as soon as it is known. */
 export async function checkCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {
   const options = checkOptions(args)
   const codes: ExitCode[] = []
@@ -31,7 +31,7 @@ export async function checkCommand(args: readonly string[], shell: Shell): Promi
       codes.push(codeOf(checked.verdict))
     } catch (error) {
       const message = refusal(file, error)
-      // One file alone: the whole command is refused. Of several the others are checked all the same.
+      // With several files, one bad file does not stop the rest.
       if (options.files.length === 1) throw new UsageError(message, { cause: error })
       if (!options.json) shell.err(`meldkit: ${escapeControls(message)}\n`)
       data.push({ file, error: message })
@@ -42,7 +42,7 @@ export async function checkCommand(args: readonly string[], shell: Shell): Promi
   return worst(codes)
 }
 
-/** What was asked of all files; undefined where they are of different kinds, as each verdict tells its own. */
+/** Returns undefined if the files were checked against different guarantees. */
 function commonOf([first, ...others]: readonly GuaranteeName[]): GuaranteeName | undefined {
   return others.length === 0 ? first : undefined
 }
@@ -91,23 +91,20 @@ function codeOf({ kind }: Verdict): ExitCode {
   return kind === 'ok' ? exitCode.ok : kind === 'violation' ? exitCode.problem : exitCode.undecided
 }
 
-/** Why a file could not be checked. What is a fault of this program goes on as it is. */
+/** Explains why a file could not be checked. Rethrows internal errors. */
 function refusal(file: string, error: unknown): string {
   if (!isUsersFault(error)) throw error
   const message = messageOf(error)
   return message.startsWith(file) ? message : `${file}: ${message}`
 }
 
-// The options of `meldkit check`, from its arguments.
 
-/** Which files, and what is asked of them. */
 export interface CheckOptions {
   readonly files: readonly string[]
-  /** That which is usual for the operations if left out. */
+  /** Default: chosen from the operation names, like `model`. */
   readonly guarantee?: GuaranteeName
-  /** What the objects are; found out from the names of the operations if left out. */
   readonly model?: ModelName
-  /** The value at the start, in place of the model's, in a field of its own since it may be any JSON. */
+  /** Overrides the model's initial value. It is wrapped because it may be any JSON. */
   readonly initial?: { readonly value: unknown }
   readonly steps: number
   readonly format: HistoryFormat | 'auto'
@@ -128,7 +125,6 @@ const types = {
 
 const stepsDefault = 20_000_000
 
-/** Reads them. */
 function checkOptions(args: readonly string[]): CheckOptions {
   const { values, files } = parseCommand('check', args, types)
   if (files.length === 0) {
@@ -157,26 +153,23 @@ function jsonValue(text: string): unknown {
   }
 }
 
-// What `meldkit check` tells about a history, as text and as data.
 
-/** A history with its verdict. */
 export interface CheckedFile {
   readonly file: string
   readonly history: History
   readonly verdict: Verdict
   /** The model, where the checker has one. */
   readonly model?: ModelName
-  /** The page that was written. */
+  /** The path of the HTML report. */
   readonly html?: string
 }
 
-/** The most operations that are listed; the page has all. */
+/** Further operations appear only in the HTML report. */
 const listedMax = 20
 
-/** Why an empty history is neither right nor wrong: mostly the recorder wrote nothing, or to another file. */
+/** An empty history does not pass, because it usually means that the recorder is broken. */
 const emptyText = 'There is nothing to check: the history has no operations.'
 
-/** One line. */
 function checkedLine({ file, verdict, history, html }: CheckedFile): string {
   if (history.length === 0) return `${escapeControls(file)}: ${emptyText}\n`
   const { kind, guarantee, steps } = verdict
@@ -185,7 +178,6 @@ function checkedLine({ file, verdict, history, html }: CheckedFile): string {
   return `${escapeControls(`${file}: ${guarantee}: ${what} (${size})${html === undefined ? '' : `; see ${html}`}`)}\n`
 }
 
-/** All there is to say. */
 function checkedText(checked: CheckedFile): string {
   const { file, history, verdict, model, html } = checked
   if (history.length === 0) return checkedLine(checked)
@@ -206,19 +198,19 @@ function checkedText(checked: CheckedFile): string {
   return `${lines.map(escapeControls).join('\n')}\n`
 }
 
-/** The same as data. The order that explains a legal history is left out: it is as long as the history. */
+/** Builds the `--json` output. It omits the valid order, which is as long as the history. */
 function checkedData({ file, history, verdict, model, html }: CheckedFile): Readonly<Record<string, unknown>> {
   const { order: _, ...told } = { order: undefined, ...verdict }
   return { file, operations: history.length, model, verdict: told, html }
 }
 
-// Asks a checker with few steps first and then with more, so that a long search says how far it is. A search begins
-// anew each time; with four times as many steps each time, all that is done again is a third of the last search at
-// most.
 
 const growth = 4
 
-/** The verdict on a history; `firstSteps` is how many steps the first search has. */
+/**
+ * Restarts a search with growing step limits, to show progress in between. With a factor of four, the repeated work is
+ * at most a third of the last search.
+ */
 export async function decide(
   file: string,
   { guarantee }: { readonly guarantee: GuaranteeName },

@@ -1,4 +1,4 @@
-/** The command line: which command, and what becomes of its errors. */
+/** Dispatches to a command and reports its errors. */
 import { escapeControls } from '../../core/base/escape'
 import { checkCommand } from './check-command'
 import { type ExitCode, exitCode } from './exit-code'
@@ -17,7 +17,7 @@ const commands: Readonly<Record<string, (args: readonly string[], shell: Shell) 
   recommend: recommendCommand,
 }
 
-/** Runs the arguments after `npx meldkit` and gives the exit code. */
+/** Runs the arguments after `npx meldkit`, and returns the exit code. */
 export async function command(args: readonly string[], given: Shell, version: () => string): Promise<ExitCode> {
   const [name, ...rest] = args
   const shell: Shell = { ...given, out: text => given.out(shownLines(text)) }
@@ -47,7 +47,7 @@ function told(shell: Shell, text: string): ExitCode {
   return exitCode.ok
 }
 
-/** What is said of an error: one line, unless it is asked for more or the fault is not the user's. */
+/** Formats an error as one line, or with its stack trace for `--debug`. */
 export function complaint(error: unknown, debug: boolean): string {
   const own = isUsersFault(error)
   const name = error instanceof Error && !own && error.name !== 'Error' ? `${error.name}: ` : ''

@@ -1,18 +1,16 @@
 /**
- * Reads the values of EDN, the notation of Clojure, that recorded histories consist of: nil, booleans, numbers,
- * strings, keywords, symbols, vectors, lists, sets and maps. Left out: tags, characters and ratios, which such
- * histories do not have.
+ * Parses the subset of EDN, Clojure's data notation, that recorded histories use. Tags, characters and ratios are not
+ * supported.
  */
 
-/** A value. Keywords and symbols are text, keywords with their colon; sets are arrays. */
+/** Keywords (with their colon) and symbols become strings. Lists and sets become arrays. */
 export type Edn = null | boolean | number | string | readonly Edn[] | EdnMap
 
-/** A map whose keys are shown as text. */
 export interface EdnMap {
   readonly [key: string]: Edn
 }
 
-/** The value that a text starts with, and where it ends; undefined when there is none. */
+/** Parses one value at `start`. Returns undefined for invalid syntax. */
 export function readEdn(text: string, start = 0): { readonly value: Edn; readonly end: number } | undefined {
   const at = skipBlank(text, start)
   const open = text[at]
@@ -24,12 +22,11 @@ export function readEdn(text: string, start = 0): { readonly value: Edn; readonl
   return readAtom(text, at)
 }
 
-/** Whether nothing follows that is read. */
 export function endsAt(text: string, end: number): boolean {
   return skipBlank(text, end) === text.length
 }
 
-/** Where the next value begins: behind blanks, commas and comments. */
+/** Skips whitespace, commas and comments. */
 export function skipBlank(text: string, start = 0): number {
   const blank = /(?:[\s,]+|;.*)*/uy
   blank.lastIndex = start

@@ -1,7 +1,9 @@
 /**
- * The files in which Jepsen and Porcupine keep histories: Jepsen's log, a line `… jepsen.util - 0 :invoke :read nil`
- * for each event, and one EDN map a line, `{:process 0, :type :invoke, :f :get, :key "k", :value nil}`, as in
- * Porcupine's test data and in Jepsen's `history.edn`. Lines of a log that are no events are passed over.
+ * Parses the history files of Jepsen and Porcupine:
+ *
+ * - Jepsen's log, with lines such as `… jepsen.util - 0 :invoke :read nil`. Other lines are skipped.
+ * - EDN maps such as `{:process 0, :type :invoke, :f :get, :key "k", :value nil}`, as in Porcupine's test data and
+ *   Jepsen's `history.edn`.
  */
 import { isReadName, isWriteName } from '../check/completeness'
 import type { History, Operation } from '../check/history'
@@ -11,12 +13,10 @@ import { UsageError } from './usage-error'
 const logLine = /\bjepsen\.util:?\s+(?:-\s+)?(\S+)\s+:(\S+)\s+:(\S+)\s*(.*)$/
 const eventTypes = ['invoke', 'ok', 'fail', 'info']
 
-/** Whether a line is an event of a Jepsen log. */
 export function isLogLine(line: string): boolean {
   return logLine.test(line)
 }
 
-/** The history in a Jepsen log. */
 export function parseJepsenLog(path: string, text: string): History {
   const events: RecordedEvent[] = []
   for (const [line, content] of numbered(text)) {
@@ -25,7 +25,7 @@ export function parseJepsenLog(path: string, text: string): History {
     const [, process, type, name, rest] = found as unknown as [string, string, string, string, string]
     const read = rest.trim() === '' ? { value: undefined, end: rest.length } : readEdn(rest)
     if (read === undefined) throw new UsageError(`${path}:${line}: cannot read the value ${JSON.stringify(rest)}.`)
-    // What follows the value says why an operation failed.
+    // Any text after the value is an error message.
     const error = endsAt(rest, read.end) ? null : rest.slice(read.end).trim()
     const map = { ':process': process, ':type': `:${type}`, ':f': `:${name}`, ':value': read.value, ':error': error }
     const event = eventOf(path, line, map)
@@ -34,7 +34,7 @@ export function parseJepsenLog(path: string, text: string): History {
   return eventHistory(path, events)
 }
 
-/** The history in EDN maps, one after another or in a vector. */
+/** Accepts consecutive maps, or a vector of maps. */
 export function parseEdnMaps(path: string, text: string): History {
   const events: RecordedEvent[] = []
   const start = skipBlank(text)
@@ -60,7 +60,7 @@ export function parseEdnMaps(path: string, text: string): History {
   return eventHistory(path, events)
 }
 
-/** One event; undefined for one that is none of a client: Jepsen's nemesis speaks in the same file. */
+/** Returns undefined for events that are not from a client, such as those of Jepsen's fault injector, the nemesis. */
 function eventOf(path: string, line: number, map: Partial<EdnMap>): RecordedEvent | undefined {
   const {
     ':process': process,
@@ -89,7 +89,7 @@ function eventOf(path: string, line: number, map: Partial<EdnMap>): RecordedEven
   }
 }
 
-/** The steps of a transaction, whose names are keywords. */
+/** Strips the colon from the step names of a transaction. */
 function stepsOf(value: Edn | undefined): Edn | undefined {
   if (!Array.isArray(value)) return value
   return value.map((step: Edn) => (Array.isArray(step) ? [bare(step[0]) ?? null, ...step.slice(1)] : step))
@@ -99,17 +99,12 @@ function bare(keyword: Edn | undefined): string | undefined {
   return typeof keyword === 'string' ? keyword.replace(/^:/, '') : undefined
 }
 
-/** The lines that hold something, with their numbers from 1. */
 function numbered(text: string): readonly (readonly [number, string])[] {
   return text.split(/\r?\n/).flatMap((line, at) => (line.trim() === '' ? [] : [[at + 1, line] as const]))
 }
 
-// Makes a history of events, as Jepsen and Porcupine record them: an invocation and later its outcome, in the order in
-// which they happened. Times are the numbers of the events; only the order counts.
 
-/** One event. */
 export interface RecordedEvent {
-  /** The line of the file that tells it, for complaints. */
   readonly line: number
   readonly process: string
   readonly type: 'invoke' | 'ok' | 'fail' | 'info'
@@ -117,7 +112,7 @@ export interface RecordedEvent {
   readonly key: string
   /** Undefined if the event has no `:value`, which differs from nil. */
   readonly value: Edn | undefined
-  /** Whether nothing more is told, as the error that an operation failed with. */
+  /** True if the event has no error message. */
   readonly isPlain: boolean
 }
 
@@ -126,11 +121,11 @@ interface Open {
   readonly call: number
 }
 
-/** Pairs the events. What has no outcome, or `info`, is unknown: it may happen at any later time. */
+/** Pairs invocations with outcomes, using event indexes as times. `info` or a missing outcome means unknown. */
 function eventHistory(path: string, events: readonly RecordedEvent[]): History {
   const open = new Map<string, Open>()
   const history: Operation[] = []
-  // An unknown operation retires its process; what comes later under that number is another process.
+  // After an unknown outcome, the same process number continues under a new name.
   const lives = new Map<string, number>()
   const processName = (process: string): string => {
     const life = lives.get(process) ?? 0
@@ -169,7 +164,7 @@ function operationOf({ event, call }: Open, process: string, end: RecordedEvent 
     const output = outputOf(event, end.value)
     return { ...asked, ...(output !== undefined && { output }), outcome: 'ok', return: at }
   }
-  // A compare-and-swap that fails without an error has looked: it says that the value was another one.
+  // A `cas` that fails without an error did run: it observed a different value.
   if (name === 'cas' && end.isPlain && Array.isArray(end.value))
     return { ...asked, output: false, outcome: 'ok', return: at }
   return { ...asked, outcome: 'failed', return: at }

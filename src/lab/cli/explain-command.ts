@@ -1,4 +1,4 @@
-/** `meldkit explain`: what declarations give and cost where they will live. */
+/** `meldkit explain`: predicts the behavior and cost of fields in a topology. */
 
 import { compare, compareText, explainText } from '../../guarantees/planner/explain-text'
 import type { Topology } from '../../guarantees/planner/topology'
@@ -21,7 +21,6 @@ import { messageOf, UsageError } from './usage-error'
 
 type Data = Readonly<Record<string, Guaranteed>>
 
-/** Runs the command and gives its exit code. */
 export async function explainCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {
   const options = explainOptions(args)
   const { module, file } = options
@@ -75,13 +74,11 @@ function isSchema(value: unknown): value is Data {
   return parts.length > 0 && parts.every(isDatum)
 }
 
-// The options of `meldkit explain`, from its arguments: a topology, and what is explained in it.
 
-/** What to explain and where it lives. */
 export interface ExplainCommandOptions {
-  /** The module with the declarations; all guarantees side by side if left out. */
+  /** The module with the declarations. Without it, all guarantees are compared. */
   readonly module: string | undefined
-  /** The file with the topology, as JSON; in place of the other options. */
+  /** A JSON file that replaces `topology`. */
   readonly file: string | undefined
   readonly topology: Topology
   readonly json: boolean
@@ -100,7 +97,6 @@ const types = {
   debug: 'boolean',
 } as const
 
-/** Reads them. */
 function explainOptions(args: readonly string[]): ExplainCommandOptions {
   const { values, files } = parseCommand('explain', args, types)
   const { members = '3', latency = '20', disk, up, writers, readers, writes, topology, json } = values
@@ -124,7 +120,7 @@ function explainOptions(args: readonly string[]): ExplainCommandOptions {
   }
 }
 
-/** The topology in a file. What is wrong with its parts is said where they are used. */
+/** Checks only the outline. `explain` validates the values. */
 function topologyOf(file: string, text: string): Topology {
   try {
     const topology: unknown = JSON.parse(text)
@@ -137,7 +133,7 @@ function topologyOf(file: string, text: string): Topology {
   throw new UsageError(`${file} is not a topology: expected at least "members", a list of names, and "latency", in ms.`)
 }
 
-/** How many, or their names. */
+/** Accepts a count or a list of names. */
 function membersOf(text: string): readonly string[] {
   const count = Number(text)
   if (!Number.isInteger(count)) return namesOf(text)

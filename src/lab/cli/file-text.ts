@@ -1,6 +1,6 @@
 /**
- * The text of a file as people save it: UTF-8, with or without a byte-order mark, or UTF-16, as PowerShell redirects
- * it. Lines end with `\n` afterwards. Left out: old code pages, which cannot be told apart.
+ * Decodes UTF-8, with or without a byte order mark, and UTF-16, which PowerShell writes. Line endings become `\n`.
+ * Legacy code pages are not supported, because they cannot be detected.
  */
 
 /**
@@ -19,13 +19,13 @@ export function fileText(bytes: Uint8Array): string {
   return text.replace(/\r\n?/g, '\n')
 }
 
-/** By the mark, or by the zero beside the first letter: what we read starts with an ASCII character. */
+/** Without a byte order mark, a zero byte reveals UTF-16, because all our formats start with an ASCII character. */
 function encodingOf([first, second]: Uint8Array): string {
   if ((first === 0xff && second === 0xfe) || (second === 0 && first !== 0)) return 'utf-16le'
   return (first === 0xfe && second === 0xff) || (first === 0 && second !== 0) ? 'utf-16be' : 'utf-8'
 }
 
-/** Whether a replacement character stood in the file itself. */
+/** Distinguishes invalid bytes from a U+FFFD that is really in the file. */
 function isValid(encoding: string, bytes: Uint8Array): boolean {
   try {
     new TextDecoder(encoding, { fatal: true }).decode(bytes)

@@ -1,4 +1,4 @@
-/** The guarantees that `--guarantee` names, each with its checker. */
+/** The values of `--guarantee` and `--model`, with their checkers and models. */
 import { checkCausal } from '../check/causal'
 import { checkCausalDots } from '../check/causal-dots'
 import type { History } from '../check/history'
@@ -14,7 +14,6 @@ import type { Verdict } from '../check/verdict'
 import { checkWeak } from '../check/weak'
 import { UsageError } from './usage-error'
 
-/** What a checker is asked. */
 export interface Question {
   readonly history: History
   /** The value of registers at the start. */
@@ -25,7 +24,7 @@ export interface Question {
 
 interface Guarantee {
   readonly text: string
-  /** Whether it searches: needs a model, and can run out of steps. */
+  /** True if the checker needs a model and can run out of steps. */
   readonly searches: boolean
   readonly check: (question: Question) => Verdict
 }
@@ -112,7 +111,7 @@ function sessionVerdict(history: History, guarantees?: readonly SessionGuarantee
     : checkSessions(told, guarantees)
 }
 
-/** The history, if it tells what the checker rests on: without, everything would pass. */
+/** Throws if no operation has the metadata that the checker needs, because everything would pass. */
 function telling(history: History, fields: readonly ('dot' | 'seen' | 'version')[]): History {
   if (history.length === 0 || history.some(operation => fields.some(field => operation[field] !== undefined))) {
     return history
@@ -122,30 +121,24 @@ function telling(history: History, fields: readonly ('dot' | 'seen' | 'version')
   )
 }
 
-/** The name of a guarantee. */
 export type GuaranteeName = keyof typeof guarantees
 
 export const guaranteeNames = Object.keys(guarantees) as readonly GuaranteeName[]
 
-/**
- * What is checked when nobody says: that all is as if there were one copy, and one operation or transaction at a time.
- */
+/** The default is the strongest guarantee that applies. */
 export function usualGuarantee(history: History): GuaranteeName {
   return history.length > 0 && history.every(({ name }) => name === 'txn') ? 'strict-serializable' : 'linearizable'
 }
 
-/** Each guarantee in words. */
 export const guaranteeTexts: readonly (readonly [GuaranteeName, string])[] = guaranteeNames.map(name => [
   name,
   guarantees[name].text,
 ])
 
-/** Whether the checker of a guarantee searches with a model. */
 export function searches(name: GuaranteeName): boolean {
   return guarantees[name].searches
 }
 
-/** Asks the checker of a guarantee. */
 export function ask(name: GuaranteeName, question: Question): Verdict {
   return guarantees[name].check(question)
 }

@@ -1,6 +1,6 @@
 /**
- * Loads a user's module: JavaScript of both module systems, and TypeScript. Node from 22.18 on strips types itself;
- * before, and for syntax that it does not strip, the user's own esbuild or tsx is taken. Meldkit brings neither along.
+ * Loads a user's ESM, CommonJS or TypeScript module. Node 22.18 and newer strip types. For older versions and
+ * unsupported syntax, we fall back to the user's own esbuild or tsx.
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, statSync } from 'node:fs'
@@ -12,7 +12,7 @@ import { messageOf, UsageError } from './usage-error'
 
 type Exports = Readonly<Record<string, unknown>>
 
-/** What Node throws for TypeScript that another loader may load, besides syntax errors. */
+/** The errors, besides syntax errors, after which esbuild or tsx may still succeed. */
 const typeTrouble = [
   'ERR_UNKNOWN_FILE_EXTENSION',
   'ERR_UNSUPPORTED_NODE_MODULES_TYPE_STRIPPING',
@@ -21,7 +21,6 @@ const typeTrouble = [
   'ERR_UNSUPPORTED_DIR_IMPORT',
 ]
 
-/** What the module at a path exports. */
 export async function loadModule(path: string): Promise<Exports> {
   const file = resolve(path)
   if (!existsSync(file)) throw new UsageError(`${path}: there is no such file. Pass the path of a module.`)
@@ -52,20 +51,18 @@ async function load(file: string): Promise<Exports> {
   }
 }
 
-/** What only helps is another loader. */
+/** The errors that only another loader can fix. */
 const unloadable: Readonly<Record<string, string>> = {
   ERR_UNKNOWN_FILE_EXTENSION: `is TypeScript, which Node ${process.versions.node} does not load. Use Node 22.18 or newer.`,
   ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX: 'uses TypeScript syntax that Node cannot strip, such as an enum.',
 }
 
-/** What a CommonJS module assigns comes as `default`, and its names beside it where Node sees them. */
+/** The exports of a CommonJS module arrive as `default`, and also by name if Node detects them. */
 async function importFile(file: string): Promise<Exports> {
   return import(pathToFileURL(file).href)
 }
 
-/**
- * A package of the user's, found from their module on; undefined when there is none. `form` names another of its files.
- */
+/** Imports a package from the user's project, if it is installed. `form` can select another of its files. */
 async function theirs<Package>(
   name: string,
   file: string,
@@ -86,10 +83,7 @@ interface Esbuild {
   }>
 }
 
-/**
- * Bundles the user's own files and leaves packages out. The bundle stands beside the module while it is loaded, so that
- * packages are found.
- */
+/** The temporary bundle is written next to the module, so that its package imports resolve. */
 async function throughEsbuild(file: string): Promise<Exports | undefined> {
   const esbuild = await theirs<Esbuild & { readonly default?: Esbuild }>('esbuild', file)
   const build = esbuild?.build ?? esbuild?.default?.build
@@ -128,7 +122,7 @@ interface BuildMessage {
   readonly location?: { readonly file: string; readonly line: number } | null
 }
 
-/** Why it cannot be loaded, in one line, with the place where that can be found out. */
+/** Describes the error in one line, with its location if possible. */
 function reasonOf(error: unknown, file: string): string {
   const { errors, name } = (error ?? {}) as { readonly errors?: readonly BuildMessage[]; readonly name?: string }
   const [first] = errors ?? []
@@ -140,7 +134,7 @@ function reasonOf(error: unknown, file: string): string {
 
 const placeText = ({ file, line }: { readonly file: string; readonly line: number }): string => `${file}:${line}`
 
-/** Where a syntax error is. Node tells it only when a process ends by it, so one is made to. */
+/** Node only prints the line of a syntax error when it exits because of it, so this runs `node --check`. */
 function syntaxPlace(file: string): string {
   const { stderr } = spawnSync(process.execPath, ['--check', file], { encoding: 'utf8' })
   const line = /^.*:(\d+)\r?\n/.exec(stderr)?.[1]

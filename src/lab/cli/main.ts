@@ -1,24 +1,22 @@
 #!/usr/bin/env node
-/** What `npx meldkit` runs: the command with the real shell. */
+/** The entry point of `npx meldkit`. */
 import { readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { command, complaint } from './command'
 import { exitCode } from './exit-code'
 import { nodeShell } from './node-shell'
 
-// Whoever reads the output may stop, as `head` does. Then there is nobody left to tell.
+// Exit quietly if the pipe closes, as with `| head`.
 process.stdout.on('error', () => process.exit(process.exitCode ?? 0))
 
-// What a module that was loaded leaves behind, such as a timer that throws, must not look like a problem that was
-// found.
+// An asynchronous error in a user's module must not exit with 1, which means that a problem was found.
 process.on('uncaughtException', error => {
   process.stderr.write(complaint(error, process.argv.includes('--debug')))
   process.exit(exitCode.usage)
 })
 
 command(process.argv.slice(2), nodeShell(), version).then(code => {
-  // A module that was loaded may have left timers or sockets open, so the process does not end by itself. What was
-  // written goes out first.
+  // A user's module may keep timers or sockets open, so exit explicitly after flushing the output.
   process.exitCode = code
   process.stdout.write('', () => process.stderr.write('', () => process.exit(code)))
 })

@@ -7,13 +7,12 @@ import { UsageError } from './usage-error'
 
 interface Kind {
   readonly text: string
-  /** The operations that it has. */
+  /** The supported operations. */
   readonly names: readonly string[]
   readonly hasInitial: boolean
   readonly make: (initial: unknown) => Model<unknown>
 }
 
-// Models differ in their states, which nobody looks at here.
 const kinds = {
   register: {
     text: 'read and write',
@@ -53,17 +52,13 @@ const kinds = {
   },
 } satisfies Readonly<Record<string, Kind>>
 
-/** The name of a model. */
 export type ModelName = keyof typeof kinds
 
 export const modelNames = Object.keys(kinds) as readonly ModelName[]
 
-/** Each model with the operations that it has. */
 export const modelTexts: readonly (readonly [ModelName, string])[] = modelNames.map(name => [name, kinds[name].text])
 
-/**
- * The first model that has all operations of a history; of two that fit, the one with fewer operations stands first.
- */
+/** Returns the first model that supports all operations. Smaller models are listed first. */
 export function fittingModel(history: History): ModelName {
   const names = [...new Set(history.map(({ name }) => name))]
   const fitting = modelNames.find(model =>
@@ -80,7 +75,6 @@ export function fittingModel(history: History): ModelName {
   )
 }
 
-/** The model of a name, checked to be of use for a history. */
 export function modelOf(name: ModelName, history: History, initial?: { readonly value: unknown }): Model<unknown> {
   const { hasInitial, make } = kinds[name]
   if (initial !== undefined && !hasInitial) {

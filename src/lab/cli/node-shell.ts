@@ -1,4 +1,4 @@
-/** The shell of a Node process. */
+/** Implements `Shell` for Node.js. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -8,7 +8,6 @@ import { loadModule } from './load-module'
 import type { Shell } from './shell'
 import { messageOf, UsageError } from './usage-error'
 
-/** Reads and writes what this process can. */
 export function nodeShell(): Shell {
   return {
     out: text => void process.stdout.write(text),

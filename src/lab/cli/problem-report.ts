@@ -1,4 +1,4 @@
-/** A run that went wrong, made small, shown, and written to files that a browser and the command itself can read. */
+/** Shrinks a failed run, writes its timeline and schedule to files, and reads such schedules again. */
 
 import { join } from 'node:path'
 import type { Problem, Run } from '../simulate/run'
@@ -12,12 +12,11 @@ import type { Shell } from './shell'
 import { counted, fileName } from './text'
 import { UsageError } from './usage-error'
 
-/** What is told about a problem, and what was written. */
 export interface ProblemReport {
   readonly run: Run
   readonly text: string
   readonly html: string
-  /** The file of the schedule. */
+  /** The path of the schedule. */
   readonly json: string
 }
 
@@ -30,7 +29,7 @@ export async function reportProblem(
 ): Promise<ProblemReport> {
   const { seed, actions } = failed.schedule
   shell.err(`Shrinking the schedule of seed ${seed} …\n`)
-  // What follows does not breathe: the line above is to be seen before.
+  // Shrinking blocks the event loop, so let the line above appear first.
   await shell.breathe()
   const again = runSchedule(scenario, failed.schedule)
   if (again.problem?.kind !== failed.problem?.kind || again.steps !== failed.steps) throw notRepeated(scenario, seed)
@@ -44,7 +43,7 @@ export async function reportProblem(
   return { ...(await shown(run, base, smaller, shell)), json }
 }
 
-/** Shows a run of a schedule from a file as it is. */
+/** Reports a replayed schedule without shrinking it. */
 export async function reportReplay(
   scenario: AnyScenario,
   run: Run,
@@ -71,22 +70,19 @@ function notRepeated({ name }: AnyScenario, seed: number): UsageError {
   )
 }
 
-// A schedule as a file, with the scenario that it is for, so that it can be run again.
 
-/** What such a file holds. */
 export interface StoredSchedule {
   /** The scenario's name; absent in a file that is a bare schedule. */
   readonly scenario?: string
   readonly schedule: Schedule
 }
 
-/** The text of the file. */
 function scheduleText(scenario: string, schedule: Schedule, problem: Problem): string {
   const { kind, text } = problem
   return `${JSON.stringify({ scenario, problem: { kind, text }, schedule }, null, 2)}\n`
 }
 
-/** Reads the text; a schedule by itself will do. */
+/** Accepts a file from `reportProblem`, or a bare schedule. */
 export function parseScheduleText(path: string, text: string): StoredSchedule {
   const refuse = (what: string): never => {
     throw new UsageError(`${path} is not a schedule: ${what} Use a file written by \`meldkit simulate\`.`)

@@ -1,16 +1,13 @@
-/** Reads a history in any of the known formats, and finds out which one it is. */
+/** Detects the format of a history file, and parses it. */
 import type { History } from '../check/history'
 import { parseHistory } from '../check/history-text'
 import { isLogLine, parseEdnMaps, parseJepsenLog } from './event-file'
 import { UsageError } from './usage-error'
 
-/** `jsonl`: an operation a line. `jepsen`: its log, or its EDN. `porcupine`: EDN maps of events. */
 export const historyFormats = ['jsonl', 'jepsen', 'porcupine'] as const
 
-/** One of them. */
 export type HistoryFormat = (typeof historyFormats)[number]
 
-/** The history that a text holds. */
 export function readHistory(path: string, text: string, format: HistoryFormat | 'auto'): History {
   const known = format === 'auto' ? formatOf(path, text) : format
   if (known === 'jsonl') return parseHistory(text)
@@ -21,7 +18,7 @@ export function readHistory(path: string, text: string, format: HistoryFormat | 
   return history
 }
 
-/** The format, by the first line that holds something; a text without any is an empty history. */
+/** A file with only whitespace and comments is an empty history. */
 function formatOf(path: string, text: string): HistoryFormat {
   const start = startOf(text)
   if (start === '' || /^(\[\s*)?\{\s*["}]|^\[\s*\]/.test(start)) return 'jsonl'
@@ -34,7 +31,7 @@ function formatOf(path: string, text: string): HistoryFormat {
 
 const isEdn = (text: string): boolean => /^(\[\s*)?\{\s*:/.test(startOf(text))
 
-/** The text without the blanks and comments in front. */
+/** Skips leading whitespace and comments. */
 function startOf(text: string): string {
   return text.replace(/^(\s+|(#|\/\/|;).*(\n|$))+/, '')
 }

@@ -1,4 +1,4 @@
-/** `meldkit recommend`: asks what is needed of a datum, and says which guarantee and which type that is. */
+/** `meldkit recommend`: asks about a field, and recommends a guarantee and a type. */
 import { type FieldAnswers, type Question, type QuestionName, questions } from '../../guarantees/planner/questions'
 import { type Advice, type Recommendation, recommend } from '../../guarantees/planner/recommend'
 import { oneOf, parseCommand } from './arguments'
@@ -10,7 +10,7 @@ import { UsageError } from './usage-error'
 const types = { answers: 'string', json: 'boolean', debug: 'boolean' } as const
 const names = Object.keys(questions) as readonly QuestionName[]
 
-/** Runs the command; 1 when the answers contradict each other. */
+/** Exits with 1 if the answers contradict each other. */
 export async function recommendCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {
   const { values, files } = parseCommand('recommend', args, types)
   if (files.length > 0) {
@@ -64,7 +64,7 @@ async function asked(shell: Shell): Promise<FieldAnswers | undefined> {
   return answers as FieldAnswers
 }
 
-/** Asks until the answer is one of the words, its beginning, or its number. */
+/** Prompts until the input is an answer, a unique prefix of one, or its number. */
 async function choose(
   { ask: question, answers }: Question,
   shell: Shell,

@@ -1,6 +1,6 @@
 /**
- * Runs the seeds of a scenario one after another until something goes wrong, the seeds or the time are used up, or the
- * user stops it. Between schedules the terminal and signals get their turn.
+ * Runs the seeds of a scenario until one fails, a limit is reached or the user interrupts. It yields to the event loop
+ * regularly, for signals and output.
  */
 
 import { scheduleOf } from '../simulate/draw-schedule'
@@ -12,11 +12,10 @@ import type { Progress, ProgressBar } from './progress'
 import type { Shell } from './shell'
 import { clockText, grouped, perSecond } from './text'
 
-/** Which seeds, and until when. */
 export interface SearchPlan {
   readonly from: number
   readonly seeds: number
-  /** How long this scenario has. */
+  /** The time limit for this scenario. */
   readonly ms: number
 }
 
@@ -32,7 +31,6 @@ export interface Search {
 
 const sliceMs = 40
 
-/** Searches. `stopped` says whether the user has had enough. */
 export async function search(
   scenario: AnyScenario,
   plan: SearchPlan,
@@ -72,12 +70,10 @@ function progressOf({ name }: AnyScenario, plan: SearchPlan, tally: Tally, ms: n
   }
 }
 
-// What many runs come to: sums, and how often each fault and each note occurred.
 
-/** How often something occurred. */
 export interface Often {
   readonly times: number
-  /** In how many schedules it occurred at all. */
+  /** The number of schedules with at least one occurrence. */
   readonly schedules: number
 }
 
@@ -89,13 +85,11 @@ export interface Tally {
   readonly operations: number
   readonly faults: Readonly<Partial<Record<FaultKind, Often>>>
   readonly notes: Readonly<Record<string, Often>>
-  /** In how many schedules the check gave up. */
+  /** The number of schedules whose check was undecided. */
   readonly undecided: number
-  /** The first of them, and why. */
   readonly firstUndecided?: { readonly seed: number; readonly text: string }
 }
 
-/** No runs. */
 export const noRuns: Tally = {
   schedules: 0,
   steps: 0,
@@ -106,7 +100,6 @@ export const noRuns: Tally = {
   undecided: 0,
 }
 
-/** The sums with one more run. */
 export function withRun(tally: Tally, run: Run): Tally {
   const unsure = run.problem?.kind === 'unknown' ? run.problem : undefined
   const first = tally.firstUndecided ?? (unsure && { seed: run.schedule.seed, text: unsure.text })
@@ -122,7 +115,6 @@ export function withRun(tally: Tally, run: Run): Tally {
   }
 }
 
-/** How often faults took effect. */
 function faultsIn(tally: Tally): number {
   return Object.values(tally.faults).reduce((sum, { times }) => sum + times, 0)
 }

@@ -1,26 +1,26 @@
 /**
- * What the commands need from the machine, as one record, so that tests can run them without a process. `node-shell.ts`
- * makes the real one.
+ * The interface between the commands and their process: I/O, exit codes and usage errors. Tests use a fake `Shell`, and
+ * `node-shell.ts` has the real one.
  */
 export interface Shell {
   /** Writes to standard output: results. */
   readonly out: (text: string) => void
-  /** Writes to standard error: progress and complaints. */
+  /** Writes to standard error: progress and errors. */
   readonly err: (text: string) => void
-  /** The columns of the terminal that shows standard error; undefined when none does. */
+  /** The width of the terminal, or undefined if standard error is not one. */
   readonly columns: () => number | undefined
-  /** Milliseconds, from anywhere, never going back. */
+  /** A monotonic clock, in milliseconds. */
   readonly now: () => number
-  /** Lets signals and the terminal have their turn. */
+  /** Yields to the event loop. */
   readonly breathe: () => Promise<void>
-  /** Calls back at Ctrl-C, which does not end the process until the returned function is called. */
+  /** Handles Ctrl-C instead of exiting. Returns an unsubscribe function. */
   readonly onInterrupt: (listener: () => void) => () => void
-  /** Asks a person for a line; undefined where no terminal takes one. Gives undefined when there will be none. */
+  /** Prompts for a line, and resolves to undefined at the end of input. Absent without a terminal. */
   readonly ask: ((prompt: string) => Promise<string | undefined>) | undefined
   /** The text of a file, or of standard input for `-`. */
   readonly read: (path: string) => Promise<string>
-  /** Writes a file; folders on the way are made. */
+  /** Creates missing parent folders. */
   readonly write: (path: string, text: string) => Promise<void>
-  /** What a module exports. */
+  /** Imports a module. */
   readonly load: (path: string) => Promise<Readonly<Record<string, unknown>>>
 }

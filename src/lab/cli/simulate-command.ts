@@ -15,7 +15,6 @@ import type { Shell } from './shell'
 import { counted, grouped, indented, perSecond, table } from './text'
 import { UsageError } from './usage-error'
 
-/** Runs the command and gives its exit code. */
 export async function simulateCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {
   const options = simulateOptions(args)
   const found = scenariosOf(await shell.load(options.module), options.module, options.export)
@@ -32,7 +31,7 @@ async function searchAll(scenarios: readonly AnyScenario[], options: SimulateOpt
   let stopped = false
   for (const [at, scenario] of scenarios.entries()) {
     const ms = (options.ms - (shell.now() - began)) / (scenarios.length - at)
-    // The second Ctrl-C finds no listener any more and ends the process, as does one while a schedule is made smaller.
+    // A second Ctrl-C, or one during shrinking, finds no listener and ends the process.
     const release = shell.onInterrupt(() => {
       stopped = true
       release()
@@ -78,7 +77,7 @@ function resultOf(scenario: AnyScenario, run: Run, ms: number): Search {
   return { scenario, from: run.schedule.seed, tally: withRun(noRuns, run), ms, ...failed }
 }
 
-/** The scenario that a schedule was written for; any if the file does not say, and there is one only. */
+/** Finds the scenario of a saved schedule. A file without a name needs a module with a single scenario. */
 function scenarioFor(
   scenarios: readonly AnyScenario[],
   name: string | undefined,
@@ -115,29 +114,27 @@ function problemData({ run, html, json }: ProblemReport): Readonly<Record<string
   return { seed: run.schedule.seed, kind, text, step: run.problem?.step, schedule: json, html }
 }
 
-/** A path as a shell takes it. */
+/** Quotes a path for a POSIX shell, if necessary. */
 const quoted = (path: string): string => (/^[\w./:\\@-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`)
 
-// The options of `meldkit simulate`, from its arguments.
 
-/** What to simulate and how long. */
 export interface SimulateOptions {
   readonly module: string
-  /** The first seed; the others follow it. */
+  /** The first seed. */
   readonly from: number
-  /** How many seeds of each scenario; infinity when only the time is limited. */
+  /** The number of seeds per scenario. May be Infinity. */
   readonly seeds: number
-  /** How long in all; infinity when only the seeds are limited. */
+  /** The total time limit. May be Infinity. */
   readonly ms: number
-  /** The file of a schedule that is to be run in place of drawn ones. */
+  /** The path of a schedule to replay. */
   readonly schedule?: string
-  /** The faults that may be drawn, in place of the scenario's. */
+  /** Overrides the scenario's faults. */
   readonly faults?: readonly FaultKind[]
   /** The one export to simulate. */
   readonly export?: string
-  /** The folder for what is written. */
+  /** The output folder. */
   readonly out: string
-  /** Whether a run is shown also when it went well. */
+  /** Prints the run even if it passes. */
   readonly text: boolean
   readonly json: boolean
 }
@@ -158,7 +155,6 @@ const types = {
 
 const seedsDefault = 1000
 
-/** Reads them. */
 function simulateOptions(args: readonly string[]): SimulateOptions {
   const { values, files } = parseCommand('simulate', args, types)
   const { seed, schedule, faults, minutes } = values
@@ -203,9 +199,8 @@ function faultList(text: string): readonly FaultKind[] {
   return names.filter(name => name !== '').map(name => oneOf('faults', name, kinds))
 }
 
-// What `meldkit simulate` tells, as text and as data.
 
-/** The summary of one scenario: a sentence, then what took effect how often. */
+/** Summarizes one scenario, with tables of its faults and notes. */
 function searchText(search: Search, stopped: boolean): string {
   const { scenario, tally } = search
   const { schedules } = tally
@@ -248,11 +243,10 @@ function searchData({ scenario, from, tally, ms }: Search): Readonly<Record<stri
   return { scenario: scenario.name, from, ...tally, seconds: Math.round(ms) / 1000 }
 }
 
-// Finds the scenarios among what a module exports. A scenario is plain data, so it is known by its parts.
 
 type Exports = Readonly<Record<string, unknown>>
 
-/** The scenarios of a module, each once, in the order of its exports; or the one that is exported under a name. */
+/** Returns the distinct scenarios that a module exports, or only the export `name`. */
 function scenariosOf(exports: Exports, path: string, name?: string): readonly AnyScenario[] {
   const named = allExports(exports)
   if (name !== undefined) {
@@ -271,7 +265,7 @@ function scenariosOf(exports: Exports, path: string, name?: string): readonly An
   return found
 }
 
-/** Exports by name. A default export that holds scenarios by name, as of a CommonJS module, counts as its parts. */
+/** Includes the properties of the default export, where a CommonJS module has its exports. */
 function allExports(exports: Exports): ReadonlyMap<string, unknown> {
   const named = new Map<string, unknown>()
   for (const [name, value] of Object.entries(exports)) if (name !== 'module.exports') named.set(name, value)

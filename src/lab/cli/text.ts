@@ -2,23 +2,20 @@
 
 import { escapeControls } from '../../core/base/escape'
 
-/** 1234567 as `1,234,567`. */
 export function grouped(count: number): string {
   return String(count).replace(/\B(?=(\d{3})+$)/g, ',')
 }
 
-/** `1 seed`, `2 seeds`. */
 export function counted(count: number, one: string, many = `${one}s`): string {
   return `${grouped(count)} ${count === 1 ? one : many}`
 }
 
-/** How many a second, as a whole number once it is ten or more. */
 export function perSecond(count: number, ms: number): string {
   const rate = (count * 1000) / Math.max(ms, 1)
   return rate < 10 ? rate.toFixed(1) : grouped(Math.round(rate))
 }
 
-/** Seconds as `0:09` or `1:02:03`. */
+/** Formats a duration as `0:09` or `1:02:03`. */
 export function clockText(ms: number): string {
   const seconds = Math.ceil(ms / 1000)
   const two = (part: number) => String(part).padStart(2, '0')
@@ -27,7 +24,7 @@ export function clockText(ms: number): string {
   return `${Math.floor(minutes / 60)}:${two(minutes % 60)}:${two(seconds % 60)}`
 }
 
-/** Rows in columns: the first and the last to the left, those between, which are numbers, to the right. */
+/** The first and last columns are left-aligned. The rest hold numbers and are right-aligned. */
 export function table(rows: readonly (readonly string[])[]): string {
   const columns = Math.max(...rows.map(row => row.length))
   const widths = Array.from({ length: columns }, (_, at) => Math.max(...rows.map(row => (row[at] ?? '').length)))
@@ -37,22 +34,20 @@ export function table(rows: readonly (readonly string[])[]): string {
   return rows.map(row => `${row.map(cell).join('  ').trimEnd()}\n`).join('')
 }
 
-/** Every line of a text moved in. */
 export function indented(text: string, by = '  '): string {
   return text.replace(/^(?=.)/gm, by)
 }
 
-/** A name as part of a file name: letters, digits, dots, dashes and underscores. */
 export function fileName(name: string): string {
   return name.replace(/[^\p{L}\p{N}._-]+/gu, '-').replace(/^[-.]+|-+$/g, '') || 'unnamed'
 }
 
-/** Text for a terminal: what could command it becomes visible. Only its line breaks stay. */
+/** Escapes all control characters except line breaks, so that untrusted text cannot control the terminal. */
 export function shownLines(text: string): string {
   return text.replace(/[^\n]+/g, escapeControls)
 }
 
-/** Words in lines of at most `width` characters, each line moved in. */
+/** Wraps at `width` columns, and indents each line with `by`. */
 export function wrapped(text: string, width: number, by: string): string {
   const lines: string[] = []
   for (const word of text.split(' ')) {

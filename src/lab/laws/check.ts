@@ -101,8 +101,7 @@ export function checkLaws<T extends AnyCrdt, Op>(
     }
     noteSkips(idle, world)
     count++
-    // A path leads to one history; after it fast-check would try its neighbours. Where all laws are broken, no history
-    // tells more.
+    // Returning false stops fast-check: after the one history of a path, or once all laws are broken.
     return path === '' && left.size > 0
   })
   fc.check(collect, { seed, path, numRuns: runs, endOnFailure: true })
@@ -111,7 +110,7 @@ export function checkLaws<T extends AnyCrdt, Op>(
   return { subject: subject.name, histories: count, seed, issues, skipped }
 }
 
-/** Removes the laws that apply to a history from `idle`, and records why the others do not. */
+/** Removes the laws that apply to a history from `idle`, and records why the rest do not. */
 function noteSkips(idle: Map<Law, string | undefined>, world: World): void {
   const trial = idle.size === 0 ? undefined : trialOf(world)
   if (trial === undefined || trial.world.failure !== undefined) return
@@ -211,7 +210,7 @@ export function issueText({ subject, issues }: Report, issue: Issue): string {
   ].join('\n')
 }
 
-/** Runs the history at a path again and makes it as small as it gets while it breaks this law. */
+/** Replays the history at a path, and shrinks it while it breaks this law. */
 function issueOf(
   subject: AnySubject,
   law: Law,
@@ -226,7 +225,7 @@ function issueOf(
   })
   const { counterexamplePath } = fc.check(holds, { seed, path, numRuns: 1, endOnFailure: !shrink })
   const found = last as Fault | undefined
-  // A law that held when asked again depends on something outside of the history.
+  // A failure that does not repeat depends on state outside the history.
   if (found === undefined) return unsteadyIssue(law, seed, path)
   const { history, broken } = shrink ? trimmed(subject, law, found) : found
   return {
@@ -240,7 +239,6 @@ function issueOf(
   }
 }
 
-/** The issue of a law that was broken once and not again: the type keeps something outside of its values. */
 function unsteadyIssue(law: Law, seed: number, path: string): Issue {
   const history: History<unknown> = { steps: [], delivery: 'any', seed: 0 }
   const detail = 'the same history failed once and passed once, so the type depends on state outside its values'
@@ -251,20 +249,13 @@ function historiesOf(subject: AnySubject, { stepsMax }: CheckOptions) {
   return histories(subject.edits, stepsMax === undefined ? {} : { stepsMax })
 }
 
-// Takes away from a history each step that the fault does not need.
-//
-// The generator's own shrinking drops steps from the front and makes edits simpler, but leaves steps behind the fault.
-// Left out: anything but whole steps.
 
-/** A history that breaks a law, with what shows it. */
 export interface Fault {
   readonly history: History<unknown>
   readonly broken: Broken
 }
 
-/**
- * The fault with as few steps as still break the same law, each tried alone, the last first. O(steps²) runs at most.
- */
+/** Removes unneeded steps, last first, because fast-check keeps those after the failure. O(steps²) runs at most. */
 function trimmed(subject: AnySubject, law: Law, fault: Fault): Fault {
   const { steps } = fault.history
   for (let at = steps.length - 1; at >= 0; at--) {
@@ -274,13 +265,11 @@ function trimmed(subject: AnySubject, law: Law, fault: Fault): Fault {
   return fault
 }
 
-/** The fault of a history, if it breaks the law. */
 function faultOf(subject: AnySubject, law: Law, history: History<unknown>): Fault | undefined {
   const [broken] = brokenLaws(interpret(subject, history), [law])
   return broken === undefined ? undefined : { history, broken }
 }
 
-// Generates histories. They shrink: steps go, edits get simpler, clocks and seeds get smaller.
 
 /** Options of {@link histories}. */
 export interface HistoryOptions {
@@ -316,7 +305,7 @@ export function histories<Op>(edits: Arbitrary<Op>, { stepsMax = 12 }: HistoryOp
   })
 }
 
-/** Rounds of concurrent edits with a meeting after each: what goes wrong between an edit and a remove does so here. */
+/** Rounds of concurrent edits, each followed by a full sync. They provoke conflicts between edits and removals. */
 function roundsOf<Op>(edits: Arbitrary<Op>, stepsMax: number): Arbitrary<readonly Step<Op>[]> {
   const round = fc.tuple(
     fc.array(editOf(edits, 1), { minLength: 1, maxLength: 3, size: 'max' }),

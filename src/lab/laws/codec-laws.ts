@@ -1,6 +1,4 @@
-/**
- * The laws of the codec: bytes and JSON say all there is, in one form, and a reader accepts no other.
- */
+/** The laws of the codec: bytes and JSON are lossless and canonical, and decoders reject every other form. */
 import { DecodeError } from '../../codec/decode-error'
 import { differing, firstOf, jsonOf, type Law, sameBytes, shown } from './law'
 import { nothing, type Point, type Trial } from './trial'
@@ -83,10 +81,9 @@ const freshViews: Law = {
   },
 }
 
-/** The laws of the codec. */
 export const codecLaws: readonly Law[] = [roundTrip, revival, strictReading, freshViews]
 
-/** The points, the empty delta, some diffs and some merges: all that can be sent. */
+/** Yields each kind of value that can be sent: the samples, the empty delta, diffs and merges. */
 function* encodable(trial: Trial): IterableIterator<Point> {
   const { points, world } = trial
   yield* points
@@ -105,7 +102,7 @@ function* encodable(trial: Trial): IterableIterator<Point> {
 
 type Json = null | boolean | number | string | Json[] | { [key: string]: Json }
 
-/** Copies of a state's JSON with one fault each: an item twice, missing, out of order, or a number moved. */
+/** Yields copies with one defect each: an array item that is duplicated, missing, reordered or altered. */
 function* damaged(trial: Trial, json: Json): IterableIterator<Json> {
   const places = trial.shuffled([...placesIn(json, [])], 3)
   const inState = places.filter(([part]) => part === 'state')

@@ -103,7 +103,7 @@ export function replicaCommands<T extends AnyCrdt, Op>(
       start(model, real, of, 'restarts')
     }),
   )
-  // The same one several times is drawn more often.
+  // Repeating an entry raises its weight.
   return [edits, edits, edits, exchanges, exchanges, exchanges, partitions, heals, late, late, saves, crashes, restarts]
 }
 
@@ -144,7 +144,7 @@ export function assertReplicas<T extends AnyCrdt, Op>(subject: Subject<T, Op>, o
   const error = details.errorInstance
   const found = error instanceof InvariantError ? error.message : `${subject.name}: ${String(error)}`
   const run = String(details.counterexample?.[0] ?? '')
-  // How it was made smaller depends on what ran, so only the run that failed first has a path.
+  // Shrinking depends on which commands ran, so only the unshrunk run can be replayed by its path.
   const [first] = (details.counterexamplePath ?? '').split(':')
   throw new InvariantError(
     'law',
@@ -155,7 +155,7 @@ export function assertReplicas<T extends AnyCrdt, Op>(subject: Subject<T, Op>, o
 
 const ways = ['the state', 'the bytes', 'the diff'] as const
 
-/** One replica hears of all that another knows, which must be in its group. What was sent may come again. */
+/** Syncs one replica from another in the same partition. The message may be delivered again later. */
 function exchange(from: number, to: number, how: (typeof ways)[number], text: string): ReplicaCommand {
   return {
     check: ({ groups }) => from !== to && groups[from] === groups[to],
@@ -177,7 +177,7 @@ function exchange(from: number, to: number, how: (typeof ways)[number], text: st
   }
 }
 
-/** Something that was once under way arrives, wherever it was sent, late or again. */
+/** Delivers any earlier message to any replica, late or as a duplicate. */
 function arrival(number: number, to: number, text: string): ReplicaCommand {
   return {
     check: ({ sent }) => sent.length > 0,

@@ -1,8 +1,9 @@
 /**
- * The laws of deltas: small states that together are the whole, in any order, any number of times.
+ * The laws of deltas and diffs: merging them in any order, any number of times, reproduces the state. A dot is the id
+ * of a write: its replica and counter.
  *
- * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018). The laws that they rest on are
- * the ones that js-delta-crdts broke: a context compacted over a gap, a remove that carried no context.
+ * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018). They catch two bugs of
+ * js-delta-crdts: a causal context compacted over a gap, and a removal without a context.
  */
 import {
   contextLeq,
@@ -111,7 +112,6 @@ const convergence: Law = {
   },
 }
 
-/** The laws of deltas. */
 export const deltaLaws: readonly Law[] = [dots, complete, groups, convergence]
 
 /** Every version, and the merges of all newest ones in every order. */
@@ -132,7 +132,7 @@ function deltasOf(trial: Trial, knows: ReadonlySet<number>): readonly Point[] {
   return trial.changes.filter(change => knows.has(change.number)).map(deltaPoint)
 }
 
-/** As made, backwards, and shuffled with each one twice. */
+/** Yields the original order, its reverse, and a shuffle with duplicates. */
 function* orders(trial: Trial, deltas: readonly Point[]): IterableIterator<readonly Point[]> {
   yield deltas
   yield [...deltas].reverse()
@@ -143,7 +143,6 @@ function names(points: readonly Point[]): string {
   return `(${points.map(point => point.label).join(' ⊔ ')})`
 }
 
-// The laws of exchange: what one replica sends another suffices, and is no more than what that one lacks.
 
 const diffSuffices: Law = {
   name: 'diff suffices',
@@ -174,7 +173,7 @@ const diffMinimal: Law = {
       if (!contextLeq(delta.seen, newer.value.seen)) return `${what} claims dots that its source has not seen`
       if (contextLeq(newer.value.seen, older.value.seen) && delta.seen.ids.length > 0)
         return `${what} is not empty, although the receiver is up to date`
-      // Beyond a gap a diff repeats what the reader has: its state follows from the dots that it claims.
+      // If the receiver has gaps, a diff may repeat changes that it has received after a gap.
       const isGapless = contextLeq(older.value.seen, contextOf(versionOf(older.value.seen)))
       const addsNothing = isGapless && trial.merged(older, newer).state === older.value.state
       if (addsNothing && delta.state !== subject.type.bottom)
@@ -200,7 +199,7 @@ const changesSuffice: Law = {
     }),
 }
 
-/** The laws of exchange. */
+/** A sync sends everything that the receiver lacks, and nothing else. */
 export const exchangeLaws: readonly Law[] = [diffSuffices, diffMinimal, changesSuffice]
 
 function* allPairs(points: readonly Point[]): IterableIterator<readonly [Point, Point]> {

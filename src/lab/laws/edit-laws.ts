@@ -1,6 +1,4 @@
-/**
- * The laws of editing values: nothing that exists changes, and what is made depends on nothing else.
- */
+/** The laws of editing: versions are immutable, and a change depends only on its input. */
 import { InvariantError } from '../../core/base/error'
 import { interpret } from './interpret'
 import { firstOf, type Law, sameBytes, sameView, shown } from './law'
@@ -120,7 +118,7 @@ const batches: Law = {
   },
 }
 
-/** The laws of editing values; the first two are about histories that could not be run to their end. */
+/** `laws.ts` relies on the order: the first two explain a history in which a step threw. */
 export const editLaws: readonly Law[] = [inputs, total, noOp, untouched, independent, batches]
 
 /** The edits of the last changes of the history. */

@@ -1,7 +1,4 @@
-/**
- * The laws of engines that cache: what is there may be lost, but it is never another's, never for ever, and never in
- * the way.
- */
+/** The laws of cache engines: values may be lost, but keys never collide, values expire, and calls never block. */
 import type { CacheEngine } from '../../store/engine-adapter'
 import { inTime } from './engine-strong-laws'
 import {
@@ -19,7 +16,7 @@ type World = EngineWorld<CacheEngine>
 
 const longMs = 60_000
 
-/** Updates until it is there, since an update may be lost. */
+/** Retries until the value is readable, because a cache may drop an update. */
 async function put(engine: CacheEngine, key: string, value: Uint8Array, world: World, expireMs = longMs) {
   await world.until('a visible update', async () => {
     await engine.update(key, () => value, expireMs, world.inTime)

@@ -1,8 +1,4 @@
-/**
- * The conformance suite of engines: what a store relies on, as checks that any test runner can run.
- *
- * Left out: speed, and what only a catastrophe shows, such as whether a cluster keeps its word when it loses a disk.
- */
+/** The conformance suite for engines. It does not test speed, or durability after the loss of a server's disk. */
 import { InvariantError } from '../../core/base/error'
 import type { CacheEngine, RelayEngine, StrongEngine } from '../../store/engine-adapter'
 import { cacheLaws } from './engine-cache-laws'

@@ -1,7 +1,4 @@
-/**
- * The laws of engines for strong data when many clients are at them at once: one wins, and all can be put into one
- * order.
- */
+/** The laws of strong engines under concurrent clients. */
 
 import type { StrongEngine } from '../../store/engine-adapter'
 import { checkLinearizable } from '../check/linearizable'
@@ -65,7 +62,7 @@ const linearizableUnderFaults: EngineLaw<StrongEngine> = {
     }),
 }
 
-/** Clients that read and write two keys while something happens; then the checker judges what they were told. */
+/** Three clients read and write two keys during `disturb`. Their history must be linearizable. */
 async function race(world: EngineWorld<StrongEngine>, rounds: number, happen: () => Promise<void>): Promise<void> {
   const recorder = historyRecorder()
   let values = 0
@@ -91,7 +88,7 @@ interface Racer {
   readonly key: string
 }
 
-/** Every value is written once at most, so that a revision stands for a value. */
+/** Values are unique, so comparing revisions is equivalent to comparing values. */
 async function readThenWrite({ world, recorder, engine, who, key }: Racer, next: number): Promise<void> {
   const deadline = { deadlineMs: world.inTime.deadlineMs / 50 }
   const reading = recorder.invoke(who, { name: 'read', key })
@@ -105,7 +102,7 @@ async function readThenWrite({ world, recorder, engine, who, key }: Racer, next:
   const before = entry?.value === undefined ? null : meaningOf(entry.value)
   recorder.ok(reading, { output: before })
   if (entry === undefined || world.below(3) === 0) return
-  // Others come in between, and faults.
+  // Leave time for other clients and for faults.
   await world.sleep(world.below(4))
   const writing = recorder.invoke(who, { name: 'cas', key, input: [before, next] })
   const write = { key, revision: entry.revision, value: bytesOf(next) }

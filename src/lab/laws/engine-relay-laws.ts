@@ -1,6 +1,4 @@
-/**
- * The laws of engines that relay: one stream, one order, no gaps, and snapshots of its beginning.
- */
+/** The laws of relay engines: a stream has one order and no gaps, and a snapshot replaces a prefix of it. */
 import type { EnginePosition, RelayEngine, RelayListener } from '../../store/engine-adapter'
 import { inTime } from './engine-strong-laws'
 import {
@@ -17,7 +15,7 @@ import {
 
 type World = EngineWorld<RelayEngine>
 
-/** What one follower was told. */
+/** Everything that one follower has received. */
 interface Told {
   readonly messages: unknown[]
   readonly positions: EnginePosition[]
@@ -203,7 +201,7 @@ const goesOn: EngineLaw<RelayEngine> = {
     const told = await follow(world.client(), stream)
     const sent: number[] = []
     const send = async (n: number) => {
-      // What is unknown may be sent again, and may come twice.
+      // Retrying after an unknown outcome may duplicate the message.
       await world.until('a successful publish', async () => {
         return (await engine.publish(stream, bytesOf(n), world.inTime)).kind === 'ok' || undefined
       })

@@ -1,6 +1,4 @@
-/**
- * The laws of engines as a store meets them: whole stores over the engine that is tried.
- */
+/** End-to-end laws, which run real stores on the engine under test. */
 import type { OperationId } from '../../core/base/operation-id'
 import { causal } from '../../schema/fields/causal'
 import { eventual } from '../../schema/fields/eventual'
@@ -33,7 +31,7 @@ const onceUnderFaults: EngineLaw<StrongEngine> = {
     }),
 }
 
-/** Each store adds one to a number again and again; in the end it must be what was answered. */
+/** Three stores increment one number. The results must be exactly 1 to n. */
 async function countTogether(world: EngineWorld<StrongEngine>, happen: () => Promise<void>): Promise<void> {
   const schema = { sum: strong(register(0)) }
   const names = ['ann', 'bob', 'eve']
@@ -88,7 +86,7 @@ const convergesUnderFaults: EngineLaw<RelayEngine> = {
 
 const chain = { cause: causal(maxRegister()), effect: causal(maxRegister()), count: eventual(pnCounter()) }
 
-/** One writes causes, the other an effect of each cause that it sees, a third looks on; snapshots are made often. */
+/** Ann writes causes, Bob writes an effect for each, and Eve must never see an effect first. Snapshots are frequent. */
 async function writeTogether(world: EngineWorld<RelayEngine>, happen: () => Promise<void>): Promise<void> {
   const store = world.name('data')
   const openOne = (replica: string) =>

@@ -1,8 +1,4 @@
-/**
- * The laws of engines for strong data: one copy of each key, changed by whoever knows it as it is.
- *
- * Left out: what many clients do at once (`engine-race-laws.ts`).
- */
+/** The laws of strong engines: reads, compare-and-set and watches. Concurrency is in `engine-race-laws.ts`. */
 import type { EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../store/engine-adapter'
 import {
   answerOf,
@@ -19,7 +15,7 @@ import {
 type World = EngineWorld<StrongEngine>
 type Value = Uint8Array | undefined
 
-/** The largest value that is tried, so that trying is quick. */
+/** Limits the size of test values, to keep the suite fast. */
 const triedBytesMax = 4 * 1024 * 1024
 
 /** Reads one key on a healthy engine. */
@@ -161,7 +157,7 @@ const watchesAgain: EngineLaw<StrongEngine> = {
     }),
 }
 
-/** Writes before and after something happens, and compares what was told with what was written. */
+/** Writes before and after `disturb`, and compares the notifications with the writes. */
 async function watchThrough(world: World, happen: () => Promise<void>): Promise<void> {
   const [watcher, writer] = [world.client(), world.client()]
   const told: EngineEntry[] = []
@@ -183,7 +179,7 @@ async function watchThrough(world: World, happen: () => Promise<void>): Promise<
     return told.at(-1)?.revision === entry.revision || undefined
   })
   let last = -1
-  // From the place of the state before on: absence may have the same revision each time.
+  // Search after the previous match, because a deleted key may have the same revision each time.
   const places = told.map(({ revision }) => {
     last = written.findIndex((other, at) => at > last && other.revision === revision)
     return last
@@ -234,7 +230,6 @@ const deadlines: EngineLaw<StrongEngine> = {
   },
 }
 
-/** Complains when an answer takes much longer than its deadline; how much is a matter of the machine. */
 export async function inTime<T>(
   { nowMs, inTime: { deadlineMs: patienceMs } }: Pick<EngineWorld<never>, 'nowMs' | 'inTime'>,
   what: string,

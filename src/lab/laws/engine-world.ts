@@ -1,8 +1,4 @@
-/**
- * What a law of engines works with: clients of the engine that is tried, names that nobody has used, faults, and time.
- *
- * Left out: the laws (`engine-strong-laws.ts` and its neighbours), and who runs them (`engine-laws.ts`).
- */
+/** The test fixture of the engine laws: clients, unique names, faults, time and assertions. */
 
 import { byteReader } from '../../codec/byte-reader'
 import { byteWriter } from '../../codec/byte-writer'
@@ -34,35 +30,32 @@ export interface EngineSubject {
   readonly patienceMs?: number
 }
 
-/** One law of engines. */
 export interface EngineLaw<Engine> {
   readonly name: string
   /** The description of the law. */
   readonly says: string
-  /** Whether it needs faults. */
   readonly needsFaults?: true
-  /** Throws what {@link complain} throws when the engine breaks it. */
+  /** Rejects with InvariantError `law` if the engine breaks the law. */
   readonly run: (world: EngineWorld<Engine>) => Promise<void>
 }
 
-/** What a law works with. */
 export interface EngineWorld<Engine> {
   /** A new client; it is closed after the law. */
   readonly client: () => Engine
   readonly faults: EngineFaults
   /** A name for a key or a stream that no run has used before. */
   readonly name: (what: string) => string
-  /** As long as anything may take. */
+  /** A generous deadline, for calls that must succeed. */
   readonly inTime: EngineDeadline
   readonly nowMs: () => number
   readonly sleep: (ms: number) => Promise<void>
-  /** Asks again and again, until there is an answer that is not undefined; complains when there is none in time. */
+  /** Polls until the result is truthy, and returns it. Fails the law after `patienceMs`. */
   readonly until: <T>(what: string, ask: () => T | undefined | Promise<T | undefined>) => Promise<T>
-  /** A whole number from 0 to below `n`. */
+  /** Returns a random integer in [0, n). */
   readonly below: (n: number) => number
 }
 
-/** Makes the world of one law, and what ends it. */
+/** Creates the fixture for one law. `end` heals the network and closes all clients. */
 export function engineWorld<Engine extends { readonly close: () => Promise<void> }>(
   make: () => Engine,
   { faults = noFaults, patienceMs = 10_000 }: EngineSubject,
@@ -106,7 +99,7 @@ export function engineWorld<Engine extends { readonly close: () => Promise<void>
   }
 }
 
-/** Lets something happen, and says whether it goes on: what is tried meanwhile must not be over before it. */
+/** Starts the faults in the background. A workload must continue while `isRunning()`, so that it meets them all. */
 export function whileIt(happen: () => Promise<void>): { readonly ended: Promise<void>; readonly isSo: () => boolean } {
   let isSo = true
   const ended = happen().finally(() => {
@@ -117,12 +110,11 @@ export function whileIt(happen: () => Promise<void>): { readonly ended: Promise<
 
 const noFaults: EngineFaults = { cut() {}, stall() {}, heal() {} }
 
-/** Says what is wrong, and ends the law. */
+/** Fails the current law. */
 export function complain(detail: string): never {
   throw new InvariantError('law', detail)
 }
 
-/** Complains unless something is so. */
 export function demand(isSo: boolean, detail: () => string): asserts isSo {
   if (!isSo) complain(detail())
 }
@@ -133,30 +125,28 @@ export function answerOf<T>(outcome: EngineOutcome<T> | Outcome<T>, what: string
   return outcome.value
 }
 
-/** Bytes that stand for a number or a text. */
 export function bytesOf(value: number | string): Uint8Array {
   const writer = byteWriter()
   writer.value(value)
   return writer.copy()
 }
 
-/** What such bytes stand for. */
+/** The inverse of `bytesOf`. */
 export function meaningOf(bytes: Uint8Array): unknown {
   return byteReader(bytes, 0, bytes.length).value()
 }
 
-/** Whether two values are the same bytes, or both nothing. */
 export function sameBytes(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
   if (a === undefined || b === undefined) return a === b
   return a.length === b.length && a.every((byte, at) => byte === b[at])
 }
 
-/** Every byte, again and again. */
+/** Returns a pattern that cycles through all byte values. */
 export function manyBytes(length: number): Uint8Array {
   return Uint8Array.from({ length }, (_, at) => (at + (at >> 8)) & 255)
 }
 
-/** Names that are hard to keep apart: what systems use as separators, wildcards, or treat as equal. */
+/** Names that servers tend to confuse: separators, wildcards, case and Unicode normalization. */
 export const oddNames: readonly string[] = [
   ...[
     'a',

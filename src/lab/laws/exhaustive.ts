@@ -1,8 +1,7 @@
 /**
- * Small scope, completely: every way in which three replicas can make a few edits, and every order of delivery.
+ * Tests every execution of a few edits on three replicas, in every delivery order.
  *
- * Most faults of replicated data need two or three edits to show, so what passes here leaves little for chance to find.
- * Left out: clocks, restarts and groups, for which there are generated histories.
+ * Most CRDT bugs need only two or three edits. Clocks, restarts and delta groups are left to the random histories.
  */
 import { textOf } from '../../codec/plain'
 import type { AnyCrdt } from '../../types/contract'
@@ -82,7 +81,7 @@ function* executionsOf<Op>(ops: readonly Op[], most: number): IterableIterator<r
 
 interface Execution<Op> {
   readonly steps: readonly Step<Op>[]
-  /** Who made each edit. */
+  /** The replica of each edit. */
   readonly authors: readonly number[]
 }
 

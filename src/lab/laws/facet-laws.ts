@@ -1,8 +1,8 @@
 /**
- * The laws of reconcile and undo.
+ * The laws of the optional operations (facets) `reconcile` and `inverse`.
  *
- * Many correct types cannot reach every view: a lattice only grows, and one writer cannot create concurrent values. A
- * type says so by rejecting the view in `reconcile`. A subject's `reconciles` and `undoes` override that.
+ * Many correct types cannot reach every view: a lattice only grows, and one writer cannot create concurrent values.
+ * Such a type rejects the view in `reconcile`. A subject's `reconciles` and `undoes` override that.
  */
 
 import { plainOf, textOf } from '../../codec/plain'
@@ -33,7 +33,6 @@ function lawOf(name: string, says: string, attempts: (trial: Trial) => Iterable<
   }
 }
 
-/** The law of `reconcile`. */
 export const reconciling: Law = lawOf(
   'reconcile',
   'After reconciling with the view of another version, a replica has that view, unless the type rejects it.',
@@ -41,7 +40,6 @@ export const reconciling: Law = lawOf(
   'The type rejected every other view, or the subject excluded it.',
 )
 
-/** The law of `inverse`. */
 export const undoing: Law = lawOf(
   'inverse',
   'Applying the inverse directly after a change restores the previous view, if the type can return to it.',
@@ -98,8 +96,8 @@ function* undoAttempts(trial: Trial): Iterable<Attempt> {
 type Views = readonly [before: unknown, changed: unknown, undone: unknown]
 
 /**
- * True if an undo has restored all that the type can restore. Each field of a struct is judged alone, so that a field
- * that only grows does not excuse the others.
+ * True if an undo has restored all that the type can restore. Each field of a struct is checked separately, so that a
+ * grow-only field does not excuse the rest.
  *
  * @param whole Turns a view of `type` into a value to reconcile the whole replica with.
  */
@@ -138,7 +136,7 @@ function rejects(trial: Trial, from: AnyDelta, next: unknown): boolean {
   }
 }
 
-/** Compares plain views. Neither reconcile nor undo moves the rights of a bounded counter, so these are left out. */
+/** Compares plain views. It ignores the quotas (`rights`) of a bounded counter, which reconcile and undo never move. */
 function isSame({ world }: Trial, a: unknown, b: unknown): boolean {
   if (textOf(a) === textOf(b)) return true
   const withoutRights = (view: unknown): string | undefined =>
@@ -153,7 +151,7 @@ const short = (view: unknown): string => cut(textOf(view), 120)
 
 type AnyScope = Parameters<AnyCrdt['edit']>[0]
 
-/** Makes a change directly through the scope. Only the laws see its result. */
+/** Makes a change through the low-level scope, bypassing the type's mutators. */
 export function inScope(
   { world }: Trial,
   from: AnyReplica,

@@ -5,8 +5,6 @@
  */
 
 export { plainOf } from '../../codec/plain'
-// Runners
-// Histories
 export {
   assertLaws,
   type CheckOptions,
@@ -20,15 +18,12 @@ export {
   type Report,
 } from './check'
 export { assertReplicas, type ReplicaCommand, type ReplicaOptions, replicaCommands } from './commands'
-// Engines
 export { type EngineCheck, engineLaws } from './engine-laws'
 export type { EngineFaults, EngineSubject } from './engine-world'
 export { type ExhaustiveOptions, type ExhaustiveReport, exhaustive } from './exhaustive'
-// What is tried, and on what
 export type { History, Step } from './history'
 export { replicaNames } from './history'
 export { type Change, type Happening, type InterpretOptions, interpret, type Version, type World } from './interpret'
-// Invariants
 export { assertInvariant, checkInvariant, type InvariantReport } from './invariant'
 export type {
   InvariantContext,
@@ -37,7 +32,6 @@ export type {
   InvariantOptions,
   InvariantValues,
 } from './invariant-rule'
-// Laws
 export type { Law } from './law'
 export { type Broken, brokenLaws, laws } from './laws'
 export { rejections } from './rejection-law'

@@ -81,7 +81,7 @@ interface Run {
   readonly incarnations: number[]
   writes: number
   step: number
-  /** What some replica has compacted by. */
+  /** The join of the version vectors up to which any replica has compacted. */
   horizon: VersionVector
 }
 
@@ -108,7 +108,7 @@ export function interpret<T extends AnyCrdt, Op>(
 ): World {
   const subject = of as unknown as AnySubject
   const own: Verbs = { ...standardVerbs, ...subject.verbs }
-  // What the history makes is frozen; what the laws make of it is not, which would take as long as all the rest.
+  // Only the history's values are frozen. Freezing those of the laws too would double the run time.
   const verbs = freeze ? freezingVerbs(own) : own
   const empty = (name: string) => verbs.replica(subject.type, name)
   const start = names.map((name, column) =>
@@ -153,7 +153,7 @@ function take(run: Run, step: Step<unknown>): void {
   else takeAll(run, step.kind, step.from, step.to)
 }
 
-/** The merges after which three replicas hold the same. */
+/** These merges make three replicas converge. */
 const meeting: readonly (readonly [from: number, to: number])[] = [
   [0, 1],
   [1, 2],
@@ -191,7 +191,7 @@ function takeCompact(run: Run, at: number): void {
   record(run, { before, writes: [], value, delta, stamp: hlcTick(stampOf(stampSeen(seen)), 0) }, 'compacts')
 }
 
-/** Notes a change and the version that it makes; `delta` is empty when it did nothing. */
+/** Records a change and the resulting version. `delta` is empty for a no-op. */
 function record(
   run: Run,
   made: Pick<Change, 'before' | 'writes' | 'stamp'> & { readonly value: AnyReplica; readonly delta: AnyDelta },
@@ -228,7 +228,7 @@ function takeSend(run: Run, to: number, references: readonly number[], grouped: 
   put(run, to, received, new Set([...knows, ...sent.map(change => change.number)]), `receives change ${numbers}`)
 }
 
-/** The changes with all that their authors had seen and the receiver has not, in the order in which they were made. */
+/** Adds the causes that the receiver lacks, and sorts by creation. */
 function withCauses(run: Run, changes: readonly Change[], known: ReadonlySet<number>): readonly Change[] {
   const numbers = new Set(changes.flatMap(change => [change.number, ...change.before.knows]))
   const lacking = [...numbers].filter(number => !known.has(number) || changes.some(change => change.number === number))
@@ -258,7 +258,7 @@ function takeAll(run: Run, kind: 'merge' | 'load' | 'diff' | 'ask', from: number
 
 function takeBranch(run: Run, at: number, reference: number): void {
   const wanted = run.versions[reference % run.versions.length] as Version
-  // A version from before a compaction's horizon is a ghost: what it wrote next would have had to arrive before.
+  // Compaction assumes that no concurrent change can still arrive, so older versions must not write again.
   const isGhost = !contextLeq(contextOf(run.horizon), wanted.value.seen)
   const from = isGhost ? (run.newest[at] as Version) : wanted
   const value = run.verbs.branch(run.subject.type, from.value, nextId(run, at))
@@ -301,31 +301,27 @@ function isCausal({ changes }: Run, knows: ReadonlySet<number>): boolean {
   })
 }
 
-/** The largest stamp of some changes; those that did nothing leave no stamp. */
+/** Returns the largest timestamp, ignoring no-ops. */
 export function stampSeen(changes: readonly Change[]): number {
   return Math.max(0, ...changes.map(change => (change.delta === undefined ? 0 : change.stamp)))
 }
 
-// What is causally stable in a world: seen by all replicas, and concurrent with nothing that one of them may still
-// receive.
-//
-// Told from all that happened, which no replica could; so it is the most that a replica may ever compact by. Left out:
-// how replicas learn of it.
 
-/** A version of a world: what it has seen, by dots and by the numbers of changes. */
 interface Known {
   readonly value: { readonly seen: CausalContext }
   readonly knows: ReadonlySet<number>
 }
 
-/** A change of a world, with the version from which it was made; without a delta it did nothing. */
 interface Made {
   readonly number: number
   readonly before: Known
   readonly delta: unknown
 }
 
-/** What `version`, one of the newest, may compact by. */
+/**
+ * Returns the causally stable changes: seen by all replicas, and not concurrent with any that `version` may still
+ * receive. It uses global knowledge, so it is the most that a real replica could ever compact.
+ */
 export function stableFor(version: Known, newest: readonly Known[], changes: readonly Made[]): VersionVector {
   const arriving = changes.filter(change => change.delta !== undefined && !version.knows.has(change.number))
   return [...newest, ...arriving.map(change => change.before)].map(({ value }) => versionOf(value.seen)).reduce(meet)

@@ -135,7 +135,7 @@ export function execute(
   return { writes: [...edited].flatMap(at => writes.get(at) ?? []) }
 }
 
-/** The fields of a lane share a clock, as in a store. So a transaction wins in all its fields or in none. */
+/** Fields that sync together (a lane) share a clock, as in a store. So a transaction wins in all of them or in none. */
 function latestStamps({ fields }: Model, copies: readonly Copy[]): ReadonlyMap<string, number> {
   const stamps = new Map<string, number>()
   fields.forEach(({ lane }, at) => {

@@ -1,8 +1,8 @@
 /**
  * Finds the weakest guarantees under which the search finds no violation.
  *
- * Raising a field can also break a rule, because it then leaves the transactions of its former lane. So nothing is
- * inferred: the result has passed a whole search.
+ * Raising a field's guarantee can also break a rule, because the field leaves its lane: the group of fields that change
+ * atomically. So nothing is inferred, and the result has passed a whole search.
  */
 
 import { containsType } from '../../store/plan'

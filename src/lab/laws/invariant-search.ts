@@ -204,7 +204,7 @@ function racePair(round: Round, from: World): World {
 
 /** Delivers everything. The newest change is the most likely one to lack its causes. */
 function finish(dice: Dice, from: World, isNewestFirst: boolean): World {
-  // Sometimes all changes of one field arrive before any other, as if the other lanes were stuck.
+  // Sometimes all changes of one field arrive first, as if the other fields were delayed.
   const field = dice.chance(25) ? dice.below(from.model.fields.length) : undefined
   let world = from
   for (const replica of from.sites.keys()) {

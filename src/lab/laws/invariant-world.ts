@@ -33,7 +33,7 @@ export type Step =
   | { readonly kind: 'receive'; readonly replica: number; readonly id: number; readonly fields: readonly number[] }
   | { readonly kind: 'expire'; readonly replica: number; readonly field: number; readonly writer: string }
 
-/** The writes of one call in one lane. */
+/** The writes of one call in one lane, which is a group of fields that change atomically. */
 interface Change {
   readonly id: number
   readonly lane: Pick<Field, 'lane' | 'level'>
@@ -197,7 +197,7 @@ function stage(world: World, running: Running): readonly [World, readonly Write[
     return [withSite(sent, step.replica, { running: undefined }), left]
   }
 
-  // 3. A quorum write rests on the values read at the start.
+  // 3. A quorum write uses the values read at the start.
   const done = [...lanesDone, awaited.lane]
   if (awaited.level === 'quorum') {
     const [sent, change] = send(world, running, awaited)

@@ -1,8 +1,8 @@
 /**
- * The laws of a join-semilattice, on reachable states: what makes replicas agree in whatever order they meet.
+ * The laws of a join-semilattice, which make replicas converge in any merge order.
  *
- * Source: Shapiro et al., "Conflict-free Replicated Data Types" (SSS 2011), section 2.3, and Meldkit's stronger demand
- * that what adds nothing gives back the same reference.
+ * Source: Shapiro et al., "Conflict-free Replicated Data Types" (SSS 2011), section 2.3. Meldkit also requires that a
+ * merge which adds nothing returns the same object.
  */
 import { contextLeq, countDots, emptyContext, joinContexts } from '../../clocks/causal-context'
 import { firstOf, type Law, pairs, sameBytes } from './law'
@@ -123,10 +123,9 @@ const contexts: Law = {
     }),
 }
 
-/** The laws of the join. */
 export const joinLaws: readonly Law[] = [commutative, associative, idempotent, bottom, inflation, stable, contexts]
 
-/** What the type's own join makes of a value and a part that it has absorbed; with the contexts that `merge` passes. */
+/** Calls the type's `join` directly, with the contexts that `merge` would pass. `whole` already includes `part`. */
 function joinInto({ world }: Trial, whole: AnyDelta, part: AnyDelta): never {
   const seenBy = ({ names, seen }: AnyDelta) => (whole.names ? emptyContext() : names ? { ...seen, names } : seen)
   return world.subject.type.join(whole.state, part.state, seenBy(whole), seenBy(part), null) as never
@@ -136,12 +135,12 @@ function isEffective({ world }: Trial, number: number): boolean {
   return world.changes[number]?.delta !== undefined
 }
 
-/** The pairs of different points, each in one order. */
+/** Yields each unordered pair. */
 function* couples(points: readonly Point[]): IterableIterator<readonly [Point, Point]> {
   for (const [at, a] of points.entries()) for (const b of points.slice(at + 1)) yield [a, b]
 }
 
-/** Three points apart from each other, from each point on. */
+/** Yields one triple per sample, because all triples would be too slow. */
 function* triples(points: readonly Point[]): IterableIterator<readonly [Point, Point, Point]> {
   const at = (i: number): Point => points[i % points.length] as Point
   for (let i = 0; i < points.length; i++) yield [at(i), at(i + 1), at(i + 3)]

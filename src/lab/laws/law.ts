@@ -16,7 +16,7 @@ export interface Law {
   skips?(trial: Trial): string | undefined
 }
 
-/** The first complaint that `check` makes about an item. */
+/** Returns the first problem that `check` finds. */
 export function firstOf<Item>(items: Iterable<Item>, check: (item: Item) => string | undefined): string | undefined {
   for (const item of items) {
     const complaint = check(item)
@@ -30,24 +30,20 @@ export function* pairs<Item>(items: readonly Item[]): IterableIterator<readonly 
   for (const a of items) for (const b of items) if (a !== b) yield [a, b]
 }
 
-/**
- * Complains unless two values encode to the same bytes; then their views are equal too, or there is something wrong.
- */
+/** Returns a problem unless two values have the same bytes and the same view. */
 export function sameBytes(trial: Trial, a: AnyDelta, b: AnyDelta, what: () => string): string | undefined {
   if (a === b) return undefined
-  // A group of changes names removals among its own dots, which a state does not keep.
+  // A delta group may list removals of its own writes, which a state omits. So compare both as states.
   if (a.names !== b.names) return sameBytes(trial, trial.settled(a), trial.settled(b), what)
   if (trial.bytes(a) !== trial.bytes(b)) return `${what()}: ${differing(jsonOf(trial, a), jsonOf(trial, b))}`
   return sameView(trial, a, b, what)
 }
 
-/** Complains unless two values show the same. */
 export function sameView(trial: Trial, a: AnyDelta, b: AnyDelta, what: () => string): string | undefined {
   const [viewA, viewB] = [trial.view(a), trial.view(b)]
   return viewA === viewB ? undefined : `${what()}: the views are ${cut(viewA, 120)} and ${cut(viewB, 120)}`
 }
 
-/** The canonical JSON of a value as text. */
 export function jsonOf({ world }: Trial, value: AnyDelta): string {
   return JSON.stringify(world.verbs.toJson(world.subject.type, value))
 }
@@ -60,7 +56,7 @@ export function differing(a: string, b: string): string {
   return `${from > 0 ? '…' : ''}${cut(a.slice(from), 160)} is not ${from > 0 ? '…' : ''}${cut(b.slice(from), 160)}`
 }
 
-/** What a value that was just made shows. */
+/** Returns the view as text, bypassing the cache of `trial.view`. */
 export function shown({ world }: Trial, value: AnyDelta): string {
   return viewText(world.subject, world.verbs, value)
 }

@@ -61,7 +61,7 @@ export function brokenLaws(world: World, among: readonly Law[] = laws): readonly
   })
 }
 
-/** The last one runs the history itself. */
+/** The laws that apply after a step threw. `twoVersions` runs the history itself. */
 const lawsOfFailure: readonly Law[] = [...editLaws.slice(0, 2), twoVersions]
 
 function complaintOf(law: Law, trial: Trial): string | undefined {

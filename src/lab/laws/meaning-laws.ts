@@ -1,6 +1,4 @@
-/**
- * The laws of meaning: not only do replicas agree, they agree on what is right.
- */
+/** The semantic laws: replicas must converge on the right value, not only on the same one. */
 import { type CausalContext, contextOf, hasSeen } from '../../clocks/causal-context'
 import { textOf } from '../../codec/plain'
 import { facetsOf, hasFacets } from '../../types/facets'
@@ -109,22 +107,17 @@ const renaming: Law = {
   },
 }
 
-/** Ascending, and nothing that an edit would contain. */
+/** Sorted, and unlikely to occur in an edit. */
 const otherNames: readonly string[] = ['~kilo', '~lima', '~mike']
 
-// The law of compaction: what goes is missed nowhere.
-//
-// That a compaction is a change like any other, which converges, is what the other laws say of it: histories have it as
-// a step.
 
-/** The law of compaction. */
+/** Histories contain compaction steps, so the other laws already check that compaction converges. */
 const compaction: Law = {
   name: 'compaction',
   says: 'Compaction changes no view on any replica, removes all removable stable data, and does nothing when repeated.',
   check: trial => firstOf(trial.world.newest, version => compactionProblem(trial, version)),
 }
 
-/** The laws of meaning. */
 export const meaningLaws: readonly Law[] = [
   oracle,
   stamps,
@@ -161,7 +154,7 @@ function compactionProblem(trial: Trial, version: Version): string | undefined {
     const merged = verbs.merge(type, other.value, version.value)
     const compacted = verbs.merge<AnyDelta>(type, other.value, after)
     const what = () => `${pointOf(trial.world, other).label} ⊔ ${label}`
-    // Beyond a gap a view may lack what the compaction had seen.
+    // Without causal delivery, a view may lack changes that the compaction had seen.
     const isCausal = version.isCausal && other.isCausal
     return (
       (isCausal ? sameView(trial, compacted, merged, () => `${what()} after and before compaction`) : undefined) ??

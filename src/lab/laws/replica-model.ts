@@ -1,8 +1,7 @@
 /**
- * Replicas under commands, and the model beside them: who has seen which edits, and what must then be shown.
+ * The replicas of a model-based test, and the model that tracks which edits each has seen.
  *
- * The model counts edits by number and never asks the library what was seen, so both can be compared. Left out: the
- * laws; here replicas only have to agree, and to show what the oracle says.
+ * The model is independent of the library's version vectors. Replicas must agree with each other and with the oracle.
  */
 
 import { hlcTick, stamp as stampOf } from '../../clocks/hlc'
@@ -98,7 +97,7 @@ export function replicaSetup<T extends AnyCrdt, Op>(
   }
 }
 
-/** One edit at a replica; its delta is then under way. */
+/** Applies one edit and sends its delta. */
 export function edit(model: ReplicaModel, real: ReplicaReal, at: number, op: unknown): void {
   const { subject, verbs } = real
   const before = real.replicas[at] as AnyReplica
@@ -114,26 +113,23 @@ export function edit(model: ReplicaModel, real: ReplicaReal, at: number, op: unk
   put(model, real, at, after, new Set([...saw, number]), subject.show?.(op) ?? JSON.stringify(op))
 }
 
-/** Puts something under way. */
 export function send(model: ReplicaModel, real: ReplicaReal, value: AnyDelta, knows: ReadonlySet<number>): void {
   real.sent.push(value)
   model.sent.push(knows)
 }
 
-/** A message arrives at a replica. */
 export function deliver(model: ReplicaModel, real: ReplicaReal, message: number, to: number, what: string): void {
   const merged = real.verbs.merge(real.subject.type, real.replicas[to] as AnyReplica, real.sent[message] as AnyDelta)
   const knows = new Set([...(model.knows[to] as ReadonlySet<number>), ...(model.sent[message] as ReadonlySet<number>)])
   put(model, real, to, merged, knows, what)
 }
 
-/** A replica writes all that it knows to its disk. */
 export function save(model: ReplicaModel, real: ReplicaReal, at: number): void {
   real.saved[at] = real.verbs.encode(real.subject.type, real.replicas[at] as AnyReplica)
   model.saved[at] = model.knows[at] as ReadonlySet<number>
 }
 
-/** A replica starts again from its disk, as the next incarnation. */
+/** Restarts a replica from its saved bytes, under a new id. */
 export function start(model: ReplicaModel, real: ReplicaReal, at: number, what: string): void {
   const { verbs, subject, incarnations } = real
   incarnations[at] = (incarnations[at] as number) + 1
@@ -174,7 +170,7 @@ export function healReplicas({ model, real }: ReplicaSetup): void {
     demand(real, other.key === first?.key, () => 'The replicas have not received the same edits.')
 }
 
-/** What a replica holds from now on, and whether that is right. */
+/** Updates a replica, and compares it with the other replicas and the oracle. */
 function put(
   model: ReplicaModel,
   real: ReplicaReal,
@@ -201,7 +197,7 @@ function put(
 }
 
 interface Held {
-  /** Equal for whoever has seen the same edits. */
+  /** Equal for replicas that have seen the same edits. */
   readonly key: string
   readonly view: string
   readonly bytes: string
@@ -217,10 +213,7 @@ function heldBy({ knows, idle }: ReplicaModel, { replicas, subject, verbs }: Rep
   }
 }
 
-/**
- * Whether each edit came after all that its author had seen, all the way back: beyond gaps an oracle has nothing to
- * say.
- */
+/** True if all these edits and their causes were delivered in causal order. Only then does the oracle apply. */
 function isCausal({ writes, idle, loose }: ReplicaModel, knows: ReadonlySet<number>): boolean {
   return [...knows].every(number => {
     const { saw } = writes[number] as Write<unknown>

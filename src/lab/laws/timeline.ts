@@ -2,7 +2,6 @@
 
 import type { Happening, World } from './interpret'
 
-/** The most characters of one cell; longer ones are cut. */
 const cellMax = 56
 
 /**
@@ -39,7 +38,6 @@ export function timeline(world: World): string {
   return lines.join('\n')
 }
 
-/** A text of at most a cell's length. */
 export function cut(text: string, max = cellMax): string {
   return text.length > max ? `${text.slice(0, max - 1)}…` : text
 }

@@ -1,8 +1,8 @@
 /**
- * A world made ready for the laws: some of its values, and what the verbs make of them, each computed once.
+ * Picks sample values from a history for the laws, and caches their encodings, views and merges.
  *
- * The values are reachable states and nothing else: versions of replicas, deltas, groups of deltas. A law that is tried
- * on states that no replica can reach finds faults that do not exist, and misses those that do.
+ * All samples are reachable: versions, deltas and delta groups. Unreachable states would report false bugs and miss
+ * real ones.
  */
 import { randomFrom, randomShuffle } from '../../core/base/random'
 import { emptyDelta } from '../../replica/replica'
@@ -107,7 +107,6 @@ function withPoints(world: World, pointsOf: (versions: readonly Version[]) => re
   }
 }
 
-/** A delta that adds nothing, of the type that is tried. */
 export function nothing({ world }: Trial): AnyDelta {
   return emptyDelta(world.subject.type)
 }
@@ -142,12 +141,10 @@ function deltaPoints({ subject, verbs }: World, changes: readonly Change[]): rea
   return [deltaPoint(one), group]
 }
 
-/** A change's delta as a point. */
 export function deltaPoint(change: Change): Point {
   return { label: `change ${change.number + 1}`, value: change.delta as AnyDelta, knows: new Set([change.number]) }
 }
 
-/** A version as a point. */
 export function pointOf(world: World, version: Version): Point {
   const label = `${world.names[version.column]} after step ${version.step}`
   return { label, value: version.value, knows: version.knows }

@@ -58,7 +58,7 @@ export const standardVerbs: Verbs = {
   branch,
   change,
   compact,
-  // The overloads of `merge` say the same as one generic signature, which the compiler cannot see.
+  // The compiler cannot see that the overloads of `merge` match this generic signature.
   merge: merge as Verbs['merge'],
   diff,
   changesSince,
@@ -69,7 +69,7 @@ export const standardVerbs: Verbs = {
   view,
 }
 
-/** The verbs, each of which freezes what it returns, so that whoever changes an input in place throws. */
+/** Freezes every result, so that mutating it later throws. */
 export function freezingVerbs(verbs: Verbs): Verbs {
   const freeze = deepFreezer()
   return {
@@ -92,10 +92,7 @@ export function freezingVerbs(verbs: Verbs): Verbs {
   }
 }
 
-/**
- * A function that freezes values to any depth, each object once. The log of a replica stays as it is: versions share
- * its last chunk and append to it beyond each other's lengths.
- */
+/** Skips the `log` of a replica, because versions share its last chunk and append to it. */
 function deepFreezer(): <Value>(value: Value) => Value {
   const known = new WeakSet<object>()
   const visit = (value: unknown): void => {

@@ -44,7 +44,7 @@ export const twoVersions: Law = {
   check: ({ world }) => firstOf(versionPairs(world.subject.type).entries(), ([i, pair]) => problemOf(world, pair, i)),
 }
 
-/** A value of some program, and the same for the twins. */
+/** A value under the schema version `program`, and the twin's corresponding value. */
 interface Held<Value extends AnyDelta = AnyDelta> {
   readonly program: Program
   readonly value: Value

@@ -28,7 +28,7 @@ export interface RowEdit {
 
 type RowValue = { readonly before: number; readonly field: unknown }
 
-/** Where the record stands in a schema. A key names one row. */
+/** The location of the record in a schema. A key identifies one row. */
 interface Position {
   readonly name: string
   readonly needsCausal: boolean
@@ -56,7 +56,7 @@ const positions: readonly Position[] = [
   {
     name: 'in a map',
     needsCausal: true,
-    // The root of a store is an open record.
+    // As at the root of a store.
     around: (row: AnyCausalCrdt) => openStruct({ rows: orMap(row) }),
     rows: (view: { rows: ReadonlyMap<string, RowValue> }) => [...view.rows],
     at: ({ rows }: { rows: OrMapEdit<RowEdit> }, key?: string) => rows.at(key ?? `row ${rows.size}`),
@@ -104,7 +104,7 @@ export const versionPairs: (field: AnyCrdt) => readonly VersionPair[] = /* @__PU
       }),
 )
 
-/** A program is given only the types that it cannot rebuild from an outline. */
+/** A program is given only the types that it cannot rebuild from a peer's description of the schema. */
 function customTypesIn(type: AnyCrdt): readonly AnyCrdt[] {
   return rebuild(allTypes, outlineOf(type), shape => commonLeaf(allTypes, shape)) === undefined
     ? [type]

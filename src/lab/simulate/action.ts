@@ -1,6 +1,4 @@
-/**
- * What each action of a schedule does to the world.
- */
+/** Applies the actions of a schedule: client requests and faults. */
 
 import { lostWrites } from '../../core/base/protocol'
 import { addClients, takeTurn } from './client'
@@ -14,7 +12,7 @@ import { type ArmedCrash, countFault, type NodeCell, type PathFault, type World 
 
 type ActionOf<Kind extends Action['kind']> = Extract<Action, { readonly kind: Kind }>
 
-/** Does one action. What names a node that is not there does nothing. */
+/** An action on a missing node does nothing. */
 export function act(world: World, index: number): void {
   const action = world.schedule.actions[index] as Action
   if (action.kind === 'request') {
@@ -91,7 +89,7 @@ function hinder(world: World, node: NodeCell, action: ActionOf<'isolation' | 'pa
     node.frozenMs = wallMsOf(node, localUsOf(world, node))
     node.pending.push('freeze')
   } else {
-    // Long enough that others lose patience, short enough that it goes on.
+    // Slow enough to cause timeouts, but the node still makes progress.
     node.slowUs = 100_000
     node.slowBy = fault
   }
@@ -145,7 +143,7 @@ export function endClone(world: World, node: NodeCell, original: Journal): void 
   startNode(world, node)
 }
 
-/** A crash that waited for a write strikes. */
+/** Triggers a crash that was waiting for a disk write. */
 export function strike(world: World, node: NodeCell, { kind, forUs }: ArmedCrash): void {
   if (world.isCalm || !node.isUp) return
   stopNode(world, node, kind)
@@ -153,7 +151,7 @@ export function strike(world: World, node: NodeCell, { kind, forUs }: ArmedCrash
   enqueue(world.queue, world.now + forUs, entryKind.start, node.index, -1, node.life, undefined)
 }
 
-/** One node leaves for good, some join, and all are told, each in its own time. */
+/** Removes and adds members. Each remaining member is notified after its own delay. */
 function changeMembers(
   world: World,
   leaves: NodeCell | undefined,
@@ -186,7 +184,7 @@ function passDays(world: World, days: number): void {
   replayOld(world)
 }
 
-/** Clogs all paths of one node after another, and frees them in another order. */
+/** Clogs the nodes one by one, and unclogs them in another order. */
 function swizzle(world: World, { clog, unclog, forUs }: ActionOf<'swizzle-clog'>): void {
   const pace = Math.max(1, Math.floor(forUs / 2 / Math.max(1, clog.length)))
   clog.forEach((id, turn) => {
@@ -221,7 +219,7 @@ function traceFault(world: World, action: Action): void {
   world.trace.push({ step: world.steps, atUs: world.now, kind: 'fault', fault: kind, text, nodes, ...until })
 }
 
-/** Puts the first nodes, the clients and all actions in place. */
+/** Creates the initial nodes and clients, and queues all actions. */
 export function begin(world: World): void {
   const { actions, nodes } = world.schedule
   const journaled = actions.some(action => 'backUs' in action)
@@ -233,9 +231,8 @@ export function begin(world: World): void {
   enqueue(world.queue, world.calmUs, entryKind.calm, -1, -1, 0, undefined)
 }
 
-// Which paths a fault of the network cuts or clogs. A path is `from * size + to`, by indices of nodes.
 
-/** The paths that an action cuts and those that it clogs. */
+/** Returns the network paths that an action cuts. */
 function cutsOf(world: World, action: Action): { readonly cuts: readonly number[]; readonly clogs: readonly number[] } {
   const { size, byName } = world
   const indexOf = (id: string) => byName.get(id)?.index ?? -1
@@ -271,12 +268,12 @@ function cutsOf(world: World, action: Action): { readonly cuts: readonly number[
   }
 }
 
-/** Whether one place on a ring reaches another: its neighbours on both sides, as far as makes a majority. */
+/** On a ring, a node reaches just enough neighbors on both sides to form a majority. */
 function reaches(from: number, to: number, count: number): boolean {
   if (from < 0 || to < 0 || from === to) return true
   const ahead = (to - from + count) % count
   const majority = Math.floor(count / 2) + 1
-  // Three in a ring are all neighbours, so there the way is open in one direction only.
+  // Three nodes are all neighbors, so their links work in one direction only.
   if (count <= 3) return ahead < majority
   const far = Math.ceil((majority - 1) / 2)
   return ahead <= far || count - ahead <= far

@@ -1,6 +1,4 @@
-/**
- * Clients: each asks one thing after another, waits, asks again or gives up, and remembers what it was told.
- */
+/** Simulated clients. Each sends one request at a time, retries or abandons it, and records the outcome. */
 import { operationId } from '../../core/base/operation-id'
 import type { Outcome } from '../../core/base/outcome'
 import type { Operation } from '../check/history'
@@ -12,7 +10,6 @@ import { type Asked, type ClientCell, countFault, fail, type NodeCell, rollNext,
 
 type RequestAction = Extract<Action, { readonly kind: 'request' }>
 
-/** The clients that the schedule speaks of. */
 export function addClients(world: World): void {
   for (const action of world.schedule.actions) {
     if (action.kind !== 'request') continue
@@ -25,7 +22,7 @@ export function addClients(world: World): void {
   }
 }
 
-/** The turn of a request has come; a client that still waits for an answer asks it afterwards. */
+/** Sends a request, or queues it if the client is busy. */
 export function takeTurn(world: World, action: number): void {
   const request = world.schedule.actions[action] as RequestAction
   const client = world.clients[request.client] as ClientCell
@@ -38,7 +35,7 @@ function askNext(world: World, client: ClientCell): void {
   if (action === undefined) return
   const { request, to, retries, patienceUs } = world.schedule.actions[action] as RequestAction
   const operation = operationId(client.process, ++client.operations)
-  // When only some nodes are sure to be reached, it is they that are asked.
+  // After the faults stop, only the nodes in `core` must answer.
   const first = world.isCalm && !world.core.includes(to) ? (world.core[rollNext(world) % world.core.length] ?? to) : to
   const asked = { operation, action, request, to: first, call: world.now, retriesLeft: retries, attempt: 0, patienceUs }
   client.asked = asked
@@ -66,7 +63,7 @@ function delayed(world: World, client: ClientCell): number {
   )
 }
 
-/** Who has waited since before the calm waits no longer than those who ask in it: what a crash took is not coming. */
+/** Adds a timeout to requests that are open when the faults stop, because a crash may have lost them. */
 export function limitPatience(world: World): void {
   const { timeoutMs = 200 } = world.scenario.workload ?? {}
   for (const { asked, index } of world.clients) {
@@ -75,7 +72,7 @@ export function limitPatience(world: World): void {
   }
 }
 
-/** A node answers. */
+/** Sends a node's reply to the client. */
 export function answer(world: World, node: NodeCell, operation: string, outcome: Outcome<unknown>): void {
   world.trace?.push({ step: world.steps, atUs: world.now, node: node.id, kind: 'answer', operation })
   const client = world.clients.find(each => each.asked?.operation === operation)
@@ -83,7 +80,7 @@ export function answer(world: World, node: NodeCell, operation: string, outcome:
   enqueue(world.queue, delayed(world, client), entryKind.reply, node.index, client.index, 0, { operation, outcome })
 }
 
-/** An answer arrives at its client, which may have given up long ago. */
+/** Ignores replies to abandoned requests. */
 export function takeReply(world: World, entry: Entry): void {
   const client = world.clients[entry.other] as ClientCell
   const { operation, outcome } = entry.body as { operation: string; outcome: Outcome<unknown> }
@@ -109,7 +106,7 @@ export function takeReply(world: World, entry: Entry): void {
   close(world, client, asked, outcome)
 }
 
-/** The client has waited long enough: it asks another node, or gives up. */
+/** Retries on a random node, or abandons the request. */
 export function losePatience(world: World, entry: Entry): void {
   const client = world.clients[entry.other] as ClientCell
   const { asked } = client
@@ -135,16 +132,16 @@ function close(world: World, client: ClientCell, asked: Asked, outcome: Outcome<
   world.history.push(operationOf(world, client, asked, outcome))
   world.openOperations--
   client.asked = undefined
-  // Who was not told an outcome may have something under way for ever; what comes next is another process.
+  // The operation may still take effect, so the checkers need a new process name.
   if (outcome === undefined || outcome.kind === 'unknown')
     client.process = `c${client.index + 1}.${++client.generation}`
   if (client.turns.length === 0) return
-  // To ask is another thing than to be answered, and has a time of its own.
+  // The next call must be strictly later than this return.
   world.now++
   askNext(world, client)
 }
 
-/** Operations that are open when the run ends. */
+/** Records the operations that are still open at the end as unknown. */
 export function closeOpen(world: World): void {
   for (const client of world.clients) {
     if (client.asked !== undefined) world.history.push(operationOf(world, client, client.asked, undefined))

@@ -1,6 +1,4 @@
-/**
- * The disk of a node: records by key, written one after another, and what crashes leave of them.
- */
+/** A simulated key-value disk with sequential writes, and the effects of crashes on it. */
 import { between, randomBits } from './keyed-random'
 import { enqueue, entryKind } from './queue'
 import { traceText } from './trace-text'
@@ -15,7 +13,7 @@ export function write(world: World, node: NodeCell, token: number, key: string, 
   const { armed } = node
   if (armed !== undefined && armed.untilUs >= world.now) {
     node.armed = undefined
-    // Before the disk is done, and before anything that was promised meanwhile has got far.
+    // Crash before the write completes.
     enqueue(
       world.queue,
       world.now + 1 + (bits % Math.max(1, at - world.now)),
@@ -32,7 +30,7 @@ export function write(world: World, node: NodeCell, token: number, key: string, 
   world.trace.push({ step: world.steps, atUs: world.now, node: node.id, kind: 'persist', token, text })
 }
 
-/** The oldest write is done. */
+/** Completes the oldest write. */
 export function finishWrite(world: World, node: NodeCell): Write | undefined {
   const done = node.writes.shift()
   if (done !== undefined) store(world, node, done)
@@ -50,7 +48,7 @@ function put(node: NodeCell, { key, value }: Pick<Write, 'key' | 'value'>): void
   else node.records.set(key, value)
 }
 
-/** What a crash leaves of the writes that were under way. */
+/** Decides which pending writes survive a crash. */
 export function settleWrites(world: World, node: NodeCell, kind: 'all' | 'prefix' | 'torn'): void {
   const writes = node.writes.splice(0)
   if (kind === 'all' || writes.length === 0) {
@@ -64,7 +62,7 @@ export function settleWrites(world: World, node: NodeCell, kind: 'all' | 'prefix
     countFault(world, 'lost-write')
     return
   }
-  // A disk writes in any order: some are done, one is half done, the rest not begun.
+  // A disk may reorder writes: one is torn, and a random subset of the rest completes.
   const torn = bits % writes.length
   writes.forEach((each, i) => {
     if (i !== torn && ((bits >>> (8 + (i % 24))) & 1) === 1) store(world, node, each)
@@ -73,7 +71,7 @@ export function settleWrites(world: World, node: NodeCell, kind: 'all' | 'prefix
   countFault(world, 'torn-write')
 }
 
-/** Puts the records back to what they were at a time; false when nothing has changed since. */
+/** Restores the records of an earlier time. Returns false if nothing was written since. */
 export function rollBack(node: NodeCell, atUs: number): boolean {
   const journal = node.journal ?? []
   const kept = journal.filter(each => each.atUs <= atUs)
@@ -82,11 +80,11 @@ export function rollBack(node: NodeCell, atUs: number): boolean {
   return true
 }
 
-/** Replaces the records by those that these writes leave. */
+/** Rebuilds the records from a journal. */
 export function restore(node: NodeCell, writes: Journal): void {
   node.records = new Map()
   for (const each of writes) put(node, each)
-  // What was undone never was.
+  // A later rollback must not restore the undone writes.
   node.journal?.splice(0, node.journal.length, ...writes)
 }
 

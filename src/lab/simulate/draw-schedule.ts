@@ -41,20 +41,20 @@ export function scheduleOf(scenario: AnyScenario, seed: number): Schedule {
   const allowed = allowedOf(scenario)
   const span = drawSpan(draw, durationMs * 1000)
   const faults = drawFaults(draw, actionsOf(scenario), nodes, span).map(fault => spared(fault, scenario))
-  // Where days pass, messages are kept for afterwards.
+  // A `replay` fault needs old messages, so 5 % of them are kept.
   const rates = drawRates(draw, allowed, faults.some(({ kind }) => kind === 'replay') ? 3277 : 0)
   const requests = workload === undefined ? [] : drawRequests(draw, workload, allowed, nodes, span)
   const actions = [...faults, ...requests].sort((a, b) => a.atUs - b.atUs)
   return { seed, nodes, durationUs: durationMs * 1000, actions, rates }
 }
 
-/** Moves a loss of data to one of the nodes that may have it. */
+/** Redirects a data loss to one of the first `forgetfulNodes` nodes. */
 function spared(fault: Action, { forgetfulNodes }: AnyScenario): Action {
   if (forgetfulNodes === undefined || !('node' in fault) || !dataLossFaults.includes(fault.kind)) return fault
   return { ...fault, node: `n${1 + (Number(fault.node.slice(1)) % forgetfulNodes)}` }
 }
 
-/** The faults that make sense for a scenario, of those that it allows. */
+/** Drops the faults that need a missing `wire` or `workload`. */
 const allowedOf: (scenario: AnyScenario) => ReadonlySet<FaultKind> = /* @__PURE__ */ memoByIdentity(
   ({ faults = usualFaults, wire, workload }: AnyScenario) =>
     new Set(
@@ -65,7 +65,7 @@ const allowedOf: (scenario: AnyScenario) => ReadonlySet<FaultKind> = /* @__PURE_
     ),
 )
 
-/** Those of them that are actions of their own. */
+/** The allowed faults that are actions, not rates. */
 const actionsOf: (scenario: AnyScenario) => readonly ActionKind[] = /* @__PURE__ */ memoByIdentity(
   (scenario: AnyScenario) =>
     [...allowedOf(scenario)].filter(
@@ -94,7 +94,7 @@ function drawRates(draw: Drawer, allowed: ReadonlySet<FaultKind>, replay: number
   }
 }
 
-/** When things happen: over the whole time, or crowded together, where they meet. */
+/** Picks the time window of all actions. A short window makes them overlap. */
 function drawSpan(draw: Drawer, durationUs: number): Span {
   const most = Math.floor(durationUs * 0.9)
   const lengthUs = Math.max(1, Math.floor(most / draw.pick([1, 4, 16])))
@@ -122,7 +122,7 @@ function drawRequests(
 ): readonly Action[] {
   const { clients = 3, operations = 8, timeoutMs = 200, request } = workload
   const actions: Action[] = []
-  // Who may neither ask again nor give up waits for ever.
+  // A client that may neither retry nor abandon has no timeout.
   const [mayRetry, mayAbandon] = [allowed.has('retry'), allowed.has('abandon')]
   const retriesOf = () => (!mayRetry ? 0 : mayAbandon ? draw.below(3) : 1000)
   const ask = (client: number, atUs: number, number: number, retries: number, patienceUs: number) => {
@@ -131,21 +131,19 @@ function drawRequests(
   }
   const patienceUs = mayRetry || mayAbandon ? timeoutMs * 1000 : 1e12
   for (let i = 0; i < operations; i++) ask(i % clients, fromUs + draw.below(lengthUs), i, retriesOf(), patienceUs)
-  // When all is calm again, everything must be answered, also to clients that have waited for nothing yet.
+  // Two new clients check liveness after the faults have stopped.
   for (let i = 0; i < 2; i++) ask(clients + i, durationUs + 1 + i, operations + i, mayRetry ? 5 : 0, timeoutMs * 10_000)
   return actions
 }
 
-// Draws one fault of a kind: where, when, how long and how strong.
 
-/** When faults begin: from `fromUs` on, for `lengthUs`; and when all end. */
+/** Actions start within `lengthUs` from `fromUs`. All faults end at `durationUs`. */
 export interface Span {
   readonly fromUs: number
   readonly lengthUs: number
   readonly durationUs: number
 }
 
-/** One fault among `nodes` nodes that begins within the span. */
 function drawFault(draw: Drawer, kind: ActionKind, nodes: number, { fromUs, lengthUs, durationUs }: Span): Action {
   const atUs = fromUs + draw.below(lengthUs)
   const forUs = draw.between(1000, Math.max(1000, Math.floor(durationUs / 3)))
@@ -171,7 +169,7 @@ function drawFault(draw: Drawer, kind: ActionKind, nodes: number, { fromUs, leng
     case 'clone':
       return { atUs, kind, node, forUs, backUs: draw.between(1000, Math.max(1000, Math.floor(durationUs / 2))) }
     case 'skew':
-      // In place from the start, up to a minute off.
+      // The clock is up to a minute off from the start.
       return { atUs: 0, kind, node, byMs: draw.between(-60_000, 60_000) }
     case 'jump':
       return { atUs, kind, node, byMs: draw.pick([-3_600_000, -1000, -10, 10, 1000, 3_600_000, 31_536_000_000]) }
@@ -189,9 +187,7 @@ function drawFault(draw: Drawer, kind: ActionKind, nodes: number, { fromUs, leng
   }
 }
 
-// Draws in a row from one generator: what `base/random` gives as values, kept in one place while a schedule is drawn.
 
-/** Draws one thing after another. */
 export interface Drawer {
   /** A whole number from 0 to `count - 1`. */
   below(count: number): number
@@ -204,7 +200,6 @@ export interface Drawer {
   with<Value>(draw: (random: Random) => Draw<Value>): Value
 }
 
-/** A drawer that starts at a generator. */
 function drawer(start: Random): Drawer {
   let random = start
   const below = (count: number) => {

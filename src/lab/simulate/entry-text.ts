@@ -1,10 +1,8 @@
-/**
- * What a trace entry says to people: its kind and its data in few words, for pictures and for text.
- */
+/** Short labels of trace entries, for the HTML and text timelines. */
 import { durationText, numberText } from '../check/report-text'
 import type { TraceEntry } from './run'
 
-/** The words of an entry, as they stand beside the lane of its node. Empty for what only goes away from a node. */
+/** Returns an empty string for entries that are drawn as arrows or banners instead. */
 export function entryWords(entry: TraceEntry): string {
   switch (entry.kind) {
     case 'deliver':
@@ -34,7 +32,7 @@ export function entryWords(entry: TraceEntry): string {
   }
 }
 
-/** Data as words: JSON without what only machines need, so `{"kind":"query","round":4}` is `query round:4`. */
+/** Strips the punctuation of JSON: `{"kind":"query","round":4}` becomes `query round:4`. */
 export function plainWords(text: string): string {
   const bare = text.replace(/"([\w$-]+)":/g, '$1:').replace(/"([\w@/.$-]+)"/g, '$1')
   const open = bare.startsWith('{') && bare.endsWith('}') ? bare.slice(1, -1) : bare
@@ -55,7 +53,6 @@ function faultWords({ fault, nodes, text, atUs, untilUs }: Extract<TraceEntry, {
   return untilUs === undefined ? what : `${what}, ${durationText(untilUs - atUs)}`
 }
 
-/** A moment of a run, in milliseconds, or in seconds when there are many. */
 export function momentText(us: number): string {
   if (us >= 1_000_000_000) return `${numberText(Math.floor(us / 1_000_000))} s`
   return `${(us / 1000).toFixed(us < 10_000_000 ? 2 : 1)} ms`

@@ -87,9 +87,7 @@ export const allFaults: readonly FaultKind[] = /* @__PURE__ */ faultNames.filter
   kind => kind !== 'truncated-log' && kind !== 'clone',
 )
 
-/**
- * Faults that change who takes part, or break the promise of a disk or an id: only for protocols that provide for them.
- */
+/** Membership changes and data loss, which a protocol must support explicitly. */
 const risky: readonly FaultKind[] = ['rollback', 'amnesia-new-id', 'amnesia-same-id', 'join', 'leave', 'replace']
 
 /**

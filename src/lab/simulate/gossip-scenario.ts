@@ -1,8 +1,6 @@
 /**
- * A whole scenario for a data type: the reference protocol, random edits and reads, and what strong eventual
- * consistency asks.
- *
- * Left out: whether what replicas agree on is right. For that there are oracles, see `laws/`.
+ * Checks a data type for strong eventual consistency, with random edits and reads over the gossip protocol. The oracles
+ * of `laws/` check that the common value is also the right one.
  */
 
 import { hasSeen } from '../../clocks/causal-context'
@@ -61,9 +59,8 @@ export type GossipScenario<T extends AnyCrdt, Op> = Scenario<
   GossipRecord
 >
 
-/** The faults that take what was acknowledged and nobody else has: with them an edit may be lost. */
+/** The faults that can destroy the only copy of an acknowledged edit. */
 const losing: readonly FaultKind[] = [...dataLossFaults, 'amnesia-new-id', 'leave', 'replace']
-/** The faults by which a node forgets that it wrote under its id. */
 const forging: readonly FaultKind[] = dataLossFaults
 
 /**
@@ -93,7 +90,7 @@ export function gossipScenario<T extends AnyCrdt, Op>(
   const faults = options.faults ?? allFaults
   const has = (kinds: readonly FaultKind[]) => faults.some(kind => kinds.includes(kind))
   const holds = convergence(type, plain, incarnation === 'kept' ? 'durable' : 'replica')
-  // Two histories of one writer differ as soon as there are two, and until somebody meets both.
+  // A node that loses data but keeps its id reuses write ids, so replicas differ until one detects the fork.
   const isForged = incarnation === 'kept' && has(forging)
   return {
     name,
@@ -129,48 +126,44 @@ export function gossipScenario<T extends AnyCrdt, Op>(
   }
 }
 
-/** The fields that are there. */
+/** Drops undefined properties. */
 function present<Fields extends object>(fields: Fields): { [Name in keyof Fields]?: NonNullable<Fields[Name]> } {
   const given = Object.entries(fields).filter(([, value]) => value !== undefined)
   return Object.fromEntries(given) as { [Name in keyof Fields]?: NonNullable<Fields[Name]> }
 }
 
-// What strong eventual consistency asks of gossiping nodes: equal dots, equal bytes, equal views; and in the end equal
-// dots.
-//
-// Source: Shapiro et al., "Conflict-free Replicated Data Types" (SSS 2011), definition 2.3.
+// Replicas that have seen the same dots (write ids) must have equal bytes and views, and all must eventually see the
+// same dots. Source: Shapiro et al., "Conflict-free Replicated Data Types" (SSS 2011), definition 2.3.
 
-/** A version in the forms in which it is compared. */
 interface Held {
   readonly node: string
   readonly bytes: Uint8Array
   readonly view: string
 }
 
-/** What was held in a run. */
+/** The versions observed in one run. */
 interface Known {
-  /** By the text of the dots seen, whoever held it first. */
+  /** The first version with each set of dots. */
   readonly byDots: Map<string, Held>
-  /** By node, the version looked at last. */
+  /** The last version checked on each node. */
   readonly last: Map<string, unknown>
 }
 
-/** The two checks of a cluster, for a scenario. */
 export interface Convergence<T extends AnyCrdt> {
   readonly always: (cluster: Cluster<GossipState<T>>, stepped: string) => string | undefined
   readonly settled: (cluster: Cluster<GossipState<T>>) => string | undefined
 }
 
 /**
- * The checks for a type whose views `plain` makes comparable. `of`: which version of a node counts; where an id
- * outlives a crash, only what was durable, since the dots of what was not are given again.
+ * `of` selects the version to compare. If ids survive crashes, it must be `durable`, because the dots of unsaved edits
+ * are reused.
  */
 function convergence<T extends AnyCrdt>(
   type: T,
   plain: (view: Value<T>) => unknown,
   of: 'replica' | 'durable',
 ): Convergence<T> {
-  // The simulator has one cluster a run, which holds the newest states; with it goes what was held before.
+  // Each run has one cluster object, so it serves as the key for per-run state.
   const knownIn = memoByIdentity(
     (_: Cluster<GossipState<T>>): Known => ({ byDots: new Map<string, Held>(), last: new Map<string, unknown>() }),
   )
@@ -226,7 +219,7 @@ const dotsOf = /* @__PURE__ */ memoByIdentity(({ seen: { ids, values } }: Replic
   ids.map((id, i) => `${id}: ${(values[i] as readonly number[]).join('-')}`).join(', '),
 )
 
-/** The first acknowledged edit that some node lacks, as a complaint. */
+/** Describes the first acknowledged edit that a node lacks. */
 function lostEdit(cluster: Cluster<GossipState<AnyCrdt>>, history: History): string | undefined {
   for (const operation of history) {
     if (operation.outcome !== 'ok' || operation.dot === undefined) continue
@@ -238,7 +231,7 @@ function lostEdit(cluster: Cluster<GossipState<AnyCrdt>>, history: History): str
   return undefined
 }
 
-/** Whether answers that rest on the same dots are the same, and no dot was given to two edits. */
+/** Checks that reads with equal version vectors agree, and that no two edits share a dot. */
 function checkAnswers(history: History): Verdict {
   const first = new Map<string, History[number]>()
   const guarantee = 'strong eventual consistency'

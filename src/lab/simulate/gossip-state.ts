@@ -1,6 +1,4 @@
-/**
- * What a gossiping node knows, stores and says. The steps are in `gossip.ts`.
- */
+/** The messages, records and state of the protocol in `gossip.ts`. */
 import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/operation-id'
 import { decode } from '../../replica/encode'
@@ -65,15 +63,13 @@ export interface GossipWriting<T extends AnyCrdt> {
   readonly operations: readonly OperationId[]
 }
 
-// Versions as bytes and back, each made once: what a node persists it also sends, again and again and to several peers.
 
-/** A type's codec that remembers. */
 export interface GossipBytes<T extends AnyCrdt> {
   readonly encode: (version: Delta<T>) => Uint8Array
   readonly decode: (bytes: Uint8Array) => Delta<T>
 }
 
-/** The remembering codec of a type. */
+/** Returns a memoized codec, because a node persists a version once and then sends it many times. */
 export function bytesOf<T extends AnyCrdt>(type: T): GossipBytes<T> {
   return bytesOfAny(type) as unknown as GossipBytes<T>
 }

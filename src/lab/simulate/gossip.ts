@@ -1,12 +1,8 @@
 /**
- * The reference protocol: every node holds a replica, and sends all of it to a peer again and again.
+ * The reference protocol: each node periodically pushes its whole replica to a peer. It favors simplicity over cost.
  *
- * The least that makes replicas of any data type agree, with everything done in the right order: an edit is persisted
- * before it is answered, read or sent; one write is under way at a time; a node that may have lost something comes back
- * under a new replica id. Left out: thrift. A node that sends states where deltas would do is easy to trust and costs a
- * lot.
- *
- * Source: Demers et al., "Epidemic Algorithms for Replicated Database Maintenance" (PODC 1987), section 1.3, push.
+ * An edit is persisted before it is acknowledged, read or sent. Only one disk write is in progress at a time. A node
+ * that may have lost data restarts under a new replica id.
  */
 
 import { highestOf, versionOf } from '../../clocks/causal-context'
@@ -126,21 +122,17 @@ function take<T extends AnyCrdt, Op>(context: Context<T, Op>, state: GossipState
     : edit(context, state, operation, request.op, event)
 }
 
-/** The newest members count; older news may come later. */
+/** Membership events may arrive out of order. */
 function joined<T extends AnyCrdt>(state: GossipState<T>, members: readonly string[], epoch: number): GossipState<T> {
   return epoch < state.epoch ? state : { ...state, members, epoch }
 }
 
-// The steps of a gossiping node, one for each kind of event.
 
 type Effect = ProtocolEffect<GossipMessage, GossipAnswer, GossipRecord>
 
-/** An event for a gossip node. */
 export type Event<Op> = ProtocolEvent<GossipMessage, GossipRequest<Op>, GossipRecord>
-/** What comes of it. */
 export type Next<T extends AnyCrdt> = Step<GossipState<T>, Effect>
 
-/** A node's name, and what all nodes share. */
 export interface Context<T extends AnyCrdt, Op> extends GossipBytes<T> {
   readonly name: string
   readonly type: T
@@ -151,7 +143,7 @@ export interface Context<T extends AnyCrdt, Op> extends GossipBytes<T> {
   readonly plain: (view: Value<T>) => unknown
 }
 
-/** The node starts: from the newest record that is whole, under its old id or a new one. */
+/** Starts from the newest intact record. */
 function start<T extends AnyCrdt, Op>(
   context: Context<T, Op>,
   { members, epoch, records, damaged, random }: Extract<Event<Op>, { kind: 'start' }>,
@@ -160,7 +152,7 @@ function start<T extends AnyCrdt, Op>(
   const past = found.find(record => decodedOr(context, record.bytes) !== undefined)
   const isDamaged = damaged.length > 0 || past !== found[0]
   const isNew = context.incarnation === 'fresh' || isDamaged
-  // Numbers of incarnations are drawn: what was lost may be the memory of the last one.
+  // The new id is random, because a stored counter may have been lost too.
   const id = isNew ? replicaId(context.name, 1 + random) : replicaId(past?.writer ?? context.name)
   const from = past && context.decode(past.bytes)
   const held = from === undefined || isNew ? replica(context.type, id, from) : replicaOf(id, from, emptyDeltaLog())
@@ -178,7 +170,7 @@ function start<T extends AnyCrdt, Op>(
   return { state, effects: [tick(context), ...notes] }
 }
 
-/** A client edits; the answer waits for the disk. */
+/** Applies an edit. The reply waits for the disk. */
 function edit<T extends AnyCrdt, Op>(
   context: Context<T, Op>,
   state: GossipState<T>,
@@ -201,13 +193,13 @@ function edit<T extends AnyCrdt, Op>(
     const next = { ...state, replica: after, answers: new Map(answers).set(operation, answer) }
     return flush(context, { ...next, waiting: [...state.waiting, operation] })
   } catch (error) {
-    // The type refuses the edit, which has then changed nothing.
+    // The type rejected the edit, so nothing has changed.
     if (error instanceof InvariantError) return refuse(error.message)
     throw error
   }
 }
 
-/** Begins a write, unless one is under way or the disk holds everything. */
+/** Starts a disk write, unless one is in progress or nothing has changed. */
 function flush<T extends AnyCrdt, Op>(context: Context<T, Op>, state: GossipState<T>): Next<T> {
   const { replica: newest, durable, waiting: operations, answers, forked } = state
   if (state.writing !== undefined) return { state, effects: [] }
@@ -222,7 +214,7 @@ function flush<T extends AnyCrdt, Op>(context: Context<T, Op>, state: GossipStat
   }
 }
 
-/** A write is done: its edits are answered, and what came meanwhile is written next. */
+/** Acknowledges the edits of a completed write, and starts the next write. */
 function written<T extends AnyCrdt, Op>(context: Context<T, Op>, state: GossipState<T>, token: number): Next<T> {
   const { writing, ...rest } = state
   if (writing === undefined || token !== state.written) return { state, effects: [] }
@@ -233,7 +225,6 @@ function written<T extends AnyCrdt, Op>(context: Context<T, Op>, state: GossipSt
   }
 }
 
-/** A peer has sent its state. */
 function hear<T extends AnyCrdt, Op>(
   context: Context<T, Op>,
   state: GossipState<T>,
@@ -243,7 +234,7 @@ function hear<T extends AnyCrdt, Op>(
   const theirs = decodedOr(context, bytes)
   if (theirs === undefined) return { state, effects: [{ kind: 'note', note: 'damaged message' }] }
   if (state.forked.some(id => isOther(ours, theirs, id as ReplicaId))) return { state, effects: [] }
-  // Nobody else writes under this id, and what was sent was on the disk before.
+  // Only persisted edits are sent, so a peer that has more of our own edits proves that our disk lost data.
   const isLost = highestOf(theirs.seen, ours.id) > highestOf(ours.seen, ours.id)
   const notes: Effect[] = isLost ? [{ kind: 'note', note: 'own dots lost' }] : []
   try {
@@ -260,7 +251,7 @@ function hear<T extends AnyCrdt, Op>(
   }
 }
 
-/** Whether another version holds dots of a writer, and not the same changes as ours. */
+/** True if `theirs` has changes of writer `id`, and they differ from ours. */
 function isOther(ours: Delta<AnyCrdt>, theirs: Delta<AnyCrdt>, id: ReplicaId): boolean {
   const runs = getOf(theirs.seen, id)
   if (runs === undefined) return false
@@ -268,7 +259,7 @@ function isOther(ours: Delta<AnyCrdt>, theirs: Delta<AnyCrdt>, id: ReplicaId): b
   return text(ours) !== text(theirs)
 }
 
-/** What the disk holds, for a peer or for all. */
+/** Sends the persisted version to one peer or to all. */
 function sendings<T extends AnyCrdt, Op>(
   { name, to, encode }: Context<T, Op>,
   { members, durable }: GossipState<T>,
@@ -281,7 +272,6 @@ function sendings<T extends AnyCrdt, Op>(
   return chosen.map(peer => ({ kind: 'send', to: peer, message }))
 }
 
-/** The timer for the next sending. */
 function tick({ everyMs }: { readonly everyMs: number }): Effect {
   return { kind: 'timer', timer: 'gossip', afterMs: everyMs }
 }
@@ -299,7 +289,6 @@ function answerOf(before: Replica<AnyCrdt>, after: Replica<AnyCrdt>): GossipAnsw
   return after === before ? { seen } : { seen, dot: [after.id, highestOf(after.seen, after.id)] }
 }
 
-/** The answer to a read. */
 function shown<T extends AnyCrdt>(
   { type, plain }: { readonly type: T; readonly plain: (view: Value<T>) => unknown },
   held: Replica<T>,

@@ -5,10 +5,8 @@
  * @packageDocumentation
  */
 
-// What is simulated
 export { scheduleOf } from './draw-schedule'
 export { allFaults, dataLossFaults, type FaultKind, faultKinds, usualFaults } from './fault'
-// The reference protocol
 export { type GossipOptions, type GossipProtocol, gossip } from './gossip'
 export { type GossipScenario, type GossipScenarioOptions, type GossipSubject, gossipScenario } from './gossip-scenario'
 export type {
@@ -19,10 +17,8 @@ export type {
   GossipState,
   GossipWriting,
 } from './gossip-state'
-// What came of it
 export type { Problem, Run, TraceEntry } from './run'
 export { type RunOptions, runSchedule } from './run-schedule'
-// Pictures
 export { runText } from './run-text'
 export type { AnyScenario, Cluster, Scenario, Wire, Workload } from './scenario'
 export type { Action, ActionKind, Fate, Rates, Schedule } from './schedule'

@@ -1,18 +1,15 @@
 /**
- * Random numbers by name instead of by turn: the same seed, stream and number give the same bits, whatever else was
- * drawn.
- *
- * So what befalls one message does not depend on how many others were sent before it. For everything that is drawn in a
- * row, `base/random` is the generator.
+ * Counter-based random numbers: a seed, a stream and an index determine the bits. So the fate of one message does not
+ * depend on how many were sent on other paths.
  */
 import { mix } from '../../core/collections/key'
 
-/** A 32-bit number from a seed, for `roll`. */
+/** Hashes a seed to 32 bits, for `randomBits`. */
 export function saltOf(seed: number): number {
   return mix((seed | 0) ^ 0x3c6ef372) ^ mix(Math.floor(seed / 4294967296) ^ 0x1f83d9ab)
 }
 
-/** A whole number from 0 to 2^32 - 1 that follows from the salt, the stream and the number. */
+/** Returns an unsigned 32-bit integer. */
 export function randomBits(salt: number, stream: number, number: number): number {
   const a = Math.imul(salt ^ Math.imul(stream + 1, 0x9e3779b9), 0x85ebca6b)
   const b = (a ^ (a >>> 15)) + Math.imul(number + 1, 0x7feb352d)

@@ -1,6 +1,6 @@
 /**
- * The network: what becomes of a message between two nodes. Paths may be cut or clogged; a message has a fate of its
- * own.
+ * The simulated network. A directed path between two nodes can be cut (it drops messages) or clogged (it delays them).
+ * Each message also has its own `Fate`: loss, delay, duplication or corruption.
  */
 
 import type { FaultKind } from './fault'
@@ -10,12 +10,11 @@ import type { Fate, Rates } from './schedule'
 import { traceText } from './trace-text'
 import { countFault, fail, type NodeCell, type World } from './world'
 
-/** What an unhurt message takes when fates are given one by one. */
+/** The latency of messages that `schedule.fates` does not list. */
 const plainDelayUs = 1000
-/** The longest that a tail reaches, as a multiple of the usual. */
+/** The longest delay, as a multiple of the normal latency. */
 const tailMax = 1024
 
-/** Sends a message on its way. */
 export function send(world: World, from: NodeCell, to: string, message: unknown): void {
   const number = ++world.messages
   const target = world.byName.get(to)
@@ -25,7 +24,7 @@ export function send(world: World, from: NodeCell, to: string, message: unknown)
     return
   }
   const path = from.index * world.size + target.index
-  // What a node sends to itself does not leave it.
+  // A message to the node itself bypasses the network.
   if (target === from) {
     arrive(world, path, number, message, 1, -1)
     return
@@ -58,7 +57,7 @@ function isHurt({ schedule: { rates } }: World): boolean {
   return rates.duplication + rates.reordering + rates.delay + rates.corruption + rates.replay > 0
 }
 
-/** How long an unhurt message takes, from 16 of its random bits. */
+/** Derives the normal latency from the low 16 bits. */
 function usualUs({ networkUs: [least, most] }: Rates, bits: number): number {
   return least + (((bits & 0xffff) * (most - least)) >>> 16)
 }
@@ -79,7 +78,7 @@ function drawnFate(world: World, path: number, index: number): Fate {
     const tail = Math.floor(65536 / ((randomBits(salt, path + 0x30000, index) & 0xffff) + 1))
     delays[0] = usual * (2 + Math.min(tailMax, tail))
   } else if (second >>> 16 < rates.reordering) {
-    // Several times the usual, so that what is sent next comes first.
+    // Long enough for later messages to overtake this one.
     countFault(world, 'reordering')
     delays[0] = usual + rates.networkUs[1] * (1 + (third >>> 28))
   }
@@ -101,11 +100,11 @@ function follow(world: World, path: number, number: number, message: unknown, fa
     return
   }
   if (delaysUs.length > 1) countFault(world, 'duplication')
-  // What is damaged is the first copy.
+  // Only the first copy is corrupted.
   delaysUs.forEach((delay, copy) => arrive(world, path, number, message, delay, copy === 0 ? flip : -1))
   if (replay === true) {
     const to = path % world.size
-    // Kept aside, and put in when days have passed.
+    // Kept for the next `replay` action.
     world.replays.push(makeEntry(0, entryKind.deliver, to, (path - to) / world.size, number, message, -1))
   }
 }
@@ -117,7 +116,7 @@ function arrive(world: World, path: number, number: number, message: unknown, de
   enqueue(world.queue, at, entryKind.deliver, to, (path - to) / world.size, number, message, flip)
 }
 
-/** Whether the message may be delivered now; false when it was dropped or held back. */
+/** Returns false if the path drops or postpones the message on arrival. */
 export function passes(world: World, entry: Entry): boolean {
   const path = entry.other * world.size + entry.node
   if (isCut(world, path)) {
@@ -134,7 +133,7 @@ export function passes(world: World, entry: Entry): boolean {
   return true
 }
 
-/** What arrives of a message one bit of which flipped: nothing, since whoever decodes it must notice. */
+/** Flips one bit of a message. The run fails unless the decoder rejects it. */
 export function refusesDamage(world: World, entry: Entry): void {
   const { wire } = world.scenario
   if (wire === undefined) return
@@ -159,7 +158,7 @@ function isCut(world: World, path: number): boolean {
   return true
 }
 
-/** The faults that cut, or clog, this path have taken effect. */
+/** Counts each fault that cuts or clogs this path, the first time that it affects a message. */
 function effectOn(world: World, path: number, clogs: boolean): void {
   for (const fault of world.active) {
     if (fault.tookEffect || fault.isOver || !(clogs ? fault.clogs : fault.cuts).includes(path)) continue
@@ -172,7 +171,6 @@ function fromOf(world: World, path: number): NodeCell {
   return world.nodes[Math.floor(path / world.size)] as NodeCell
 }
 
-/** A message does not arrive. */
 export function drop(world: World, from: string, message: number, why: string, node?: string): void {
   world.trace?.push({ step: world.steps, atUs: world.now, kind: 'drop', from, message, why, ...(node ? { node } : {}) })
 }
@@ -182,7 +180,7 @@ function traceSend(world: World, from: NodeCell, to: string, message: number, bo
   world.trace?.push({ step: world.steps, atUs: world.now, node: from.id, kind: 'send', to, message, text })
 }
 
-/** Copies of old messages arrive once more, now that days have passed. */
+/** Delivers the messages that were kept for replay. */
 export function replayOld(world: World): void {
   const old = world.replays.splice(0)
   for (const entry of old) {
@@ -192,7 +190,7 @@ export function replayOld(world: World): void {
   }
 }
 
-/** Begins a fault that lasts; a path that is cut stays cut until the last fault that cuts it ends. */
+/** Cuts are counted, so a path stays cut until the last of its faults ends. */
 export function beginPathFault(
   world: World,
   kind: FaultKind,

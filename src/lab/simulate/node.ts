@@ -1,6 +1,4 @@
-/**
- * A node: its machine takes events and its effects are carried out.
- */
+/** A simulated node: feeds events to its state machine, executes the effects, and keeps its clocks. */
 
 import type { Moment, ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
 import { answer } from './client'
@@ -77,7 +75,7 @@ export function startNode(world: World, node: NodeCell): void {
   })
 }
 
-/** Stops a node: its memory, timers and whatever waits for it are gone. */
+/** Discards the node's memory, timers and queued events. */
 export function stopNode(world: World, node: NodeCell, text: string): void {
   if (!node.isUp) return
   node.isUp = false
@@ -97,7 +95,7 @@ export function momentOf(world: World, node: NodeCell): Moment {
   return { wallMs: wallMsOf(node, local), monotonicMs: Math.floor(local / 1000), random }
 }
 
-/** One step of a node, with all that follows from it. */
+/** Runs one step and its effects, then checks the scenario's invariant. */
 export function take(world: World, node: NodeCell, event: Event): void {
   world.steps++
   if (node.pending.length > 0) for (const kind of node.pending.splice(0)) countFault(world, kind)
@@ -159,7 +157,7 @@ function cancelTimer(node: NodeCell, timer: string): void {
   node.timers.delete(timer)
 }
 
-/** Whether the node can take the entry now; else it waits, comes later, or is lost with a node that is down. */
+/** Returns false if the node is down (the entry is lost), paused (it is queued) or slow (it is postponed). */
 export function isReady(world: World, node: NodeCell, entry: Entry): boolean {
   if (!node.isUp) return false
   if (node.isPaused) {
@@ -178,28 +176,27 @@ export function isReady(world: World, node: NodeCell, entry: Entry): boolean {
   return false
 }
 
-// The clocks of a node: they follow virtual time at a rate, with an offset, and may stand still.
+// A node's clocks follow virtual time with a drift and an offset. The wall clock can also freeze.
 
 /** The wall clock when virtual time begins. */
 const epochMs = 1_750_000_000_000
 
-/** Virtual microseconds by the node's own clock, which never goes back. */
+/** Reads the node's monotonic clock. */
 export function localUsOf(world: World, node: NodeCell): number {
   const passed = world.now + world.daysUs - node.sinceUs
   return node.localUs + passed + (node.ppm === 0 ? 0 : Math.floor((passed * node.ppm) / 1_000_000))
 }
 
-/** What the node's wall clock shows. */
 export function wallMsOf(node: NodeCell, localUs: number): number {
   return node.frozenMs ?? epochMs + Math.floor(localUs / 1000) + node.wallMs
 }
 
-/** How long virtual time takes while the node's clock counts `localUs`. */
+/** Converts a duration on the node's clock to virtual time. */
 function virtualUs(node: NodeCell, localUs: number): number {
   return node.ppm === 0 ? localUs : Math.max(1, Math.floor((localUs * 1_000_000) / (1_000_000 + node.ppm)))
 }
 
-/** Lets the node's clocks run at another rate from now on. */
+/** Sets the drift from now on, in parts per million. */
 export function setRate(world: World, node: NodeCell, ppm: number): void {
   node.localUs = localUsOf(world, node)
   node.sinceUs = world.now + world.daysUs

@@ -1,8 +1,5 @@
-/**
- * What is still to happen, earliest first; of equal times what was put in first. A binary heap, changed in place.
- */
+/** The event queue: a mutable binary heap, ordered by time and then by insertion. */
 
-/** What an entry is, which says what its fields mean. */
 export const entryKind = {
   deliver: 0,
   timer: 1,
@@ -22,7 +19,7 @@ export const entryKind = {
 
 export type EntryKind = (typeof entryKind)[keyof typeof entryKind]
 
-/** One thing that will happen. One shape for all kinds, since millions are made. */
+/** All kinds share one shape, which keeps access monomorphic over millions of entries. */
 export interface Entry {
   at: number
   order: number
@@ -31,14 +28,14 @@ export interface Entry {
   readonly node: number
   /** The sender of a message, or the client, by index. */
   readonly other: number
-  /** The number of the message, the token, the life of the node, the attempt of the client, the action. */
+  /** Depending on `kind`: the message number, node instance, client attempt or action index. */
   readonly number: number
   readonly body: unknown
-  /** The bit that flips on the way, -1 for none. */
+  /** The bit to flip in a message, or -1. */
   readonly flip: number
-  /** Whether a slow node, or a clogged path, has held it already. */
+  /** True once a slow node has postponed it. */
   held: boolean
-  /** False for what was taken back. */
+  /** False for a canceled timer. */
   live: boolean
 }
 
@@ -57,19 +54,16 @@ class EntryCell implements Entry {
   ) {}
 }
 
-/** A heap of entries. */
 export interface Queue {
   readonly heap: Entry[]
-  /** How many entries were put in so far. */
+  /** The number of insertions so far. */
   count: number
 }
 
-/** An empty queue. */
 export function emptyQueue(): Queue {
   return { heap: [], count: 0 }
 }
 
-/** Makes an entry that is not yet in a queue. */
 export function makeEntry(
   at: number,
   kind: EntryKind,
@@ -82,7 +76,6 @@ export function makeEntry(
   return new EntryCell(at, 0, kind, node, other, number, body, flip, false, true)
 }
 
-/** Makes an entry and puts it in. O(log n). */
 export function enqueue(
   queue: Queue,
   at: number,
@@ -98,7 +91,7 @@ export function enqueue(
   return entry
 }
 
-/** Puts an entry in, at its time. O(log n). */
+/** O(log n). */
 export function insert(queue: Queue, entry: Entry): void {
   const { heap } = queue
   entry.order = queue.count++
@@ -114,7 +107,7 @@ export function insert(queue: Queue, entry: Entry): void {
   heap[place] = entry
 }
 
-/** Takes the earliest entry out. O(log n). */
+/** Removes the earliest entry. O(log n). */
 export function dequeue({ heap }: Queue): Entry | undefined {
   const first = heap[0]
   const last = heap.pop()

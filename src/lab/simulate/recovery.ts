@@ -1,6 +1,6 @@
 /**
- * What happens when the faults stop: first a random quorum is healed and must answer alone, then all are and must
- * settle.
+ * Checks liveness after the faults stop. First a random quorum, the core, must answer all requests alone. Then all
+ * nodes are healed and must settle.
  */
 import { limitPatience } from './client'
 import { randomBits } from './keyed-random'
@@ -8,7 +8,6 @@ import { startNode } from './node'
 import { insert } from './queue'
 import { countFault, fail, type NodeCell, type PathFault, type World } from './world'
 
-/** A fault that lasted ends. */
 export function endFault(world: World, fault: PathFault): void {
   if (fault.isOver) return
   fault.isOver = true
@@ -34,7 +33,7 @@ function resume(world: World, node: NodeCell, fault: PathFault): void {
   }
 }
 
-/** All faults stop. Only the core can reach each other, until it has answered everything. */
+/** Stops all faults, and cuts the core off from the other nodes. */
 export function beginRecovery(world: World): void {
   world.isCalm = true
   world.calmSteps = world.steps
@@ -47,7 +46,6 @@ export function beginRecovery(world: World): void {
   for (const id of world.core) startNode(world, world.byName.get(id) as NodeCell)
 }
 
-/** A random quorum of the members, or as many as the scenario says. */
 function coreOf(world: World): readonly string[] {
   const { members } = world
   const count = Math.min(members.length, world.scenario.coreNodes ?? Math.floor(members.length / 2) + 1)
@@ -69,7 +67,7 @@ function isolateCore(world: World, by: 1 | -1): void {
   }
 }
 
-/** After each step in the calm: goes on to the next phase, or ends the run. True when the run is over. */
+/** Advances the recovery after each event. Returns true when the run is over. */
 export function isSettled(world: World, isIdle: boolean): boolean {
   const { settled, settleSteps = 20_000 } = world.scenario
   const isSpent = isIdle || world.steps - world.calmSteps > settleSteps || world.turns > world.turnsMax
@@ -91,7 +89,7 @@ export function isSettled(world: World, isIdle: boolean): boolean {
     for (const id of world.members) startNode(world, world.byName.get(id) as NodeCell)
     return false
   }
-  // A look at everything costs more than a step.
+  // `settled` costs more than a step, so it does not run after each one.
   if (!isSpent && world.turns % 16 !== 0) return false
   const lacking = settled?.(world.cluster, world.history)
   if (lacking === undefined) return true

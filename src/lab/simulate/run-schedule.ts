@@ -1,6 +1,4 @@
-/**
- * Runs a schedule: takes what is to happen, in order, until everything is over or something is wrong.
- */
+/** The event loop of the simulator. */
 import type { Moment } from '../../core/base/protocol'
 import type { Verdict } from '../check/verdict'
 import { act, begin, endClone, strike } from './action'
@@ -51,7 +49,7 @@ export function runSchedule(scenario: AnyScenario, schedule: Schedule, { trace =
   return runOf(played(emptyWorld(scenario, schedule, trace, false)))
 }
 
-/** Runs a schedule and gives the fate of every message along. */
+/** Runs a schedule and returns the fate of every message. */
 export function runWithFates(
   scenario: AnyScenario,
   schedule: Schedule,
@@ -69,7 +67,7 @@ function played(world: World): World {
       continue
     }
     if (!entry.live) continue
-    // No two things happen at the same time.
+    // Every event gets a distinct time.
     world.now = entry.at > world.now ? entry.at : world.now + 1
     world.turns++
     happen(world, entry)
@@ -124,7 +122,7 @@ function happen(world: World, entry: Entry): void {
       return
     default: {
       const node = world.nodes[entry.node] as NodeCell
-      // A core heals alone first; others that are down stay so until it has answered.
+      // During recovery, nodes outside the chosen quorum stay down until it has answered.
       if (!world.isCalm || world.core.includes(node.id)) startNode(world, node)
     }
   }
@@ -145,9 +143,9 @@ function deliver(world: World, entry: Entry): void {
   tell(world, node, entry)
 }
 
-/** Hands an entry to the node that it concerns, as the event that it stands for. */
+/** Converts a queue entry to a protocol event, and passes it to the node. */
 function tell(world: World, node: NodeCell, entry: Entry): void {
-  // What was asked for in an earlier life of the node is void.
+  // Timers and disk writes do not survive a restart.
   const isBound = entry.kind === entryKind.timer || entry.kind === entryKind.persisted
   if ((isBound && entry.number !== node.life) || !isReady(world, node, entry)) return
   const { wallMs, monotonicMs, random } = momentOf(world, node)
@@ -169,8 +167,7 @@ function tell(world: World, node: NodeCell, entry: Entry): void {
     }
     case entryKind.request: {
       const { operation, request, attempt } = entry.body as Asked
-      // Once a client asks again, an earlier ask that is still under way counts as a retry as well: one at most is the
-      // first.
+      // Once the client has retried, a delayed first attempt counts as a retry too, so at most one is the first.
       take(world, node, { kind: 'request', operation, request, isRetry: attempt > 1, wallMs, monotonicMs, random })
       return
     }
@@ -200,7 +197,7 @@ function beginLater(world: World, fault: PathFault): void {
   if (!world.isCalm) beginPathFault(world, fault.kind, fault.cuts, fault.clogs, fault.untilUs)
 }
 
-/** The verdict on what the clients saw; what was wrong before counts first. */
+/** Checks the clients' history, unless the run has already failed. */
 function judge(world: World): void {
   if (world.problem !== undefined || world.scenario.check === undefined) return
   const verdict = world.scenario.check(world.history)

@@ -1,7 +1,4 @@
-/**
- * A run as text, for a terminal or the message of a failing test: a column for each client and node, a line for each
- * moment.
- */
+/** Formats a run as a text table, with one column per client and node. */
 import { escapeControls } from '../../core/base/escape'
 import { countText, cutText, durationText, numberText } from '../check/report-text'
 import { entryWords, momentText, plainWords } from './entry-text'
@@ -82,7 +79,7 @@ function table(layout: Layout): readonly string[] {
   return [title, ...startLines!.map(print), ...left, ...endLines!.map(print)]
 }
 
-/** A row as lines: what concerns all stands across the lanes, the rest in the lane of each. */
+/** Global events span all columns. The rest go into the column of their client or node. */
 function linesOf(layout: Layout, { entries, atUs }: Row, marks: ReadonlyMap<string, string>): readonly Line[] {
   const time = momentText(atUs)
   const across = entries.flatMap(entry => acrossOf(entry).map((text): Line => ({ time, across: text })))
@@ -115,7 +112,7 @@ function cellsOf({ lanes }: Layout, entries: readonly TraceEntry[], marks: Reado
   return cells
 }
 
-/** What each node sends in a row, equal messages together; `✗` after those that are lost at once. */
+/** Groups equal messages of a sender, and marks those that are dropped at once with `✗`. */
 function sendings(entries: readonly TraceEntry[]): readonly (readonly [from: string, text: string])[] {
   const lost = new Set(entries.flatMap(entry => (entry.kind === 'drop' ? [entry.message] : [])))
   const groups = new Map<string, { from: string; to: string[]; text: string }>()
@@ -130,7 +127,7 @@ function sendings(entries: readonly TraceEntry[]): readonly (readonly [from: str
   return [...groups.values()].map(({ from, to, text }) => [from, `→ ${to.join(' ')}: ${text}`])
 }
 
-/** The numbers of the illegal operations, by operation id. */
+/** Returns markers such as `[1]` for the operations of a violation, by operation id. */
 function marksOf(layout: Layout): ReadonlyMap<string, string> {
   return new Map(
     operationsOf(layout).flatMap(({ id, illegal }) => (illegal > 0 ? [[id, `[${illegal}] `] as const] : [])),

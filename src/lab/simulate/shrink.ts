@@ -16,7 +16,6 @@ export interface ShrinkOptions {
   readonly triesMax?: number
 }
 
-/** Runs that are left, and the schedule so far. */
 interface Shrinking {
   readonly scenario: AnyScenario
   readonly problem: Problem
@@ -51,7 +50,7 @@ export function shrinkSchedule(
   return shrinking.schedule
 }
 
-/** Takes the candidate when it still fails in the same way. */
+/** Keeps the candidate if it fails with the same kind of problem. */
 function adopt(shrinking: Shrinking, candidate: Schedule): boolean {
   if (shrinking.triesLeft <= 0) return false
   shrinking.triesLeft--
@@ -70,7 +69,7 @@ function shrinkActions(shrinking: Shrinking): void {
   fewest(shrinking.schedule.actions, actions => adopt(shrinking, { ...shrinking.schedule, actions }))
 }
 
-/** Turns off what hurts single messages, one kind after another. */
+/** Tries to turn off each kind of message fault. */
 function shrinkRates(shrinking: Shrinking): void {
   const kinds = ['loss', 'duplication', 'reordering', 'delay', 'corruption', 'replay'] as const
   for (const kind of kinds) {
@@ -81,7 +80,7 @@ function shrinkRates(shrinking: Shrinking): void {
   }
 }
 
-/** Names the fate of every message, then forgets all that do not matter. */
+/** Replaces the rates with an explicit fate per message, then removes the fates that do not matter. */
 function nameFates(shrinking: Shrinking): void {
   const [, fates] = runWithFates(shrinking.scenario, shrinking.schedule)
   const { rates } = shrinking.schedule
@@ -94,7 +93,7 @@ function fatesFrom(entries: readonly (readonly [string, Fate])[]): Readonly<Reco
   return Object.fromEntries(entries)
 }
 
-/** Takes parts away, large ones first, as long as `keeps` agrees. */
+/** Removes ever smaller chunks, as long as `keeps` accepts the rest. */
 function fewest<Item>(items: readonly Item[], keeps: (items: readonly Item[]) => boolean): void {
   let left = items
   if (left.length > 0 && keeps([])) return

@@ -1,6 +1,4 @@
-/**
- * Runs many seeds of a scenario, stops at the first that shows a problem, and makes that one short.
- */
+/** Runs many seeds of a scenario, and shrinks the first failure. */
 import { InvariantError } from '../../core/base/error'
 import { scheduleOf } from './draw-schedule'
 import { type FaultKind, faultNames } from './fault'

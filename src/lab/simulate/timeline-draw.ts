@@ -1,6 +1,4 @@
-/**
- * The messages, operations and faults of a run as pieces of SVG, each with how far up and down it reaches.
- */
+/** Draws the messages, operations and faults of a run as SVG. */
 import { escapeHtml } from '../check/html'
 import { cutText, durationText } from '../check/report-text'
 import { plainWords } from './entry-text'
@@ -9,7 +7,7 @@ import type { Layout } from './timeline-layout'
 import type { Copy, MessagePath } from './timeline-messages'
 import type { ClientOperation, Contact } from './timeline-operations'
 
-/** A group of SVG elements with a name of its own, so that it can be shown again where it goes on. */
+/** An SVG group with its vertical extent. Other tiles of the timeline reuse it by its id. */
 export interface Piece {
   readonly id: string
   readonly className: string
@@ -21,10 +19,10 @@ export interface Piece {
 /** An arrow longer than this is drawn as its two ends only. */
 const arrowMax = 460
 
-/** The most characters of a text that shows when the pointer rests on something. */
+/** The maximum length of a tooltip. */
 const titleMax = 400
 
-/** A message: an arrow for each copy. Each fate has a line and a tip of its own. */
+/** Draws one arrow per copy of a message. */
 export function messagePiece(layout: Layout, message: MessagePath): Piece {
   const { number, from, to, sent, copies } = message
   const away = layout.lanes.all[layout.lanes.ofNode(to)]?.x ?? 0
@@ -68,9 +66,9 @@ function copySvg(
   return path(`${start}M${away - side * 45} ${end - 14}L${tip} ${end}`) + texts
 }
 
-/** The way of a message that does not arrive: it ends in a cross, a damaged one in a zigzag and a cross. */
+/** A lost message ends in a cross, and a corrupted one in a zigzag and a cross. */
 function stopped(fate: 'lost' | 'damaged', [x, y]: Point, [away, end]: Point, side: number): string {
-  // Lost on the way: the cross stands a little off its sender, or, when it was lost at its receiver's door, before it.
+  // The cross is near the sender if the message was dropped at once, otherwise near the receiver.
   const near = end - y < 30 || end - y > arrowMax
   const [crossX, crossY] = near && end - y < 30 ? [x + side * 58, y + 15] : [away - side * 22, end]
   const start = end - y > arrowMax ? `M${crossX - side * 30} ${crossY - 10}` : `M${x} ${y}`
@@ -90,10 +88,7 @@ function messageTitle({ number, text, from, to, copies }: MessagePath): string {
   return `#${number} ${from} → ${to}${text === '' ? '' : `: ${plainWords(text)}`}\n${fates.join('\n') || 'still in transit'}`
 }
 
-/**
- * An operation: a bar on its client's lane and a line for each attempt and each answer. The client's
- * next one begins at `next`; until then it waits.
- */
+/** Draws a bar with one line per attempt and reply. Without a reply, it fades out up to the y coordinate `next`. */
 export function operationPiece(
   layout: Layout,
   operation: ClientOperation,
@@ -150,7 +145,7 @@ function answerSvg({ lanes, rows }: Layout, { node, left, came }: Contact, x: nu
     : `<path class="answer" d="M${from.x} ${y}L${x + 8} ${rows[came]!.y}"/>`
 }
 
-/** A fault that lasts: a strip with the pattern of its kind. */
+/** Draws a fault as a patterned strip. */
 export function stretchPiece(layout: Layout, { look, lane, wall, from, to, text }: Stretch, number: number): Piece {
   const { x } = layout.lanes.all[lane]!
   const top = layout.rows[from]!.y

@@ -1,8 +1,7 @@
 /**
- * The faults of a run that last, as stretches of the picture: a node that is down, a path that is cut.
+ * Finds the rows that each fault spans.
  *
- * What befalls a node is a strip on its lane. What befalls the network is a wall to the left of a lane, wherever of two
- * neighbouring lanes one is on the fault's side and the other is not.
+ * A node fault is a strip on the node's lane. A network fault is a wall between adjacent lanes that it separates.
  */
 import { entryWords } from './entry-text'
 import type { FaultKind } from './fault'
@@ -13,14 +12,14 @@ import type { Layout } from './timeline-layout'
 export interface Stretch {
   readonly look: Look
   readonly lane: number
-  /** Whether it stands between the lane and the one before it, and which place it takes there. */
+  /** For a wall: its slot to the left of the lane, so that simultaneous walls do not overlap. */
   readonly wall?: number
   readonly from: number
   readonly to: number
   readonly text: string
 }
 
-/** Each has a pattern of its own. */
+/** The name of a fill pattern. */
 export type Look = 'down' | 'pause' | 'slow' | 'clock' | 'cut' | 'one-way' | 'clog'
 
 const looks: Readonly<Partial<Record<FaultKind, Look>>> = {
@@ -31,7 +30,6 @@ const looks: Readonly<Partial<Record<FaultKind, Look>>> = {
 
 const ofNetwork: readonly (Look | undefined)[] = ['cut', 'one-way', 'clog']
 
-/** All stretches, in the order in which they begin. */
 export function stretchesOf(layout: Layout): readonly Stretch[] {
   const found: Stretch[] = [...downTimes(layout)]
   const calmAt = layout.rows.findIndex(({ entries }) => entries.some(({ kind }) => kind === 'calm'))
@@ -73,10 +71,7 @@ function downTimes({ rows, lanes }: Layout): readonly Stretch[] {
   return found
 }
 
-/**
- * A wall wherever the fault's side ends; if all nodes are on it, between all of them. Nothing parts a bridge from
- * others.
- */
+/** Puts a wall at each border of the affected group, or between all nodes if it has no border. Skips a bridge node. */
 function walls(
   { lanes }: Layout,
   { nodes: side, text }: { readonly nodes: readonly string[]; readonly text: string },
@@ -91,7 +86,7 @@ function walls(
   return borders.map(lane => ({ ...part, lane, wall: freePlace(others, lane, part.from) }))
 }
 
-/** The first place at the left of a lane where no wall stands that goes on beyond the row. */
+/** Returns the first slot that no wall occupies at this row. */
 function freePlace(others: readonly Stretch[], lane: number, row: number): number {
   const taken = others.filter(other => other.lane === lane && other.wall !== undefined && other.to >= row)
   let place = 0
@@ -99,7 +94,6 @@ function freePlace(others: readonly Stretch[], lane: number, row: number): numbe
   return place
 }
 
-/** The nodes at whose lanes the text of an entry stands: where it is, or whom it concerns first. */
 export function placeOf(entry: TraceEntry): string | undefined {
   return entry.node ?? (entry.kind === 'fault' ? entry.nodes[0] : undefined)
 }

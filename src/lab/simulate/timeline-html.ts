@@ -79,7 +79,6 @@ function problemHtml(problem: Problem | undefined, layout: Layout): string {
   return own + operationsHtml(verdict, layout) + seen
 }
 
-/** The words of a violation, its operations as links into the picture. */
 function operationsHtml(verdict: Violation, layout: Layout): string {
   return verdictHtml(verdict, (operation, number) => {
     const text = `<code>${escapeHtml(operationText(operation))}</code>`
@@ -100,7 +99,6 @@ function factsOf({ schedule, steps, messages, endUs, history, hash }: Run): stri
   ])
 }
 
-/** The faults that took effect, and what was noted, with how often. */
 function faultsHtml({ faults, notes }: Run): string {
   const chip = (name: string, count: number, title: string, tag: string) =>
     `<li title="${escapeHtml(title)}">${tag === 'b' ? `<b>${escapeHtml(name)}</b>` : escapeHtml(name)} ${numberText(count)}</li>`
@@ -119,7 +117,6 @@ function repeatHtml({ scenario, schedule }: Run): string {
   return `<details><summary>How to repeat it</summary><p class="note">${escapeHtml(how)}</p><button type="button">Copy the schedule</button><pre>${escapeHtml(JSON.stringify(schedule))}</pre></details>`
 }
 
-/** What the clients saw, as a picture of its own. */
 function historySection(run: Run, links: boolean): string {
   if (run.history.length === 0) return ''
   const verdict = run.problem?.verdict ?? { kind: 'unknown', guarantee: '', steps: 0, reason: '' }
@@ -143,9 +140,7 @@ function pictureHtml(layout: Layout, messages: readonly MessagePath[], operation
   ].join('\n')
 }
 
-/**
- * What the script needs: where lanes and rows are, and who could learn from whom. Only numbers, so nothing to escape.
- */
+/** Returns coordinates and causal edges for the script. They are only numbers, so they need no escaping. */
 function dataJson(layout: Layout, messages: readonly MessagePath[], operations: readonly ClientOperation[]): string {
   const { lanes, rows, height } = layout
   const told = messages.flatMap(({ from, to, sent, copies }) =>
@@ -167,7 +162,7 @@ function dataJson(layout: Layout, messages: readonly MessagePath[], operations: 
   })
 }
 
-// What the signs of a run's picture mean: each shown with the same lines and patterns as in the picture.
+// The legend uses the same classes and patterns as the timeline.
 
 const arrow = (fate: string, d = 'M2 6L58 12') =>
   `<svg width="64" height="18" aria-hidden="true"><g class="m"><path class="${fate}" d="${d}"/></g></svg>`
@@ -206,12 +201,9 @@ const rows: readonly (readonly [picture: string, text: string])[] = [
   [sign('<path class="silence" d="M0 9H60"/>'), 'a long idle period; time is not drawn to scale'],
 ]
 
-/** The legend, folded away. */
 const legendHtml = `<details><summary>How to read the picture</summary><p class="note">Time runs downwards. Click a step to dim all events that cannot have influenced it. Click again, or press Escape, to reset.</p><div class="legend">${rows.map(([picture, text]) => `${picture}<span>${text}</span>`).join('\n')}</div></details>`
 
-// The style of a run's picture, and its little script: what a step could know, copying the schedule, moving by keys.
 
-/** The style. */
 const timelineStyle = `.heads { position: sticky; top: 0; z-index: 2; height: 34px; background: var(--paper); border-bottom: 1px solid var(--line); }
 .heads span { position: absolute; top: 6px; font-size: 13px; font-weight: 620; transform: translateX(-6px); overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
 .heads .client { color: var(--soft); font-weight: 500; }
@@ -276,8 +268,8 @@ section .intro { padding-top: 6px; }
 `
 
 /**
- * The script. Clicking a step veils all that it could not know of: from the lane and the row it walks back along the
- * messages, in time of their number, and covers each lane below the last row that can have had an influence.
+ * Clicking a step dims everything outside its causal past. The script follows messages backwards, in linear time, and
+ * covers each lane below the last row that can have had an influence.
  */
 export const timelineScript = `const data = JSON.parse(document.getElementById('data').textContent)
 const picture = document.querySelector('.picture')

@@ -1,20 +1,18 @@
-/**
- * The lanes of a run: clients on the left, nodes on the right, each with the column in which its steps stand.
- */
+/** Lays out the columns of a timeline. */
 import { plainWords } from './entry-text'
 import type { Run, TraceEntry } from './run'
 
-/** One column. */
+/** A column of the timeline. Clients are on the left, and nodes on the right. */
 export interface Lane {
   readonly kind: 'client' | 'node'
-  /** Who is drawn in it: one node, or clients that follow one another. */
+  /** One node, or the successive names of one client. */
   readonly names: readonly string[]
   readonly x: number
   /** The most characters that fit beside it. */
   readonly characters: number
 }
 
-/** All columns, and in which one each client and each node is. */
+/** `ofNode` and `ofClient` return an index in `all`, or -1. */
 export interface Lanes {
   readonly all: readonly Lane[]
   readonly width: number
@@ -22,18 +20,16 @@ export interface Lanes {
   readonly ofClient: (name: string) => number
 }
 
-/** Room for the ruler of time at the left edge. */
+/** The width of the time axis on the left. */
 export const rulerWidth = 92
 
-/** How wide the picture is when it can be: what most windows show. */
+/** The preferred width, which fits most windows. */
 const pictureWidth = 1320
 
-/** The width of a character, and what is left free of a lane's text on both sides. */
 const characterWidth = 6.65
 const textMargin = 32
 const clientMargin = 30
 
-/** The lanes of a run. Nodes and clients stand in the order of their numbers. */
 export function lanesOf(run: Run, trace: readonly TraceEntry[]): Lanes {
   const clients = clientLanes(trace)
   const nodes = nodeNames(run, trace)
@@ -62,7 +58,7 @@ function laneAt(kind: Lane['kind'], names: readonly string[], x: number, pitch: 
   }
 }
 
-/** Everyone in the trace who is a node, with those that start. */
+/** Returns the initial nodes and all nodes in the trace. */
 function nodeNames(run: Run, trace: readonly TraceEntry[]): readonly string[] {
   const names = new Set(Array.from({ length: run.schedule.nodes }, (_, at) => `n${at + 1}`))
   for (const entry of trace) {
@@ -73,7 +69,7 @@ function nodeNames(run: Run, trace: readonly TraceEntry[]): readonly string[] {
   return [...names].sort(byNumber)
 }
 
-/** Clients by lane: one that had to give up and its successors, `c1`, `c1.2`, `c1.3`, share theirs. */
+/** The successive names of a client, such as `c1`, `c1.2` and `c1.3`, share a lane. */
 function clientLanes(trace: readonly TraceEntry[]): readonly (readonly string[])[] {
   const lanes = new Map<string, Set<string>>()
   for (const entry of trace) {
@@ -91,7 +87,7 @@ function byNumber(a: string, b: string): number {
   return a.length - b.length || (a < b ? -1 : 1)
 }
 
-/** How far apart clients are: as the texts need, within limits. */
+/** Returns the width of a client lane. */
 function clientPitchOf(trace: readonly TraceEntry[], clients: readonly (readonly string[])[]): number {
   const isClients = ({ kind }: TraceEntry) => kind === 'request' || kind === 'reply'
   const names = clients.flatMap(each => (each.length > 1 ? each.map(name => name.length + 2) : []))
@@ -99,15 +95,13 @@ function clientPitchOf(trace: readonly TraceEntry[], clients: readonly (readonly
   return Math.ceil(Math.max(84, Math.min(clients.length > 4 ? 134 : 170, needed)))
 }
 
-/** The length that nineteen of twenty texts do not exceed. */
+/** Returns the 95th percentile of the label lengths. */
 function usualLength(trace: readonly TraceEntry[]): number {
   const lengths = trace.flatMap(entry => ('text' in entry ? [plainWords(entry.text).length] : []))
   return lengths.sort((a, b) => a - b)[Math.floor(lengths.length * 0.95)] ?? 0
 }
 
-/**
- * How far apart nodes are: all the room there is, but no more than the texts need, and never less than they must have.
- */
+/** Returns the width of a node lane: its share of `room`, but no more than the labels need. */
 function pitchOf(trace: readonly TraceEntry[], nodes: number, room: number): number {
   const long = usualLength(trace.filter(({ kind }) => kind === 'deliver'))
   const needed = Math.min(300, Math.max(170, Math.ceil(long * characterWidth) + textMargin))

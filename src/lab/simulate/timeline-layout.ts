@@ -1,29 +1,27 @@
 /**
- * Where everything stands in the picture of a run: which entries are drawn, in which row, and how far down each row is.
+ * Lays out the rows and columns of a timeline.
  *
- * Rows are as high as what stands in them, whatever time lies between: a ruler tells the time, and a longer silence has
- * a mark of its own. So a run of days is as readable as one of milliseconds. Of a very long run only a stretch is
- * drawn.
+ * Time is not to scale, so a run of days is as readable as one of milliseconds. Long idle periods get a marker, and a
+ * very long run is cropped.
  */
 import { operationKey } from '../check/history-layout'
 import { numberText } from '../check/report-text'
 import type { Run, TraceEntry } from './run'
 import { type Lanes, lanesOf } from './timeline-lanes'
 
-/** What happened at one moment. */
+/** The entries with the same time and step. */
 export interface Row {
   readonly entries: readonly TraceEntry[]
   readonly atUs: number
   /** The middle of the row, and where it begins. */
   readonly y: number
   readonly top: number
-  /** Nothing in it needs words: only timers and disks. */
+  /** True for a compact row without labels, which has only timers and disk writes. */
   readonly quiet: boolean
-  /** The silence before it, when it is long. */
+  /** The idle time before it, if that is long. */
   readonly silenceUs?: number
 }
 
-/** The picture's measures. */
 export interface Layout {
   readonly run: Run
   readonly lanes: Lanes
@@ -33,9 +31,9 @@ export interface Layout {
   readonly problem?: Row
   /** The last row that is not after a time. */
   readonly rowAt: (atUs: number) => number
-  /** The place of an operation, from 1, among those of the violation, by client and time of call. */
+  /** The number of each operation in the violation, from 1, by `operationKey`. */
   readonly illegal: ReadonlyMap<string, number>
-  /** What is not drawn, in a sentence; empty when everything is. */
+  /** A note about omitted entries, or an empty string. */
   readonly leftOut: string
 }
 
@@ -46,7 +44,6 @@ const rowHeight = 21
 const quietHeight = 9
 const silenceHeight = 26
 
-/** The layout of a run with a trace. */
 export function layoutOf(run: Run): Layout {
   const trace = stretch(run)
   const rows = rowsOf(trace)
@@ -69,7 +66,7 @@ export function layoutOf(run: Run): Layout {
   }
 }
 
-/** The part of the trace that is drawn: all of it, or what leads to the problem and a little after. */
+/** Crops a long trace to the part before the problem and a little after it. */
 function stretch({ trace }: Run): readonly TraceEntry[] {
   if (trace.length <= entriesMax) return trace
   const problem = trace.findIndex(({ kind }) => kind === 'problem')
@@ -116,7 +113,7 @@ function rowsOf(trace: readonly TraceEntry[]): readonly Row[] {
   return rows
 }
 
-/** From which length on a pause between two moments is worth a mark: a good deal more than nine in ten pauses. */
+/** Returns the threshold for an idle marker: eight times the 90th percentile of the gaps. */
 function silenceFrom(times: readonly number[]): number {
   const pauses = times.slice(1).map((at, before) => at - times[before]!)
   pauses.sort((a, b) => a - b)

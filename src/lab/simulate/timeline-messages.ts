@@ -1,9 +1,7 @@
-/**
- * The messages of a run put together from the trace: where each was sent, and what became of each of its copies.
- */
+/** Reconstructs messages from the trace. */
 import type { Layout } from './timeline-layout'
 
-/** One message. The sending is absent when it lies before the part that is drawn. */
+/** `sent` is the row of the send. It is absent if that row was cropped. */
 export interface MessagePath {
   readonly number: number
   readonly text: string
@@ -13,13 +11,13 @@ export interface MessagePath {
   readonly copies: readonly Copy[]
 }
 
-/** What became of one copy of a message, and in which row. */
+/** The delivery or loss of one copy of a message. */
 export interface Copy {
   readonly row: number
-  /** `late`: it took far longer than the network takes. `copy`: another copy came before it. */
+  /** `late`: far slower than the normal latency. `copy`: a duplicate. */
   readonly fate: 'plain' | 'copy' | 'late' | 'lost' | 'damaged'
   readonly flightUs?: number
-  /** Why it does not arrive, of a lost or damaged one. */
+  /** The reason why it was dropped. */
   readonly why?: string
 }
 

@@ -1,31 +1,26 @@
-/**
- * What clients asked and what they were told, put together from the trace and the history: one bar for each operation.
- */
+/** Reconstructs client operations from the trace. */
 import type { Operation } from '../check/history'
 import { operationKey, operationLabel } from '../check/history-layout'
 import { plainWords } from './entry-text'
 import type { TraceEntry } from './run'
 import type { Layout } from './timeline-layout'
 
-/** One operation of a client. */
 export interface ClientOperation {
   readonly id: string
   readonly client: string
-  /** The rows in which the client asks, each with the node asked and, if it gets there, the row in which it does. */
   readonly attempts: readonly Contact[]
-  /** The rows in which nodes answer, each with the row in which the answer reaches the client, if it does. */
   readonly answers: readonly Contact[]
-  /** The row in which the client was told. */
+  /** The row in which the client received its first reply. */
   readonly end?: number
-  /** What was asked. */
+  /** The request as text. */
   readonly text: string
-  /** What was told, if anything was. */
+  /** The reply as text. */
   readonly told?: string
-  /** Its place among the illegal operations, from 1; 0 when it is not one of them. */
+  /** Its number in the violation, from 1, or 0 if it is not part of it. */
   readonly illegal: number
 }
 
-/** Something that goes between a client and a node. */
+/** A request or a reply, with the rows in which it was sent and received. */
 export interface Contact {
   readonly node: string
   readonly left: number
@@ -64,7 +59,7 @@ type Part = Extract<TraceEntry, { readonly kind: 'request' | 'asked' | 'answer' 
 
 interface Draft {
   client: string
-  /** Under which it stands in the history. */
+  /** Its `operationKey` in the history. */
   key: string
   attempts: Contact[]
   answers: Contact[]
@@ -97,14 +92,14 @@ function add(draft: Draft, entry: Part, row: number): void {
   }
 }
 
-/** Something reaches its end: the first that left for there, or from there, and has not come yet. */
+/** Marks the oldest message in transit to or from `node` as received. */
 function came(contacts: Contact[], node: string, row: number): void {
   const at = contacts.findIndex(contact => contact.node === node && contact.came === undefined)
   const found = contacts[at]
   if (found !== undefined) contacts[at] = { ...found, came: row }
 }
 
-/** The words of a history's operation without its answer. */
+/** Labels an operation without its result. */
 function asked({ process: client, key, name, input, call }: Operation, severalKeys: boolean): string {
   const question = { process: client, key, name, outcome: 'ok', call } as const
   return operationLabel(input === undefined ? question : { ...question, input }, severalKeys)

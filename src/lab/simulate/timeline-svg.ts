@@ -1,9 +1,7 @@
 /**
- * The picture of a run as a column of SVG sheets, one below the other.
+ * Renders a timeline as a stack of SVG tiles, called sheets.
  *
- * A browser draws only the sheets in sight, so a run of thousands of steps scrolls as a short one does. All sheets
- * share one system of coordinates; what crosses an edge is drawn in the first sheet and shown again, by reference, in
- * the others.
+ * Browsers skip off-screen sheets, so long runs scroll smoothly. All sheets share one coordinate system.
  */
 import { escapeHtml } from '../check/html'
 import { cutText, durationText } from '../check/report-text'
@@ -16,10 +14,9 @@ import type { Layout, Row } from './timeline-layout'
 import type { MessagePath } from './timeline-messages'
 import type { ClientOperation } from './timeline-operations'
 
-/** How high a sheet is at least. */
+/** The minimum height of a sheet. */
 const sheetHeight = 1400
 
-/** The sheets of the picture. */
 export function timelineSvg(
   layout: Layout,
   messages: readonly MessagePath[],
@@ -47,7 +44,6 @@ function edgesOf({ rows }: Layout): readonly number[] {
   return edges
 }
 
-/** The sheet on which a height lies. */
 function sheetAt(edges: readonly number[], y: number): number {
   let low = 0
   let high = edges.length
@@ -59,7 +55,7 @@ function sheetAt(edges: readonly number[], y: number): number {
   return low
 }
 
-/** The bars of all operations; one that was not answered reaches to where the client, or its successor, asks again. */
+/** An unanswered operation extends to the next request in its lane, so this iterates backwards. */
 function barsOf(layout: Layout, operations: readonly ClientOperation[]): readonly Piece[] {
   const nextOf = new Map<number, number>()
   const bars = [...operations].reverse().map((operation, at) => {
@@ -77,7 +73,7 @@ function lanesSvg({ lanes }: Layout, top: number, bottom: number): string {
   return `<path class="lane" d="${lines.join('')}"/>`
 }
 
-/** Every piece on the sheets that it reaches: itself on the first, by reference on the others. */
+/** Draws each piece on its first sheet, and repeats it with `<use>` on the later ones. */
 function spread(pieces: readonly Piece[], edges: readonly number[]): readonly (readonly string[])[] {
   const parts: string[][] = edges.map(() => [])
   for (const { id, className, inner, top, bottom } of pieces) {
@@ -88,7 +84,7 @@ function spread(pieces: readonly Piece[], edges: readonly number[]): readonly (r
   return parts
 }
 
-/** The words of all rows, the ruler and the beads on the lanes, by sheet. */
+/** Draws the labels, the time axis and the step markers of each sheet. */
 function wordsOf(layout: Layout, edges: readonly number[]): readonly (readonly string[])[] {
   const parts: string[][] = edges.map(() => [])
   const beads: string[] = edges.map(() => '')
@@ -132,7 +128,7 @@ function pattern(name: string, size: number, inner: string): string {
   return `<pattern id="p-${name}" width="${size}" height="${size}" patternUnits="userSpaceOnUse"><g class="pattern">${inner}</g></pattern>`
 }
 
-/** Where to look first: links along the right edge to the problem, the illegal operations, the faults and the calm. */
+/** Draws a minimap with the faults, their end, and links to the violation. */
 export function mapHtml(layout: Layout, operations: readonly ClientOperation[]): string {
   const place = (y: number) => `top:${((100 * y) / layout.height).toFixed(2)}%`
   const marks: string[] = []
@@ -159,9 +155,8 @@ export function mapHtml(layout: Layout, operations: readonly ClientOperation[]):
 /** The most faults that the overview shows. */
 const mapMarksMax = 200
 
-// What stands beside the lanes: for each node in each row, what it took and did, in a few words.
 
-/** The words of a row, and the small signs of timers and disks in rows without words. */
+/** Draws the labels of a row, or tick marks if it has only timers and disk writes. */
 function rowSvg(layout: Layout, row: Row): string {
   const byLane = new Map<number, TraceEntry[]>()
   for (const entry of row.entries) {
@@ -178,7 +173,7 @@ function rowSvg(layout: Layout, row: Row): string {
   return parts.join('') + bannerSvg(layout, row)
 }
 
-/** The lane at which an entry stands; what concerns the network alone stands at the first node. */
+/** An entry without a node is drawn in the first node's lane. */
 function laneOf({ lanes }: Layout, entry: TraceEntry): number {
   const node = placeOf(entry)
   if (node !== undefined) return lanes.ofNode(node)
@@ -194,7 +189,7 @@ function labelSvg({ x, characters }: Lane, entries: readonly TraceEntry[], y: nu
   const words = entries
     .map(entry => ({ text: entryWords(entry), look: lookOf(entry) }))
     .filter(({ text }) => text !== '')
-    // What must not be cut comes first.
+    // Important labels come first, because the end may be truncated.
     .sort((a, b) => looks.indexOf(a.look) - looks.indexOf(b.look))
   if (words.length === 0) return ''
   let room = characters
@@ -212,7 +207,7 @@ function labelSvg({ x, characters }: Lane, entries: readonly TraceEntry[], y: nu
   return `${sign}<text x="${x + 15}" y="${y + 4}">${title}${spans.join('')}</text>`
 }
 
-/** The classes of words, the first ones first in a row; none for what a node is told. */
+/** The CSS classes of labels, by priority. A received message has none. */
 const looks = ['fault', '', 'noted', 'soft'] as const
 
 function lookOf({ kind }: TraceEntry): (typeof looks)[number] {
@@ -220,7 +215,7 @@ function lookOf({ kind }: TraceEntry): (typeof looks)[number] {
   return kind === 'note' ? 'noted' : kind === 'deliver' ? '' : 'soft'
 }
 
-/** Lines across the whole picture: the end of the faults, and below the step of the problem, what it is. */
+/** Draws full-width lines at the end of the faults and below the problem. */
 function bannerSvg({ lanes, run, problem }: Layout, row: Row): string {
   const line = (attributes: string, y: number, text: string, textY: number) =>
     `<g ${attributes}><path d="M${rulerWidth - 12} ${y}H${lanes.width}"/><text x="${rulerWidth + 26}" y="${textY}">${escapeHtml(cutText(text, Math.floor((lanes.width - rulerWidth) / 7.8)))}</text></g>`
@@ -232,7 +227,7 @@ function bannerSvg({ lanes, run, problem }: Layout, row: Row): string {
   return parts.join('')
 }
 
-/** A mark where for long nothing happened. */
+/** Marks a long idle period. */
 function silenceSvg({ lanes }: Layout, { y, quiet, silenceUs }: Row): string {
   if (silenceUs === undefined) return ''
   const at = y - (quiet ? 4 : 10) - 13

@@ -4,12 +4,10 @@
 import { mix } from '../../core/collections/key'
 import type { TraceEntry } from './run'
 
-/** The longest text of one entry; what is cut stands as a hash. */
+/** Longer texts are truncated and end in a hash. */
 const textMax = 400
 
-/**
- * Plain data as text: JSON, with bytes as their number and hash, maps and sets as arrays. Deterministic, never throws.
- */
+/** Returns JSON, with bytes as their length and hash, and maps and sets as arrays. Deterministic, and never throws. */
 export function traceText(value: unknown): string {
   const text = value === undefined ? '' : safeJson(value)
   return text.length <= textMax ? text : `${text.slice(0, textMax)}… (${text.length}, ${hashText(text).toString(36)})`

@@ -1,9 +1,4 @@
-/**
- * The state of a run while it goes on. The one mutable thing of the simulator: made by `runSchedule`, gone when it
- * returns.
- *
- * Here are its shape and what all its parts do: count, trace, look at clocks. What happens is in the files beside it.
- */
+/** The mutable state of one run. It never escapes from `runSchedule`. */
 import type { Machine } from '../../core/base/machine'
 import type { OperationId } from '../../core/base/operation-id'
 import type { ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
@@ -15,7 +10,6 @@ import type { Problem, TraceEntry } from './run'
 import type { AnyScenario } from './scenario'
 import type { Fate, Schedule } from './schedule'
 
-/** A node while the run goes on. */
 export interface NodeCell {
   readonly id: string
   readonly index: number
@@ -26,12 +20,12 @@ export interface NodeCell {
   >
   state: unknown
   isUp: boolean
-  /** Whether it will never start again. */
+  /** True once it has left the cluster permanently. */
   isGone: boolean
   isPaused: boolean
-  /** What came while it was paused. */
+  /** The events that arrived during a pause. */
   readonly waiting: Entry[]
-  /** Counts starts; what was asked for in an earlier life is void. */
+  /** Changes at each start and stop, which invalidates earlier timers and disk writes. */
   life: number
   /** Counts events, for the random numbers. */
   events: number
@@ -40,11 +34,10 @@ export interface NodeCell {
   records: Map<string, unknown>
   damaged: string[]
   readonly writes: Write[]
-  /** All that was ever persisted, when some fault needs to know; else undefined. */
+  /** All completed writes. Kept only if the schedule has a fault that rolls a disk back. */
   readonly journal: Persisted[] | undefined
   writeCount: number
   lastWriteUs: number
-  /** A crash that waits for the next write, so that it strikes while one is under way. */
   armed: ArmedCrash | undefined
   // Clocks
   ppm: number
@@ -66,21 +59,20 @@ export interface Write {
   readonly value: unknown
 }
 
-/** A crash that strikes at the next write, until a time. */
+/** A crash that happens during the next disk write, if one starts by `untilUs`. */
 export interface ArmedCrash {
   readonly kind: 'lost-write' | 'torn-write'
   readonly untilUs: number
   readonly forUs: number
 }
 
-/** A record as it was persisted. */
 export interface Persisted {
   readonly atUs: number
   readonly key: string
   readonly value: unknown
 }
 
-/** A fault that lasts: which paths it cuts or clogs, if any, and whether it has taken effect. */
+/** A fault with a duration. It affects network paths, or the node with the index `node`. */
 export interface PathFault {
   readonly kind: FaultKind
   readonly cuts: readonly number[]
@@ -91,19 +83,17 @@ export interface PathFault {
   isOver: boolean
 }
 
-/** A client while the run goes on. */
 export interface ClientCell {
   readonly index: number
-  /** Its process: another one after each operation that it gave up. */
+  /** Its name in the history, which changes after each unknown outcome. */
   process: string
   generation: number
   operations: number
   asked: Asked | undefined
-  /** Indices of actions that wait for their turn. */
+  /** The action indexes of its queued requests. */
   readonly turns: number[]
 }
 
-/** What a client waits for. */
 export interface Asked {
   readonly operation: OperationId
   readonly action: number
@@ -115,7 +105,6 @@ export interface Asked {
   readonly patienceUs: number
 }
 
-/** A run in progress. */
 export interface World {
   readonly scenario: AnyScenario
   readonly schedule: Schedule
@@ -125,7 +114,7 @@ export interface World {
   readonly byName: Map<string, NodeCell>
   readonly clients: ClientCell[]
   readonly history: Operation[]
-  /** The most nodes that there will be; a path is `from * size + to`. */
+  /** The number of nodes, including those that join later. A network path has the index `from * size + to`. */
   readonly size: number
   readonly cutCount: Uint8Array
   readonly clogUntil: Float64Array
@@ -136,34 +125,33 @@ export interface World {
   readonly faultCounts: Uint32Array
   readonly notes: Record<string, number>
   readonly cluster: Map<string, unknown>
-  /** Fates as they were drawn, when asked for. */
+  /** Records the fate of each message, for shrinking. */
   readonly drawnFates: Record<string, Fate> | undefined
   readonly trace: TraceEntry[] | undefined
   members: readonly string[]
   epoch: number
   now: number
-  /** The days that passed at once, in microseconds. */
+  /** The time that `replay` actions have skipped. */
   daysUs: number
   steps: number
   messages: number
   rolls: number
-  /** How many entries happened, and how many may. */
+  /** The number of queue entries handled. */
   turns: number
   readonly turnsMax: number
-  /** When all faults stop; at which step they did. */
+  /** The time at which all faults stop, followed by the step count at that time. */
   readonly calmUs: number
   calmSteps: number
   isCalm: boolean
-  /** The nodes that can surely be reached in the calm: a quorum at first, then all. */
+  /** The nodes that must be reachable after the faults stop: first a quorum, then all. */
   core: readonly string[]
-  /** Whether all nodes are healed. */
+  /** True once all nodes are healed. */
   isWhole: boolean
-  /** Operations that are neither answered nor given up, those still to be asked included. */
+  /** The requests that are neither answered nor abandoned, including future ones. */
   openOperations: number
   problem: Problem | undefined
 }
 
-/** A world in which nothing has happened yet. */
 export function emptyWorld(scenario: AnyScenario, schedule: Schedule, traced: boolean, fatesKept: boolean): World {
   const newcomers = schedule.actions.filter(
     ({ kind }) => kind === 'join' || kind === 'replace' || kind === 'amnesia-new-id',
@@ -221,20 +209,19 @@ export function faultsOf({ faultCounts }: World): Partial<Record<FaultKind, numb
   return faults
 }
 
-/** A fault took effect. */
 export function countFault(world: World, kind: FaultKind): void {
   const number = faultNumber.get(kind) as number
   world.faultCounts[number] = (world.faultCounts[number] as number) + 1
 }
 
-/** Something went wrong; what came first counts. */
+/** Only the first problem is kept. */
 export function fail(world: World, problem: Omit<Problem, 'step'>): void {
   if (world.problem !== undefined) return
   world.problem = { ...problem, step: world.steps }
   world.trace?.push({ step: world.steps, atUs: world.now, kind: 'problem', text: problem.text })
 }
 
-/** 32 random bits for what is drawn in a row, such as where a client asks again. */
+/** Returns the next 32 bits of a sequential stream, for choices such as the target of a retry. */
 export function rollNext(world: World): number {
   return randomBits(world.salt, 0x7ead, world.rolls++)
 }
