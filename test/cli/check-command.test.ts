@@ -4,7 +4,6 @@ import { describe, expect, test } from 'vitest'
 import { decide } from '../../src/lab/cli/check-command'
 import { command } from '../../src/lab/cli/command'
 import { modelOf } from '../../src/lab/cli/models'
-import { progressBar } from '../../src/lab/cli/progress'
 import { fakeShell } from './fake-shell'
 
 const operation = (process: string, name: string, call: number, rest: object) =>
@@ -322,8 +321,8 @@ test('a long search says how far it is', async () => {
   const taken = values.map(i => operation('q', 'dequeue', 10 + 10 * i, { output: i === 11 ? 10 : i }))
   const shell = fakeShell({ tickMs: 6000 })
   const history = [...added, ...taken].map(line => JSON.parse(line))
-  const question = { history, initial: null, model: () => modelOf('queue', history), stepsMax: 5000 }
-  const verdict = await decide('hard', { guarantee: 'linearizable' }, question, shell, progressBar(shell), 1000)
+  const question = { initial: null, model: () => modelOf('queue', history), stepsMax: 5000 }
+  const verdict = await decide('hard', history, 'linearizable', question, shell, 1000)
   expect(verdict.kind).toBe('unknown')
   expect(shell.told.err).toBe(
     'hard  undecided after 1,000 of 5,000 steps\nhard  undecided after 4,000 of 5,000 steps\n',

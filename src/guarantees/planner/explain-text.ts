@@ -3,8 +3,9 @@
 import type { Guaranteed } from '../../schema/catalog'
 import { type ExplainOptions, explain } from './explain'
 import type { Explained, InSplit, Loss, OperationCost, SplitSide, Staleness } from './explained'
-import { msText, percentText, rounded } from './number-text'
+import { msText, percentText, rangeText, rounded } from './number-text'
 import type { Topology } from './topology'
+import type { QuantilesMs } from './trials'
 
 /**
  * Formats the result of `explain` as aligned text.
@@ -62,14 +63,10 @@ export function compare(
   topology: Topology,
   options: ExplainOptions = {},
 ): readonly Compared[] {
-  const isList = (given: typeof data): given is readonly Guaranteed[] => Array.isArray(given)
-  if (isList(data)) {
-    return data.map(datum => {
-      const explained = explain(datum, topology, options)
-      return { name: labelOf(explained), ...explained }
-    })
-  }
-  return Object.entries(data).map(([name, datum]) => ({ name, ...explain(datum, topology, options) }))
+  return Object.entries(data).map(([name, field]) => {
+    const explained = explain(field, topology, options)
+    return { name: Array.isArray(data) ? labelOf(explained) : name, ...explained }
+  })
 }
 
 /**
@@ -115,16 +112,17 @@ function shortText({ latencyMs, availability }: OperationCost): string {
 
 function costText({ roundTrips, messages, latencyMs, availability }: OperationCost): string {
   const trips = `${rounded(roundTrips)} round ${roundTrips === 1 ? 'trip' : 'trips'}, ${rounded(messages)} messages, `
-  const { p50, p99 } = latencyMs
-  const time = p99 === 0 ? 'immediate' : `${msText(p50)}${p99 > p50 ? ` (p99 ${msText(p99)})` : ''}`
+  const time = latencyMs.p99 === 0 ? 'immediate' : timeText(latencyMs)
   const answered = availability === 1 ? 'always available' : `${percentText(availability)} available`
   return `${roundTrips === 0 ? '' : trips}${time}, ${answered}`
 }
 
-function seenText({ fresh, freshAfterMs: { p50, p99 } }: Staleness): string {
-  if (p99 === 0 && fresh.every(({ probability }) => probability === 1)) return 'immediately'
-  return p50 === p99 ? `after ${msText(p50)}` : `after ${msText(p50)} (p99 ${msText(p99)})`
+function seenText({ fresh, freshAfterMs }: Staleness): string {
+  const isImmediate = freshAfterMs.p99 === 0 && fresh.every(({ probability }) => probability === 1)
+  return isImmediate ? 'immediately' : `after ${timeText(freshAfterMs)}`
 }
+
+const timeText = (time: QuantilesMs): string => (time.p99 > time.p50 ? rangeText(time) : msText(time.p50))
 
 function lossText(loss: Loss): string {
   if (loss.kind === 'newest') return `the last ${msText(loss.withinMs)}`

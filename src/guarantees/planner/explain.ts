@@ -5,8 +5,7 @@
  */
 
 import { checkNumber, checkThat, checkWhole } from '../../quorum/systems/checks'
-import type { ReadWrite } from '../../quorum/systems/counts'
-import { majorityOf } from '../../quorum/systems/counts'
+import { majorityOf, type ReadWrite } from '../../quorum/systems/counts'
 import type { Guaranteed } from '../../schema/catalog'
 import type { Quorum } from '../../schema/fields/quorum'
 import { quorumLevel, sizeAmong } from '../../schema/fields/quorum-level'
@@ -16,7 +15,7 @@ import { quorumCosts, quorumStaleness, sizesOf, strongCosts, type Tries } from '
 import type { CrashLosses, Explained, ExplainedFacts, InSplit, Split, SplitSide, Staleness } from './explained'
 import { atOnce, deliveriesMs, localLosses, stalenessOf } from './local-costs'
 import { isPlanned } from './needs'
-import { msText, percentText } from './number-text'
+import { msText, percentText, rangeText } from './number-text'
 import { provenAgesMs, provenPart } from './proven-age'
 import { type Places, pairsOf, placesOf, type Topology } from './topology'
 import { meanOf, quantilesOf } from './trials'
@@ -86,10 +85,10 @@ function triesOf({ trials = 10_000, seed = 1, afterMs = [0, 10, 100, 1000] }: Ex
   return { trials, seed, afterMs }
 }
 
-function factsOf(datum: Guaranteed, places: Places, tries: Tries): ExplainedFacts {
-  if (datum.guarantee === 'strong') return strongFacts(datum, places, tries)
-  if (datum.guarantee === 'quorum') return quorumFacts(datum, places, tries)
-  return localFacts(datum, places, tries)
+function factsOf(field: Guaranteed, places: Places, tries: Tries): ExplainedFacts {
+  if (field.guarantee === 'strong') return strongFacts(field, places, tries)
+  if (field.guarantee === 'quorum') return quorumFacts(field, places, tries)
+  return localFacts(field, places, tries)
 }
 
 const nothing = { kind: 'nothing' } as const
@@ -101,71 +100,57 @@ const neverStale = ({ afterMs }: Tries): Staleness => ({
   freshAfterMs: { p50: 0, p99: 0, p999: 0 },
 })
 
-function strongFacts(datum: Guaranteed, places: Places, tries: Tries): ExplainedFacts {
+function strongFacts(field: Guaranteed, places: Places, tries: Tries): ExplainedFacts {
   const { length } = places.members
-  const split = splitOf(datum, length, majoritySizes(length))
+  const split = splitOf(field, length, majoritySizes(length))
   const crash = length > 1 ? nothingLost : { process: nothing, disk: everything, machine: everything }
   return { ...strongCosts(places, tries), split, crash, staleness: neverStale(tries), ...classesOf(split, true, true) }
 }
 
-function quorumFacts(datum: Quorum<AnyCrdt>, places: Places, tries: Tries): ExplainedFacts {
+function quorumFacts(field: Quorum<AnyCrdt>, places: Places, tries: Tries): ExplainedFacts {
   const { length } = places.members
-  const sizes = sizesOf(datum, places.members)
-  const split = splitOf(datum, length, sizes)
+  const sizes = sizesOf(field, places.members)
+  const split = splitOf(field, length, sizes)
   const isMet = sizes.read + sizes.write > length
   return {
     ...quorumCosts(places, sizes, tries),
     split,
-    crash: sizes.write > 1 ? nothingLost : { ...localLosses(places, tries), process: { kind: 'nothing' } },
+    crash: sizes.write > 1 ? nothingLost : { ...localLosses(places, tries), process: nothing },
     staleness: isMet ? neverStale(tries) : quorumStaleness(places, sizes, tries),
-    ...classesOf(split, quorumLevel(datum, places.members).level === 'linearizable', isMet),
+    ...classesOf(split, quorumLevel(field, places.members).level === 'linearizable', isMet),
   }
 }
 
 type Local = Exclude<Guaranteed, Quorum<AnyCrdt> | Strong<AnyCrdt>>
 
-function localFacts(datum: Local, places: Places, tries: Tries): ExplainedFacts {
-  const deliveries = deliveriesMs(places, datum.guarantee === 'weak' ? datum.gatherMs : 'acknowledged', tries)
+function localFacts(field: Local, places: Places, tries: Tries): ExplainedFacts {
+  const deliveries = deliveriesMs(places, field.guarantee === 'weak' ? field.gatherMs : 'acknowledged', tries)
   const staleness = stalenessOf(deliveries, tries)
-  const split = splitOf(datum, places.members.length, undefined)
-  const common = { write: atOnce, split, ...classesOf(split, false, false) }
-  switch (datum.guarantee) {
-    case 'weak': {
-      // Weak fields are only in memory.
-      return { ...common, read: atOnce, staleness, crash: { process: everything, disk: nothing, machine: everything } }
-    }
-    case 'session': {
-      // A read waits for the session's last write, so it needs that writer to be reachable.
-      const read = {
-        ...atOnce,
-        latencyMs: staleness.freshAfterMs,
-        availability: meanOf(
-          pairsOf(places).map(({ writer, reader }) => (writer === reader ? 1 : places.upOf(writer))),
-        ),
-      }
-      return { ...common, read, staleness, crash: localLosses(places, tries) }
-    }
-    case 'bounded': {
-      const ages = provenAgesMs(datum, places, tries)
-      const read = { ...atOnce, availability: datum.otherwise === 'serve' ? 1 : provenPart(datum, places, ages) }
-      return {
-        ...common,
-        read,
-        staleness: { ...staleness, provenMs: quantilesOf(ages) },
-        crash: localLosses(places, tries),
-      }
-    }
-    default:
-      return { ...common, read: atOnce, staleness, crash: localLosses(places, tries) }
+  const split = splitOf(field, places.members.length, undefined)
+  // Weak fields are only in memory.
+  const crash =
+    field.guarantee === 'weak'
+      ? { process: everything, disk: nothing, machine: everything }
+      : localLosses(places, tries)
+  const facts = { write: atOnce, split, ...classesOf(split, false, false), read: atOnce, staleness, crash }
+  if (field.guarantee === 'session') {
+    // A read waits for the session's last write, so it needs that writer to be reachable.
+    const reachable = pairsOf(places).map(({ writer, reader }) => (writer === reader ? 1 : places.upOf(writer)))
+    facts.read = { ...atOnce, latencyMs: staleness.freshAfterMs, availability: meanOf(reachable) }
+  } else if (field.guarantee === 'bounded') {
+    const ages = provenAgesMs(field, places, tries)
+    facts.read = { ...atOnce, availability: field.otherwise === 'serve' ? 1 : provenPart(field, places, ages) }
+    facts.staleness = { ...staleness, provenMs: quantilesOf(ages) }
   }
+  return facts
 }
 
 /** Describes the trade-off in one sentence. */
-function givesUp(datum: Guaranteed, facts: ExplainedFacts): string {
+function givesUp(field: Guaranteed, facts: ExplainedFacts): string {
   const { read, write, staleness, split } = facts
   const membersCount = split.larger.members + split.smaller.members
-  const late = `Other replicas see a change after ${msText(staleness.freshAfterMs.p50)} (p99 ${msText(staleness.freshAfterMs.p99)})`
-  switch (datum.guarantee) {
+  const late = `Other replicas see a change after ${rangeText(staleness.freshAfterMs)}`
+  switch (field.guarantee) {
     case 'weak':
       return `Any update may be lost. ${late}.`
     case 'eventual':
@@ -173,15 +158,20 @@ function givesUp(datum: Guaranteed, facts: ExplainedFacts): string {
     case 'causal':
       return `Reads may be stale. ${late}, or later if it waits for an earlier change.`
     case 'session':
-      return `A read right after a write on another replica waits ${msText(read.latencyMs.p50)} (p99 ${msText(read.latencyMs.p99)}).`
+      return `A read right after a write on another replica waits ${rangeText(read.latencyMs)}.`
     case 'bounded':
-      return datum.otherwise === 'serve'
-        ? `Reads may be ${msText(datum.stalenessMs)} old. Older ones are marked tooStale.`
-        : `Reads may be ${msText(datum.stalenessMs)} old, and ${percentText(1 - read.availability)} of them fail because their age cannot be proven.`
+      return field.otherwise === 'serve'
+        ? `Reads may be ${msText(field.stalenessMs)} old. Older ones are marked tooStale.`
+        : `Reads may be ${msText(field.stalenessMs)} old, and ${percentText(1 - read.availability)} of them fail because their age cannot be proven.`
     case 'quorum':
-      return `Each write takes ${msText(write.latencyMs.p50)} and each read ${msText(read.latencyMs.p50)}, and ${quorumRisk(datum, facts, membersCount)}.`
-    default:
-      return `Each change takes ${msText(write.latencyMs.p50)}. Reads and writes are unavailable ${split.larger.write === 'works' ? `with only ${split.smaller.members} of ${membersCount} members reachable` : 'on both sides of an even partition'}.`
+      return `Each write takes ${msText(write.latencyMs.p50)} and each read ${msText(read.latencyMs.p50)}, and ${quorumRisk(field, facts, membersCount)}.`
+    default: {
+      const when =
+        split.larger.write === 'works'
+          ? `with only ${split.smaller.members} of ${membersCount} members reachable`
+          : 'on both sides of an even partition'
+      return `Each change takes ${msText(write.latencyMs.p50)}. Reads and writes are unavailable ${when}.`
+    }
   }
 }
 
@@ -197,23 +187,23 @@ function quorumRisk({ type, read, write }: Quorum<AnyCrdt>, { staleness }: Expla
 }
 
 /** Describes the most even partition. `sizes` is undefined for fields that need no quorum. */
-function splitOf(datum: Guaranteed, members: number, sizes: ReadWrite | undefined): Split {
+function splitOf(field: Guaranteed, members: number, sizes: ReadWrite | undefined): Split {
   const larger = Math.ceil(members / 2)
-  return { larger: sideOf(datum, larger, members, sizes), smaller: sideOf(datum, members - larger, members, sizes) }
+  return { larger: sideOf(field, larger, members, sizes), smaller: sideOf(field, members - larger, members, sizes) }
 }
 
-function sideOf(datum: Guaranteed, here: number, members: number, sizes: ReadWrite | undefined): SplitSide {
+function sideOf(field: Guaranteed, here: number, members: number, sizes: ReadWrite | undefined): SplitSide {
   if (sizes !== undefined) {
-    const none: InSplit = 'otherwise' in datum && datum.otherwise === 'queue' ? 'waits' : 'fails'
+    const none: InSplit = 'otherwise' in field && field.otherwise === 'queue' ? 'waits' : 'fails'
     const answer = (needed: number): InSplit => (here >= needed ? 'works' : none)
     return { members: here, read: answer(sizes.read), write: answer(Math.max(sizes.read, sizes.write)) }
   }
-  const isWhole = here === members
-  if (datum.guarantee === 'session' && !isWhole) return { members: here, read: 'waits', write: 'works' }
-  if (datum.guarantee === 'bounded' && !isWhole) {
-    return { members: here, read: datum.otherwise === 'serve' ? 'old' : 'fails', write: 'works' }
-  }
-  return { members: here, read: 'works', write: 'works' }
+  return { members: here, read: here === members ? 'works' : partitionedRead(field), write: 'works' }
+}
+
+function partitionedRead(field: Guaranteed): InSplit {
+  if (field.guarantee === 'bounded') return field.otherwise === 'serve' ? 'old' : 'fails'
+  return field.guarantee === 'session' ? 'waits' : 'works'
 }
 
 function majoritySizes(members: number): ReadWrite {

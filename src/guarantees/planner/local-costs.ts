@@ -79,9 +79,7 @@ export function localLosses(places: Places, tries: Tries): CrashLosses {
     savedMs.push(Math.min(copied, drawer.ms(disk)))
   }
   const killed = newest(savedMs, gapMs)
-  const machine = copiedMs.includes(Number.POSITIVE_INFINITY)
-    ? { kind: 'everything' as const }
-    : newest(copiedMs, gapMs)
+  const machine = copiedMs.includes(Infinity) ? { kind: 'everything' as const } : newest(copiedMs, gapMs)
   return { process: killed, disk: machine, machine }
 }
 

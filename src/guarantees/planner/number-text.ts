@@ -1,10 +1,14 @@
 /** Formats durations and percentages with about two significant digits. */
 
+import type { QuantilesMs } from './trials'
+
 /** Milliseconds with a unit: `0.4 ms`, `41 ms`, `1.2 s`, `5 min`. */
 export function msText(ms: number): string {
   if (ms >= 100_000) return `${rounded(ms / 60_000)} min`
   return ms >= 1000 ? `${rounded(ms / 1000)} s` : `${rounded(ms)} ms`
 }
+
+export const rangeText = ({ p50, p99 }: QuantilesMs): string => `${msText(p50)} (p99 ${msText(p99)})`
 
 export function rounded(value: number): string {
   if (value >= 10 || Number.isInteger(value)) return String(Math.round(value))

@@ -1,8 +1,11 @@
 /** Checks durability: acknowledged writes survive and, optionally, are visible to every later read. */
-import { isReadName, refuseNoDots, requireDots, satisfied, vacuous } from './completeness'
+
+import { getOrAdd } from './collections'
+import { isReadName, refuseNoDots, requireDots } from './completeness'
 import { endOf, type History, type Operation, operationText } from './history'
-import type { Verdict } from './verdict'
-import { byCall, wellFormed } from './well-formed'
+import { dotText, hasSeen } from './seen'
+import { type Anomaly, anomaly, type Verdict, vacuous, verdictOf } from './verdict'
+import { wellFormed } from './well-formed'
 
 /** The version vector of a replica at the end of a run. */
 export interface FinalSeen {
@@ -44,28 +47,25 @@ export function checkAcknowledged(
   seenAtEnd: readonly FinalSeen[],
   options: AcknowledgedOptions = {},
 ): Verdict {
-  wellFormed(history)
+  const operations = wellFormed(history)
   if (options.inReads) requireDots(history)
   const write = history.find(({ name, outcome, seen }) => outcome === 'ok' && !isReadName(name) && seen === undefined)
   if (write !== undefined && history.every(({ dot }) => dot === undefined)) refuseNoDots(write)
-  const operations = byCall(history)
   const acknowledged = operations.filter(({ dot, outcome }) => dot !== undefined && outcome === 'ok')
   const fault =
     lostUpdate(acknowledged, seenAtEnd) ?? (options.inReads ? unreadUpdate(operations, acknowledged) : undefined)
-  const verdict = { guarantee: 'acknowledged updates last', steps: history.length }
-  if (seenAtEnd.length === 0 && !options.inReads) return vacuous(verdict, 'seenAtEnd lists no replica')
-  return fault === undefined ? satisfied(history, verdict) : { kind: 'violation', ...verdict, ...fault }
+  const guarantee = 'acknowledged updates last'
+  if (seenAtEnd.length === 0 && !options.inReads)
+    return vacuous(guarantee, history.length, 'seenAtEnd lists no replica')
+  return verdictOf(history, guarantee, fault)
 }
 
-function lostUpdate(acknowledged: readonly Operation[], seenAtEnd: readonly FinalSeen[]) {
-  for (const operation of acknowledged) {
-    const lacking = seenAtEnd.find(({ seen }) => !has(seen, operation))
+function lostUpdate(acknowledged: History, seenAtEnd: readonly FinalSeen[]): Anomaly | undefined {
+  for (const update of acknowledged) {
+    const lacking = seenAtEnd.find(({ seen }) => !hasSeen(seen, update.dot!))
     if (lacking === undefined) continue
-    return {
-      anomaly: 'acknowledged update lost',
-      operations: [operation],
-      explanation: `At the end, ${lacking.replica} has not seen ${dotOf(operation)}, the dot of "${operationText(operation)}", which was acknowledged.`,
-    }
+    const why = `At the end, ${lacking.replica} has not seen ${dotText(update.dot!)}, the dot of "${operationText(update)}", which was acknowledged.`
+    return anomaly('acknowledged update lost', [update], why)
   }
   return undefined
 }
@@ -78,35 +78,16 @@ function unreadUpdate(operations: readonly Operation[], acknowledged: readonly O
   for (const read of operations) {
     if (read.outcome !== 'ok' || read.seen === undefined || read.dot !== undefined) continue
     for (; taken < byEnd.length && endOf(byEnd[taken] as Operation) < read.call; taken++) {
-      note(newest, byEnd[taken] as Operation)
+      const update = byEnd[taken] as Operation
+      const [id, counter] = update.dot!
+      const ofKey = getOrAdd(newest, update.key, () => new Map())
+      if (counter > (ofKey.get(id)?.dot?.[1] ?? 0)) ofKey.set(id, update)
     }
     for (const update of newest.get(read.key)?.values() ?? []) {
-      if (!has(read.seen, update)) return unreadFault(update, read)
+      if (hasSeen(read.seen, update.dot!)) continue
+      const why = `"${operationText(read)}" had not seen ${dotText(update.dot!)}, although "${operationText(update)}" had been acknowledged before it was called.`
+      return anomaly('acknowledged update not read', [update, read], why)
     }
   }
   return undefined
-}
-
-function note(newest: Map<string, Map<string, Operation>>, update: Operation): void {
-  const ofKey = newest.get(update.key) ?? new Map<string, Operation>()
-  newest.set(update.key, ofKey)
-  const [id, counter] = update.dot as NonNullable<Operation['dot']>
-  if (counter > (ofKey.get(id)?.dot?.[1] ?? 0)) ofKey.set(id, update)
-}
-
-function unreadFault(update: Operation, read: Operation) {
-  return {
-    anomaly: 'acknowledged update not read',
-    operations: [update, read],
-    explanation: `"${operationText(read)}" had not seen ${dotOf(update)}, although "${operationText(update)}" had been acknowledged before it was called.`,
-  }
-}
-
-function has(seen: Readonly<Record<string, number>>, { dot }: Operation): boolean {
-  const [id, counter] = dot as NonNullable<Operation['dot']>
-  return Object.hasOwn(seen, id) && (seen[id] as number) >= counter
-}
-
-function dotOf({ dot }: Operation): string {
-  return `${dot?.[1]}@${dot?.[0]}`
 }

@@ -5,11 +5,12 @@
 
 import { jsonText } from '../../codec/byte-values'
 import { show } from '../../core/base/error'
-import { isReadName, requireDots, resultOf, satisfied } from './completeness'
-import { type History, type Operation, operationText } from './history'
-import { countOf, dotText, firstMissing, hasSeen, lastUpTo, type Seen, type SeenDot } from './seen'
-import type { Verdict, Violation } from './verdict'
-import { byCall, byProcess, wellFormed } from './well-formed'
+import { unique } from './collections'
+import { isReadName, requireDots, resultOf } from './completeness'
+import { byProcess, type History, type Operation, operationText } from './history'
+import { countOf, dotText, firstMissing, gapFinder, hasDots, hasSeen, type SeenDot } from './seen'
+import { satisfied, type Verdict, violation } from './verdict'
+import { wellFormed } from './well-formed'
 
 /**
  * Returns the expected result of a read from the writes to its key that it had seen, sorted by call time. The `seen`
@@ -46,40 +47,34 @@ export type ValueOf = (writes: readonly Operation[], read: Operation) => unknown
  * @see docs/check.md
  */
 export function checkCausalDots(history: History, value?: ValueOf): Verdict {
-  wellFormed(history)
+  const tracked = wellFormed(history).filter(hasDots)
   requireDots(history)
   if (value !== undefined) for (const operation of history) if (isReadName(operation.name)) resultOf(operation)
-  const told = byCall(history).filter(isTold)
   const found =
-    dotProblem(told) ??
-    sessionProblem([...byProcess(told).values()]) ??
-    gapProblem(told) ??
-    (value && valueProblem(history, told, value))
-  const steps = told.length
+    dotProblem(tracked) ??
+    sessionProblem(byProcess(tracked)) ??
+    gapProblem(tracked) ??
+    (value && valueProblem(history, tracked, value))
   const guarantee = 'causal consistency'
-  if (found === undefined) return satisfied(history, { guarantee, steps })
-  const [anomaly, operations, explanation] = found
-  const part = [...new Set(operations)].sort((a, b) => a.call - b.call)
-  return { kind: 'violation', guarantee, steps, anomaly, operations: part, explanation } satisfies Violation
+  if (found === undefined) return satisfied(history, guarantee, tracked.length)
+  const [anomaly, involved, explanation] = found
+  const operations = unique(involved).sort((a, b) => a.call - b.call)
+  return violation(guarantee, tracked.length, { anomaly, operations, explanation })
 }
 
 type Problem = readonly [anomaly: string, operations: readonly Operation[], explanation: string]
 
-function isTold({ outcome, dot, seen }: Operation): boolean {
-  return outcome === 'ok' ? dot !== undefined || seen !== undefined : outcome === 'unknown' && dot !== undefined
-}
-
-function dotProblem(told: History): Problem | undefined {
+function dotProblem(tracked: History): Problem | undefined {
   const taken = new Map<string, Operation>()
-  for (const write of told) {
+  for (const write of tracked) {
     const { dot, seen = {} } = write
     if (dot === undefined) continue
     const name = JSON.stringify(dot)
     const other = taken.get(name)
     const text = operationText(write)
     if (other !== undefined) {
-      const said = `${dotText(dot)} was used twice, by ${operationText(other)} and by ${text}.`
-      return ['dot taken twice', [other, write], said]
+      const why = `${dotText(dot)} was used twice, by ${operationText(other)} and by ${text}.`
+      return ['dot taken twice', [other, write], why]
     }
     taken.set(name, write)
     if (hasSeen(seen, dot))
@@ -115,60 +110,35 @@ function lostBy(later: Operation, earlier: Operation): Problem {
 }
 
 /** Finds an operation that had seen a write without one of its causes. */
-function gapProblem(told: History): Problem | undefined {
-  const needs = needsOf(told)
-  for (const operation of told) {
+function gapProblem(tracked: History): Problem | undefined {
+  const findGap = gapFinder(
+    tracked.flatMap(write =>
+      write.dot ? { write, dot: write.dot, needed: new Map(Object.entries(write.seen ?? {})) } : [],
+    ),
+  )
+  for (const operation of tracked) {
     const { seen = {} } = operation
-    for (const [replica, counter] of Object.entries(seen)) {
-      const writes = needs.get(replica) ?? []
-      const last = lastUpTo(writes, counter)
-      if (last === undefined || firstMissing(seen, last.needed) === undefined) continue
-      for (const { write, dot } of writes) {
-        const missing = dot[1] <= counter ? firstMissing(seen, write.seen ?? {}) : undefined
-        if (missing === undefined) continue
-        const said = `${operationText(operation)} had seen ${dotText(dot)} but not ${dotText(missing)}, which ${operationText(write)} had seen when it wrote ${dotText(dot)}.`
-        return ['gap', [write, operation], said]
-      }
-    }
+    const gap = findGap(seen)
+    if (gap === undefined) continue
+    const { write, dot } = gap
+    const missing = firstMissing(seen, write.seen) as SeenDot
+    const why = `${operationText(operation)} had seen ${dotText(dot)} but not ${dotText(missing)}, which ${operationText(write)} had seen when it wrote ${dotText(dot)}.`
+    return ['gap', [write, operation], why]
   }
   return
 }
 
-function needsOf(told: History) {
-  const needs = new Map<string, { write: Operation; dot: SeenDot; counter: number; needed: Seen }[]>()
-  for (const write of told) {
-    const { dot, seen = {} } = write
-    if (dot === undefined) continue
-    const own = needs.get(dot[0]) ?? []
-    own.push({ write, dot, counter: dot[1], needed: seen })
-    needs.set(dot[0], own)
-  }
-  for (const own of needs.values()) {
-    own.sort((a, b) => a.counter - b.counter)
-    own.forEach((need, i) => {
-      if (i > 0) need.needed = joined((own[i - 1] as typeof need).needed, need.needed)
-    })
-  }
-  return needs
-}
-
-function joined(a: Seen, b: Seen): Seen {
-  const all = new Map(Object.entries(a))
-  for (const [replica, counter] of Object.entries(b)) all.set(replica, Math.max(counter, all.get(replica) ?? 0))
-  return Object.fromEntries(all)
-}
-
-function valueProblem(history: History, told: History, value: ValueOf): Problem | undefined {
+function valueProblem(history: History, tracked: History, value: ValueOf): Problem | undefined {
   const doubtful = history.filter(({ outcome, name, dot }) => outcome === 'unknown' && name !== 'read' && !dot)
-  for (const read of told) {
+  for (const read of tracked) {
     const { dot, seen, key, output } = read
     if (dot !== undefined || seen === undefined) continue
     if (doubtful.some(write => write.key === key && write.call <= (read.return as number))) continue
-    const writes = told.filter(write => write.key === key && write.dot !== undefined && hasSeen(seen, write.dot))
+    const writes = tracked.filter(write => write.key === key && write.dot !== undefined && hasSeen(seen, write.dot))
     const expected = value(writes, read)
     if (jsonText(expected ?? null) === jsonText(output ?? null)) continue
-    const said = `${operationText(read)} had seen ${writes.length === 0 ? 'no writes to its key' : writes.map(operationText).join(', ')}, so it should have returned ${show(expected ?? null)}.`
-    return ['wrong value', [...writes, read], said]
+    const why = `${operationText(read)} had seen ${writes.length === 0 ? 'no writes to its key' : writes.map(operationText).join(', ')}, so it should have returned ${show(expected ?? null)}.`
+    return ['wrong value', [...writes, read], why]
   }
   return
 }

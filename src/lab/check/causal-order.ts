@@ -3,7 +3,8 @@
  *
  * It is stored as one vector clock per operation, which takes n · p numbers for n operations of p processes.
  */
-import { entryOf, type RegisterNode, type Registers } from './causal-registers'
+import type { RegisterNode, Registers } from './causal-registers'
+import { countWhere, entryOf } from './collections'
 
 /** A partial order as vector clocks: the first `row(at)[by]` operations of process `by` precede operation `at`. */
 export interface Rows {
@@ -11,8 +12,6 @@ export interface Rows {
 }
 
 export interface CausalOrder extends Rows {
-  /** The operations in topological order. */
-  readonly sorted: readonly RegisterNode[]
   /** The operations on or after a cycle. */
   readonly unsorted: readonly RegisterNode[]
 }
@@ -22,7 +21,7 @@ export interface Edge {
   readonly from: RegisterNode
   readonly to: RegisterNode
   /** The read that forces it. */
-  readonly because?: RegisterNode
+  readonly because: RegisterNode
   /** The number of edges found before it. Only those may be used to explain it. */
   readonly rank: number
 }
@@ -32,14 +31,12 @@ export function causalOrder(registers: Registers): CausalOrder {
   const width = registers.chains.length
   const cells = new Int32Array(registers.nodes.length * width)
   const row = (at: number) => cells.subarray(at * width, (at + 1) * width)
-  const sorted = sortedBy(registers, [])
+  const { sorted, unsorted } = sortedBy(registers, [])
   for (const node of sorted) {
     const own = row(node.at)
     for (const before of causesOf(registers, node)) raise(own, row(before.at), before)
   }
-  if (sorted.length === registers.nodes.length) return { row, sorted, unsorted: [] }
-  const placed = new Set(sorted)
-  return { row, sorted, unsorted: registers.nodes.filter(node => !placed.has(node)) }
+  return { row, unsorted }
 }
 
 /** Merges `node` and its clock `before` into `row`. Returns true if `row` changed. O(p). */
@@ -61,39 +58,34 @@ export function precedes(order: Rows, a: RegisterNode, b: RegisterNode): boolean
 /** Returns the last of one process's `writes` that precedes `node`. O(log n). */
 export function lastBefore(order: Rows, writes: readonly RegisterNode[], node: RegisterNode): RegisterNode | undefined {
   const count = order.row(node.at)[(writes[0] as RegisterNode).by] as number
-  let low = 0
-  let high = writes.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if ((writes[middle] as RegisterNode).place < count) low = middle + 1
-    else high = middle
-  }
-  return writes[low - 1]
+  return writes[countWhere(writes, write => write.place < count) - 1]
 }
 
-/** Sorts topologically by causal order and `edges`. Omits operations on or after a cycle. O(n + e). */
-export function sortedBy(registers: Registers, edges: readonly Edge[]): readonly RegisterNode[] {
+/** Sorts topologically by causal order and `edges`. Operations on or after a cycle stay `unsorted`. O(n + e). */
+export function sortedBy(
+  registers: Registers,
+  edges: readonly Edge[],
+): Record<'sorted' | 'unsorted', readonly RegisterNode[]> {
   const { nodes, chains } = registers
   const after = new Map<RegisterNode, RegisterNode[]>()
   const waits = new Int32Array(nodes.length)
   for (const node of nodes) waits[node.at] = causesOf(registers, node).length
   for (const { from, to } of edges) {
     entryOf(after, from).push(to)
-    waits[to.at] = (waits[to.at] as number) + 1
+    waits[to.at]!++
   }
   const sorted = nodes.filter(({ at }) => waits[at] === 0)
   const release = (node: RegisterNode) => {
-    waits[node.at] = (waits[node.at] as number) - 1
-    if (waits[node.at] === 0) sorted.push(node)
+    if (--waits[node.at]! === 0) sorted.push(node)
   }
-  for (let i = 0; i < sorted.length; i++) {
-    const node = sorted[i] as RegisterNode
+  // The loop also visits the nodes that `release` appends.
+  for (const node of sorted) {
     const next = (chains[node.by] as readonly RegisterNode[])[node.place + 1]
     if (next !== undefined) release(next)
     node.readers.forEach(release)
     after.get(node)?.forEach(release)
   }
-  return sorted
+  return { sorted, unsorted: nodes.filter(({ at }) => waits[at] !== 0) }
 }
 
 /** Returns the direct predecessors: the previous operation of the process, and the write that was read. */

@@ -1,6 +1,8 @@
 /** Finds and explains the "bad patterns" of Bouajjani et al. Each function returns the first occurrence. */
+
 import { type CausalOrder, causesOf, type Edge, lastBefore, precedes, sortedBy } from './causal-order'
-import { entryOf, type RegisterNode, type Registers, valueName } from './causal-registers'
+import { type RegisterNode, type Registers, valueId, writersOf } from './causal-registers'
+import { groupBy } from './collections'
 import { operationText } from './history'
 
 export interface Occurrence {
@@ -8,21 +10,22 @@ export interface Occurrence {
   readonly explanation: string
 }
 
+const nodeText = ({ operation }: RegisterNode): string => operationText(operation)
+
 /** Finds a read of a value that was never written. O(n). */
 export function thinAirRead({ nodes, failed }: Registers): Occurrence | undefined {
   const read = nodes.find(node => node.from === 'nowhere' && !node.writes)
   if (read === undefined) return
-  const refused = failed.get(valueName(read.operation.key, read.operation.output))
+  const refused = failed.get(valueId(read.operation))
   const but = refused === undefined ? '' : `, except by ${operationText(refused)}, which had no effect`
   return {
     nodes: [read],
-    explanation: `${operationText(read.operation)} returned a value that was never written${but}.`,
+    explanation: `${nodeText(read)} returned a value that was never written${but}.`,
   }
 }
 
 /** Finds a cycle in causal order. O(n). */
 export function cyclicCo(registers: Registers, order: CausalOrder): Occurrence | undefined {
-  if (order.unsorted.length === 0) return
   return cycleAmong(registers, order.unsorted, [], 'These operations form a causal cycle')
 }
 
@@ -30,7 +33,7 @@ export function cyclicCo(registers: Registers, order: CausalOrder): Occurrence |
 export function writeCoInitRead(registers: Registers, order: CausalOrder): Occurrence | undefined {
   for (const read of registers.nodes) {
     if (read.from !== 'initial') continue
-    for (const writes of registers.writers.get(read.operation.key) ?? []) {
+    for (const writes of writersOf(registers, read)) {
       const write = writes[0] as RegisterNode
       if (precedes(order, write, read)) return initReadAfter(registers, write, read, [])
     }
@@ -45,50 +48,39 @@ export function initReadAfter(
   read: RegisterNode,
   edges: readonly Edge[],
 ): Occurrence {
-  const path = pathOf(registers, write, read, edges)
-  const { nodes, sentences } = reasonsOf(registers, [path], edges)
-  const said = `${operationText(read.operation)} returned the initial value, although ${operationText(write.operation)} comes before it`
-  return { nodes, explanation: [...sentences, `${said}: ${pathText(path)}.`].join(' ') }
+  const claim = `${nodeText(read)} returned the initial value, although ${nodeText(write)} comes before it`
+  return explainPath(registers, write, read, edges, claim)
 }
 
 /** Finds a read of an overwritten value. O(reads · p · log n). */
 export function writeCoRead(registers: Registers, order: CausalOrder): Occurrence | undefined {
-  for (const read of registers.nodes) {
-    const { from } = read
-    if (typeof from !== 'object') continue
-    for (const writes of registers.writers.get(read.operation.key) ?? []) {
-      // The last write of each process is enough: if an earlier one follows `from`, the last one does too.
-      const over = lastBefore(order, writes, read)
-      if (over === undefined || over === from || !precedes(order, from, over)) continue
-      const paths = [pathOf(registers, from, over, []), pathOf(registers, over, read, [])]
-      const explanation = `${operationText(read.operation)} returned a value that had been overwritten by ${operationText(over.operation)}: ${paths.map(pathText).join('; ')}.`
-      return { nodes: reasonsOf(registers, paths, []).nodes, explanation }
-    }
+  for (const { from: later, to: returned, because: read } of conflictsOf(registers, order)) {
+    if (!precedes(order, returned, later)) continue
+    const paths = [pathOf(registers, returned, later, []), pathOf(registers, later, read, [])]
+    const explanation = `${nodeText(read)} returned a value that had been overwritten by ${nodeText(later)}: ${paths.map(pathText).join('; ')}.`
+    return { nodes: reasonsOf(registers, paths, []).nodes, explanation }
   }
   return
 }
 
 /** Finds a cycle in the order that resolves conflicts between writes. O(reads · p · log n). */
 export function cyclicCf(registers: Registers, order: CausalOrder): Occurrence | undefined {
-  const edges = conflictsOf(registers, order)
-  const sorted = new Set(sortedBy(registers, edges))
-  if (sorted.size === registers.nodes.length) return
-  const unsorted = registers.nodes.filter(node => !sorted.has(node))
+  const edges = [...conflictsOf(registers, order)]
+  const { unsorted } = sortedBy(registers, edges)
   return cycleAmong(registers, unsorted, edges, 'So no order of the writes is valid')
 }
 
 /** Every other write that a read had seen must be ordered before the write that it returned. */
-function conflictsOf(registers: Registers, order: CausalOrder): readonly Edge[] {
-  const edges: Edge[] = []
+function* conflictsOf(registers: Registers, order: CausalOrder): Iterable<Edge> {
   for (const because of registers.nodes) {
     const to = because.from
     if (typeof to !== 'object') continue
-    for (const writes of registers.writers.get(because.operation.key) ?? []) {
+    for (const writes of writersOf(registers, because)) {
+      // The last write of each process is enough, because its earlier ones precede it.
       const from = lastBefore(order, writes, because)
-      if (from !== undefined && from !== to) edges.push({ from, to, because, rank: 0 })
+      if (from !== undefined && from !== to) yield { from, to, because, rank: 0 }
     }
   }
-  return edges
 }
 
 /** Walks backwards through the operations that a topological sort left over, until one repeats. O(n + e). */
@@ -96,8 +88,9 @@ function cycleAmong(
   registers: Registers,
   unsorted: readonly RegisterNode[],
   edges: readonly Edge[],
-  said: string,
-): Occurrence {
+  claim: string,
+): Occurrence | undefined {
+  if (unsorted.length === 0) return
   const left = new Set(unsorted)
   const before = new Map<RegisterNode, RegisterNode>()
   for (const { from, to } of edges) if (left.has(from)) before.set(to, from)
@@ -108,19 +101,20 @@ function cycleAmong(
   for (; !visited.has(node); node = back(node)) visited.add(node)
   // Every cycle goes through a write, since only writes lead from one process to another.
   while (!node.writes) node = back(node)
-  return cycleThrough(registers, node, edges, said)
+  return explainPath(registers, node, node, edges, claim)
 }
 
-/** The shortest cycle through a write. O(n + e). */
-export function cycleThrough(
+/** Supports `claim` with the shortest path between two operations. O(n + e). */
+export function explainPath(
   registers: Registers,
-  write: RegisterNode,
+  start: RegisterNode,
+  end: RegisterNode,
   edges: readonly Edge[],
-  said: string,
+  claim: string,
 ): Occurrence {
-  const path = pathOf(registers, write, write, edges)
+  const path = pathOf(registers, start, end, edges)
   const { nodes, sentences } = reasonsOf(registers, [path], edges)
-  return { nodes, explanation: [...sentences, `${said}: ${pathText(path)}.`].join(' ') }
+  return { nodes, explanation: [...sentences, `${claim}: ${pathText(path)}.`].join(' ') }
 }
 
 /** Collects the operations on `paths`, and explains each forced edge on them recursively. */
@@ -137,18 +131,17 @@ function reasonsOf(registers: Registers, paths: readonly (readonly PathStep[])[]
   }
   const explain = (edge: Edge) => {
     explained.add(edge)
-    const read = edge.because as RegisterNode
+    const read = edge.because
     const path = pathOf(registers, edge.from, read, edges.slice(0, edge.rank))
     take(path)
     nodes.add(edge.to)
     sentences.push(
-      `${operationText(edge.from.operation)} comes before ${operationText(edge.to.operation)}, since ${operationText(read.operation)} returned the latter and had seen the former: ${pathText(path)}.`,
+      `${nodeText(edge.from)} comes before ${nodeText(edge.to)}, since ${nodeText(read)} returned the latter and had seen the former: ${pathText(path)}.`,
     )
   }
   paths.forEach(take)
   return { nodes, sentences }
 }
-
 
 /** One step of a path. A step in program order may skip operations. */
 export interface PathStep {
@@ -165,8 +158,7 @@ function pathOf(
   edges: readonly Edge[],
 ): readonly PathStep[] {
   const reached = new Map<RegisterNode, readonly [from: RegisterNode, how: PathStep['how']]>()
-  const lines = new Map<RegisterNode, Edge[]>()
-  for (const edge of edges) entryOf(lines, edge.from).push(edge)
+  const outgoing = groupBy(edges, edge => edge.from)
   // For each process, the position from which all its operations have been reached.
   const seen = registers.chains.map(chain => chain.length)
   const queue = [start]
@@ -178,7 +170,7 @@ function pathOf(
   for (let i = 0; i < queue.length && !reached.has(end); i++) {
     const node = queue[i] as RegisterNode
     for (const reader of node.readers) reach(reader, node, 'reads')
-    for (const edge of lines.get(node) ?? []) reach(edge.to, node, edge)
+    for (const edge of outgoing.get(node) ?? []) reach(edge.to, node, edge)
     const chain = registers.chains[node.by] as readonly RegisterNode[]
     const until = seen[node.by] as number
     for (let place = node.place + 1; place < until; place++) {
@@ -186,29 +178,20 @@ function pathOf(
     }
     seen[node.by] = Math.min(until, node.place + 1)
   }
-  return walkBack(reached, start, end)
-}
-
-function walkBack(
-  reached: ReadonlyMap<RegisterNode, readonly [RegisterNode, PathStep['how']]>,
-  start: RegisterNode,
-  end: RegisterNode,
-): readonly PathStep[] {
   const steps: PathStep[] = []
   let node = end
   do {
-    const [from, how] = reached.get(node) as readonly [RegisterNode, PathStep['how']]
+    const [from, how] = reached.get(node)!
     steps.push({ node, how })
     node = from
   } while (node !== start)
-  steps.push({ node: start, how: 'start' })
-  return steps.reverse()
+  return [{ node: start, how: 'start' }, ...steps.reverse()]
 }
 
 function pathText(path: readonly PathStep[]): string {
   return path
     .map(({ node, how }) => {
-      const text = operationText(node.operation)
+      const text = nodeText(node)
       if (how === 'start') return text
       if (how === 'program order') return `, then ${text}`
       return how === 'reads' ? `, seen by ${text}` : `, hence before ${text}`

@@ -6,10 +6,11 @@
  */
 
 import { jsonText } from '../../codec/byte-values'
-import { invariant, show } from '../../core/base/error'
+import { show } from '../../core/base/error'
+import { entryOf, groupBy, groupsOf } from './collections'
 import { requireValue } from './completeness'
-import { type History, type Operation, operationText } from './history'
-import { byCall, wellFormed } from './well-formed'
+import { type History, isOk, isRead, isWrite, type Operation, operationText, refuse } from './history'
+import { wellFormed } from './well-formed'
 
 export interface RegisterNode {
   readonly operation: Operation
@@ -20,9 +21,9 @@ export interface RegisterNode {
   readonly place: number
   readonly writes: boolean
   /** For a read, the write that it returned. `nowhere` means that the value was never written. */
-  readonly from: RegisterNode | 'initial' | 'nowhere'
+  from: RegisterNode | 'initial' | 'nowhere'
   /** For a write, the reads that returned it. */
-  readonly readers: readonly RegisterNode[]
+  readonly readers: RegisterNode[]
 }
 
 export interface Registers {
@@ -47,103 +48,74 @@ export function valueName(key: string, value: unknown): string {
  * written twice to one key or is the initial one.
  */
 export function registersOf(history: History, initial: unknown): Registers {
-  wellFormed(history)
-  const operations = byCall(history)
+  const operations = wellFormed(history)
   for (const operation of operations) {
-    checkName(operation)
+    if (!isRead(operation) && !isWrite(operation))
+      refuse(
+        `Causal check: operations must be "read" or "write", got "${operationText(operation)}". Use checkCausalDots for other objects.`,
+      )
     requireValue(operation)
   }
-  const { written, failed } = valuesOf(operations, initial)
-  const read = new Set(operations.filter(isAnswered).map(({ key, output }) => valueName(key, output)))
+  const failed = checkWrites(operations.filter(isWrite), initial)
+  const read = new Set(operations.filter(isRead).filter(isOk).map(valueId))
   const nodes: RegisterNode[] = []
   const chains = new Map<string, RegisterNode[]>()
-  const nodeOf = new Map<Operation, RegisterNode>()
+  const written = new Map<string, RegisterNode>()
   for (const operation of operations) {
-    if (!counts(operation, read)) continue
+    const writes = isWrite(operation)
+    const hadEffect = isOk(operation) || (writes && operation.outcome === 'unknown' && read.has(valueId(operation)))
+    if (!hadEffect) continue
     const chain = entryOf(chains, operation.process)
     const by = chain[0]?.by ?? chains.size - 1
-    const writes = operation.name === 'write'
-    const node = { operation, at: nodes.length, by, place: chain.length, writes, from: 'nowhere', readers: [] } as const
+    const node: RegisterNode = {
+      operation,
+      at: nodes.length,
+      by,
+      place: chain.length,
+      writes,
+      from: 'nowhere',
+      readers: [],
+    }
     nodes.push(node)
     chain.push(node)
-    nodeOf.set(operation, node)
+    if (writes) written.set(valueId(operation), node)
   }
-  for (const node of nodes) if (!node.writes) linkRead(node, written, nodeOf, initial)
-  return { nodes, chains: [...chains.values()], writers: writersOf(nodes), failed }
+  for (const node of nodes) {
+    if (node.writes) continue
+    const value = valueId(node.operation)
+    const write = written.get(value)
+    write?.readers.push(node)
+    node.from = write ?? (value === valueName(node.operation.key, initial) ? 'initial' : 'nowhere')
+  }
+  const writesByKey = groupBy(written.values(), node => node.operation.key)
+  const writers = new Map([...writesByKey].map(([key, writes]) => [key, groupsOf(writes, node => node.by)]))
+  return { nodes, chains: [...chains.values()], writers, failed }
 }
 
-function checkName(operation: Operation): void {
-  const { name } = operation
-  invariant(name === 'read' || name === 'write', 'argument', () => {
-    return `Causal check: operations must be "read" or "write", got "${operationText(operation)}". Use checkCausalDots for other objects.`
-  })
-}
-
-/** Indexes the failed writes and all other writes by `valueName`. */
-function valuesOf(operations: History, initial: unknown) {
+/** Throws unless the values are unique. Returns the failed writes by `valueId`. */
+function checkWrites(writes: History, initial: unknown): ReadonlyMap<string, Operation> {
   const written = new Map<string, Operation>()
   const failed = new Map<string, Operation>()
-  for (const operation of operations) {
-    if (operation.name !== 'write') continue
-    const value = valueName(operation.key, operation.input)
-    if (operation.outcome === 'failed') {
-      failed.set(value, operation)
-      continue
-    }
+  for (const write of writes) {
+    const value = valueId(write)
     const other = written.get(value)
-    invariant(other === undefined && value !== valueName(operation.key, initial), 'argument', () => {
-      const what = other === undefined ? `the initial ${show(initial ?? null)}` : `"${operationText(other)}"`
-      return `Causal check: the values written to a key must be unique and differ from the initial value, got "${operationText(operation)}" and ${what}. Write unique values.`
-    })
-    written.set(value, operation)
+    if (write.outcome === 'failed') failed.set(value, write)
+    else if (other || value === valueName(write.key, initial)) {
+      const what = other ? `"${operationText(other)}"` : `the initial ${show(initial ?? null)}`
+      refuse(
+        `Causal check: the values written to a key must be unique and differ from the initial value, got "${operationText(write)}" and ${what}. Write unique values.`,
+      )
+    } else written.set(value, write)
   }
-  return { written, failed }
+  return failed
 }
 
-function isAnswered(operation: Operation): boolean {
-  return operation.name === 'read' && operation.outcome === 'ok'
+/** Identifies the value that an operation reads or writes. */
+export function valueId(operation: Operation): string {
+  return valueName(operation.key, isRead(operation) ? operation.output : operation.input)
 }
 
-function counts(operation: Operation, read: ReadonlySet<string>): boolean {
-  if (operation.name === 'read') return operation.outcome === 'ok'
-  return (
-    operation.outcome === 'ok' ||
-    (operation.outcome === 'unknown' && read.has(valueName(operation.key, operation.input)))
-  )
-}
-
-/** Links a read and its write. Nothing else mutates nodes. */
-function linkRead(
-  node: RegisterNode,
-  written: ReadonlyMap<string, Operation>,
-  nodeOf: ReadonlyMap<Operation, RegisterNode>,
-  initial: unknown,
-): void {
-  const { key, output } = node.operation
-  const value = valueName(key, output)
-  const link = node as { from: RegisterNode['from'] }
-  const write = written.get(value)
-  if (write !== undefined) {
-    const from = nodeOf.get(write) as RegisterNode
-    link.from = from
-    ;(from.readers as RegisterNode[]).push(node)
-  } else if (value === valueName(key, initial)) link.from = 'initial'
-}
-
-function writersOf(nodes: readonly RegisterNode[]) {
-  const writers = new Map<string, Map<number, RegisterNode[]>>()
-  for (const node of nodes) {
-    if (!node.writes) continue
-    const { key } = node.operation
-    const chains = writers.get(key) ?? new Map<number, RegisterNode[]>()
-    writers.set(key, chains)
-    entryOf(chains, node.by).push(node)
-  }
-  return new Map([...writers].map(([key, chains]) => [key, [...chains.values()]] as const))
-}
-
-export function entryOf<Key, Item>(map: Map<Key, Item[]>, key: Key): Item[] {
-  const items = map.get(key) ?? []
-  map.set(key, items)
-  return items
+/** Returns the writes to the key of `read`, by process. */
+export function writersOf({ writers }: Registers, read: RegisterNode): readonly (readonly RegisterNode[])[] {
+  return writers.get(read.operation.key) ?? []
 }

@@ -5,21 +5,20 @@
 
 import { type CausalOrder, causalOrder, type Edge, lastBefore, precedes, raise } from './causal-order'
 import {
-  cycleThrough,
   cyclicCf,
   cyclicCo,
+  explainPath,
   initReadAfter,
   type Occurrence,
   thinAirRead,
   writeCoInitRead,
   writeCoRead,
 } from './causal-patterns'
-import { entryOf, type RegisterNode, type Registers, registersOf, valueName } from './causal-registers'
-import { satisfied } from './completeness'
-import type { History, Operation } from './history'
+import { type RegisterNode, type Registers, registersOf, valueId, writersOf } from './causal-registers'
+import { defined, entryOf, getOrAdd } from './collections'
+import { byCall, type History, isRead, isWrite, type Operation } from './history'
 import { smallestPart } from './shrink-history'
-import type { Verdict } from './verdict'
-import { byCall } from './well-formed'
+import { satisfied, type Verdict, violation } from './verdict'
 
 /**
  * A level of causal consistency. `CM` and `CCv` each imply `CC`, but not each other.
@@ -97,19 +96,19 @@ export function checkCausal(history: History, level: CausalLevel, options: Causa
   const guarantee = guarantees[level]
   const registers = registersOf(history, initial)
   const steps = registers.nodes.length * registers.chains.length
-  const found = firstOf(registers, level)
-  if (found === undefined) return satisfied(history, { guarantee, steps })
+  const found = firstPattern(registers, level)
+  if (found === undefined) return satisfied(history, guarantee, steps)
   const [anomaly, whole] = found
   const operations = byCall([...whole.nodes].map(node => node.operation))
   const again = (part: History) => {
-    const [pattern, occurrence] = firstOf(registersOf(part, initial), level) ?? []
+    const [pattern, occurrence] = firstPattern(registersOf(part, initial), level) ?? []
     return pattern === anomaly ? occurrence : undefined
   }
   const fails = (rest: History) => again(rest) !== undefined
   const part = operations.length > shrinkMax ? operations : smallestPart(operations, fails, without)
   // The first explanation may mention operations that shrinking removed.
   const { explanation } = (part.length < operations.length && again(part)) || whole
-  return { kind: 'violation', guarantee, steps, anomaly, operations: part, explanation }
+  return violation(guarantee, steps, { anomaly, operations: part, explanation })
 }
 
 /**
@@ -141,36 +140,33 @@ export function causalReport(history: History, { initial }: CausalOptions = {}):
 
 type Found = readonly [pattern: CausalPattern, occurrence: Occurrence]
 
-function firstOf(registers: Registers, level: CausalLevel): Found | undefined {
+function firstPattern(registers: Registers, level: CausalLevel): Found | undefined {
   const order = causalOrder(registers)
   const [basic] = basicPatterns(registers, order)
   if (basic !== undefined || level === 'CC') return basic
-  if (level === 'CCv') {
-    const occurrence = cyclicCf(registers, order)
-    return occurrence && ['CyclicCF', occurrence]
-  }
-  const { WriteHBInitRead, CyclicHB } = memoryPatterns(registers, order)
-  return (WriteHBInitRead && ['WriteHBInitRead', WriteHBInitRead]) ?? (CyclicHB && ['CyclicHB', CyclicHB])
+  if (level === 'CCv') return occurring({ CyclicCF: cyclicCf(registers, order) })[0]
+  // The first key only sets the priority.
+  return occurring({ WriteHBInitRead: undefined, ...memoryPatterns(registers, order) })[0]
 }
 
 function basicPatterns(registers: Registers, order: CausalOrder): readonly Found[] {
   const cycle = cyclicCo(registers, order)
-  const all: readonly (readonly [CausalPattern, Occurrence | undefined])[] = [
-    ['ThinAirRead', thinAirRead(registers)],
-    ['CyclicCO', cycle],
+  return occurring({
+    ThinAirRead: thinAirRead(registers),
+    CyclicCO: cycle,
     // These two need an acyclic order.
-    ['WriteCOInitRead', cycle ? undefined : writeCoInitRead(registers, order)],
-    ['WriteCORead', cycle ? undefined : writeCoRead(registers, order)],
-  ]
-  return all.filter((found): found is Found => found[1] !== undefined)
+    ...(!cycle && { WriteCOInitRead: writeCoInitRead(registers, order), WriteCORead: writeCoRead(registers, order) }),
+  })
+}
+
+function occurring(patterns: { readonly [Pattern in CausalPattern]?: Occurrence | undefined }): readonly Found[] {
+  return Object.entries(defined(patterns)) as [CausalPattern, Occurrence][]
 }
 
 /** Removes a write together with its reads, so that a valid history stays valid. */
 function without(part: History, operation: Operation): History {
-  const { name, key, input } = operation
-  const isRead = (other: Operation) =>
-    name === 'write' && other.name === 'read' && valueName(other.key, other.output) === valueName(key, input)
-  return part.filter(other => other !== operation && !isRead(other))
+  const readsIt = (other: Operation) => isWrite(operation) && isRead(other) && valueId(other) === valueId(operation)
+  return part.filter(other => other !== operation && !readsIt(other))
 }
 
 // Causal memory also requires that each process sees all writes in one order (HB, for "happens before").
@@ -192,12 +188,11 @@ function memoryPatterns(registers: Registers, order: CausalOrder): MemoryPattern
 }
 
 function patternsFor(registers: Registers, order: CausalOrder, chain: readonly RegisterNode[]): MemoryPatterns {
-  const forced = forcedOrder(registers, order, chain)
-  const { edges, cyclic, late } = forced
-  const said = `No order of the writes explains the reads of ${chain[0]?.operation.process}`
+  const { edges, cyclic, late } = forcedOrder(registers, order, chain)
+  const claim = `No order of the writes explains the reads of ${chain[0]?.operation.process}`
   return {
     ...(late && { WriteHBInitRead: initReadAfter(registers, late[0], late[1], edges) }),
-    ...(cyclic && { CyclicHB: cycleThrough(registers, cyclic, edges, said) }),
+    ...(cyclic && { CyclicHB: explainPath(registers, cyclic, cyclic, edges, claim) }),
   }
 }
 
@@ -207,7 +202,7 @@ function forcedOrder(registers: Registers, order: CausalOrder, chain: readonly R
   const last = chain[chain.length - 1] as RegisterNode
   const known = order.row(last.at)
   const edges: Edge[] = []
-  const lines = new Map<RegisterNode, RegisterNode[]>()
+  const successors = new Map<RegisterNode, RegisterNode[]>()
   const queue: RegisterNode[] = []
   let cyclic: RegisterNode | undefined
   let late: readonly [write: RegisterNode, read: RegisterNode] | undefined
@@ -217,30 +212,30 @@ function forcedOrder(registers: Registers, order: CausalOrder, chain: readonly R
     if (node.writes && precedes(rows, node, node)) cyclic ??= node
     queue.push(node)
   }
-  const look = (read: RegisterNode) => {
-    for (const writes of registers.writers.get(read.operation.key) ?? []) {
+  const addForcedEdges = (read: RegisterNode) => {
+    for (const writes of writersOf(registers, read)) {
       const from = lastBefore(rows, writes, read)
       if (from === undefined || from === read.from) continue
       if (read.from === 'initial') late ??= [from, read]
       if (typeof read.from !== 'object' || precedes(rows, from, read.from)) continue
       edges.push({ from, to: read.from, because: read, rank: edges.length })
-      entryOf(lines, from).push(read.from)
+      entryOf(successors, from).push(read.from)
       put(from, read.from)
     }
   }
-  const settle = () => {
+  const propagate = () => {
     for (let node = queue.pop(); node !== undefined; node = queue.pop()) {
-      if (node.by === last.by && !node.writes) look(node)
+      if (node.by === last.by && !node.writes) addForcedEdges(node)
       const next = (registers.chains[node.by] as readonly RegisterNode[])[node.place + 1]
       const after = next === undefined ? node.readers : [next, ...node.readers]
       for (const to of after) if (to === last || to.place < (known[to.by] as number)) put(node, to)
-      for (const to of lines.get(node) ?? []) put(node, to)
+      for (const to of successors.get(node) ?? []) put(node, to)
     }
   }
   for (const node of chain) {
     if (node.writes) continue
-    look(node)
-    settle()
+    addForcedEdges(node)
+    propagate()
   }
   return { edges, cyclic, late }
 }
@@ -251,8 +246,7 @@ function rowsOver(order: CausalOrder) {
   const row = (at: number) => own.get(at) ?? order.row(at)
   const put = (before: RegisterNode, node: RegisterNode): boolean => {
     if (includes(row(node.at), row(before.at), before)) return false
-    const grown = own.get(node.at) ?? order.row(node.at).slice()
-    own.set(node.at, grown)
+    const grown = getOrAdd(own, node.at, () => order.row(node.at).slice())
     return raise(grown, row(before.at), before)
   }
   return { row, put }

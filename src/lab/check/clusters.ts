@@ -1,8 +1,7 @@
 /** Groups each write with the reads of its value. If values are unique, a checker only has to order these clusters. */
-import { InvariantError } from '../../core/base/error'
-import { endOf, type History, type Operation, operationText } from './history'
-import { type RegisterOptions, type RegisterPart, registerParts, valueIn, valueKey } from './register-history'
-import { byCall } from './well-formed'
+import { endOf, type History, type Operation, operationText, refuse } from './history'
+import { type RegisterOptions, type RegisterPart, registerParts, valueKey, valueKeyOf } from './register-history'
+import { type Anomaly, anomaly } from './verdict'
 
 /** A write and the reads of its value. The initial value counts as written before everything. */
 export interface Cluster {
@@ -11,24 +10,17 @@ export interface Cluster {
   readonly writeCall: number
   readonly writeEnd: number
   /** The operation that ended first, followed by its end. Undefined for the initial value. */
-  readonly ended: Operation | undefined
-  readonly firstEnd: number
+  ended: Operation | undefined
+  firstEnd: number
   /** The read that was called last, followed by its call time, which is -Infinity without reads. */
-  readonly lastRead: Operation | undefined
-  readonly lastReadCall: number
-}
-
-export interface Impossible {
-  readonly anomaly: string
-  readonly operations: readonly Operation[]
-  readonly explanation: string
+  lastRead: Operation | undefined
+  lastReadCall: number
 }
 
 /** The clusters of one key, or the first read that belongs to none. */
 export interface Clustered {
-  readonly key: string
   readonly clusters: readonly Cluster[]
-  readonly impossible?: Impossible
+  readonly impossible?: Anomaly
 }
 
 /**
@@ -37,92 +29,60 @@ export interface Clustered {
  * @throws InvariantError `argument` when it is no history of registers, or two writes of a key that may have happened
  * have the same value, or one has the initial value.
  */
-export function clustersByKey(history: History, { initial = null }: RegisterOptions): readonly Clustered[] {
+export function clustersByKey(history: History, { initial }: RegisterOptions): readonly Clustered[] {
   return registerParts(history).map(part => clustered(part, initial))
 }
 
-function clustered(part: RegisterPart, initial: unknown): Clustered {
-  const first = valueKey(initial)
-  const clusters = new Map<unknown, Growing>([[first, growing(undefined)]])
-  for (const write of part.writes) {
-    const value = valueKey(valueIn(write))
+function clustered({ writes, reads, failed }: RegisterPart, initial: unknown): Clustered {
+  const clusters = new Map([[valueKey(initial), newCluster(undefined)]])
+  for (const write of writes) {
+    const value = valueKeyOf(write)
     const other = clusters.get(value)
-    if (other !== undefined) refuseTwice(write, other.write)
-    clusters.set(value, growing(write))
-  }
-  for (const read of part.reads) {
-    const cluster = clusters.get(valueKey(valueIn(read)))
-    if (cluster === undefined || endOf(read) < cluster.writeCall) {
-      return { key: part.key, clusters: [], impossible: impossibleRead(read, cluster?.write, part.failed) }
+    if (other !== undefined) {
+      const clash = other.write ? `and "${operationText(other.write)}" before it` : 'which writes the initial value'
+      refuse(
+        `Register history: the written values of a key must differ from each other and from the initial value, got "${operationText(write)}", ${clash}. Use checkLinearizable, or write unique values.`,
+        write,
+      )
     }
-    grow(cluster, read)
+    clusters.set(value, newCluster(write))
   }
-  return { key: part.key, clusters: [...clusters.values()] }
+  for (const read of reads) {
+    const cluster = clusters.get(valueKeyOf(read))
+    const end = endOf(read)
+    if (cluster === undefined || end < cluster.writeCall)
+      return { clusters: [], impossible: impossibleRead(read, cluster?.write, failed) }
+    if (end < cluster.firstEnd) {
+      cluster.firstEnd = end
+      cluster.ended = read
+    }
+    if (read.call > cluster.lastReadCall) {
+      cluster.lastReadCall = read.call
+      cluster.lastRead = read
+    }
+  }
+  return { clusters: [...clusters.values()] }
 }
 
-type Growing = { -readonly [Field in keyof Cluster]: Cluster[Field] }
-
-function growing(write: Operation | undefined): Growing {
-  const before = Number.NEGATIVE_INFINITY
-  const writeEnd = write === undefined ? before : endOf(write)
-  return {
-    write,
-    writeCall: write === undefined ? before : write.call,
-    writeEnd,
-    ended: write,
-    firstEnd: writeEnd,
-    lastRead: undefined,
-    lastReadCall: before,
-  }
-}
-
-function grow(cluster: Growing, read: Operation): void {
-  const end = endOf(read)
-  if (end < cluster.firstEnd) {
-    cluster.firstEnd = end
-    cluster.ended = read
-  }
-  if (read.call > cluster.lastReadCall) {
-    cluster.lastReadCall = read.call
-    cluster.lastRead = read
-  }
+function newCluster(write: Operation | undefined): Cluster {
+  const writeEnd = write ? endOf(write) : -Infinity
+  const writeCall = write?.call ?? -Infinity
+  return { write, writeCall, writeEnd, ended: write, firstEnd: writeEnd, lastRead: undefined, lastReadCall: -Infinity }
 }
 
 /** Explains a read whose value was written too late, only by a failed write, or never. */
-export function impossibleRead(
-  read: Operation,
-  later: Operation | undefined,
-  failed: readonly Operation[],
-): Impossible {
-  const value = valueKey(valueIn(read))
+export function impossibleRead(read: Operation, later: Operation | undefined, failed: History): Anomaly {
   const text = operationText(read)
-  if (later !== undefined) {
-    return {
-      anomaly: 'read from the future',
-      operations: byCall([read, later]),
-      explanation: `"${text}" had ended before "${operationText(later)}" was called, the first write of its value.`,
-    }
+  if (later) {
+    const why = `"${text}" had ended before "${operationText(later)}" was called, the first write of its value.`
+    return anomaly('read from the future', [read, later], why)
   }
-  const refused = failed.find(write => valueKey(valueIn(write)) === value)
-  if (refused !== undefined) {
-    return {
-      anomaly: 'read of a failed write',
-      operations: byCall([read, refused]),
-      explanation: `"${text}" returned the value of "${operationText(refused)}", which certainly had no effect.`,
-    }
+  const value = valueKeyOf(read)
+  const refused = failed.find(write => valueKeyOf(write) === value)
+  if (refused) {
+    const why = `"${text}" returned the value of "${operationText(refused)}", which certainly had no effect.`
+    return anomaly('read of a failed write', [read, refused], why)
   }
-  return {
-    anomaly: 'value out of thin air',
-    operations: [read],
-    explanation: `"${text}" returned a value that was never written and is not the initial value.`,
-  }
-}
-
-function refuseTwice(write: Operation, other: Operation | undefined): never {
-  const told = other === undefined ? 'which writes the initial value' : `and "${operationText(other)}" before it`
-  throw new InvariantError(
-    'argument',
-    `Register history: the written values of a key must differ from each other and from the initial value, got "${operationText(write)}", ${told}. Use checkLinearizable, or write unique values.`,
-    write,
-  )
+  const why = `"${text}" returned a value that was never written and is not the initial value.`
+  return anomaly('value out of thin air', [read], why)
 }

@@ -1,9 +1,11 @@
 /**
  * Collections as sequential objects: a set, a queue, and a list that only grows.
  */
+
+import { compare } from './collections'
 import { inputOf, resultOf } from './completeness'
-import type { Operation } from './history'
-import { answerOf, illegal, type Model, notOf } from './model'
+import { isRead, type Operation } from './history'
+import { answerOf, illegal, type Model, unsupported } from './model'
 import { valueText } from './value-text'
 
 // The state is the elements, sorted by canonical JSON. A step is O(n log n).
@@ -29,10 +31,10 @@ export function setModel(): Model<readonly unknown[]> {
     name: 'set',
     initial: [],
     step(elements, operation) {
-      const answer = operation.name === 'read' ? resultOf(operation) : answerOf(operation)
-      if (operation.name === 'read') return answer === undefined || isSame(elements, answer) ? elements : illegal
+      const answer = isRead(operation) ? resultOf(operation) : answerOf(operation)
+      if (isRead(operation)) return answer === undefined || isSame(elements, answer) ? elements : illegal
       if (operation.name !== 'add' && operation.name !== 'remove')
-        return notOf('set', 'add, remove and read', operation)
+        return unsupported('set', 'add, remove and read', operation)
       const text = valueText(inputOf(operation))
       const others = elements.filter(element => valueText(element) !== text)
       const changes = (others.length === elements.length) === (operation.name === 'add')
@@ -41,9 +43,9 @@ export function setModel(): Model<readonly unknown[]> {
       return operation.name === 'add' ? ascending([...elements, inputOf(operation)]) : others
     },
     stateKey: valueText,
-    isRead: operation => operation.name === 'read' || answerOf(operation) === false,
+    isRead: operation => isRead(operation) || answerOf(operation) === false,
     about: elementsOf,
-    isOutputOptional: operation => operation.name !== 'read',
+    isOutputOptional: operation => !isRead(operation),
   }
 }
 
@@ -71,7 +73,7 @@ export function queueModel(): Model<readonly unknown[]> {
     initial: [],
     step(values, operation) {
       if (operation.name === 'enqueue') return [...values, inputOf(operation)]
-      if (operation.name !== 'dequeue') return notOf('queue', 'enqueue and dequeue', operation)
+      if (operation.name !== 'dequeue') return unsupported('queue', 'enqueue and dequeue', operation)
       const answer = resultOf(operation)
       if (answer !== undefined && valueText(answer) !== valueText(values[0] ?? null)) return illegal
       return values.length === 0 ? values : values.slice(1)
@@ -109,24 +111,24 @@ export function listAppendModel(): Model<readonly unknown[]> {
     initial: [],
     step(list, operation) {
       if (operation.name === 'append') return [...list, inputOf(operation)]
-      if (operation.name !== 'read') return notOf('list', 'append and read', operation)
+      if (!isRead(operation)) return unsupported('list', 'append and read', operation)
       const answer = resultOf(operation)
       return answer === undefined || valueText(answer) === valueText(list) ? list : illegal
     },
     stateKey: valueText,
-    isRead: operation => operation.name === 'read',
+    isRead,
     about: elementsOf,
   }
 }
 
 function ascending(elements: readonly unknown[]): readonly unknown[] {
   const pairs = elements.map(element => [valueText(element), element] as const)
-  return pairs.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)).map(([, element]) => element)
+  return pairs.sort(([a], [b]) => compare(a, b)).map(([, element]) => element)
 }
 
 /** A history stays valid if an element's writes are removed together with all reads that contain it. */
 function elementsOf(operation: Operation): readonly string[] {
-  if (operation.name !== 'read') return [valueText(inputOf(operation))]
+  if (!isRead(operation)) return [valueText(inputOf(operation))]
   const read = answerOf(operation)
   return Array.isArray(read) ? read.map(valueText) : []
 }

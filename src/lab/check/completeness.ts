@@ -1,9 +1,7 @@
 /**
  * Rejects histories that lack the data that a checker needs. A missing result contradicts nothing, so it would pass.
  */
-import { InvariantError } from '../../core/base/error'
-import { type History, type Operation, operationText } from './history'
-import type { Satisfied, Verdict } from './verdict'
+import { type History, isRead, type Operation, operationText, refuse } from './history'
 
 /** True for the built-in operations that return a value. */
 export const isReadName = (name: unknown): boolean => name === 'read' || name === 'get' || name === 'dequeue'
@@ -14,7 +12,7 @@ export const isWriteName = (name: unknown): boolean =>
 
 /** Throws for an operation that lacks something. */
 export function refuseIncomplete(operation: Operation, lack: string, remedy: string): never {
-  throw new InvariantError('argument', `History: "${operationText(operation)}" ${lack}. ${remedy}.`, operation)
+  refuse(`History: "${operationText(operation)}" ${lack}. ${remedy}.`, operation)
 }
 
 /** Throws for a successful operation without its result. */
@@ -37,7 +35,7 @@ export function inputOf(write: Operation): unknown {
 
 /** Throws unless a read has its result, or a write its value. */
 export function requireValue(operation: Operation): void {
-  if (operation.name === 'read') resultOf(operation)
+  if (isRead(operation)) resultOf(operation)
   else inputOf(operation)
 }
 
@@ -108,15 +106,4 @@ export function requireDots(history: History): void {
 export function refuseNoDots(operation: Operation): never {
   const lack = isReadName(operation.name) ? 'has no "seen"' : 'has no "dot"'
   return refuseIncomplete(operation, lack, 'Record "dot" for each write and "seen" for each read')
-}
-
-/** Returns the `ok` verdict, or `unknown` if there are operations and none succeeded, which proves nothing. */
-export function satisfied(history: History, verdict: Omit<Satisfied, 'kind'>): Verdict {
-  if (history.length === 0 || history.some(({ outcome }) => outcome === 'ok')) return { kind: 'ok', ...verdict }
-  return vacuous(verdict, 'no operation succeeded')
-}
-
-/** Returns the verdict of a checker that had nothing to check. */
-export function vacuous({ guarantee, steps }: Omit<Satisfied, 'kind'>, cause: string): Verdict {
-  return { kind: 'unknown', guarantee, steps, reason: `There is nothing to check: ${cause}.`, isVacuous: true }
 }

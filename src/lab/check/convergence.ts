@@ -2,9 +2,11 @@
 
 import { isBytes } from '../../codec/byte-values'
 import { isPlainObject } from '../../codec/value'
-import { invariant, show } from '../../core/base/error'
-import { type History, type Operation, operationText } from './history'
-import type { Verdict } from './verdict'
+import { show } from '../../core/base/error'
+import { getOrAdd, isCount } from './collections'
+import { type Operation, operationText, refuse } from './history'
+import { firstMissing } from './seen'
+import { anomaly, type Verdict, violation } from './verdict'
 
 /** The state of one replica at one time. */
 export interface Observation {
@@ -45,55 +47,65 @@ export interface Observation {
  * @see docs/check.md
  */
 export function checkConvergence(observations: readonly Observation[]): Verdict {
-  const verdict = { guarantee: 'convergence', steps: observations.length }
+  const guarantee = 'convergence'
+  const steps = observations.length
+  const fault = (name: string, first: Observation, second: Observation, relation: string) => {
+    const [a, b] = [operationOf(first), operationOf(second)]
+    return violation(
+      guarantee,
+      steps,
+      anomaly(name, [a, b], `"${operationText(b)}" ${relation} "${operationText(a)}".`),
+    )
+  }
   for (const observation of observations) checkObservation(observation)
-  const bytesOf = new Map<string, readonly [string, Observation]>()
+  const byDots = new Map<string, readonly [bytes: string, first: Observation]>()
   const latest = new Map<string, Observation>()
   for (const observation of observations.slice().sort((a, b) => a.at - b.at)) {
-    const before = latest.get(observation.replica)
-    if (before !== undefined && hasShrunk(before.seen, observation.seen)) {
-      return { kind: 'violation', ...verdict, ...fault('seen shrank', before, observation) }
-    }
-    latest.set(observation.replica, observation)
-    const dots = seenText(observation.seen)
+    const { replica, seen } = observation
+    const before = latest.get(replica)
+    if (typeof before?.seen === 'object' && typeof seen === 'object' && firstMissing(seen, before.seen))
+      return fault('seen shrank', before, observation, 'has seen fewer dots than')
+    latest.set(replica, observation)
     const bytes = bytesText(observation.bytes)
-    const known = bytesOf.get(dots)
-    if (known !== undefined && known[0] !== bytes) {
-      return { kind: 'violation', ...verdict, ...fault('same dots, other bytes', known[1], observation) }
-    }
-    if (known === undefined) bytesOf.set(dots, [bytes, observation])
+    const [expected, first] = getOrAdd(byDots, seenText(seen), () => [bytes, observation] as const)
+    if (bytes !== expected)
+      return fault('same dots, other bytes', first, observation, 'has seen the same dots but has different bytes from')
   }
-  return { kind: 'ok', ...verdict }
+  return { kind: 'ok', guarantee, steps }
 }
 
 function checkObservation(observation: Observation): void {
   const { replica, seen, bytes, at } = observation
-  invariant(
+  const isComplete =
     typeof replica === 'string' &&
-      (typeof seen === 'string' || isPlainObject(seen)) &&
-      (typeof bytes === 'string' || isBytes(bytes) || Array.isArray(bytes)),
-    'argument',
-    () =>
+    (typeof seen === 'string' || isPlainObject(seen)) &&
+    (typeof bytes === 'string' || isBytes(bytes) || Array.isArray(bytes))
+  if (!isComplete)
+    refuse(
       `Convergence: an observation needs "replica", "seen" and "bytes", got ${show(observation)}. Record all three.`,
-  )
-  invariant(
-    Number.isFinite(at),
-    'argument',
-    () => `Convergence: the time of an observation must be a finite number, got ${show(at)} at ${show(replica)}.`,
-  )
-  if (typeof seen === 'string') return
-  for (const counter of Object.values(seen)) {
-    invariant(
-      Number.isSafeInteger(counter) && counter >= 0,
-      'argument',
-      () => `Convergence: counters must be whole numbers of at least 0, got ${show(counter)} at ${show(replica)}.`,
     )
-  }
+  const refuseValue = (rule: string, got: unknown) =>
+    refuse(`Convergence: ${rule}, got ${show(got)} at ${show(replica)}.`)
+  if (!Number.isFinite(at)) refuseValue('the time of an observation must be a finite number', at)
+  if (typeof seen === 'string') return
+  for (const counter of Object.values(seen))
+    if (!isCount(counter)) refuseValue('counters must be whole numbers of at least 0', counter)
 }
 
-function hasShrunk(before: Observation['seen'], now: Observation['seen']): boolean {
-  if (typeof before === 'string' || typeof now === 'string') return false
-  return Object.keys(before).some(id => (before[id] ?? 0) > (Object.hasOwn(now, id) ? (now[id] ?? 0) : 0))
+function operationOf({ replica, seen, bytes, at }: Observation): Operation {
+  const output = bytesText(bytes).replace(/^"/, '')
+  const vector = typeof seen !== 'string' && { seen }
+  return {
+    process: replica,
+    key: '',
+    name: 'observe',
+    input: seen,
+    output,
+    outcome: 'ok',
+    call: at,
+    return: at,
+    ...vector,
+  }
 }
 
 /** Returns a canonical key. A leading quote keeps strings apart from version vectors. */
@@ -109,27 +121,4 @@ function bytesText(bytes: string | Uint8Array): string {
   let text = ''
   for (const byte of bytes) text += byte.toString(16).padStart(2, '0')
   return text
-}
-
-function fault(anomaly: string, first: Observation, second: Observation) {
-  const operations: History = [operationOf(first), operationOf(second)]
-  const [a, b] = operations.map(operation => `"${operationText(operation)}"`)
-  const what =
-    anomaly === 'seen shrank' ? 'has seen fewer dots than' : 'has seen the same dots but has different bytes from'
-  return { anomaly, operations, explanation: `${b} ${what} ${a}.` }
-}
-
-function operationOf({ replica, seen, bytes, at }: Observation): Operation {
-  const output = bytesText(bytes).replace(/^"/, '')
-  const told = {
-    process: replica,
-    key: '',
-    name: 'observe',
-    input: seen,
-    output,
-    outcome: 'ok',
-    call: at,
-    return: at,
-  } as const
-  return typeof seen === 'string' ? told : { ...told, seen }
 }

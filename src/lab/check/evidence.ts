@@ -1,8 +1,9 @@
 /** Selects the operations that matter to a search. */
+
 import { refuseNoOutput } from './completeness'
-import type { History, Operation } from './history'
+import { type History, isOk, type Operation } from './history'
 import { illegal, type Model } from './model'
-import { byCall, wellFormed } from './well-formed'
+import { wellFormed } from './well-formed'
 
 /**
  * Returns the operations that constrain the search, sorted by call time.
@@ -14,16 +15,15 @@ import { byCall, wellFormed } from './well-formed'
  * @throws InvariantError `argument` when it is no history, or the model does not have such an operation.
  */
 export function evidenceOf<State>(model: Model<State>, history: History): readonly Operation[] {
-  wellFormed(history)
-  const telling = byCall(history).filter(operation => saysSomething(model, operation))
+  const relevant = wellFormed(history).filter(operation => isRelevant(model, operation))
   // Makes the model throw for unsupported operations now, because the search may never reach them.
-  for (const operation of telling) model.step(model.initial, operation)
-  requireOutputs(model, telling)
-  const valuesOf = valuesIn(model, telling)
-  if (valuesOf === undefined) return telling
-  const known = new Set(telling.filter(({ outcome }) => outcome === 'ok').flatMap(valuesOf))
-  return telling.filter(operation => {
-    if (operation.outcome === 'ok') return true
+  for (const operation of relevant) model.step(model.initial, operation)
+  requireOutputs(model, relevant)
+  const valuesOf = valuesIn(model, relevant)
+  if (valuesOf === undefined) return relevant
+  const known = new Set(relevant.filter(isOk).flatMap(valuesOf))
+  return relevant.filter(operation => {
+    if (isOk(operation)) return true
     const values = valuesOf(operation)
     return values.length === 0 || values.some(value => known.has(value))
   })
@@ -35,11 +35,11 @@ export function evidenceOf<State>(model: Model<State>, history: History): readon
  */
 function requireOutputs<State>(model: Model<State>, operations: readonly Operation[]): void {
   // A retried `cas` can end without knowing if it swapped. So only a history in which none has an output is a mistake.
-  const asked = new Set<string>(operations.some(one => one.name === 'cas' && one.output !== undefined) ? ['cas'] : [])
+  const probed = new Set<string>(operations.some(one => one.name === 'cas' && one.output !== undefined) ? ['cas'] : [])
   for (const operation of operations) {
-    if (operation.outcome !== 'ok' || 'output' in operation || asked.has(operation.name)) continue
+    if (operation.outcome !== 'ok' || 'output' in operation || probed.has(operation.name)) continue
     if (model.isOutputOptional?.(operation) === true || model.step(model.initial, operation) === illegal) continue
-    asked.add(operation.name)
+    probed.add(operation.name)
     if ([true, false, -0.5].some(output => rejects(model, { ...operation, output })))
       refuseNoOutput(operation, '. If the result is optional, set isOutputOptional in the model')
   }
@@ -55,8 +55,8 @@ function rejects<State>(model: Model<State>, operation: Operation): boolean {
 }
 
 /** False for a failed operation and for an unanswered read. */
-export function saysSomething<State>(model: Model<State>, operation: Operation): boolean {
-  return operation.outcome === 'ok' || (operation.outcome === 'unknown' && !model.isRead(operation))
+export function isRelevant<State>(model: Model<State>, operation: Operation): boolean {
+  return isOk(operation) || (operation.outcome === 'unknown' && !model.isRead(operation))
 }
 
 /**
@@ -70,6 +70,6 @@ export function valuesIn<State>(
   operations: readonly Operation[],
 ): ((operation: Operation) => readonly string[]) | undefined {
   if (about === undefined) return undefined
-  const areTold = operations.every(one => one.outcome === 'unknown' || isRead(one) || about(one).length > 0)
-  return areTold ? one => about(one).map(value => JSON.stringify([one.key, value])) : undefined
+  const areNamed = operations.every(one => one.outcome === 'unknown' || isRead(one) || about(one).length > 0)
+  return areNamed ? one => about(one).map(value => JSON.stringify([one.key, value])) : undefined
 }

@@ -1,6 +1,8 @@
 /** Validates the fields of one JSON record of a history. */
 import { DecodeError } from '../../codec/decode-error'
 import { isPlainObject } from '../../codec/value'
+import { defined, isCount } from './collections'
+import { operationFields } from './completeness'
 import type { Operation } from './history'
 
 /** One JSON record. `refuse` throws an error with its line number. */
@@ -40,18 +42,12 @@ function lackOf(content: string): string {
   return 'a JSON object'
 }
 
-type Loose = { readonly [Field in keyof Operation]: Operation[Field] | undefined } & Operation
-
 /** Puts the fields into their usual order, and drops undefined ones. */
 export function written(operation: { readonly [Field in keyof Operation]?: Operation[Field] | undefined }): Operation {
-  const { process: who, key, name, input, output, outcome, call, return: end, seen, dot, version } = operation
-  const fields = { process: who, key, name, input, output, outcome, call, return: endless(end), seen, dot, version }
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as unknown as Loose
-}
-
-/** JSON has no infinity; an operation that never returned has no return. */
-function endless(end: number | undefined): number | undefined {
-  return end === Number.POSITIVE_INFINITY ? undefined : end
+  const fields = Object.fromEntries(operationFields.map(field => [field, operation[field]]))
+  // JSON has no infinity, so an operation that never returned has no return.
+  if (fields.return === Infinity) fields.return = undefined
+  return defined(fields) as unknown as Operation
 }
 
 export function textOf(line: Line, field: string, value: unknown): string {
@@ -76,7 +72,8 @@ export function timeOf(line: Line, field: string, value: unknown): number {
 }
 
 /** Validates the optional metadata of white-box checks. */
-export function whiteBoxOf(line: Line, { seen, dot, version }: Pick<Line['fields'], string>): Partial<Operation> {
+export function whiteBoxOf(line: Line): Partial<Operation> {
+  const { seen, dot, version } = line.fields
   if (seen !== undefined && !isVector(seen)) line.refuse('counters by replica as seen', seen)
   if (dot !== undefined && !(isPair(dot) && typeof dot[0] === 'string' && isCount(dot[1]))) {
     line.refuse('[replica, counter] as dot', dot)
@@ -93,8 +90,4 @@ function isVector(value: unknown): boolean {
 
 function isPair(value: unknown): value is readonly [unknown, unknown] {
   return Array.isArray(value) && value.length === 2
-}
-
-function isCount(value: unknown): boolean {
-  return Number.isSafeInteger(value) && (value as number) >= 0
 }

@@ -1,8 +1,20 @@
 /** Renders a history and its verdict as an HTML page, with one lane per process. */
-import { type History, type Operation, operationText } from './history'
+import { byKey, byProcess, type History, operationText } from './history'
 import { type HistoryBar, type HistoryLayout, historyLayout } from './history-layout'
-import { escapeHtml, factsHtml, htmlPage } from './html'
-import { numberText } from './report-text'
+import {
+  escapeHtml,
+  factsHtml,
+  type Heading,
+  headerHtml,
+  htmlPage,
+  noteHtml,
+  pathSvg,
+  rectSvg,
+  tag,
+  textSvg,
+  textTag,
+} from './html'
+import { capitalized, numberText } from './report-text'
 import type { Verdict } from './verdict'
 
 // O(n log n); about 500 bytes per operation drawn. The output is deterministic and follows the reader's color scheme.
@@ -21,47 +33,39 @@ import type { Verdict } from './verdict'
  * ```
  */
 export function historyHtml(history: History, verdict: Verdict): string {
+  const { guarantee, steps } = verdict
   const layout = historyLayout(history, verdict)
-  const { title, tone } = verdictTitle(verdict)
-  const keys = new Set(history.map(({ key }) => key)).size
-  const processes = new Set(history.map(operation => operation.process)).size
-  const body = [
-    '<header class="intro">',
-    `<p class="kicker">${escapeHtml(verdict.guarantee)}</p>`,
-    `<h1${tone}>${escapeHtml(title)}</h1>`,
-    verdictHtml(verdict),
-    factsHtml([
-      ['operations', numberText(history.length)],
-      ['processes', numberText(processes)],
-      ['keys', numberText(keys)],
-      ['steps of the check', numberText(verdict.steps)],
-    ]),
-    `<p class="note">${escapeHtml(readingText(verdict))} ${escapeHtml(layout.leftOut)}</p>`,
-    '</header>',
-    `<main>${historySvg(layout)}</main>`,
-  ].join('\n')
-  return htmlPage({ title: `${verdict.guarantee}: ${title}`, body, style: historyStyle, script: scrollScript })
+  const heading = verdictHeading(verdict)
+  const facts = factsHtml({
+    operations: history.length,
+    processes: byProcess(history).length,
+    keys: byKey(history).length,
+    'steps of the check': steps,
+  })
+  const note = noteHtml(`${readingText(verdict)} ${layout.leftOut}`)
+  const body = `${headerHtml(guarantee, heading, verdictHtml(verdict), facts, note)}\n<main>${historySvg(layout)}</main>`
+  return htmlPage({ title: `${guarantee}: ${heading[0]}`, body, style: historyStyle, script: scrollScript })
 }
 
-/** Returns the heading for a verdict. `tone` is its class attribute. */
-export function verdictTitle(verdict: Verdict): { readonly title: string; readonly tone: string } {
-  if (verdict.kind === 'ok') return { title: `${capital(verdict.guarantee)} holds`, tone: ' class="good"' }
-  if (verdict.kind === 'unknown') return { title: 'The check gave up', tone: '' }
-  return { title: `Violated: ${verdict.anomaly}`, tone: ' class="bad"' }
+function verdictHeading(verdict: Verdict): Heading {
+  if (verdict.kind === 'ok') return [`${capitalized(verdict.guarantee)} holds`, 'good']
+  return verdict.kind === 'unknown' ? ['The check gave up', ''] : [`Violated: ${verdict.anomaly}`, 'bad']
 }
 
-/** Renders the explanation and the numbered operations of a violation. Those that `isLinked` accepts become links. */
-export function verdictHtml(verdict: Verdict, link?: (operation: Operation, number: number) => string): string {
+/** Renders the explanation and the numbered operations of a violation, optionally with links into a timeline. */
+export function verdictHtml(verdict: Verdict, hasLinks = false): string {
   if (verdict.kind === 'ok') return ''
-  if (verdict.kind === 'unknown') return `<p>${escapeHtml(verdict.reason)}</p>`
+  if (verdict.kind === 'unknown') return textTag('p', verdict.reason)
   const listed = verdict.operations.slice(0, listedMax).map((operation, at) => {
-    const text = `<code>${escapeHtml(operationText(operation))}</code>`
-    return `<li><span class="number">${at + 1}</span>${link?.(operation, at + 1) ?? text}</li>`
+    const text = textTag('code', operationText(operation))
+    return `<li><span class="number">${at + 1}</span>${hasLinks ? linkTo(at + 1, text) : text}</li>`
   })
   const more = verdict.operations.length - listed.length
-  const rest = more > 0 ? `<p class="note">And ${numberText(more)} more.</p>` : ''
-  return `<p>${escapeHtml(verdict.explanation)}</p>\n<ol>${listed.join('\n')}</ol>${rest}`
+  const rest = more > 0 ? noteHtml(`And ${numberText(more)} more.`) : ''
+  return `${textTag('p', verdict.explanation)}\n<ol>${listed.join('\n')}</ol>${rest}`
 }
+
+const linkTo = (number: number, html: string): string => `<a href="#bad${number}">${html}</a>`
 
 const listedMax = 12
 
@@ -75,10 +79,6 @@ function readingText(verdict: Verdict): string {
     'A bar is one operation, from its call to its return; its length is not to scale. A bar that fades out has an unknown outcome.'
   if (verdict.kind !== 'ok' || verdict.order === undefined) return bars
   return `${bars} The numbers are an order that explains all results. A pin marks where an operation takes effect.`
-}
-
-function capital(text: string): string {
-  return text.slice(0, 1).toUpperCase() + text.slice(1)
 }
 
 // The diagram has one lane per process and one bar per operation.
@@ -95,20 +95,18 @@ export function historySvg(layout: HistoryLayout, links = false): string {
   const { processes, bars, width, region } = layout
   const height = top + processes.length * laneHeight + 12
   const marked = bars.some(bar => bar.illegal > 0)
-  const names = processes.map(
-    (name, lane) =>
-      `<span style="top:${top + lane * laneHeight}px" title="${escapeHtml(name)}">${escapeHtml(name)}</span>`,
+  const names = processes.map((name, lane) =>
+    textTag('span', name, { style: `top:${top + lane * laneHeight}px`, title: escapeHtml(name) }),
   )
   const lines = processes.map((_, lane) => `M0 ${centre(lane)}H${width}`).join('')
-  const shade =
-    region && `<rect class="region" x="${region[0] - 8}" width="${region[1] - region[0] + 16}" height="${height}"/>`
+  const shade = region && tag('rect.region', { x: region[0] - 8, width: region[1] - region[0] + 16, height })
   return [
     `<div class="history${marked ? ' marked' : ''}"><div class="names" style="height:${height}px">${names.join('')}</div>`,
     `<div class="scroll"><svg width="${width}" height="${height}" role="img" aria-label="Operations as bars, one lane for each process">`,
     `<defs><linearGradient id="fade"><stop stop-color="#fff"/><stop offset=".35" stop-color="#fff"/><stop offset="1" stop-color="#fff" stop-opacity="0"/></linearGradient>`,
     `<mask id="open" maskContentUnits="objectBoundingBox"><rect width="1" height="1" fill="url(#fade)"/></mask></defs>`,
     shade ?? '',
-    `<path class="track" d="${lines}"/>`,
+    pathSvg('track', lines),
     bars.map(bar => barSvg(bar, links)).join('\n'),
     '</svg></div></div>',
   ].join('\n')
@@ -118,23 +116,18 @@ function barSvg(bar: HistoryBar, links: boolean): string {
   const { operation, lane, x, end, open, illegal, place, point, label } = bar
   const y = centre(lane) - barHeight / 2
   const kind = `op${illegal > 0 ? ' bad' : ''}${open ? ' open' : ''}${operation.outcome === 'failed' ? ' failed' : ''}`
-  const mask = open ? ' mask="url(#open)"' : ''
   const number = illegal || place
-  const disc =
-    number > 0
-      ? `<g class="disc"><circle cx="${x + 13}" cy="${y + 11}" r="8.5"/><text x="${x + 13}" y="${y + 15}">${number}</text></g>`
-      : ''
-  const pin = point === undefined ? '' : `<path class="pin" d="M${point} ${y - 4}v${barHeight + 8}"/>`
-  const inner = [
-    `<title>${escapeHtml(operationText(operation))}</title>`,
-    `<rect x="${x}" y="${y}" width="${end - x}" height="${barHeight}" rx="3"${mask}/>`,
-    pin,
-    disc,
-    `<text x="${x + (number > 0 ? 26 : 8)}" y="${y + 15}">${escapeHtml(label)}</text>`,
-  ].join('')
-  return links && illegal > 0
-    ? `<a href="#bad${illegal}"><g class="${kind}">${inner}</g></a>`
-    : `<g class="${kind}">${inner}</g>`
+  const disc = tag('g.disc', {}, tag('circle', { cx: x + 13, cy: y + 11, r: 8.5 }), textSvg('', x + 13, y + 15, number))
+  const svg = tag(
+    `g.${kind}`,
+    {},
+    textTag('title', operationText(operation)),
+    rectSvg('', x, y, end - x, barHeight, { rx: 3, mask: open ? 'url(#open)' : undefined }),
+    point === undefined ? '' : pathSvg('pin', `M${point} ${y - 4}v${barHeight + 8}`),
+    number > 0 ? disc : '',
+    textSvg('', x + (number > 0 ? 26 : 8), y + 15, label),
+  )
+  return links && illegal > 0 ? linkTo(illegal, svg) : svg
 }
 
 function centre(lane: number): number {

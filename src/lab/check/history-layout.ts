@@ -4,23 +4,25 @@
  * Time is not to scale: calls and returns keep their order, and each bar is as wide as its label needs. A long history
  * is reduced to the operations around the violation.
  */
-import { endOf, type History, type Operation } from './history'
-import { countText, cutText, valueText } from './report-text'
+
+import { compare, unique } from './collections'
+import { byKey, endOf, type History, type Operation, operationParts } from './history'
+import { countText, cutText, labelText } from './report-text'
 import type { Verdict } from './verdict'
 
 export interface HistoryBar {
   readonly operation: Operation
   readonly label: string
   readonly lane: number
-  readonly x: number
-  readonly end: number
+  x: number
+  end: number
   readonly open: boolean
   /** Its number in the violation, from 1, or 0 if it is not part of it. */
   readonly illegal: number
   /** Its number in the valid order, from 1, or 0 if there is none. */
   readonly place: number
   /** The x at which it takes effect. Absent if the order does not respect real time. */
-  readonly point?: number
+  point?: number
 }
 
 export interface HistoryLayout {
@@ -44,46 +46,40 @@ export function operationKey(operation: Pick<Operation, 'process' | 'call'>): st
 export function historyLayout(history: History, verdict: Verdict): HistoryLayout {
   const illegal = verdict.kind === 'violation' ? verdict.operations : []
   const { drawn, leftOut } = selection(history, illegal)
-  const processes = [...new Set(drawn.map(operation => operation.process))]
-  const lanes = new Map(processes.map((name, lane) => [name, lane]))
-  const severalKeys = new Set(drawn.map(operation => operation.key)).size > 1
-  const labels = drawn.map(operation => operationLabel(operation, severalKeys))
-  const { starts, ends, width } = spread(drawn, labels)
-  const illegalPlaces = places(illegal)
-  const order = verdict.kind === 'ok' ? (verdict.order ?? []) : []
-  const orderPlaces = places(order)
-  const points = pointsOf(
-    order,
-    new Map(drawn.map((operation, at) => [operationKey(operation), [starts[at]!, ends[at]!]])),
-  )
-  const bars = drawn.map((operation, at): HistoryBar => {
-    const key = operationKey(operation)
-    return {
+  const processes = unique(drawn.map(operation => operation.process))
+  const severalKeys = byKey(drawn).length > 1
+  const inViolation = numbering(illegal)
+  const inOrder = numbering(verdict.kind === 'ok' ? verdict.order : [])
+  const bars = drawn.map(
+    (operation): HistoryBar => ({
       operation,
-      label: labels[at]!,
-      lane: lanes.get(operation.process)!,
-      x: starts[at]!,
-      end: ends[at]!,
-      open: endOf(operation) === Number.POSITIVE_INFINITY,
-      illegal: illegalPlaces.get(key) ?? 0,
-      place: orderPlaces.get(key) ?? 0,
-      ...(points?.has(key) && { point: points.get(key)! }),
-    }
-  })
+      label: operationLabel(operation, severalKeys).join(''),
+      lane: processes.indexOf(operation.process),
+      x: 0,
+      end: 0,
+      open: endOf(operation) === Infinity,
+      illegal: inViolation(operation),
+      place: inOrder(operation),
+    }),
+  )
+  const width = spread(bars)
+  addPoints(bars)
   const marked = bars.filter(bar => bar.illegal > 0)
-  const reach = marked.filter(bar => !bar.open).map(bar => bar.end)
-  const region = marked.length > 0 && {
-    region: [Math.min(...marked.map(bar => bar.x)), Math.max(...marked.map(bar => bar.x + 40), ...reach)] as const,
-  }
+  const extent = marked.flatMap(({ x, end, open }) => [x, x + 40, open ? x : end])
+  const region = marked.length > 0 && { region: [Math.min(...extent), Math.max(...extent)] as const }
   return { processes, bars, width, leftOut, ...region }
 }
 
-/** Returns a short label, such as `write x 3 → ok`. */
-export function operationLabel(operation: Operation, withKey: boolean): string {
-  const { name, key, input, output, outcome } = operation
-  const told = outcome === 'ok' ? (output === undefined ? '' : ` → ${valueText(output)}`) : ` → ${outcome}`
-  const given = input === undefined ? '' : ` ${valueText(input)}`
-  return cutText(`${name}${withKey && key !== '' ? ` ${key}` : ''}${given}`, 24) + cutText(told, 20)
+/** Returns a lookup of each operation's number in a list, from 1. It is 0 for any other operation. */
+export function numbering(operations: History = []): (operation: Pick<Operation, 'process' | 'call'>) => number {
+  const numbers = new Map(operations.map((operation, at) => [operationKey(operation), at + 1]))
+  return operation => numbers.get(operationKey(operation)) ?? 0
+}
+
+/** Returns short labels, such as `read x` and ` → 3`. */
+export function operationLabel(operation: Operation, withKey: boolean): readonly [call: string, result: string] {
+  const [call, result] = operationParts(withKey ? operation : { ...operation, key: '' }, labelText)
+  return [cutText(call, 24), cutText(result, 20)]
 }
 
 /** Selects the operations to draw: the violation first, then those closest to it in time. */
@@ -91,77 +87,56 @@ function selection(history: History, illegal: readonly Operation[]) {
   const byCall = [...history].sort((a, b) => a.call - b.call)
   const keys = new Set(illegal.map(operation => operation.key))
   const ofKeys = keys.size === 0 || byCall.length <= drawnMax / 4 ? byCall : byCall.filter(({ key }) => keys.has(key))
-  const marked = new Set(illegal.map(operationKey))
-  const first = illegal.reduce((least, { call }) => Math.min(least, call), Number.POSITIVE_INFINITY)
-  const last = illegal.reduce((most, { call }) => Math.max(most, call), Number.NEGATIVE_INFINITY)
+  const first = illegal.reduce((least, { call }) => Math.min(least, call), Infinity)
+  const last = illegal.reduce((most, { call }) => Math.max(most, call), -Infinity)
   const distance = ({ call }: Operation) => (illegal.length === 0 ? call : Math.max(first - call, call - last, 0))
-  const isMarked = (operation: Operation) => marked.has(operationKey(operation))
+  const isMarked = numbering(illegal)
   const near = [
     ...ofKeys.filter(isMarked),
     ...ofKeys.filter(each => !isMarked(each)).sort((a, b) => distance(a) - distance(b)),
   ]
   const drawn = near.slice(0, drawnMax).sort((a, b) => a.call - b.call)
-  return { drawn, leftOut: leftOutText(history, ofKeys, drawn, illegal) }
+  if (drawn.length === history.length) return { drawn, leftOut: '' }
+  const omitted = (count: number, where: string) =>
+    count > 0 ? ` Not drawn: ${countText(count, 'operation')} ${where}.` : ''
+  const rest =
+    omitted(history.length - ofKeys.length, 'on other keys') +
+    omitted(ofKeys.length - drawn.length, 'further from the violation')
+  const which = illegal.length === 0 ? 'the first.' : `the violation and the operations closest to it in time.${rest}`
+  return { drawn, leftOut: `${drawn.length} of ${countText(history.length, 'operation')} are drawn: ${which}` }
 }
 
-function leftOutText(history: History, ofKeys: History, drawn: History, illegal: readonly Operation[]): string {
-  const others = history.length - ofKeys.length
-  const far = ofKeys.length - drawn.length
-  const of = `of ${countText(history.length, 'operation')} are drawn`
-  const where = illegal.length === 0 ? 'the first' : 'the violation and the operations closest to it in time'
-  return [
-    ...(drawn.length < history.length ? [`${drawn.length} ${of}: ${where}.`] : []),
-    ...(others > 0 ? [`Not drawn: ${countText(others, 'operation')} on other keys.`] : []),
-    ...(far > 0 && illegal.length > 0 ? [`Not drawn: ${countText(far, 'operation')} further from the violation.`] : []),
-  ].join(' ')
-}
-
-/** Assigns an x to each call and return, so that each bar has room for its label. */
-function spread(drawn: History, labels: readonly string[]) {
-  const moments = drawn.flatMap((operation, at) => [
-    { at, time: operation.call, isReturn: false },
-    { at, time: endOf(operation), isReturn: true },
-  ])
-  // Touching operations are concurrent: at equal times calls come first.
-  moments.sort((a, b) => (a.time === b.time ? Number(a.isReturn) - Number(b.isReturn) : a.time - b.time))
-  const starts: number[] = []
-  const ends: number[] = []
+/** Sets `x` and `end`, so that each bar has room for its number and label. Returns the total width. */
+function spread(bars: readonly HistoryBar[]): number {
+  // Touching operations are concurrent, so calls come first at equal times. The sort is stable.
+  const moments = [
+    ...bars.map(bar => [bar.operation.call, bar, 'call'] as const),
+    ...bars.map(bar => [endOf(bar.operation), bar, 'return'] as const),
+  ].sort(([a], [b]) => compare(a, b))
   let x = 12
-  for (const { at, time, isReturn } of moments) {
-    if (!isReturn) starts[at] = x
-    else if (time === Number.POSITIVE_INFINITY) x = Math.max(x, starts[at]! + labelWidth(labels[at]!) + 30)
+  for (const [, bar, kind] of moments) {
+    if (kind === 'call') bar.x = x
     else {
-      x = Math.max(x, starts[at]! + labelWidth(labels[at]!))
-      ends[at] = x
+      x = Math.max(x, bar.x + Math.ceil(bar.label.length * 6.7) + (bar.open ? 66 : 36))
+      bar.end = x
     }
     x += 12
   }
-  for (const [at, operation] of drawn.entries()) if (endOf(operation) === Number.POSITIVE_INFINITY) ends[at] = x
-  return { starts, ends, width: x + 12 }
-}
-
-/** Room for a label in a bar, and for a number before it. */
-function labelWidth(label: string): number {
-  return Math.ceil(label.length * 6.7) + 36
-}
-
-function places(operations: readonly Operation[]): ReadonlyMap<string, number> {
-  return new Map(operations.map((operation, at) => [operationKey(operation), at + 1]))
+  for (const bar of bars) if (bar.open) bar.end = x
+  return x + 12
 }
 
 /**
- * Returns the earliest x at which each operation can take effect in this order. Returns undefined if the order
- * contradicts real time, which sequential consistency allows.
+ * Sets the earliest x at which each operation can take effect in the valid order. Sets none if that order contradicts
+ * real time, which sequential consistency allows.
  */
-function pointsOf(order: readonly Operation[], spans: ReadonlyMap<string, readonly [number, number]>) {
-  const points = new Map<string, number>()
+function addPoints(bars: readonly HistoryBar[]): void {
+  const points = new Map<HistoryBar, number>()
   let last = 0
-  for (const operation of order) {
-    const span = spans.get(operationKey(operation))
-    if (span === undefined) continue
-    last = Math.max(last + 1, span[0] + 5)
-    if (last > span[1]) return undefined
-    points.set(operationKey(operation), last)
+  for (const bar of bars.filter(({ place }) => place > 0).sort((a, b) => a.place - b.place)) {
+    last = Math.max(last + 1, bar.x + 5)
+    if (last > bar.end) return
+    points.set(bar, last)
   }
-  return points
+  for (const [bar, point] of points) bar.point = point
 }

@@ -64,9 +64,7 @@ export function parseHistory(text: string): History {
   const lines = linesOf(text)
   const [first] = lines
   if (first === undefined || !('type' in first.fields) || 'outcome' in first.fields) return lines.map(operationOf)
-  const events = eventReader(first)
-  lines.forEach(events.take)
-  return events.history()
+  return pairEvents(lines, first.fields.time !== undefined)
 }
 
 function linesOf(text: string): readonly Line[] {
@@ -96,28 +94,27 @@ const outcomes: ReadonlyMap<unknown, Operation['outcome']> = new Map([
 
 /** Finds the field that differs from `name` only in case or in the order of its characters. */
 function meantBy(name: string): string | undefined {
-  const letters = (word: string): string => [...word.toLowerCase()].sort().join('')
-  return operationFields.find(field => letters(field) === letters(name))
+  const sorted = (word: string): string => [...word.toLowerCase()].sort().join('')
+  return operationFields.find(field => sorted(field) === sorted(name))
 }
 
 function operationOf(line: Line): Operation {
-  const { process: who, key = '', name, outcome, call, return: end, seen, dot, version, ...rest } = line.fields
-  const { input, output, ...others } = rest
-  for (const other of Object.keys(others)) {
+  const { process: client, key = '', name, outcome, call, return: end, input, output } = line.fields
+  for (const other of extraFields(line.fields)) {
     const field = meantBy(other)
     if (field !== undefined) line.refuse(`the field ${field}`, other)
   }
-  const told = outcomes.get(wordOf(outcome)) ?? line.refuse('the outcome ok, failed or unknown', outcome)
-  return checkedFields(line, others, {
-    process: textOf(line, 'process', who),
+  const parsedOutcome = outcomes.get(wordOf(outcome)) ?? line.refuse('the outcome ok, failed or unknown', outcome)
+  return checkedFields(line, line.fields, {
+    process: textOf(line, 'process', client),
     key: textOf(line, 'key', key),
     name: textOf(line, 'name', name),
     input,
     output,
-    outcome: told,
+    outcome: parsedOutcome,
     call: timeOf(line, 'call', call),
     return: end === undefined ? undefined : timeOf(line, 'return', end),
-    ...whiteBoxOf(line, { seen, dot, version }),
+    ...whiteBoxOf(line),
   })
 }
 
@@ -128,91 +125,57 @@ function checkedFields(line: Line, others: object, fields: Parameters<typeof wri
   return misnamed === undefined ? operation : line.refuse(`the field ${misnamed.meant}`, misnamed.got)
 }
 
-
-export interface EventReader {
-  readonly take: (line: Line) => void
-  readonly history: () => History
-}
-
-/** Pairs each invoke event with its outcome. The first line decides if events have times. */
-function eventReader({ fields: { time: first } }: Line): EventReader {
+/** Pairs each invoke event with its outcome. A call without one stays unknown. */
+function pairEvents(lines: readonly Line[], hasTimes: boolean): History {
   const operations: Operation[] = []
-  /** By process: the index of its open operation, and the line of the `info` after which it must not call again. */
+  // By process: the index of its open operation, and the line of the `info` after which it must not call again.
   const open = new Map<string, number>()
   const retired = new Map<string, number>()
-  let last = 0
-
-  function timeAt(line: Line): number {
-    const { time } = line.fields
-    if (first === undefined && time !== undefined) line.refuse('no time, as on the first line', time)
+  let time = 0
+  for (const line of lines) {
+    const { refuse, fields, number } = line
+    const { key = '', name, f = name, value, ...others } = fields
+    const type = wordOf(fields.type)
+    if (!eventTypes.includes(type)) refuse('the type invoke, ok, fail or info', fields.type)
+    const client = processOf(line)
+    if (!hasTimes && fields.time !== undefined) refuse('no time, as on the first line', fields.time)
     // One line may hold several events.
-    if (first === undefined) last = Math.max(last + 1, line.number)
-    return first === undefined ? last : timeOf(line, 'time', time)
+    time = hasTimes ? timeOf(line, 'time', fields.time) : Math.max(time + 1, number)
+    const at = open.get(client)
+    if (type === 'invoke') {
+      if (at !== undefined) refuse('the outcome of the previous call of this process', fields)
+      if (retired.has(client)) refuse(`another process, as this one had an info on line ${retired.get(client)}`, client)
+      open.set(client, operations.length)
+      const { input = isWriteName(f) ? value : (value ?? undefined) } = fields
+      const request = { process: client, key: textOf(line, 'key', key), name: textOf(line, 'name or f', f), input }
+      operations.push(checkedFields(line, others, { ...request, outcome: 'unknown', call: time }))
+    } else if (at !== undefined) {
+      const called = operations[at] as Operation
+      if (time < called.call) refuse(`a time of ${called.call} or later, when it was called`, time)
+      open.delete(client)
+      const result = { outcome: outcomes.get(type), return: time, ...(type === 'ok' && answerOf(line, called)) }
+      if (type === 'info') retired.set(client, number)
+      else operations[at] = checkedFields(line, others, { ...called, ...result })
+    } else if (type !== 'info') refuse('an earlier invoke by this process', fields)
   }
-
-  function invoke(line: Line, who: string, call: number): void {
-    const { key = '', name, f = name, value, ...others } = line.fields
-    const { input = isWriteName(f) ? value : (value ?? undefined) } = others
-    const last = retired.get(who)
-    if (open.has(who)) line.refuse('the outcome of the previous call of this process', line.fields)
-    if (last !== undefined) line.refuse(`another process, as this one had an info on line ${last}`, who)
-    open.set(who, operations.length)
-    const asked = { process: who, key: textOf(line, 'key', key), name: textOf(line, 'name or f', f), input }
-    operations.push(checkedFields(line, others, { ...asked, outcome: 'unknown', call }))
-  }
-
-  function end(line: Line, who: string, at: number, outcome: Operation['outcome'], time: number): void {
-    const called = operations[at] as Operation
-    if (time < called.call) line.refuse(`a time of ${called.call} or later, when it was called`, time)
-    open.delete(who)
-    const { value: _, ...others } = line.fields
-    if (outcome === 'unknown') retired.set(who, line.number)
-    else
-      operations[at] = checkedFields(line, others, {
-        ...called,
-        outcome,
-        return: time,
-        ...(outcome === 'ok' ? answerOf(line, called) : {}),
-      })
-  }
-
-  return {
-    take(line) {
-      const outcome = eventOutcomes.get(wordOf(line.fields.type))
-      if (outcome === undefined) return line.refuse('the type invoke, ok, fail or info', line.fields.type)
-      const who = processOf(line)
-      const time = timeAt(line)
-      const at = open.get(who)
-      if (outcome === '') invoke(line, who, time)
-      else if (at !== undefined) end(line, who, at, outcome, time)
-      else if (outcome !== 'unknown') line.refuse('an earlier invoke by this process', line.fields)
-    },
-    history: () => operations.slice(),
-  }
+  return operations
 }
 
-/** An `invoke` has no outcome. */
-const eventOutcomes: ReadonlyMap<unknown, Operation['outcome'] | ''> = new Map([
-  ['invoke', ''],
-  ['ok', 'ok'],
-  ['fail', 'failed'],
-  ['info', 'unknown'],
-])
+export const eventTypes: readonly unknown[] = ['invoke', 'ok', 'fail', 'info']
 
 function processOf(line: Line): string {
-  const { process: who } = line.fields
-  if (Number.isSafeInteger(who)) return String(who)
-  return typeof who === 'string' ? who : line.refuse('a string or an integer as process', who)
+  const { process: client } = line.fields
+  if (Number.isSafeInteger(client)) return String(client)
+  return typeof client === 'string' ? client : line.refuse('a string or an integer as process', client)
 }
 
 /** Reads the result of an `ok` event. Jepsen repeats the input of a write, and of a `cas` that swapped. */
 function answerOf(line: Line, { input, name }: Operation): Partial<Operation> {
-  const { value, seen, dot, version } = line.fields
+  const { value } = line.fields
   const isRepeated = name !== 'txn' && !isReadName(name) && input !== undefined && valuesEqual(input, value)
   const { output = !isRepeated ? value : name === 'cas' ? true : undefined } = line.fields
-  return { output, ...whiteBoxOf(line, { seen, dot, version }) }
+  return { output, ...whiteBoxOf(line) }
 }
-
 
 /** One record as text; `number` is its line, counted from 1. */
 export interface JsonItem {

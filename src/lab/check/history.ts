@@ -1,7 +1,9 @@
 /** The input of every checker: the calls that processes made and their outcomes, from a simulator or a real system. */
 
 import { jsonText } from '../../codec/byte-values'
+import { InvariantError } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
+import { compare, groupsOf } from './collections'
 
 /** One operation of a process on an object, from call to return. */
 export interface Operation {
@@ -55,7 +57,7 @@ export type History = readonly Operation[]
  * ```
  */
 export function endOf({ outcome, return: end }: Operation): number {
-  return outcome === 'unknown' || end === undefined ? Number.POSITIVE_INFINITY : end
+  return outcome === 'unknown' || end === undefined ? Infinity : end
 }
 
 /**
@@ -70,10 +72,38 @@ export function endOf({ outcome, return: end }: Operation): number {
  * ```
  */
 export function operationText(operation: Operation): string {
-  const { key, name, input, output, outcome, call } = operation
+  const [call, result] = operationParts(operation, jsonText)
+  return escapeControls(`${operation.process}: ${call}${result} ${spanText(operation)}`)
+}
+
+/** Formats the call and the result of an operation, such as `read x` and ` → 3`. */
+export function operationParts(
+  { key, name, input, output, outcome }: Operation,
+  format: (value: unknown) => string | undefined,
+): readonly [call: string, result: string] {
+  const call = `${name}${key === '' ? '' : ` ${key}`}${input === undefined ? '' : ` ${format(input)}`}`
+  if (outcome !== 'ok') return [call, ` → ${outcome}`]
+  return [call, output === undefined ? '' : ` → ${format(output)}`]
+}
+
+export function spanText(operation: Operation): string {
   const end = endOf(operation)
-  const told = outcome === 'ok' ? (output === undefined ? '' : ` → ${jsonText(output)}`) : ` → ${outcome}`
-  const given = input === undefined ? '' : ` ${jsonText(input)}`
-  const what = `${operation.process}: ${name}${key === '' ? '' : ` ${key}`}${given}${told}`
-  return escapeControls(`${what} (${call} to ${end === Number.POSITIVE_INFINITY ? 'open' : end})`)
+  return `(${operation.call} to ${end === Infinity ? 'open' : end})`
+}
+
+export const isOk = ({ outcome }: Operation): boolean => outcome === 'ok'
+export const isRead = ({ name }: Operation): boolean => name === 'read'
+export const isWrite = ({ name }: Operation): boolean => name === 'write'
+
+/** Sorts by call time, then by end. O(n log n). */
+export function byCall(history: History): History {
+  return history.slice().sort((a, b) => a.call - b.call || compare(endOf(a), endOf(b)))
+}
+
+export const byProcess = (history: History): readonly History[] => groupsOf(history, operation => operation.process)
+export const byKey = (history: History): readonly History[] => groupsOf(history, operation => operation.key)
+
+/** Throws InvariantError `argument`. */
+export function refuse(message: string, detail?: unknown): never {
+  throw new InvariantError('argument', message, detail)
 }

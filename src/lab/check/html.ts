@@ -4,6 +4,8 @@
  * Histories are untrusted. All their text goes through `escapeHtml`, and the page's CSP forbids loading anything.
  */
 
+import { numberText } from './report-text'
+
 export interface Page {
   readonly title: string
   readonly body: string
@@ -40,9 +42,55 @@ export function escapeHtml(text: string): string {
     .replace(forbidden, character => String.fromCharCode(0x2400 + (character.charCodeAt(0) & 0x1f)))
 }
 
-/** Renders a definition list. The values must already be HTML. */
-export function factsHtml(facts: readonly (readonly [name: string, html: string])[]): string {
-  return `<dl class="facts">${facts.map(([name, html]) => `<div><dt>${escapeHtml(name)}</dt><dd>${html}</dd></div>`).join('')}</dl>`
+/** Renders a definition list. Names and values must already be HTML. */
+export function factsHtml(facts: Readonly<Record<string, number | string>>): string {
+  const items = Object.entries(facts).map(
+    ([name, value]) => `<div><dt>${name}</dt><dd>${typeof value === 'number' ? numberText(value) : value}</dd></div>`,
+  )
+  return tag('dl.facts', {}, items.join(''))
+}
+
+type Attributes = Readonly<Record<string, string | number | undefined>>
+
+/**
+ * Renders an element, such as `tag('path.lane', { d })`. The part after the dot is its class. Without children it is
+ * self-closing. Nothing is escaped.
+ */
+export function tag(selector: string, attributes: Attributes, ...children: readonly (string | number)[]): string {
+  const [name, classes] = selector.split('.')
+  let html = classes ? `<${name} class="${classes}"` : `<${name}`
+  for (const key in attributes) if (attributes[key] !== undefined) html += ` ${key}="${attributes[key]}"`
+  return children.length === 0 ? `${html}/>` : `${html}>${children.join('')}</${name}>`
+}
+
+/** Renders an element around untrusted text. */
+export const textTag = (selector: string, text: string, attributes: Attributes = {}): string =>
+  tag(selector, attributes, escapeHtml(text))
+
+export const noteHtml = (text: string): string => textTag('p.note', text)
+export const pathSvg = (classes: string, d: string): string => tag(`path.${classes}`, { d })
+export const textSvg = (classes: string, x: number, y: number, text: string | number): string =>
+  textTag(`text.${classes}`, String(text), { x, y })
+export const rectSvg = (
+  classes: string,
+  x: number,
+  y: number,
+  width: number,
+  height: number,
+  more?: Attributes,
+): string => tag(`rect.${classes}`, { x, y, width, height, ...more })
+
+/** The main heading of a page. `tone` is its class. */
+export type Heading = readonly [title: string, tone: 'good' | 'bad' | '']
+
+export function headerHtml(kicker: string, [title, tone]: Heading, ...parts: readonly string[]): string {
+  return [
+    '<header class="intro">',
+    textTag('p.kicker', kicker),
+    textTag(`h1.${tone}`, title),
+    ...parts,
+    '</header>',
+  ].join('\n')
 }
 
 const policy = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'"

@@ -12,7 +12,7 @@
  * Sources: Wing and Gong, "Testing and verifying concurrent objects" (JPDC 1993); Lowe, "Testing for linearizability"
  * (CCPE 2017), section 4.
  */
-import { endOf, type Operation } from './history'
+import { endOf, type History, type Operation } from './history'
 import type { Model } from './model'
 import { type StateTable, stateTable } from './state-table'
 import { type Visited, visited } from './visited'
@@ -45,6 +45,28 @@ export interface LinearSearch {
 
 /** `none`: no order exists. `more`: the steps ran out. `full`: the state table is full. */
 export type Progress = 'found' | 'none' | 'more' | 'full'
+
+export const stepsMaxDefault = 20_000_000
+
+/**
+ * Returns a test for shrinking, which shares `stepsMax` among its searches. A part usually takes far fewer steps than
+ * the whole history did. One that takes several times more counts as valid, so its operations stay.
+ */
+export function shrinkBudget<Search extends { readonly steps: number }>(
+  refuted: Search,
+  stepsMax: number,
+  prepare: (operations: History) => Search,
+  run: (search: Search, budget: number) => Progress,
+): readonly [isIllegal: (operations: History) => boolean, spent: () => number] {
+  let spent = 0
+  const isIllegal = (operations: History) => {
+    const search = prepare(operations)
+    const progress = run(search, Math.min(1000 + 4 * refuted.steps, stepsMax - spent))
+    spent += search.steps
+    return progress === 'none'
+  }
+  return [isIllegal, () => spent]
+}
 
 const furthestStatesMax = 8
 
@@ -96,7 +118,11 @@ export function searchOn(search: LinearSearch, budget: number): Progress {
 }
 
 /** Unknown operations may be missing from the order. */
-export function foundOrder({ operations, order, placed }: LinearSearch): readonly Operation[] {
+export function foundOrder({
+  operations,
+  order,
+  placed,
+}: Pick<LinearSearch, 'operations' | 'order' | 'placed'>): readonly Operation[] {
   return Array.from(order.subarray(0, placed), i => operations[i] as Operation)
 }
 
@@ -210,7 +236,7 @@ function undo(search: LinearSearch): number {
 function flip({ times, seen }: LinearSearch, i: number): void {
   const slot = times.slot[i] as number
   const word = 2 + (slot >>> 5)
-  seen.record[word] = (seen.record[word] as number) ^ (1 << (slot & 31))
+  seen.record[word]! ^= 1 << (slot & 31)
 }
 
 function isNew(search: LinearSearch): boolean {
@@ -226,7 +252,6 @@ function isNew(search: LinearSearch): boolean {
   }
   return true
 }
-
 
 /**
  * Operations are numbered in call order. Calls and returns are numbered together by time, with calls first on a tie.
@@ -260,7 +285,7 @@ export interface Intervals {
 function intervals(operations: readonly Operation[], columns: Int32Array): Intervals {
   const count = operations.length
   const ends = operations.map(endOf)
-  const returns = Int32Array.from(operations.map((_, i) => i).filter(i => ends[i] !== Number.POSITIVE_INFINITY)).sort(
+  const returns = Int32Array.from(operations.map((_, i) => i).filter(i => ends[i] !== Infinity)).sort(
     (a, b) => (ends[a] as number) - (ends[b] as number) || a - b,
   )
   const callAt = new Int32Array(count)

@@ -3,13 +3,13 @@
  * in `linear-search.ts`.
  */
 
-import { satisfied } from './completeness'
+import { groupsOf } from './collections'
 import { evidenceOf } from './evidence'
-import { type History, type Operation, operationText } from './history'
-import { foundOrder, type LinearSearch, linearSearch, searchOn } from './linear-search'
+import { type History, isOk, type Operation, operationText } from './history'
+import { foundOrder, type LinearSearch, linearSearch, searchOn, shrinkBudget, stepsMaxDefault } from './linear-search'
 import type { Model } from './model'
-import { groupsBy, removableGroups, withoutGroups } from './shrink-history'
-import type { Undecided, Verdict } from './verdict'
+import { removableGroups, withoutGroups } from './shrink-history'
+import { type Anomaly, satisfied, type Undecided, undecided, type Verdict, violation } from './verdict'
 
 /** Options of {@link checkLinearizable}. */
 export interface LinearizableOptions {
@@ -58,15 +58,14 @@ export function checkLinearizable<State>(
 ): Verdict {
   const { searches, refuted, undecided, steps } = searchObjects(model, history, options)
   if (refuted !== undefined) {
-    const { steps: more, ...part } = illegalPart(model, refuted, options.stepsMax ?? stepsMaxDefault)
-    return { kind: 'violation', guarantee, steps: steps + more, ...part }
+    const [found, more] = illegalPart(model, refuted, options.stepsMax ?? stepsMaxDefault)
+    return violation(guarantee, steps + more, found)
   }
   if (undecided.length > 0) return givenUp(undecided, steps)
-  return satisfied(history, { guarantee, steps, order: mergedOrder(searches) })
+  return satisfied(history, guarantee, steps, mergedOrder(searches))
 }
 
 const guarantee = 'linearizability'
-const stepsMaxDefault = 20_000_000
 const firstShare = 1000
 
 export interface Searched {
@@ -84,7 +83,7 @@ export function searchObjects<State>(
   history: History,
   { stepsMax = stepsMaxDefault, partition = ({ key }) => key }: LinearizableOptions,
 ): Searched {
-  const objects = groupsBy(evidenceOf(model, history), operation => [partition(operation)])
+  const objects = groupsOf(evidenceOf(model, history), partition)
   return searchInTurn(
     objects.map(operations => linearSearch(model, operations)),
     stepsMax,
@@ -111,14 +110,16 @@ function searchInTurn(searches: readonly LinearSearch[], stepsMax: number): Sear
   return { searches, undecided: [...open, ...full], steps }
 }
 
-function givenUp(undecided: readonly LinearSearch[], steps: number): Undecided {
-  const keys = undecided.slice(0, 5).map(({ operations }) => JSON.stringify(operations[0]?.key))
-  const more = undecided.length > 5 ? ` and ${undecided.length - 5} more` : ''
-  const isFull = undecided.every(({ states }) => states.isFull())
-  const limit = isFull ? 'at the limit of stored states' : `after ${steps} steps`
-  const advice = `${isFull ? 'Record' : 'Allow more steps, or record'} histories with fewer concurrent operations and fewer unknown outcomes`
-  const reason = `The search stopped undecided ${limit} for ${keys.join(', ')}${more}. ${advice}.`
-  return { kind: 'unknown', guarantee, steps, reason }
+export const simplerHistories = 'histories with fewer concurrent operations and fewer unknown outcomes'
+
+function givenUp(open: readonly LinearSearch[], steps: number): Undecided {
+  const keys = open.slice(0, 5).map(({ operations }) => JSON.stringify(operations[0]?.key))
+  const more = open.length > 5 ? ` and ${open.length - 5} more` : ''
+  const [limit, advice] = open.every(({ states }) => states.isFull())
+    ? ['at the limit of stored states', 'Record']
+    : [`after ${steps} steps`, 'Allow more steps, or record']
+  const reason = `The search stopped undecided ${limit} for ${keys.join(', ')}${more}. ${advice} ${simplerHistories}.`
+  return undecided(guarantee, steps, reason)
 }
 
 /**
@@ -127,21 +128,13 @@ function givenUp(undecided: readonly LinearSearch[], steps: number): Undecided {
  */
 export function mergedOrder(searches: readonly LinearSearch[]): readonly Operation[] {
   const timed = searches.flatMap(search => {
-    let at = Number.NEGATIVE_INFINITY
+    let at = -Infinity
     return foundOrder(search).map(operation => {
       at = Math.max(at, operation.call)
       return { operation, at }
     })
   })
   return timed.sort((a, b) => a.at - b.at).map(({ operation }) => operation)
-}
-
-
-export interface IllegalPart {
-  readonly anomaly: string
-  readonly operations: readonly Operation[]
-  readonly explanation: string
-  readonly steps: number
 }
 
 /**
@@ -154,55 +147,30 @@ export interface IllegalPart {
  * @param refuted the search that found no order.
  * @param stepsMax how many steps may be spent; what was not refuted in time counts as legal, so the part is larger.
  */
-function illegalPart<State>(model: Model<State>, refuted: LinearSearch, stepsMax: number): IllegalPart {
-  const budget = budgetOf(model, refuted, stepsMax)
-  const prefix = shortestPrefix(refuted, budget.isIllegal)
-  const originals = new Map(prefix.map(({ original, operation }) => [operation, original]))
-  const operations = prefix.map(({ operation }) => operation)
-  const left = withoutGroups(operations, removableGroups(model, operations), budget.isIllegal)
+function illegalPart<State>(model: Model<State>, refuted: LinearSearch, stepsMax: number): [Anomaly, steps: number] {
+  const [isIllegal, spent] = shrinkBudget(refuted, stepsMax, part => linearSearch(model, part), searchOn)
+  const originals = shortestPrefix(refuted, isIllegal)
+  const prefix = [...originals.keys()]
+  const left = withoutGroups(prefix, removableGroups(model, prefix), isIllegal)
   const search = linearSearch(model, left)
   searchOn(search, stepsMax)
-  return {
-    ...reasonOf(search),
-    operations: left.map(operation => {
-      const original = originals.get(operation) as Operation
-      return original.output === undefined ? original : operation
-    }),
-    steps: budget.spent() + search.steps,
-  }
+  const { times, furthest, states, steps } = search
+  const stuck = left[times.returns[furthest.returned] as number] as Operation
+  const possible = `${furthest.states.length > 1 ? 'one of ' : ''}${furthest.states.map(states.text).join(', ')}`
+  const explanation = `No valid order includes "${operationText(stuck)}": after the operations that returned before it, in any order, the state could only be ${possible}.`
+  const operations = left.map(operation => {
+    const original = originals.get(operation) as Operation
+    return original.output === undefined ? original : operation
+  })
+  return [{ anomaly: `impossible ${stuck.name}`, explanation, operations }, spent() + steps]
 }
 
-interface Budget {
-  readonly isIllegal: (operations: readonly Operation[]) => boolean
-  readonly spent: () => number
-}
-
-function budgetOf<State>(model: Model<State>, refuted: LinearSearch, stepsMax: number): Budget {
-  const each = 1000 + 4 * refuted.steps
-  let spent = 0
-  return {
-    isIllegal(operations) {
-      const search = linearSearch(model, operations)
-      const progress = searchOn(search, Math.min(each, stepsMax - spent))
-      spent += search.steps
-      return progress === 'none'
-    },
-    spent: () => spent,
-  }
-}
-
-interface Cut {
-  readonly original: Operation
-  readonly operation: Operation
-}
+/** Maps each operation of a prefix to its original. */
+type Prefix = Map<Operation, Operation>
 
 /** Binary search. The first guess is the return at which the search got stuck, which is usually right. */
-function shortestPrefix(
-  refuted: LinearSearch,
-  isIllegal: (operations: readonly Operation[]) => boolean,
-): readonly Cut[] {
-  const cutAt = (returned: number) => prefixOf(refuted, returned)
-  const stays = (returned: number) => isIllegal(cutAt(returned).map(({ operation }) => operation))
+function shortestPrefix(refuted: LinearSearch, isIllegal: (operations: readonly Operation[]) => boolean): Prefix {
+  const stays = (returned: number) => isIllegal([...prefixOf(refuted, returned).keys()])
   let legal = refuted.furthest.returned
   let illegal = refuted.times.returns.length
   if (legal + 1 < illegal && stays(legal + 1)) illegal = legal + 1
@@ -211,32 +179,23 @@ function shortestPrefix(
     if (stays(middle)) illegal = middle
     else legal = middle
   }
-  return cutAt(illegal)
+  return prefixOf(refuted, illegal)
 }
 
 /** Cuts the history after `returned` returns. Updates in progress become unknown, and reads are dropped. */
-function prefixOf({ operations, times, isRead }: LinearSearch, returned: number): readonly Cut[] {
-  const last = times.returnAt[times.returns[returned - 1] as number] as number
-  const cuts: Cut[] = []
+function prefixOf(
+  { operations, times: { callAt, returnAt, returns }, isRead }: LinearSearch,
+  returned: number,
+): Prefix {
+  const last = returnAt[returns[returned - 1] as number] as number
+  const prefix: Prefix = new Map()
   operations.forEach((original, i) => {
-    if ((times.callAt[i] as number) > last) return
-    if ((times.returnAt[i] as number) <= last || original.outcome === 'unknown')
-      cuts.push({ original, operation: original })
-    else if (isRead[i] === 0) cuts.push({ original, operation: opened(original) })
+    if ((callAt[i] as number) > last) return
+    if ((returnAt[i] as number) <= last || !isOk(original)) prefix.set(original, original)
+    else if (isRead[i] === 0) {
+      const { output: _output, return: _return, ...call } = original
+      prefix.set({ ...call, outcome: 'unknown' }, original)
+    }
   })
-  return cuts
-}
-
-function opened({ output: _answer, return: _end, ...rest }: Operation): Operation {
-  return { ...rest, outcome: 'unknown' }
-}
-
-function reasonOf({ operations, times, furthest, states }: LinearSearch): Pick<IllegalPart, 'anomaly' | 'explanation'> {
-  const stuck = operations[times.returns[furthest.returned] as number] as Operation
-  const held = furthest.states.map(states.text)
-  const others = held.length > 1 ? `only be one of ${held.join(', ')}` : `only be ${held.join()}`
-  return {
-    anomaly: `impossible ${stuck.name}`,
-    explanation: `No valid order includes "${operationText(stuck)}": after the operations that returned before it, in any order, the state could ${others}.`,
-  }
+  return prefix
 }

@@ -1,6 +1,5 @@
 /** Sequential specifications, against which the searching checkers test an order of operations. */
-import { InvariantError } from '../../core/base/error'
-import { type Operation, operationText } from './history'
+import { type Operation, operationText, refuse } from './history'
 
 /**
  * The value that a model's `step` returns when an operation's result is impossible in the current state.
@@ -49,17 +48,14 @@ export interface Model<State> {
   readonly isOutputOptional?: (operation: Operation) => boolean
 }
 
-
 /** Returns the output, or undefined unless the operation succeeded. */
 export function answerOf({ outcome, output }: Operation): unknown {
   return outcome === 'ok' ? output : undefined
 }
 
-/** Throws for an operation that the model does not support. */
-export function notOf(model: string, names: string, operation: Operation): never {
-  throw new InvariantError(
-    'argument',
-    `The model "${model}" supports ${names}, got "${operationText(operation)}". Rename the operations, or write your own model.`,
+export function unsupported(model: string, supported: string, operation: Operation): never {
+  refuse(
+    `The model "${model}" supports ${supported}, got "${operationText(operation)}". Rename the operations, or write your own model.`,
     operation,
   )
 }

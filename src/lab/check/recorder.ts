@@ -1,6 +1,8 @@
 /** Records the calls of real clients and their outcomes as a history. */
-import { invariant, show } from '../../core/base/error'
-import type { History, Operation } from './history'
+
+import { show } from '../../core/base/error'
+import { getOrAdd } from './collections'
+import { type History, type Operation, refuse } from './history'
 
 /** The name, key and input of a recorded call. */
 export type Asked = Pick<Operation, 'name'> & Partial<Pick<Operation, 'key' | 'input'>>
@@ -50,7 +52,9 @@ export interface HistoryRecorder {
 export function historyRecorder(options: { readonly now?: () => number } = {}): HistoryRecorder {
   const operations: Operation[] = []
   const pending = new Map<PendingCall, number>()
-  const successors = successorNames()
+  // After an unknown outcome, a client needs a process name that was never used.
+  const names = new Map<string, string>()
+  const taken = new Set<string>()
   let last = 0
 
   function tick(): number {
@@ -58,15 +62,20 @@ export function historyRecorder(options: { readonly now?: () => number } = {}): 
     return last
   }
 
+  function unusedName(client: string): string {
+    let name = client
+    for (let number = 2; taken.has(name); number++) name = `${client}/${number}`
+    taken.add(name)
+    return name
+  }
+
   function finish(call: PendingCall): number {
     const at = pending.get(call)
-    invariant(
-      at !== undefined,
-      'argument',
-      () =>
+    if (at === undefined)
+      refuse(
         `History recorder: this call of ${show(call.process)} is not pending. Record each outcome once, on the recorder that created the call.`,
-      call,
-    )
+        call,
+      )
     pending.delete(call)
     return at
   }
@@ -77,25 +86,23 @@ export function historyRecorder(options: { readonly now?: () => number } = {}): 
   }
 
   return {
-    invoke(who, { key = '', ...asked }) {
-      const name = successors.current(who)
-      invariant(
-        ![...pending.keys()].some(call => call.process === name),
-        'argument',
-        () =>
+    invoke(client, { key = '', ...request }) {
+      const name = getOrAdd(names, client, () => unusedName(client))
+      if ([...pending.keys()].some(call => call.process === name))
+        refuse(
           `History recorder: ${show(name)} still has a pending call. Record its outcome first, or give each concurrent client its own name.`,
-        who,
-      )
+          client,
+        )
       const call = { process: name }
       pending.set(call, operations.length)
-      operations.push({ process: name, key, ...asked, outcome: 'unknown', call: tick() })
+      operations.push({ process: name, key, ...request, outcome: 'unknown', call: tick() })
       return call
     },
     ok: (call, answered = {}) => ended(call, 'ok', answered),
     failed: call => ended(call, 'failed', {}),
     unknown(call) {
       finish(call)
-      successors.retire(call.process)
+      for (const [client, name] of names) if (name === call.process) names.delete(client)
     },
     history: () => operations.slice(),
   }
@@ -107,25 +114,4 @@ function after(last: number, now: number, isFirst: boolean): number {
   let step = 1 / 1024
   while (last + step === last) step *= 2
   return last + step
-}
-
-/** Assigns an unused name to a process after each unknown outcome. */
-function successorNames() {
-  const nameOf = new Map<string, string>()
-  const taken = new Set<string>()
-  return {
-    current(who: string): string {
-      let name = nameOf.get(who)
-      for (let number = 1; name === undefined; number++) {
-        const tried = number === 1 ? who : `${who}/${number}`
-        if (!taken.has(tried)) name = tried
-      }
-      nameOf.set(who, name)
-      taken.add(name)
-      return name
-    },
-    retire(name: string): void {
-      for (const [who, current] of nameOf) if (current === name) nameOf.delete(who)
-    },
-  }
 }

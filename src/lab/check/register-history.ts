@@ -1,10 +1,10 @@
 /** Splits a history of reads and writes by key, for the register checkers that need no search. */
 
 import { checkValue } from '../../codec/check-value'
-import { InvariantError } from '../../core/base/error'
+import { getOrAdd, isObject } from './collections'
 import { requireValue } from './completeness'
-import { type History, type Operation, operationText } from './history'
-import { inOrder } from './well-formed'
+import { type History, isRead, type Operation, operationText, refuse } from './history'
+import { wellFormed } from './well-formed'
 
 /** Options of the register checkers. */
 export interface RegisterOptions {
@@ -29,14 +29,14 @@ export interface RegisterPart {
  */
 export function registerParts(history: History): readonly RegisterPart[] {
   const parts = new Map<string, { key: string; reads: Operation[]; writes: Operation[]; failed: Operation[] }>()
-  for (const operation of inOrder(history)) {
+  for (const operation of wellFormed(history)) {
     const { key, name, outcome } = operation
-    let part = parts.get(key)
-    if (part === undefined) {
-      part = { key, reads: [], writes: [], failed: [] }
-      parts.set(key, part)
-    }
-    if (name !== 'read' && name !== 'write') refuseName(operation)
+    const part = getOrAdd(parts, key, () => ({ key, reads: [], writes: [], failed: [] }))
+    if (name !== 'read' && name !== 'write')
+      refuse(
+        `Register history: operations must be read or write, got "${operationText(operation)}". Use checkLinearizable with a model for other operations.`,
+        operation,
+      )
     requireValue(operation)
     if (name === 'write') (outcome === 'failed' ? part.failed : part.writes).push(operation)
     else if (outcome === 'ok') part.reads.push(operation)
@@ -44,9 +44,9 @@ export function registerParts(history: History): readonly RegisterPart[] {
   return [...parts.values()]
 }
 
-/** Returns the output of a read or the input of a write. */
-export function valueIn(operation: Operation): unknown {
-  return (operation.name === 'read' ? operation.output : operation.input) ?? null
+/** Returns the `valueKey` of a read's output or a write's input. */
+export function valueKeyOf(operation: Operation): unknown {
+  return valueKey(isRead(operation) ? operation.output : operation.input)
 }
 
 /**
@@ -56,13 +56,5 @@ export function valueIn(operation: Operation): unknown {
  */
 export function valueKey(value: unknown): unknown {
   if (typeof value === 'string') return `"${value}`
-  return typeof value === 'object' && value !== null ? JSON.stringify(checkValue(value)) : (value ?? null)
-}
-
-function refuseName(operation: Operation): never {
-  throw new InvariantError(
-    'argument',
-    `Register history: operations must be read or write, got "${operationText(operation)}". Use checkLinearizable with a model for other operations.`,
-    operation,
-  )
+  return isObject(value) ? JSON.stringify(checkValue(value)) : (value ?? null)
 }

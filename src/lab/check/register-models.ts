@@ -1,8 +1,8 @@
 /** Sequential models of registers and of a key-value store. */
 
 import { inputOf, resultOf } from './completeness'
-import type { Operation } from './history'
-import { answerOf, illegal, type Model, notOf } from './model'
+import { isRead, isWrite, type Operation } from './history'
+import { answerOf, illegal, type Model, unsupported } from './model'
 import { sameValue, valueText } from './value-text'
 
 // Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990), section 2. A step
@@ -28,12 +28,12 @@ export function registerModel(initial: unknown = null): Model<unknown> {
     name: 'register',
     initial,
     step(value, operation) {
-      if (operation.name === 'write') return inputOf(operation)
-      if (operation.name === 'read') return readAs(value, operation)
-      return notOf('register', 'read and write', operation)
+      if (isWrite(operation)) return inputOf(operation)
+      if (isRead(operation)) return readAs(value, operation)
+      return unsupported('register', 'read and write', operation)
     },
     stateKey: valueText,
-    isRead: operation => operation.name === 'read',
+    isRead,
     about: writtenOrRead,
   }
 }
@@ -63,17 +63,17 @@ export function casRegisterModel(initial: unknown = null): Model<unknown> {
     name: 'compare-and-set register',
     initial,
     step(value, operation) {
-      if (operation.name === 'write') return inputOf(operation)
-      if (operation.name === 'read') return readAs(value, operation)
+      if (isWrite(operation)) return inputOf(operation)
+      if (isRead(operation)) return readAs(value, operation)
       if (operation.name !== 'cas' || !Array.isArray(operation.input) || operation.input.length !== 2)
-        return notOf('compare-and-set register', 'read, write and cas with [from, to]', operation)
+        return unsupported('compare-and-set register', 'read, write and cas with [from, to]', operation)
       const holds = sameValue(value, operation.input[0])
       const answer = answerOf(operation)
       if (answer !== undefined && answer !== holds) return illegal
       return holds ? operation.input[1] : value
     },
     stateKey: valueText,
-    isRead: operation => operation.name === 'read' || (operation.name === 'cas' && answerOf(operation) === false),
+    isRead: operation => isRead(operation) || (operation.name === 'cas' && answerOf(operation) === false),
   }
 }
 
@@ -87,10 +87,9 @@ function readAs(value: unknown, operation: Operation): unknown {
  * compare-and-set, which links two values.
  */
 function writtenOrRead(operation: Operation): readonly string[] {
-  const value = operation.name === 'write' ? inputOf(operation) : resultOf(operation)
+  const value = isWrite(operation) ? inputOf(operation) : resultOf(operation)
   return value === undefined ? [] : [valueText(value)]
 }
-
 
 /**
  * Creates the model of one key in a string store: `put` and `append` have a string as input, and `get` returns the
@@ -115,7 +114,7 @@ export function keyValueModel(): Model<string> {
     step(text, operation) {
       if (operation.name === 'put') return String(inputOf(operation) ?? '')
       if (operation.name === 'append') return text + String(inputOf(operation) ?? '')
-      if (operation.name !== 'get') return notOf('key-value store', 'get, put and append', operation)
+      if (operation.name !== 'get') return unsupported('key-value store', 'get, put and append', operation)
       const answer = resultOf(operation)
       return answer === undefined || (answer ?? '') === text ? text : illegal
     },

@@ -2,11 +2,11 @@
 
 import { show } from '../../core/base/error'
 import { type Cluster, clustersByKey } from './clusters'
-import { satisfied } from './completeness'
-import { type History, type Operation, operationText } from './history'
-import { type RegisterOptions, valueIn } from './register-history'
-import type { Verdict } from './verdict'
-import { byCall } from './well-formed'
+import { firstOf, unique } from './collections'
+import { byCall, type History, type Operation, operationText } from './history'
+import type { RegisterOptions } from './register-history'
+import { capitalized } from './report-text'
+import { type Anomaly, anomaly, type Verdict, verdictOf } from './verdict'
 import { atomicZone, type Conflict, conflictOf, type Zone } from './zones'
 
 /** `zoneOf` defines the guarantee, by choosing which operations constrain the order. O(n log n). */
@@ -15,22 +15,13 @@ export function clusterVerdict(
   options: RegisterOptions,
   guarantee: string,
   zoneOf: (cluster: Cluster) => Zone,
+  describe = conflictAnomaly,
 ): Verdict {
-  for (const { clusters, impossible } of clustersByKey(history, options)) {
-    if (impossible !== undefined) return { kind: 'violation', guarantee, steps: history.length, ...impossible }
+  const found = firstOf(clustersByKey(history, options), ({ clusters, impossible }) => {
     const conflict = conflictOf(clusters.map(zoneOf))
-    if (conflict === undefined) continue
-    const smallest = smallestConflict(conflict, options, zoneOf)
-    return {
-      kind: 'violation',
-      guarantee,
-      steps: history.length,
-      anomaly: anomalyOf(smallest),
-      operations: operationsOf(smallest),
-      explanation: explanationOf(smallest),
-    }
-  }
-  return satisfied(history, { guarantee, steps: history.length })
+    return conflict ? describe(smallestConflict(conflict, options, zoneOf)) : impossible
+  })
+  return verdictOf(history, guarantee, found)
 }
 
 /** Removes the reads that the conflict does not need. */
@@ -52,25 +43,22 @@ export function smallestConflict(
 
 /** The operations that show a conflict, by time of call. */
 export function operationsOf(conflict: Conflict): readonly Operation[] {
-  const shown = new Set<Operation>()
-  for (const { cluster, ended, called } of conflict) {
-    for (const operation of [cluster.write, ended, called]) if (operation !== undefined) shown.add(operation)
-  }
-  return byCall([...shown])
+  const shown = conflict.flatMap(({ cluster, ended, called }) => [cluster.write, ended, called])
+  return byCall(unique(shown).filter(operation => operation !== undefined))
 }
 
 /** Explains why each of two values must precede the other. */
-export function explanationOf([a, b]: Conflict): string {
-  const text = `${reason(a, b)}; ${reason(b, a)}. No order of the two fits.`
-  return text.slice(0, 1).toUpperCase() + text.slice(1)
+export function conflictAnomaly(conflict: Conflict): Anomaly {
+  const [a, b] = conflict
+  const why = capitalized(`${reason(a, b)}; ${reason(b, a)}. No order of the two fits.`)
+  return anomaly(anomalyName(a.cluster, b.cluster), operationsOf(conflict), why)
 }
 
-function anomalyOf([a, b]: Conflict): string {
-  if (isStale(a.cluster, b.cluster) || isStale(b.cluster, a.cluster)) return 'stale read'
-  if (isInversion(a.cluster, b.cluster) || isInversion(b.cluster, a.cluster)) return 'new-old inversion'
-  return isSettled(a.cluster, b.cluster) && isSettled(b.cluster, a.cluster)
-    ? 'reads disagree on the order of writes'
-    : 'two values alternate'
+function anomalyName(a: Cluster, b: Cluster): string {
+  if (isStale(a, b) || isStale(b, a)) return 'stale read'
+  if (isInversion(a, b) || isInversion(b, a)) return 'new-old inversion'
+  const areReadAfterWrites = a.writeEnd < b.lastReadCall && b.writeEnd < a.lastReadCall
+  return areReadAfterWrites ? 'reads disagree on the order of writes' : 'two values alternate'
 }
 
 /** True if `old` was read after a later write had completed. */
@@ -83,11 +71,6 @@ function isInversion(old: Cluster, later: Cluster): boolean {
   return old.writeEnd < later.writeCall && later.firstEnd < old.lastReadCall
 }
 
-/** True if `written` had completed before `other` was read. */
-function isSettled(written: Cluster, other: Cluster): boolean {
-  return written.writeEnd < other.lastReadCall
-}
-
 function reason(before: Zone, after: Zone): string {
   const called = after.called === undefined ? '' : operationText(after.called)
   const values = `${valueText(before)} comes before ${valueText(after)}`
@@ -97,9 +80,8 @@ function reason(before: Zone, after: Zone): string {
 }
 
 function valueText({ cluster }: Zone): string {
-  return cluster.write === undefined ? 'the initial value' : show(valueIn(cluster.write))
+  return cluster.write === undefined ? 'the initial value' : show(cluster.write.input)
 }
-
 
 // Gibbons, Korach, "Testing Shared Memories" (SIAM Journal on Computing, 1997), section 5. We add open writes and an
 // initial value, and reduce a conflict to two writes and at most four reads. Failed and unknown reads are ignored.

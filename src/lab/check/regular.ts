@@ -1,13 +1,12 @@
 /** Checks regularity, the guarantee of overlapping quorums without write-back. */
 
 import { impossibleRead } from './clusters'
-import { satisfied } from './completeness'
+import { countWhere, firstOf } from './collections'
 import { endOf, type History, type Operation, operationText } from './history'
-import { type RegisterOptions, type RegisterPart, registerParts, valueIn, valueKey } from './register-history'
+import { type RegisterOptions, type RegisterPart, registerParts, valueKey, valueKeyOf } from './register-history'
 import { clusterVerdict } from './register-zones'
-import type { Verdict } from './verdict'
-import { byCall } from './well-formed'
-import { countWhere, regularZone, sourcesOf } from './zones'
+import { anomaly, type Verdict, verdictOf } from './verdict'
+import { regularZone, sourcesOf } from './zones'
 
 /**
  * The strictness of {@link checkRegular}. Linearizability implies `write-order`, which implies `weak`. With one writer,
@@ -50,11 +49,8 @@ export type RegularCondition = 'weak' | 'write-order'
 export function checkRegular(history: History, condition: RegularCondition, options: RegisterOptions = {}): Verdict {
   const guarantee = `regularity (${condition})`
   if (condition === 'write-order') return clusterVerdict(history, options, guarantee, regularZone)
-  for (const part of registerParts(history)) {
-    const fault = weakFault(part, valueKey(options.initial ?? null))
-    if (fault !== undefined) return { kind: 'violation', guarantee, steps: history.length, ...fault }
-  }
-  return satisfied(history, { guarantee, steps: history.length })
+  const found = firstOf(registerParts(history), part => weakFault(part, valueKey(options.initial)))
+  return verdictOf(history, guarantee, found)
 }
 
 /** The first read that no order of the writes explains. */
@@ -62,12 +58,12 @@ function weakFault({ reads, writes, failed }: RegisterPart, initial: unknown) {
   const source = sourcesOf(writes)
   const superseding = latestEnded(writes)
   for (const read of reads) {
-    const value = valueIn(read)
+    const value = valueKeyOf(read)
     const later = superseding(read.call)
-    if (valueKey(value) === initial && later === undefined) continue
+    if (value === initial && later === undefined) continue
     const write = source(value, endOf(read))
-    if (write === undefined && valueKey(value) !== initial) {
-      return impossibleRead(read, source(value, Number.POSITIVE_INFINITY), failed)
+    if (write === undefined && value !== initial) {
+      return impossibleRead(read, source(value, Infinity), failed)
     }
     // The read is stale if another write ran entirely between the last write of its value and the read.
     if (later !== undefined && (write === undefined || endOf(write) < later.call)) return staleRead(read, write, later)
@@ -88,9 +84,6 @@ function latestEnded(writes: readonly Operation[]): (time: number) => Operation 
 
 function staleRead(read: Operation, write: Operation | undefined, later: Operation) {
   const from = write === undefined ? 'of the initial value' : `of the value of "${operationText(write)}"`
-  return {
-    anomaly: 'stale read',
-    operations: byCall(write === undefined ? [later, read] : [write, later, read]),
-    explanation: `"${operationText(read)}" is a read ${from}, but "${operationText(later)}" ran entirely between the two.`,
-  }
+  const why = `"${operationText(read)}" is a read ${from}, but "${operationText(later)}" ran entirely between the two.`
+  return anomaly('stale read', write ? [write, later, read] : [later, read], why)
 }

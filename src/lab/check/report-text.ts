@@ -14,8 +14,12 @@ export function durationText(us: number): string {
 }
 
 /** A number with its noun: `1 step`, `2,500 steps`. */
-export function countText(count: number | string, noun: string): string {
-  return `${typeof count === 'number' ? numberText(count) : count} ${noun}${count === 1 || count === '1' ? '' : 's'}`
+export function countText(count: number | string, one: string, many = `${one}s`): string {
+  return `${typeof count === 'number' ? numberText(count) : count} ${Number(count) === 1 ? one : many}`
+}
+
+export function capitalized(text: string): string {
+  return text.slice(0, 1).toUpperCase() + text.slice(1)
 }
 
 /** A whole number with commas between groups of three digits. */
@@ -24,7 +28,7 @@ export function numberText(value: number): string {
 }
 
 /** Formats a value as JSON, but a single word without quotes. */
-export function valueText(value: unknown): string {
+export function labelText(value: unknown): string {
   if (typeof value === 'string' && /^[\w-]+$/.test(value)) return value
   return jsonText(value) ?? String(value)
 }

@@ -7,10 +7,9 @@
  *
  * All keys are searched together, because each may have a valid order while no common one exists.
  */
-import type { Operation } from './history'
+import { byKey, byProcess, isOk, type Operation } from './history'
 import type { Progress } from './linear-search'
 import type { Model } from './model'
-import { groupsBy } from './shrink-history'
 import { type StateTable, stateTable } from './state-table'
 import { type Visited, visited } from './visited'
 
@@ -47,8 +46,8 @@ export function sequentialSearch<State>(model: Model<State>, operations: readonl
   const count = operations.length
   const numbers = new Map(operations.map((operation, i) => [operation, i]))
   const numbersOf = (group: readonly Operation[]) => Int32Array.from(group, one => numbers.get(one) as number)
-  const queues = groupsBy(operations, operation => [operation.process]).map(numbersOf)
-  const groups = groupsBy(operations, operation => [operation.key])
+  const queues = byProcess(operations).map(numbersOf)
+  const groups = byKey(operations)
   const [keyOf, inKey, queueOf] = [new Int32Array(count), new Int32Array(count), new Int32Array(count)]
   queues.forEach((queue, q) => {
     for (const i of queue) queueOf[i] = q
@@ -72,7 +71,7 @@ export function sequentialSearch<State>(model: Model<State>, operations: readonl
     order: new Int32Array(count),
     stateBefore: new Int32Array(count),
     placed: 0,
-    missing: operations.filter(({ outcome }) => outcome === 'ok').length,
+    missing: operations.filter(isOk).length,
     cursor: fresh,
     steps: 0,
     furthest: { placed: -1, record: new Int32Array(0) },

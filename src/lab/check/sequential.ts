@@ -1,12 +1,13 @@
 /** Checks sequential consistency. Times are not compared across processes, so their clocks need not agree. */
-import { satisfied } from './completeness'
+
 import { evidenceOf } from './evidence'
-import { type History, type Operation, operationText } from './history'
+import { byKey, type History, type Operation, operationText } from './history'
+import { foundOrder, shrinkBudget, stepsMaxDefault } from './linear-search'
 import type { Model } from './model'
 import { type SequentialSearch, searchSequentially, sequentialSearch } from './sequential-search'
-import { groupsBy, removableGroups, withoutGroups } from './shrink-history'
+import { removableGroups, withoutGroups } from './shrink-history'
 import type { StateTable } from './state-table'
-import type { Verdict, Violation } from './verdict'
+import { anomaly, satisfied, undecided, type Verdict, type Violation, violation } from './verdict'
 
 /** Options of {@link checkSequential}. */
 export interface SequentialOptions {
@@ -45,19 +46,16 @@ export interface SequentialOptions {
 export function checkSequential<State>(
   model: Model<State>,
   history: History,
-  { stepsMax = 20_000_000 }: SequentialOptions = {},
+  { stepsMax = stepsMaxDefault }: SequentialOptions = {},
 ): Verdict {
   const operations = evidenceOf(model, history)
   const search = sequentialSearch(model, operations)
   const progress = searchSequentially(search, stepsMax)
-  const { steps, order, placed } = search
-  if (progress === 'found') {
-    const found = Array.from(order.subarray(0, placed), i => operations[i] as Operation)
-    return satisfied(history, { guarantee, steps, order: found })
-  }
-  if (progress === 'none') return violation(model, search, stepsMax)
+  const { steps } = search
+  if (progress === 'found') return satisfied(history, guarantee, steps, foundOrder(search))
+  if (progress === 'none') return shrunkViolation(model, search, stepsMax)
   const reason = `The search stopped undecided after ${steps} steps. Allow more steps, or record histories with fewer processes, keys and operations.`
-  return { kind: 'unknown', guarantee, steps, reason }
+  return undecided(guarantee, steps, reason)
 }
 
 const guarantee = 'sequential consistency'
@@ -66,22 +64,15 @@ const guarantee = 'sequential consistency'
  * Shrinks an invalid history by removing keys, values and reads, none of which can invalidate a valid order. The tail
  * of a process must stay, because another process may have read its writes.
  */
-function violation<State>(model: Model<State>, refuted: SequentialSearch, stepsMax: number): Violation {
-  let spent = 0
-  const isIllegal = (operations: readonly Operation[]): boolean => {
-    const search = sequentialSearch(model, operations)
-    const progress = searchSequentially(search, Math.min(1000 + 4 * refuted.steps, stepsMax - spent))
-    spent += search.steps
-    return progress === 'none'
-  }
+function shrunkViolation<State>(model: Model<State>, refuted: SequentialSearch, stepsMax: number): Violation {
+  const [isIllegal, spent] = shrinkBudget(refuted, stepsMax, part => sequentialSearch(model, part), searchSequentially)
   const { operations } = refuted
-  const keys = groupsBy(operations, ({ key }) => [key])
+  const keys = byKey(operations)
   const ofFewKeys = keys.length > 1 ? withoutGroups(operations, keys, isIllegal) : operations
   const left = withoutGroups(ofFewKeys, removableGroups(model, ofFewKeys), isIllegal)
   const search = sequentialSearch(model, left)
   searchSequentially(search, stepsMax)
-  const steps = refuted.steps + spent + search.steps
-  return { kind: 'violation', guarantee, steps, anomaly: 'no common order', operations: left, explanation: why(search) }
+  return violation(guarantee, refuted.steps + spent() + search.steps, anomaly('no common order', left, why(search)))
 }
 
 /** Describes where the longest order got stuck: the next operation of each process, and the state of its key. */

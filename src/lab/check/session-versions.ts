@@ -1,11 +1,13 @@
 /** Checks the four session guarantees from the versions of keys. Reports only definite violations. */
-import { refuseIncomplete, satisfied } from './completeness'
-import { type History, type Operation, operationText } from './history'
+
+import { getOrAdd, times, unique } from './collections'
+import { refuseIncomplete } from './completeness'
+import { byCall, type History, isOk, isRead, isWrite, type Operation, operationText } from './history'
 import { checkGuarantees, type SessionGuarantee, sessionGuarantees } from './sessions'
 import { smallestPart } from './shrink-history'
 import { sameValue } from './value-text'
-import type { Verdict } from './verdict'
-import { byCall, wellFormed } from './well-formed'
+import { anomaly, satisfied, type Verdict, violation } from './verdict'
+import { wellFormed } from './well-formed'
 
 /** The minimum version of a key that must be visible. `by` and `earlier` link the operations that imply it. */
 interface Floor {
@@ -55,43 +57,39 @@ export function checkSessionVersions(
   guarantees: readonly SessionGuarantee[] = sessionGuarantees,
 ): Verdict {
   checkGuarantees(guarantees)
-  wellFormed(history)
+  const relevant = wellFormed(history).filter(isRelevant)
   requireVersions(history)
-  const told = byCall(history).filter(isTold)
-  const steps = told.length
-  if (brokenBy(told, guarantees) === undefined) {
-    return satisfied(history, { guarantee: guarantees.join(', '), steps })
-  }
-  const least = subsetsOf(guarantees).find(some => brokenBy(told, some) !== undefined) as readonly SessionGuarantee[]
-  const whole = operationsOf(brokenBy(told, least) as Broken)
+  const steps = relevant.length
+  if (!brokenBy(relevant, guarantees)) return satisfied(history, guarantees.join(', '), steps)
+  const least = subsetsOf(guarantees).find(some => brokenBy(relevant, some)) as readonly SessionGuarantee[]
+  const whole = byCall(chainOf(brokenBy(relevant, least) as Broken))
   const operations = smallestPart(whole, part => brokenBy(part, least) !== undefined)
-  const explanation = textOf(brokenBy(operations, least) as Broken)
   const guarantee = least.join(', ')
-  return { kind: 'violation', guarantee, steps, anomaly: guarantee, operations, explanation }
+  return violation(guarantee, steps, anomaly(guarantee, operations, textOf(brokenBy(operations, least) as Broken)))
 }
 
 /** Throws if all reads or all writes would be ignored, because they have other names or no versions. */
 function requireVersions(history: History): void {
-  const done = history.filter(({ outcome }) => outcome === 'ok')
-  const has = (wanted: string): boolean => history.some(({ name }) => name === wanted)
-  const other = done.find(({ name }) => name !== 'read' && name !== 'write')
-  if (other !== undefined && !(has('read') && has('write')))
+  const done = history.filter(isOk)
+  const other = done.find(operation => !isRead(operation) && !isWrite(operation))
+  if (other && !(history.some(isRead) && history.some(isWrite)))
     refuseIncomplete(other, 'is neither a read nor a write', 'Name the operations "read" and "write"')
-  const write = done.find(({ name }) => name === 'write')
-  if (write !== undefined && !history.some(({ name, version }) => name === 'write' && version !== undefined))
-    refuseIncomplete(write, 'has no version', remedy)
-  // Reads of a key without any version all return its initial value.
+  const versioned = history.filter(({ version }) => version !== undefined)
+  const write = done.find(isWrite)
+  if (write && !versioned.some(isWrite)) refuseNoVersion(write)
+  // Reads of a key without any version must all return its initial value.
   const firsts = new Map<string, Operation>()
-  const versioned = new Set(history.filter(({ version }) => version !== undefined).map(({ key }) => key))
+  const versionedKeys = new Set(versioned.map(({ key }) => key))
   for (const read of done) {
-    if (read.name !== 'read' || versioned.has(read.key)) continue
-    const first = firsts.get(read.key) ?? read
-    firsts.set(read.key, first)
-    if (!sameValue(first.output ?? null, read.output ?? null)) refuseIncomplete(read, 'has no version', remedy)
+    if (!isRead(read) || versionedKeys.has(read.key)) continue
+    const first = getOrAdd(firsts, read.key, () => read)
+    if (!sameValue(first.output ?? null, read.output ?? null)) refuseNoVersion(read)
   }
 }
 
-const remedy = 'Record "version" as [counter, writer] for each write and read'
+function refuseNoVersion(operation: Operation): never {
+  refuseIncomplete(operation, 'has no version', 'Record "version" as [counter, writer] for each write and read')
+}
 
 /** An operation whose version is below its floor. */
 interface Broken {
@@ -99,35 +97,30 @@ interface Broken {
   readonly floor: Floor
 }
 
-function isTold({ name, outcome, version }: Operation): boolean {
+function isRelevant({ name, outcome, version }: Operation): boolean {
   if (name === 'read') return outcome === 'ok'
   return name === 'write' && outcome !== 'failed' && version !== undefined
 }
 
 /** Returns all subsets, smallest first. */
 function subsetsOf(guarantees: readonly SessionGuarantee[]): readonly (readonly SessionGuarantee[])[] {
-  const unique = [...new Set(guarantees)]
-  const subsets = Array.from({ length: 1 << unique.length }, (_, bits) => unique.filter((_, at) => bits & (1 << at)))
+  const all = unique(guarantees)
+  const subsets = times(1 << all.length, bits => all.filter((_, at) => bits & (1 << at)))
   return subsets.sort((a, b) => a.length - b.length)
 }
 
 /** Finds the first operation that violates the combination of `guarantees`. The history must be sorted by call time. */
-function brokenBy(told: History, guarantees: readonly SessionGuarantee[]): Broken | undefined {
+function brokenBy(relevant: History, guarantees: readonly SessionGuarantee[]): Broken | undefined {
   const written = new Map<string, Floors>()
-  for (const write of told) {
-    if (write.name !== 'write') continue
-    const { key, version } = write as Operation & { readonly version: Version }
-    written.set(versionName(key, version), new Map([[key, { version, by: write, earlier: undefined }]]))
-  }
+  for (const write of relevant.filter(isWrite)) written.set(versionName(write), ownFloor(write))
   let broken: Broken | undefined
   // Iterate to a fixed point, because a read may return a write that was called later.
   for (let grown = true; grown; ) {
     grown = false
     broken = undefined
     const sessions = new Map<string, { readonly reads: Floors; readonly writes: Floors }>()
-    for (const at of told) {
-      const session = sessions.get(at.process) ?? { reads: new Map(), writes: new Map() }
-      sessions.set(at.process, session)
+    for (const at of relevant) {
+      const session = getOrAdd(sessions, at.process, () => ({ reads: new Map(), writes: new Map() }))
       const isRead = at.name === 'read'
       const own = comesWith(at, written)
       if (!isRead) grown = raiseAll(own, session.writes, at) || grown
@@ -142,13 +135,15 @@ function brokenBy(told: History, guarantees: readonly SessionGuarantee[]): Broke
 
 /** Returns the versions that must be visible with that of `at`. An unrecorded write implies only itself. */
 function comesWith(at: Operation, written: ReadonlyMap<string, Floors>): Floors {
-  const { key, version } = at
-  if (version === undefined) return new Map()
-  return written.get(versionName(key, version)) ?? new Map([[key, { version, by: at, earlier: undefined }]])
+  return at.version === undefined ? new Map() : (written.get(versionName(at)) ?? ownFloor(at))
 }
 
-function versionName(key: string, version: Version): string {
-  return JSON.stringify([key, ...version])
+function ownFloor(by: Operation): Floors {
+  return new Map([[by.key, { version: by.version as Version, by, earlier: undefined }]])
+}
+
+function versionName({ key, version }: Operation): string {
+  return JSON.stringify([key, version])
 }
 
 function isNewer([counter, writer]: Version, than: Version | undefined): boolean {
@@ -171,21 +166,18 @@ function raiseAll(floors: Floors, others: Floors, by: Operation): boolean {
   return grown
 }
 
-function chainOf(floor: Floor): readonly Operation[] {
-  const chain: Operation[] = []
-  for (let link: Floor | undefined = floor; link !== undefined; link = link.earlier) chain.unshift(link.by)
-  return chain
-}
-
-function operationsOf({ at, floor }: Broken): readonly Operation[] {
-  return byCall([...new Set([...chainOf(floor), at])])
+/** Returns the operations that lead to a violation, from cause to effect. */
+function chainOf({ at, floor }: Broken): History {
+  const chain = [at]
+  for (let link: Floor | undefined = floor; link; link = link.earlier) chain.unshift(link.by)
+  return unique(chain)
 }
 
 function textOf({ at, floor }: Broken): string {
-  const way = [...new Set([...chainOf(floor), at])].map(operationText).join(', then ')
+  const chain = chainOf({ at, floor }).map(operationText).join(', then ')
   const has = at.version === undefined ? 'nothing' : versionText(at.version)
   const verb = at.name === 'read' ? 'returned' : 'wrote'
-  return `${operationText(at)} ${verb} ${has} where ${versionText(floor.version)} or newer had to be visible: ${way}.`
+  return `${operationText(at)} ${verb} ${has} where ${versionText(floor.version)} or newer had to be visible: ${chain}.`
 }
 
 function versionText([counter, writer]: Version): string {

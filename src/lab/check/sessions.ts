@@ -3,13 +3,14 @@
  * For systems without vectors, see `session-versions.ts`.
  */
 
-import { invariant, show } from '../../core/base/error'
-import { requireDots, satisfied } from './completeness'
-import { type History, type Operation, operationText } from './history'
-import { covers, dotText, firstMissing, hasSeen, lastUpTo, type Seen } from './seen'
+import { show } from '../../core/base/error'
+import { firstOf, unique } from './collections'
+import { requireDots } from './completeness'
+import { byCall, byProcess, type History, type Operation, operationText, refuse } from './history'
+import { covers, type Dependent, dotText, gapFinder, hasDots, hasSeen, raiseTo, type Seen, type SeenDot } from './seen'
 import { smallestPart } from './shrink-history'
-import type { Verdict, Violation } from './verdict'
-import { byProcess, wellFormed } from './well-formed'
+import { satisfied, type Verdict, type Violation } from './verdict'
+import { wellFormed } from './well-formed'
 
 /**
  * A guarantee for one session, whichever replicas it uses.
@@ -77,28 +78,22 @@ export function checkSessions(history: History, guarantees: readonly SessionGuar
     const part = smallestPart(whole.operations, rest => brokenBy(rest, guarantee) !== undefined)
     return { ...(brokenBy(part, guarantee) ?? whole), guarantee, anomaly: guarantee, steps }
   }
-  return satisfied(history, { guarantee: guarantees.join(', '), steps })
+  return satisfied(history, guarantees.join(', '), steps)
 }
 
 export function checkGuarantees(guarantees: readonly SessionGuarantee[]): void {
-  for (const guarantee of guarantees) {
-    invariant(sessionGuarantees.includes(guarantee), 'argument', () => {
-      return `Session check: a guarantee must be one of ${show(sessionGuarantees)}, got ${show(guarantee)}.`
-    })
-  }
+  for (const guarantee of guarantees)
+    if (!sessionGuarantees.includes(guarantee))
+      refuse(`Session check: a guarantee must be one of ${show(sessionGuarantees)}, got ${show(guarantee)}.`)
 }
 
 type Found = Pick<Violation, 'kind' | 'operations' | 'explanation'>
 type Session = readonly Operation[]
 
 function brokenBy(history: History, guarantee: SessionGuarantee): Found | undefined {
-  const sessions = [...byProcess(history).values()].map(session => session.filter(isTold))
+  const sessions = byProcess(byCall(history)).map(session => session.filter(hasDots))
   const isAtReads = guarantee === 'read your writes' || guarantee === 'monotonic reads'
   return isAtReads ? brokenAtReads(sessions, guarantee) : brokenAnywhere(sessions, guarantee)
-}
-
-function isTold({ outcome, dot, seen }: Operation): boolean {
-  return outcome === 'ok' ? dot !== undefined || seen !== undefined : outcome === 'unknown' && dot !== undefined
 }
 
 /** Returns the writes that the operation had seen, including itself. */
@@ -107,10 +102,9 @@ function presentAt({ seen = {}, dot }: Operation): Seen {
 }
 
 /** Returns the dependencies that an operation adds to its session: a write's dot, or a read's vector. */
-function relevant({ dot, seen = {} }: Operation, guarantee: SessionGuarantee): Seen | undefined {
-  const ofWrites = guarantee === 'read your writes' || guarantee === 'monotonic writes'
-  if (ofWrites) return dot && { [dot[0]]: dot[1] }
-  return dot === undefined ? seen : undefined
+function relevant({ dot, seen = {} }: Operation, guarantee: SessionGuarantee): readonly SeenDot[] {
+  if (guarantee === 'read your writes' || guarantee === 'monotonic writes') return dot ? [dot] : []
+  return dot ? [] : Object.entries(seen)
 }
 
 function brokenAtReads(sessions: readonly Session[], guarantee: SessionGuarantee): Found | undefined {
@@ -119,59 +113,26 @@ function brokenAtReads(sessions: readonly Session[], guarantee: SessionGuarantee
     for (const read of session) {
       const seen = read.seen ?? {}
       if (read.dot === undefined && !covers(seen, needed)) return lostAt(session, read, read, guarantee)
-      raise(needed, relevant(read, guarantee))
+      raiseTo(needed, relevant(read, guarantee))
     }
   }
   return
 }
 
 function brokenAnywhere(sessions: readonly Session[], guarantee: SessionGuarantee): Found | undefined {
-  const neededBy = needsByReplica(sessions, guarantee)
-  for (const observer of sessions.flat()) {
-    const present = presentAt(observer)
-    for (const [replica, counter] of Object.entries(present)) {
-      const needs = neededBy.get(replica) ?? []
-      const last = lastUpTo(needs, counter)
-      if (last === undefined || covers(present, last.needed)) continue
-      for (const { write, session } of needs) {
-        const found = write.dot !== undefined && write.dot[1] <= counter && lostAt(session, write, observer, guarantee)
-        if (found) return found
-      }
-    }
-  }
-  return
-}
-
-interface Need {
-  readonly counter: number
-  readonly write: Operation
-  readonly session: Session
-  readonly needed: ReadonlyMap<string, number>
-}
-
-function needsByReplica(
-  sessions: readonly Session[],
-  guarantee: SessionGuarantee,
-): ReadonlyMap<string, readonly Need[]> {
-  const needs = new Map<string, Need[]>()
+  const writes: (Dependent & { readonly session: Session })[] = []
   for (const session of sessions) {
     const needed = new Map<string, number>()
     for (const write of session) {
-      if (write.dot !== undefined) {
-        const [replica, counter] = write.dot
-        const own = needs.get(replica) ?? []
-        own.push({ counter, write, session, needed: new Map(needed) })
-        needs.set(replica, own)
-      }
-      raise(needed, relevant(write, guarantee))
+      if (write.dot) writes.push({ write, dot: write.dot, session, needed: new Map(needed) })
+      raiseTo(needed, relevant(write, guarantee))
     }
   }
-  for (const own of needs.values()) {
-    own.sort((a, b) => a.counter - b.counter)
-    for (let i = 1; i < own.length; i++)
-      raise(own[i]!.needed as Map<string, number>, Object.fromEntries(own[i - 1]!.needed))
-  }
-  return needs
+  const findGap = gapFinder(writes)
+  return firstOf(sessions.flat(), observer => {
+    const gap = findGap(presentAt(observer))
+    return gap && lostAt(gap.session, gap.write, observer, guarantee)
+  })
 }
 
 /** Finds an operation before `after` in its session whose dependencies `observer` had not seen. */
@@ -183,9 +144,9 @@ function lostAt(
 ): Found | undefined {
   const present = presentAt(observer)
   for (const earlier of session.slice(0, session.indexOf(after))) {
-    const missing = firstMissing(present, relevant(earlier, guarantee) ?? {})
+    const missing = relevant(earlier, guarantee).find(dot => !hasSeen(present, dot))
     if (missing === undefined) continue
-    const operations = [...new Set([earlier, after, observer])].sort((a, b) => a.call - b.call)
+    const operations = unique([earlier, after, observer]).sort((a, b) => a.call - b.call)
     const lost = `${dotText(missing)} is missing`
     const why = `${operationText(earlier)} ${earlier.dot === undefined ? 'had seen it' : 'wrote it'}`
     const where =
@@ -193,10 +154,4 @@ function lostAt(
     return { kind: 'violation', operations, explanation: `${lost} at ${where}, although ${why} before.` }
   }
   return
-}
-
-function raise(needed: Map<string, number>, by: Seen | undefined): void {
-  for (const [replica, counter] of Object.entries(by ?? {})) {
-    if (counter > (needed.get(replica) ?? 0)) needed.set(replica, counter)
-  }
 }

@@ -5,6 +5,7 @@
  * the rest is a violation by itself. A group that is needed once stays needed, so one pass is enough.
  */
 
+import { entryOf } from './collections'
 import { valuesIn } from './evidence'
 import type { History, Operation } from './history'
 import type { Model } from './model'
@@ -16,23 +17,10 @@ export function removableGroups<State>(
 ): readonly (readonly Operation[])[] {
   const reads = operations.filter(model.isRead).map(read => [read])
   const valuesOf = valuesIn(model, operations)
-  return valuesOf === undefined ? reads : [...groupsBy(operations, valuesOf), ...reads]
-}
-
-/** Groups operations by name. One with several names is in several groups. */
-export function groupsBy(
-  operations: readonly Operation[],
-  namesOf: (operation: Operation) => readonly string[],
-): readonly (readonly Operation[])[] {
-  const groups = new Map<string, Operation[]>()
-  for (const operation of operations) {
-    for (const name of namesOf(operation)) {
-      const members = groups.get(name)
-      if (members === undefined) groups.set(name, [operation])
-      else members.push(operation)
-    }
-  }
-  return [...groups.values()]
+  const byValue = new Map<string, Operation[]>()
+  for (const operation of operations)
+    for (const value of valuesOf?.(operation) ?? []) entryOf(byValue, value).push(operation)
+  return [...byValue.values(), ...reads]
 }
 
 /**
@@ -52,9 +40,9 @@ export function withoutGroups(
     const still: (readonly Operation[])[] = []
     for (let at = 0; at < kept.length; at += size) {
       const chunk = kept.slice(at, at + size)
-      const gone = new Set(chunk.flat())
-      const fewer = left.filter(operation => !gone.has(operation))
-      if (fewer.length < left.length && isIllegal(fewer)) left = fewer
+      const removed = new Set(chunk.flat())
+      const rest = left.filter(operation => !removed.has(operation))
+      if (rest.length < left.length && isIllegal(rest)) left = rest
       else still.push(...chunk)
     }
     kept = still
@@ -62,7 +50,6 @@ export function withoutGroups(
   }
   return left
 }
-
 
 /**
  * Removes one operation at a time while `fails` holds. `without` must keep a valid history valid, if necessary by

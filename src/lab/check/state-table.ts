@@ -3,6 +3,8 @@
  *
  * A search tries the same operation in the same state thousands of times. Interchangeable operations share a column.
  */
+
+import { getOrAdd } from './collections'
 import type { Operation } from './history'
 import { illegal, type Model } from './model'
 import { valueText } from './value-text'
@@ -22,7 +24,7 @@ export interface StateTable {
 const statesMax = 0x200000
 /** The size of the transition cache, in 4-byte cells. Further transitions are recomputed. */
 const cellsMax = 0x800000
-const unasked = -2
+const uncached = -2
 
 export function stateTable<State>(model: Model<State>, operations: readonly Operation[]): StateTable {
   const { columns, count } = columnsOf(operations)
@@ -39,11 +41,11 @@ export function stateTable<State>(model: Model<State>, operations: readonly Oper
     if (number >= statesMax) return 0
     numbers.set(key, number)
     states.push(state)
-    rows.push(number < rowsMax ? new Int32Array(count).fill(unasked) : undefined)
+    rows.push(number < rowsMax ? new Int32Array(count).fill(uncached) : undefined)
     return number
   }
 
-  const ask = (state: number, operation: number): number => {
+  const compute = (state: number, operation: number): number => {
     const next = model.step(states[state] as State, operations[operation] as Operation)
     return next === illegal ? -1 : numberOf(next as State)
   }
@@ -52,11 +54,11 @@ export function stateTable<State>(model: Model<State>, operations: readonly Oper
   return {
     step(state, operation) {
       const row = rows[state]
-      if (row === undefined) return ask(state, operation)
+      if (row === undefined) return compute(state, operation)
       const column = columns[operation] as number
       const known = row[column] as number
-      if (known !== unasked) return known
-      const next = ask(state, operation)
+      if (known !== uncached) return known
+      const next = compute(state, operation)
       row[column] = next
       return next
     },
@@ -72,17 +74,11 @@ function defaultKey(state: unknown): string | number {
 
 function columnsOf(operations: readonly Operation[]): { readonly columns: Int32Array; readonly count: number } {
   const known = new Map<string, number>()
-  const columns = new Int32Array(operations.length)
-  operations.forEach(({ name, input, output, outcome }, i) => {
+  const columns = Int32Array.from(operations, ({ name, input, output, outcome }) => {
     // Arrays keep an absent value apart from null: a `dequeue` without a result differs from one on an empty queue.
-    const told = outcome === 'ok' && output !== undefined ? [output] : []
-    const text = valueText([name, outcome, input === undefined ? [] : [input], told])
-    let column = known.get(text)
-    if (column === undefined) {
-      column = known.size
-      known.set(text, column)
-    }
-    columns[i] = column
+    const result = outcome === 'ok' && output !== undefined ? [output] : []
+    const text = valueText([name, outcome, input === undefined ? [] : [input], result])
+    return getOrAdd(known, text, () => known.size)
   })
   return { columns, count: known.size }
 }

@@ -1,13 +1,13 @@
 /** Measures the staleness of reads in time: the smallest lag that explains all of them. */
 
-import { invariant, show } from '../../core/base/error'
-import { type Cluster, clustersByKey, type Impossible } from './clusters'
-import { satisfied } from './completeness'
-import { endOf, type History, type Operation } from './history'
-import { type RegisterOptions, registerParts, valueIn, valueKey } from './register-history'
-import { explanationOf, operationsOf, smallestConflict } from './register-zones'
-import type { Verdict } from './verdict'
-import { type Conflict, conflictOf, countWhere, laggingZone } from './zones'
+import { show } from '../../core/base/error'
+import { type Cluster, clustersByKey } from './clusters'
+import { countWhere } from './collections'
+import { endOf, type History, type Operation, refuse } from './history'
+import { type RegisterOptions, type RegisterPart, registerParts, valueKey, valueKeyOf } from './register-history'
+import { clusterVerdict, conflictAnomaly } from './register-zones'
+import { anomaly, type Verdict } from './verdict'
+import { type Conflict, conflictOf, laggingZone } from './zones'
 
 /** The staleness of the reads of one key, in the unit of the history's clock. */
 export interface KeyStaleness {
@@ -55,10 +55,10 @@ export interface TimeStaleness {
  * @see docs/check.md
  */
 export function timeStaleness(history: History, options: RegisterOptions = {}): TimeStaleness {
-  const single = readLags(history, options)
-  const keys = clustersByKey(history, options).map(({ key, clusters, impossible }, i) => {
-    const lag = impossible === undefined ? leastLag(clusters) : Number.POSITIVE_INFINITY
-    return { key, lag, reads: single[i] ?? [] }
+  const parts = registerParts(history)
+  const keys = clustersByKey(history, options).map(({ clusters, impossible }, i) => {
+    const part = parts[i] as RegisterPart
+    return { key: part.key, lag: impossible ? Infinity : leastLag(clusters), reads: readLags(part, options) }
   })
   return { lag: keys.reduce((most, { lag }) => Math.max(most, lag), 0), keys }
 }
@@ -80,41 +80,24 @@ export function timeStaleness(history: History, options: RegisterOptions = {}): 
  * ```
  */
 export function checkTimeStaleness(history: History, lagMax: number, options: RegisterOptions = {}): Verdict {
-  invariant(
-    lagMax >= 0,
-    'argument',
-    () => `Time staleness: the bound must be a number of at least 0, got ${show(lagMax)}.`,
-  )
-  const verdict = { guarantee: `staleness of at most ${lagMax}`, steps: history.length }
-  for (const { clusters, impossible } of clustersByKey(history, options)) {
-    const fault = impossible ?? tooStale(clusters, lagMax, options)
-    if (fault !== undefined) return { kind: 'violation', ...verdict, ...fault }
-  }
-  return satisfied(history, verdict)
-}
-
-function tooStale(clusters: readonly Cluster[], lagMax: number, options: RegisterOptions): Impossible | undefined {
+  if (!(lagMax >= 0)) refuse(`Time staleness: the bound must be a number of at least 0, got ${show(lagMax)}.`)
   const zoneOf = (cluster: Cluster) => laggingZone(cluster, lagMax)
-  const conflict = conflictOf(clusters.map(zoneOf))
-  if (conflict === undefined) return undefined
-  const smallest = smallestConflict(conflict, options, zoneOf)
-  return {
-    anomaly: 'too stale',
-    operations: operationsOf(smallest),
-    explanation: `${explanationOf(smallest)} They need a lag of ${neededLag(smallest)}.`,
-  }
+  return clusterVerdict(history, options, `staleness of at most ${lagMax}`, zoneOf, conflict => {
+    const { operations, explanation } = conflictAnomaly(conflict)
+    return anomaly('too stale', operations, `${explanation} They need a lag of ${neededLag(conflict)}.`)
+  })
 }
 
 /** Bisects for the smallest lag without a conflict. Every lag below `low` has one, and `high` has none. */
 function leastLag(clusters: readonly Cluster[]): number {
   const conflictAt = (lag: number) => conflictOf(clusters.map(cluster => laggingZone(cluster, lag)))
   let low = 0
-  let high = Number.POSITIVE_INFINITY
+  let high = Infinity
   for (;;) {
     const conflict = conflictAt(low)
     if (conflict === undefined) return low
     low = raised(low, conflict)
-    if (high === Number.POSITIVE_INFINITY) high = largestLag(clusters)
+    if (high === Infinity) high = largestLag(clusters)
     const middle = low + (high - low) / 2
     const there = middle > low && middle < high ? conflictAt(middle) : undefined
     if (there !== undefined) low = raised(middle, there)
@@ -133,13 +116,13 @@ function neededLag([a, b]: Conflict): number {
 }
 
 function lagToPrecede(earlier: Cluster, later: Cluster): number {
-  return earlier.writeCall > later.firstEnd ? Number.POSITIVE_INFINITY : earlier.lastReadCall - later.firstEnd
+  return earlier.writeCall > later.firstEnd ? Infinity : earlier.lastReadCall - later.firstEnd
 }
 
 /** A lag with which every read was called before anything had ended. */
 function largestLag(clusters: readonly Cluster[]): number {
-  let lastCall = Number.NEGATIVE_INFINITY
-  let firstEnd = Number.POSITIVE_INFINITY
+  let lastCall = -Infinity
+  let firstEnd = Infinity
   for (const { lastReadCall, firstEnd: end, write } of clusters) {
     lastCall = Math.max(lastCall, lastReadCall)
     if (write !== undefined) firstEnd = Math.min(firstEnd, end)
@@ -147,30 +130,25 @@ function largestLag(clusters: readonly Cluster[]): number {
   return lastCall - firstEnd
 }
 
-/** Returns the lag of each single read, by key. */
-function readLags(history: History, { initial = null }: RegisterOptions) {
-  return registerParts(history).map(({ reads, writes }) => {
-    const firstEnd = firstEnds(writes)
-    const byValue = new Map(writes.map(write => [valueKey(valueIn(write)), write]))
-    return reads.map(read => {
-      const value = valueKey(valueIn(read))
-      const write = byValue.get(value)
-      if (value !== valueKey(initial) && (write === undefined || write.call > endOf(read))) {
-        return { read, lag: Number.POSITIVE_INFINITY }
-      }
-      const since = firstEnd(write === undefined ? Number.NEGATIVE_INFINITY : endOf(write))
-      return { read, lag: Math.max(0, read.call - since) }
-    })
+/** Returns the lag of each read on its own. */
+function readLags({ reads, writes }: RegisterPart, { initial }: RegisterOptions): KeyStaleness['reads'] {
+  const firstEnd = firstEnds(writes)
+  const byValue = new Map(writes.map(write => [valueKeyOf(write), write]))
+  return reads.map(read => {
+    const value = valueKeyOf(read)
+    const write = byValue.get(value)
+    if (value !== valueKey(initial) && (!write || write.call > endOf(read))) return { read, lag: Infinity }
+    return { read, lag: Math.max(0, read.call - firstEnd(write ? endOf(write) : -Infinity)) }
   })
 }
 
 /** For a time, the first end of a write that was called after it. `writes` are sorted by call. */
 function firstEnds(writes: readonly Operation[]): (time: number) => number {
   const ends: number[] = []
-  let first = Number.POSITIVE_INFINITY
+  let first = Infinity
   for (let i = writes.length - 1; i >= 0; i--) {
     first = Math.min(first, endOf(writes[i] as Operation))
     ends[i] = first
   }
-  return time => ends[countWhere(writes, write => write.call <= time)] ?? Number.POSITIVE_INFINITY
+  return time => ends[countWhere(writes, write => write.call <= time)] ?? Infinity
 }

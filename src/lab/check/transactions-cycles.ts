@@ -22,7 +22,7 @@ export interface Cycle {
 /** The cycles that a level forbids: without `rw` edges (`values`), without adjacent ones (`apart`), or `all`. */
 export type Forbidden = 'values' | 'apart' | 'all'
 
-const { ww, wr, rw, process: session, realtime } = edgeKind
+const { ww, wr, rw, process: session, realtime, out } = edgeKind
 
 /** The total step limit of the searches for short cycles. */
 const workMax = 5_000_000
@@ -30,7 +30,7 @@ const workMax = 5_000_000
 /** Returns the subgraph that must be acyclic. */
 export function forbiddenWalks(graph: Dependencies, forbidden: Forbidden): Walks {
   const kinds = ww | wr | session | realtime | (forbidden === 'values' ? 0 : rw)
-  return walksOf(graph, { kinds, isApart: forbidden === 'apart' })
+  return walksOf(graph, kinds, forbidden === 'apart')
 }
 
 export function hasCycle({ sizes }: Walks): boolean {
@@ -42,12 +42,10 @@ export function weakestCycle(graph: Dependencies, forbidden: Forbidden, kept?: K
   const work = { left: workMax }
   for (const order of kept === undefined ? [0] : [0, edgeKind[kept]]) {
     const steps =
-      shortestCycle(walksOf(graph, { kinds: order | ww, isApart: false }), work) ??
-      shortestCycle(walksOf(graph, { kinds: order | ww | wr, isApart: false }), work) ??
+      shortestCycle(walksOf(graph, order | ww), work) ??
+      shortestCycle(walksOf(graph, order | ww | wr), work) ??
       (forbidden === 'values' ? undefined : apartCycle(graph, order | ww | wr, work)) ??
-      (forbidden === 'all'
-        ? shortestCycle(walksOf(graph, { kinds: order | ww | wr | rw, isApart: false }), work)
-        : undefined)
+      (forbidden === 'all' ? shortestCycle(walksOf(graph, order | ww | wr | rw), work) : undefined)
     if (steps !== undefined) return { name: nameOf(steps), steps }
   }
   return
@@ -63,15 +61,15 @@ function nameOf(steps: readonly CycleStep[]): string {
 
 /** Finds a cycle without adjacent `rw` edges, preferably with a single one. */
 function apartCycle(graph: Dependencies, others: number, work: Work): readonly CycleStep[] | undefined {
-  const walks = walksOf(graph, { kinds: others | rw, isApart: true })
+  const walks = walksOf(graph, others | rw, true)
   if (!hasCycle(walks)) return
-  const back = walksOf(graph, { kinds: others, isApart: false })
+  const back = walksOf(graph, others)
   let best: readonly CycleStep[] | undefined
   for (let edge = 0; edge < graph.kind.length && work.left > 0 && best?.length !== 2; edge++) {
     const start = graph.from[edge] as number
     if (graph.kind[edge] !== rw || !isOnCycle(walks, 2 * start)) continue
-    const way = shortestWay(back, 2 * (graph.to[edge] as number), 2 * start, roundsUnder(best), work)
-    const found = way && cycleSteps(graph, [edge, ...way])
+    const path = shortestPath(back, 2 * (graph.to[edge] as number), 2 * start, roundsUnder(best), work)
+    const found = path && cycleSteps(graph, [edge, ...path])
     if (found !== undefined && (best === undefined || found.length < best.length)) best = found
   }
   return best ?? shortestCycle(walks, work)
@@ -83,24 +81,24 @@ function shortestCycle(walks: Walks, work: Work): readonly CycleStep[] | undefin
   for (let at = 0; at < walks.graph.transactions && best?.length !== 2; at++) {
     if (best !== undefined && work.left <= 0) break
     if (!isOnCycle(walks, 2 * at)) continue
-    const way = shortestWay(walks, 2 * at, 2 * at, roundsUnder(best), work)
-    if (way !== undefined) best = cycleSteps(walks.graph, way)
+    const path = shortestPath(walks, 2 * at, 2 * at, roundsUnder(best), work)
+    if (path !== undefined) best = cycleSteps(walks.graph, path)
   }
   return best
 }
 
 /** Limits the search depth to cycles shorter than `best`. */
 function roundsUnder(best: readonly CycleStep[] | undefined): number {
-  return best === undefined ? Number.POSITIVE_INFINITY : best.length - 1
+  return best === undefined ? Infinity : best.length - 1
 }
 
-function isOnCycle({ component, sizes }: Walks, place: number): boolean {
-  return (sizes[component[place] as number] as number) > 1
+function isOnCycle({ component, sizes }: Walks, vertex: number): boolean {
+  return (sizes[component[vertex] as number] as number) > 1
 }
 
 /** Skips the hubs of a cycle, so that each step connects two transactions. */
 function cycleSteps({ from, kind, list }: Dependencies, edges: readonly number[]): readonly CycleStep[] {
-  const real = edges.filter(edge => kind[edge] !== edgeKind.out)
+  const real = edges.filter(edge => kind[edge] !== out)
   return real.map((edge, i) => ({
     from: from[edge] as number,
     to: from[real[(i + 1) % real.length] as number] as number,
@@ -117,7 +115,7 @@ interface Work {
  * Finds the path through the fewest transactions, by breadth-first search up to depth `roundsMax`. It has at least one
  * edge, so a path from a vertex to itself is a cycle.
  */
-function shortestWay(
+function shortestPath(
   walks: Walks,
   start: number,
   end: number,
@@ -127,19 +125,19 @@ function shortestWay(
   const { graph, first, target, edge, component } = walks
   const [from, to] = [component[start] as number, component[end] as number]
   /** By vertex: its predecessor, and the edge from there. */
-  const reached = new Map<number, readonly [place: number, step: number]>()
+  const reached = new Map<number, readonly [vertex: number, step: number]>()
   let level = [start]
   for (let round = 0; level.length > 0 && round < roundsMax; round++) {
     const next: number[] = []
     // Hubs do not count towards the depth, so they are expanded in the same round.
-    for (const place of level) {
-      for (let step = first[place] as number; step < (first[place + 1] as number); step++) {
+    for (const vertex of level) {
+      for (let step = first[vertex] as number; step < (first[vertex + 1] as number); step++) {
         work.left--
         const here = target[step] as number
         // Components are in reverse topological order, so those outside this range cannot be on the path.
         if ((component[here] as number) < to || (component[here] as number) > from || reached.has(here)) continue
-        reached.set(here, [place, edge[step] as number])
-        if (here === end) return wayTo(reached, start, end)
+        reached.set(here, [vertex, edge[step] as number])
+        if (here === end) return pathTo(reached, start, end)
         if (here >= 2 * graph.transactions) level.push(here)
         else next.push(here)
       }
@@ -149,30 +147,23 @@ function shortestWay(
   return
 }
 
-function wayTo(
-  reached: ReadonlyMap<number, readonly [place: number, step: number]>,
+function pathTo(
+  reached: ReadonlyMap<number, readonly [vertex: number, step: number]>,
   start: number,
   end: number,
 ): readonly number[] {
   const edges: number[] = []
-  let place = end
+  let vertex = end
   do {
-    const [before, edge] = reached.get(place) as readonly [number, number]
+    const [before, edge] = reached.get(vertex) as readonly [number, number]
     edges.push(edge)
-    place = before
-  } while (place !== start)
+    vertex = before
+  } while (vertex !== start)
   return edges.reverse()
 }
 
 // To forbid adjacent `rw` edges, each node becomes two vertices: `2 · node + 1` directly after such an edge, and
 // `2 · node` otherwise. One pass over strongly connected components then also decides snapshot isolation.
-
-export interface WalkRule {
-  /** A bit mask of `edgeKind`. Edges out of hubs are always allowed. */
-  readonly kinds: number
-  /** Forbids adjacent `rw` edges. */
-  readonly isApart: boolean
-}
 
 /** A subgraph as compressed sparse rows: the steps out of vertex v are `first[v]` up to `first[v + 1]`. */
 export interface Walks {
@@ -187,22 +178,18 @@ export interface Walks {
   readonly sizes: Int32Array
 }
 
-/** O(n + e). */
-function walksOf(graph: Dependencies, rule: WalkRule): Walks {
-  const places = 2 * graph.nodes
-  const first = new Int32Array(places + 1)
-  forEachStep(graph, rule, start => {
-    first[start + 1] = (first[start + 1] as number) + 1
-  })
-  for (let place = 0; place < places; place++)
-    first[place + 1] = (first[place + 1] as number) + (first[place] as number)
-  const steps = first[places] as number
+/** Selects the edges in the bit mask `kinds`, and those out of hubs. `isApart` forbids adjacent `rw` edges. O(n + e). */
+function walksOf(graph: Dependencies, kinds: number, isApart = false): Walks {
+  const vertices = 2 * graph.nodes
+  const first = new Int32Array(vertices + 1)
+  forEachStep(graph, kinds, isApart, start => first[start + 1]!++)
+  for (let vertex = 0; vertex < vertices; vertex++) first[vertex + 1]! += first[vertex] as number
+  const steps = first[vertices] as number
   const target = new Int32Array(steps)
   const edge = new Int32Array(steps)
   const next = first.slice()
-  forEachStep(graph, rule, (start, end, by) => {
-    const at = next[start] as number
-    next[start] = at + 1
+  forEachStep(graph, kinds, isApart, (start, end, by) => {
+    const at = next[start]!++
     target[at] = end
     edge[at] = by
   })
@@ -211,10 +198,10 @@ function walksOf(graph: Dependencies, rule: WalkRule): Walks {
 
 function forEachStep(
   { from, to, kind }: Dependencies,
-  { kinds, isApart }: WalkRule,
+  kinds: number,
+  isApart: boolean,
   visit: (start: number, end: number, edge: number) => void,
 ): void {
-  const { rw, out } = edgeKind
   for (let edge = 0; edge < from.length; edge++) {
     const [start, end, why] = [2 * (from[edge] as number), 2 * (to[edge] as number), kind[edge] as number]
     if ((why & (kinds | out)) === 0) continue
@@ -231,51 +218,51 @@ function forEachStep(
  * @see Tarjan, "Depth-first search and linear graph algorithms" (SIAM J. Comput. 1972), section 4.
  */
 function components(first: Int32Array, target: Int32Array): Pick<Walks, 'component' | 'sizes'> {
-  const places = first.length - 1
-  const component = new Int32Array(places).fill(-1)
+  const vertices = first.length - 1
+  const component = new Int32Array(vertices).fill(-1)
   /** Tarjan's index, from 1, and lowlink. */
-  const reached = new Int32Array(places)
-  const lowest = new Int32Array(places)
+  const reached = new Int32Array(vertices)
+  const lowest = new Int32Array(vertices)
   const next = first.slice()
   const stack: number[] = []
   const path: number[] = []
   const sizes: number[] = []
   let time = 0
-  const enter = (place: number) => {
+  const enter = (vertex: number) => {
     time++
-    reached[place] = time
-    lowest[place] = time
-    stack.push(place)
-    path.push(place)
+    reached[vertex] = time
+    lowest[vertex] = time
+    stack.push(vertex)
+    path.push(vertex)
   }
-  const leave = (place: number) => {
+  const leave = (vertex: number) => {
     path.pop()
     const parent = path[path.length - 1]
-    if (parent !== undefined) lowest[parent] = Math.min(lowest[parent] as number, lowest[place] as number)
-    if (lowest[place] !== reached[place]) return
+    if (parent !== undefined) lowest[parent] = Math.min(lowest[parent] as number, lowest[vertex] as number)
+    if (lowest[vertex] !== reached[vertex]) return
     let size = 0
     let member: number
     do {
       member = stack.pop() as number
       component[member] = sizes.length
       size++
-    } while (member !== place)
+    } while (member !== vertex)
     sizes.push(size)
   }
-  for (let root = 0; root < places; root++) {
+  for (let root = 0; root < vertices; root++) {
     if (reached[root] !== 0) continue
     enter(root)
     while (path.length > 0) {
-      const place = path[path.length - 1] as number
-      const step = next[place] as number
-      if (step === first[place + 1]) {
-        leave(place)
+      const vertex = path[path.length - 1] as number
+      const step = next[vertex] as number
+      if (step === first[vertex + 1]) {
+        leave(vertex)
         continue
       }
-      next[place] = step + 1
+      next[vertex] = step + 1
       const end = target[step] as number
       if (reached[end] === 0) enter(end)
-      else if (component[end] === -1) lowest[place] = Math.min(lowest[place] as number, reached[end] as number)
+      else if (component[end] === -1) lowest[vertex] = Math.min(lowest[vertex] as number, reached[end] as number)
     }
   }
   return { component, sizes: Int32Array.from(sizes) }

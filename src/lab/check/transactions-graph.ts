@@ -4,6 +4,8 @@
  * Where one whole group precedes another, as in real-time order, the edges go through auxiliary nodes called hubs. This
  * takes O(n) edges instead of O(n²).
  */
+
+import { unique } from './collections'
 import { endOf } from './history'
 import type { Transaction } from './transactions-history'
 import type { ListOrder } from './transactions-lists'
@@ -53,15 +55,15 @@ export function dependencies(
     hub: () => nodes++,
   }
   orders.forEach((order, at) => listEdges(builder, order, at))
-  const those = all.filter(({ at }) => happened[at])
-  if (kept === 'process') processEdges(builder, those)
-  if (kept === 'realtime') timeEdges(builder, those)
+  const committed = all.filter(({ at }) => happened[at])
+  if (kept === 'process') processEdges(builder, committed)
+  if (kept === 'realtime') timeEdges(builder, committed)
   return { transactions: all.length, nodes, from, to, kind, list }
 }
 
 function listEdges({ edge, hub }: Builder, { part, versions, unseen }: ListOrder, list: number): void {
   const writers = versions.map(({ by }) => by.at)
-  const beforeUnseen = unseenEdges({ edge, hub }, [...new Set(unseen.map(({ by }) => by.at))], list)
+  const beforeUnseen = unseenEdges({ edge, hub }, unique(unseen.map(({ by }) => by.at)), list)
   for (const [place, writer] of writers.entries()) {
     const next = writers[place + 1]
     if (next === undefined) beforeUnseen(writer, edgeKind.ww)
@@ -103,9 +105,9 @@ function unseenEdges({ edge, hub }: Builder, writers: readonly number[], list: n
 }
 
 /** Links the transactions of each process through a chain of hubs. */
-function processEdges({ edge, hub }: Builder, those: readonly Transaction[]): void {
+function processEdges({ edge, hub }: Builder, committed: readonly Transaction[]): void {
   const lasts = new Map<string, number>()
-  for (const { at, operation } of those) {
+  for (const { at, operation } of committed) {
     const last = lasts.get(operation.process)
     const here = hub()
     if (last !== undefined) {
@@ -118,13 +120,13 @@ function processEdges({ edge, hub }: Builder, those: readonly Transaction[]): vo
 }
 
 /** Builds a chain with one hub per return. Each transaction follows the last hub before its call. */
-function timeEdges({ edge, hub }: Builder, those: readonly Transaction[]): void {
-  const ended = those.filter(({ operation }) => endOf(operation) !== Number.POSITIVE_INFINITY)
+function timeEdges({ edge, hub }: Builder, committed: readonly Transaction[]): void {
+  const ended = committed.filter(({ operation }) => endOf(operation) !== Infinity)
   const ends = ended.sort((a, b) => endOf(a.operation) - endOf(b.operation))
   let done = 0
   let last: number | undefined
   // Transactions are in the order of their calls.
-  for (const { at, operation } of those) {
+  for (const { at, operation } of committed) {
     for (; done < ends.length && endOf((ends[done] as Transaction).operation) < operation.call; done++) {
       const here = hub()
       edge((ends[done] as Transaction).at, here, edgeKind.realtime)

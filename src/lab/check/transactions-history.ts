@@ -4,13 +4,13 @@
  * The form is that of Jepsen's list-append workload, so recorded histories need no translation.
  */
 
-import { InvariantError, invariant, show } from '../../core/base/error'
-import { entryOf } from './causal-registers'
+import { show } from '../../core/base/error'
+import { entryOf, getOrAdd } from './collections'
 import { refuseNoOutput } from './completeness'
-import { endOf, type History, type Operation, operationText } from './history'
+import { type History, isOk, type Operation, operationText, refuse, spanText } from './history'
 import { valueKey } from './register-history'
-import type { Violation } from './verdict'
-import { byCall, inOrder } from './well-formed'
+import { type Anomaly, anomaly } from './verdict'
+import { wellFormed } from './well-formed'
 
 /**
  * One step of a transaction: an append to the list at a key, or a read of that list. A read has null as input; as
@@ -56,7 +56,7 @@ export interface ListPart {
   readonly appends: ReadonlyMap<unknown, Append>
   readonly reads: readonly ListRead[]
   /** The transactions of failed appends, by `valueKey`. */
-  readonly failed: ReadonlyMap<unknown, Operation>
+  readonly failed: ReadonlyMap<unknown, Pick<Transaction, 'operation'>>
 }
 
 /** The transactions of a history, by time of call, and what they did to each list. */
@@ -65,10 +65,10 @@ export interface Transactions {
   readonly lists: readonly ListPart[]
 }
 
-interface Growing extends ListPart {
+interface MutableList extends ListPart {
   readonly appends: Map<unknown, Append>
   readonly reads: ListRead[]
-  readonly failed: Map<unknown, Operation>
+  readonly failed: Map<unknown, Pick<Transaction, 'operation'>>
 }
 
 /**
@@ -79,17 +79,14 @@ interface Growing extends ListPart {
  */
 export function transactionsOf(history: History): Transactions {
   const all: Transaction[] = []
-  const lists = new Map<unknown, Growing>()
-  const listOf = (key: string | number): Growing => {
-    const name = valueKey(key)
-    const list = lists.get(name) ?? { key, appends: new Map(), reads: [], failed: new Map() }
-    lists.set(name, list)
-    return list
-  }
-  for (const operation of inOrder(history)) {
+  const lists = new Map<unknown, MutableList>()
+  const listOf = (key: string | number): MutableList =>
+    getOrAdd(lists, key, () => ({ key, appends: new Map(), reads: [], failed: new Map() }))
+  for (const operation of wellFormed(history)) {
     const steps = stepsOf(operation)
     if (operation.outcome === 'failed') {
-      for (const [name, key, value] of steps) if (name === 'append') listOf(key).failed.set(valueKey(value), operation)
+      for (const [name, key, value] of steps)
+        if (name === 'append') listOf(key).failed.set(valueKey(value), { operation })
       continue
     }
     const by = { operation, at: all.length }
@@ -99,22 +96,23 @@ export function transactionsOf(history: History): Transactions {
   return { all, lists: [...lists.values()] }
 }
 
-function takeSteps(by: Transaction, steps: readonly TransactionStep[], listOf: (key: string | number) => Growing) {
-  const { outcome, output } = by.operation
-  const isTold = outcome === 'ok' && output !== undefined
-  const own = new Map<Growing, Append[]>()
+function takeSteps(by: Transaction, steps: readonly TransactionStep[], listOf: (key: string | number) => MutableList) {
+  const own = new Map<MutableList, Append[]>()
   for (const [name, key, value] of steps) {
     const list = listOf(key)
     const before = entryOf(own, list)
     if (name === 'r') {
-      if (isTold)
+      if (isOk(by.operation))
         list.reads.push({ by, list: (value as readonly unknown[] | null) ?? [], own: before, ownBefore: before.length })
       continue
     }
     const other = list.appends.get(valueKey(value))
-    if (other !== undefined) refuseTwice(by.operation, other.by.operation, key, value)
-    const append = { by, value, nth: before.length, isLast: true, place: Number.POSITIVE_INFINITY }
-    const last = before[before.length - 1]
+    if (other !== undefined)
+      refuse(
+        `Transactions: a value must be appended once to a list, got ${show(value)} for ${show(key)} in "${operationText(by.operation)}" and "${operationText(other.by.operation)}". Append unique values.`,
+      )
+    const append = { by, value, nth: before.length, isLast: true, place: Infinity }
+    const last = before.at(-1)
     if (last !== undefined) last.isLast = false
     before.push(append)
     list.appends.set(valueKey(value), append)
@@ -124,24 +122,26 @@ function takeSteps(by: Transaction, steps: readonly TransactionStep[], listOf: (
 /** Returns the steps of the output if there is one, otherwise those of the input. */
 function stepsOf(operation: Operation): readonly TransactionStep[] {
   const { name, input, output, outcome } = operation
-  if (name !== 'txn') refuse('operations must be called txn', operation)
-  const asked = input === undefined ? undefined : checkSteps(operation, input)
-  const told = outcome !== 'ok' || output === undefined ? undefined : checkSteps(operation, output)
-  if (asked !== undefined && told !== undefined) {
-    const isSame = asked.length === told.length && asked.every((step, i) => isAnswer(step, told[i] as TransactionStep))
-    if (!isSame) refuse('the output must repeat the steps of the input, with the lists that were read', operation)
+  if (name !== 'txn') refuseSteps('operations must be called txn', operation)
+  const requested = input === undefined ? undefined : checkSteps(operation, input)
+  const returned = outcome !== 'ok' || output === undefined ? undefined : checkSteps(operation, output)
+  if (requested !== undefined && returned !== undefined) {
+    const isSame =
+      requested.length === returned.length &&
+      requested.every((step, i) => isAnswer(step, returned[i] as TransactionStep))
+    if (!isSame) refuseSteps('the output must repeat the steps of the input, with the lists that were read', operation)
   }
-  if (outcome === 'ok' && told === undefined && asked?.some(([step]) => step === 'r')) refuseNoOutput(operation)
-  return told ?? asked ?? refuse('a transaction needs its steps as input', operation)
+  if (outcome === 'ok' && returned === undefined && requested?.some(([step]) => step === 'r')) refuseNoOutput(operation)
+  return returned ?? requested ?? refuseSteps('a transaction needs its steps as input', operation)
 }
 
-function isAnswer(asked: TransactionStep, told: TransactionStep): boolean {
-  const isSameStep = asked[0] === told[0] && asked[1] === told[1]
-  return isSameStep && (asked[0] === 'r' || valueKey(asked[2]) === valueKey(told[2]))
+function isAnswer(requested: TransactionStep, returned: TransactionStep): boolean {
+  const isSameStep = requested[0] === returned[0] && requested[1] === returned[1]
+  return isSameStep && (requested[0] === 'r' || valueKey(requested[2]) === valueKey(returned[2]))
 }
 
 function checkSteps(operation: Operation, steps: unknown): readonly TransactionStep[] {
-  if (!Array.isArray(steps)) refuse('steps must be a list', operation)
+  if (!Array.isArray(steps)) refuseSteps('steps must be a list', operation)
   for (const step of steps as readonly unknown[]) {
     const [name, key, value] = Array.isArray(step) ? (step as readonly unknown[]) : []
     const isStep =
@@ -149,40 +149,26 @@ function checkSteps(operation: Operation, steps: unknown): readonly TransactionS
       (name === 'r' && (value === null || value === undefined || Array.isArray(value)))
     const isKey = typeof key === 'string' || typeof key === 'number'
     if (!isStep || !isKey) {
-      refuse(`a step must be ["append", key, value] or ["r", key, list or null], got ${show(step)}`, operation)
+      refuseSteps(`a step must be ["append", key, value] or ["r", key, list or null], got ${show(step)}`, operation)
     }
   }
   return steps as readonly TransactionStep[]
 }
 
-function refuse(rule: string, operation: Operation): never {
-  throw new InvariantError('argument', `Transactions: ${rule}, in "${operationText(operation)}".`, operation)
-}
-
-function refuseTwice(operation: Operation, other: Operation, key: string | number, value: unknown): void {
-  invariant(false, 'argument', () => {
-    const texts = `"${operationText(operation)}" and "${operationText(other)}"`
-    return `Transactions: a value must be appended once to a list, got ${show(value)} for ${show(key)} in ${texts}. Append unique values.`
-  })
-}
-
-
-export type Anomaly = Pick<Violation, 'anomaly' | 'operations' | 'explanation'>
-
-export function anomaly(name: string, operations: readonly Operation[], explanation: string): Anomaly {
-  return { anomaly: name, operations: byCall([...new Set(operations)]), explanation }
+function refuseSteps(rule: string, operation: Operation): never {
+  refuse(`Transactions: ${rule}, in "${operationText(operation)}".`, operation)
 }
 
 /** Names a transaction by process and time. Its steps are too long for a sentence, and are listed separately. */
-export function named(operation: Operation): string {
-  const end = endOf(operation)
-  return `${operation.process} (${operation.call} to ${end === Number.POSITIVE_INFINITY ? 'open' : end})`
+export function named({ operation }: Pick<Transaction, 'operation'>): string {
+  return `${operation.process} ${spanText(operation)}`
+}
+
+export function anomalyOf(name: string, involved: readonly Pick<Transaction, 'operation'>[], why: string): Anomaly {
+  const operations = involved.map(({ operation }) => operation)
+  return anomaly(name, operations, why)
 }
 
 export function placeText(key: string | number, value: unknown): string {
-  return `${textOf(value)} in ${textOf(key)}`
-}
-
-export function textOf(value: unknown): string {
-  return show(value)
+  return `${show(value)} in ${show(key)}`
 }

@@ -2,20 +2,21 @@
  * Infers the order of appends from the longest read of each list, of which every other read must be a prefix. A read
  * that fits no order is an anomaly at every isolation level.
  */
-import type { Operation } from './history'
+
+import { show } from '../../core/base/error'
+import { isOk } from './history'
 import { valueKey } from './register-history'
 import {
-  type Anomaly,
   type Append,
-  anomaly,
+  anomalyOf,
   type ListPart,
   type ListRead,
   named,
   placeText,
   type Transaction,
   type Transactions,
-  textOf,
 } from './transactions-history'
+import type { Anomaly } from './verdict'
 
 export interface ListOrder {
   readonly part: ListPart
@@ -36,7 +37,7 @@ export interface ListOrders {
 
 /** O(v) for v values in all reads. */
 export function listOrders({ all, lists }: Transactions): ListOrders {
-  const happened = all.map(({ operation }) => operation.outcome === 'ok')
+  const happened = all.map(({ operation }) => isOk(operation))
   const anomalies: Anomaly[] = []
   const read: Omit<ListOrder, 'unseen'>[] = []
   for (const part of lists) {
@@ -55,7 +56,7 @@ export function listOrders({ all, lists }: Transactions): ListOrders {
     if (odd !== undefined) anomalies.push(odd)
     read.push({ part, versions, longest })
   }
-  const isUnseen = ({ place, by }: Append) => place === Number.POSITIVE_INFINITY && happened[by.at] === true
+  const isUnseen = ({ place, by }: Append) => place === Infinity && happened[by.at] === true
   const orders = read.map(order => ({ ...order, unseen: [...order.part.appends.values()].filter(isUnseen) }))
   return { orders, happened, anomalies }
 }
@@ -70,17 +71,17 @@ function longestOf(reads: readonly ListRead[]): ListRead | undefined {
 function impossibleList(part: ListPart, read: ListRead): Anomaly | undefined {
   const seen = new Set<Append>()
   const counts = new Map<Transaction, number>()
-  const reader = read.by.operation
+  const reader = read.by
   for (const [place, value] of read.list.entries()) {
     const append = part.appends.get(valueKey(value))
     const what = `${placeText(part.key, value)}, which ${named(reader)} read`
     if (append === undefined) return unwritten(part, read, place)
-    const writer = append.by.operation
-    if (seen.has(append)) return anomaly('duplicate', [writer, reader], `${what}, occurs twice.`)
+    const writer = append.by
+    if (seen.has(append)) return anomalyOf('duplicate', [writer, reader], `${what}, occurs twice.`)
     const count = counts.get(append.by) ?? 0
     if (append.nth !== count) {
       const why = `${what}, occurs without, or before, an earlier append by ${named(writer)}.`
-      return anomaly('incompatible order', [writer, reader], why)
+      return anomalyOf('incompatible order', [writer, reader], why)
     }
     seen.add(append)
     counts.set(append.by, count + 1)
@@ -89,18 +90,18 @@ function impossibleList(part: ListPart, read: ListRead): Anomaly | undefined {
 }
 
 function unwritten({ key, appends, failed }: ListPart, { by, list }: ListRead, place: number): Anomaly {
-  const reader = by.operation
+  const reader = by
   const what = placeText(key, list[place])
   const loser = failed.get(valueKey(list[place]))
   if (loser === undefined) {
-    return anomaly('value out of thin air', [reader], `${named(reader)} read ${what}, which was never appended.`)
+    return anomalyOf('value out of thin air', [reader], `${named(reader)} read ${what}, which was never appended.`)
   }
   const later = list.slice(place + 1).find(value => appends.has(valueKey(value)))
   const aborted = `${what}, appended by ${named(loser)}, which failed`
-  if (later === undefined) return anomaly('G1a', [loser, reader], `${named(reader)} read ${aborted}.`)
-  const next = (appends.get(valueKey(later)) as Append).by.operation
-  const why = `${named(next)} appended ${textOf(later)} after ${aborted}, as ${named(reader)} read.`
-  return anomaly('dirty update', [loser, next, reader], why)
+  if (later === undefined) return anomalyOf('G1a', [loser, reader], `${named(reader)} read ${aborted}.`)
+  const next = (appends.get(valueKey(later)) as Append).by
+  const why = `${named(next)} appended ${show(later)} after ${aborted}, as ${named(reader)} read.`
+  return anomalyOf('dirty update', [loser, next, reader], why)
 }
 
 /** The first read that does not fit the order, or shows part of a transaction. */
@@ -116,13 +117,13 @@ function oddRead(part: ListPart, versions: readonly Append[], longest: ListRead 
 }
 
 function incompatible({ key, appends }: ListPart, read: ListRead, longest: ListRead, place: number): Anomaly {
-  const readers = [read, longest].map(({ by }) => by.operation)
+  const readers = [read, longest].map(({ by }) => by)
   const values = [read.list[place], longest.list[place]]
-  const writers = values.map(value => (appends.get(valueKey(value)) as Append).by.operation)
+  const writers = values.map(value => (appends.get(valueKey(value)) as Append).by)
   const [a, b] = readers.map(named)
-  const [ofA, ofB] = values.map(textOf)
-  const why = `${a} read ${ofA} as value ${place + 1} of ${textOf(key)}, and ${b} read ${ofB} there.`
-  return anomaly('incompatible order', [...readers, ...writers], why)
+  const [ofA, ofB] = values.map(show)
+  const why = `${a} read ${ofA} as value ${place + 1} of ${show(key)}, and ${b} read ${ofB} there.`
+  return anomalyOf('incompatible order', [...readers, ...writers], why)
 }
 
 /** A transaction sees what it has appended, and not what it will append. */
@@ -131,15 +132,14 @@ function ownMissing({ key }: ListPart, { by, list, own, ownBefore }: ListRead): 
   if (wrong === undefined) return
   const isMissing = wrong.nth < ownBefore
   const what = `${placeText(key, wrong.value)}, which it had ${isMissing ? 'appended before' : 'not appended yet'}`
-  const why = `${named(by.operation)} ${isMissing ? 'did not read' : 'read'} ${what}.`
-  return anomaly('internal inconsistency', [by.operation], why)
+  const why = `${named(by)} ${isMissing ? 'did not read' : 'read'} ${what}.`
+  return anomalyOf('internal inconsistency', [by], why)
 }
 
 /** The last value that was read must be the last one that its transaction appended. */
 function intermediate({ key }: ListPart, { by }: ListRead, last: Append | undefined): Anomaly | undefined {
   if (last === undefined || last.isLast || last.by === by) return
-  const operations: readonly Operation[] = [last.by.operation, by.operation]
-  const [writer, reader] = operations.map(named)
+  const [writer, reader] = [named(last.by), named(by)]
   const why = `${reader} read ${placeText(key, last.value)} as the last value, but ${writer} appended more in the same transaction.`
-  return anomaly('G1b', operations, why)
+  return anomalyOf('G1b', [last.by, by], why)
 }

@@ -1,8 +1,8 @@
 /** Checks the isolation of list-append transactions. Registers and predicates are not supported. */
 
-import { InvariantError, show } from '../../core/base/error'
-import { satisfied } from './completeness'
-import type { History, Operation } from './history'
+import { show } from '../../core/base/error'
+import { firstOf, unique } from './collections'
+import { type History, type Operation, refuse } from './history'
 import {
   type Cycle,
   type CycleStep,
@@ -12,21 +12,18 @@ import {
   type Walks,
   weakestCycle,
 } from './transactions-cycles'
-import { type Dependencies, dependencies, edgeKind, type KeptOrder } from './transactions-graph'
+import { dependencies, edgeKind, type KeptOrder } from './transactions-graph'
 import {
-  type Anomaly,
   type Append,
-  anomaly,
+  anomalyOf,
   type ListRead,
   named,
   placeText,
   type Transaction,
-  type Transactions,
-  textOf,
   transactionsOf,
 } from './transactions-history'
-import { type ListOrder, type ListOrders, listOrders } from './transactions-lists'
-import type { Verdict } from './verdict'
+import { type ListOrder, listOrders } from './transactions-lists'
+import { type Anomaly, satisfied, type Verdict, violation } from './verdict'
 
 /**
  * A transaction isolation level. Each level includes the previous ones.
@@ -120,15 +117,9 @@ const forbidden: Readonly<Record<IsolationLevel, Forbidden>> = {
  */
 export function checkTransactions(history: History, level: IsolationLevel, options: TransactionOptions = {}): Verdict {
   const { order } = options
-  checkOptions(level, order)
-  const isStrict = level === 'strict serializable'
-  const guarantee = isStrict || order === undefined ? level : `${level} in ${order} order`
-  const transactions = transactionsOf(history)
-  const lists = listOrders(transactions)
-  const { found, steps, walks } = judge(transactions, lists, level, isStrict ? 'realtime' : order)
-  if (found !== undefined) return { kind: 'violation', guarantee, steps, ...found }
-  if (forbidden[level] !== 'all' || walks === undefined) return satisfied(history, { guarantee, steps })
-  return satisfied(history, { guarantee, steps, order: sortedBy(walks, transactions.all, lists.happened) })
+  checkOption('level', isolationLevels, level)
+  if (order !== undefined) checkOption('order', ['process', 'realtime'], order)
+  return isolationChecker(history)(level, order)
 }
 
 /**
@@ -148,58 +139,44 @@ export function checkTransactions(history: History, level: IsolationLevel, optio
  * ```
  */
 export function isolationReport(history: History): IsolationReport {
-  const transactions = transactionsOf(history)
-  const orders = listOrders(transactions)
+  const check = isolationChecker(history)
   const holds: IsolationLevel[] = []
-  const anomalies = new Set<string>()
+  const anomalies: string[] = []
   for (const level of isolationLevels) {
-    const { found } = judge(transactions, orders, level, level === 'strict serializable' ? 'realtime' : undefined)
-    if (found === undefined) holds.push(level)
-    else anomalies.add(found.anomaly)
+    const verdict = check(level)
+    if (verdict.kind === 'violation') anomalies.push(verdict.anomaly)
+    else holds.push(level)
   }
-  return { holds, anomalies: [...anomalies] }
+  return { holds, anomalies: unique(anomalies) }
 }
 
-function checkOptions(level: IsolationLevel, order: KeptOrder | undefined): void {
-  if (!isolationLevels.includes(level)) refuse('level', isolationLevels, level)
-  if (order !== undefined && order !== 'process' && order !== 'realtime')
-    refuse('order', ['process', 'realtime'], order)
+function checkOption(what: string, allowed: readonly string[], got: string): void {
+  if (!allowed.includes(got))
+    refuse(`Transactions: the ${what} must be one of ${show(allowed)}, got ${show(got)}.`, got)
 }
 
-function refuse(what: string, allowed: readonly string[], got: unknown): never {
-  throw new InvariantError(
-    'argument',
-    `Transactions: the ${what} must be one of ${show(allowed)}, got ${show(got)}.`,
-    got,
-  )
-}
-
-interface Judgement {
-  readonly found?: Anomaly
-  readonly steps: number
-  /** The acyclic graph, if there is no anomaly. */
-  readonly walks?: Walks
-}
-
-/** The weakest anomaly that the level forbids. */
-function judge({ all }: Transactions, lists: ListOrders, level: IsolationLevel, kept?: KeptOrder): Judgement {
-  const { orders, happened, anomalies } = lists
-  if (anomalies[0] !== undefined) return { found: anomalies[0], steps: all.length }
-  const graph = dependencies(all, happened, orders, kept)
-  const steps = graph.nodes + graph.from.length
-  const walks = forbiddenWalks(graph, forbidden[level])
-  const [torn] = level === 'read committed' ? [] : snapshotAnomalies(orders)
-  if (torn === undefined && !hasCycle(walks)) return { steps, walks }
-  const found = weakestOf(graph, level, torn, kept)
-  return { found: 'steps' in found ? cycleEvidence(found, all, orders) : found, steps }
-}
-
-/** A lost update or non-repeatable read is weaker and clearer than a cycle with `rw` edges, so it is preferred. */
-function weakestOf(graph: Dependencies, level: IsolationLevel, torn: Anomaly | undefined, kept?: KeptOrder) {
-  const ofValues = torn && weakestCycle(graph, 'values')
-  return (
-    ofValues ?? torn ?? (weakestCycle(graph, forbidden[level], kept) as NonNullable<ReturnType<typeof weakestCycle>>)
-  )
+/** Infers the order of appends once, and returns a check for the weakest anomaly that a level forbids. */
+function isolationChecker(history: History): (level: IsolationLevel, order?: KeptOrder) => Verdict {
+  const transactions = transactionsOf(history)
+  const { all } = transactions
+  const { orders, happened, anomalies } = listOrders(transactions)
+  return (level, order) => {
+    const isStrict = level === 'strict serializable'
+    const guarantee = isStrict || order === undefined ? level : `${level} in ${order} order`
+    if (anomalies[0]) return violation(guarantee, all.length, anomalies[0])
+    const kept = isStrict ? 'realtime' : order
+    const cycles = forbidden[level]
+    const graph = dependencies(all, happened, orders, kept)
+    const steps = graph.nodes + graph.from.length
+    const walks = forbiddenWalks(graph, cycles)
+    const direct =
+      cycles === 'values' ? undefined : firstOf(orders, list => nonRepeatableRead(list) ?? lostUpdate(list))
+    if (!direct && !hasCycle(walks))
+      return satisfied(history, guarantee, steps, cycles === 'all' ? sortedBy(walks, all, happened) : undefined)
+    // A lost update or non-repeatable read is weaker and clearer than a cycle with `rw` edges, so it is preferred.
+    const cycle = direct ? weakestCycle(graph, 'values') : weakestCycle(graph, cycles, kept)
+    return violation(guarantee, steps, cycle ? cycleEvidence(cycle, all, orders) : (direct as Anomaly))
+  }
 }
 
 /** Sorts the committed transactions topologically. Components are numbered in the reverse of that order. */
@@ -213,28 +190,24 @@ function sortedBy(
   return those.sort((a, b) => placeOf(b) - placeOf(a)).map(({ operation }) => operation)
 }
 
-
 /**
  * Explains each edge of a cycle. The reads that reveal the order of appends are included, so that the reported
  * transactions are a violation by themselves.
  */
 function cycleEvidence({ name, steps }: Cycle, all: readonly Transaction[], orders: readonly ListOrder[]): Anomaly {
   const inCycle = new Set(steps.map(({ from }) => all[from] as Transaction))
-  const operations: Operation[] = [...inCycle].map(({ operation }) => operation)
+  const involved = [...inCycle]
   const reasons = steps.map(step => {
     const [a, b] = [all[step.from], all[step.to]] as [Transaction, Transaction]
-    const { why, witness } = reasonOf(step, a, b, orders, inCycle)
-    if (witness !== undefined) operations.push(witness.by.operation)
-    return `${named(a.operation)} comes before ${named(b.operation)}, ${why}`
+    const [why, witness] = reasonOf(step, a, b, orders, inCycle)
+    if (witness !== undefined) involved.push(witness.by)
+    return `${named(a)} comes before ${named(b)}, ${why}`
   })
-  return anomaly(name, operations, `No valid order exists: ${reasons.join('; ')}.`)
+  return anomalyOf(name, involved, `No valid order exists: ${reasons.join('; ')}.`)
 }
 
-interface Reason {
-  readonly why: string
-  /** A read that shows the order of two appends. */
-  readonly witness?: ListRead
-}
+/** `witness` is a read that shows the order of two appends. */
+type Reason = readonly [why: string, witness?: ListRead]
 
 function reasonOf(
   { kind, list }: CycleStep,
@@ -243,18 +216,18 @@ function reasonOf(
   orders: readonly ListOrder[],
   inCycle: ReadonlySet<Transaction>,
 ): Reason {
-  if (kind === edgeKind.process) return { why: 'which the same process called later' }
-  if (kind === edgeKind.realtime) return { why: 'which was called after it had ended' }
+  if (kind === edgeKind.process) return ['which the same process called later']
+  if (kind === edgeKind.realtime) return ['which was called after it had ended']
   const order = orders[list] as ListOrder
-  const { key, reads } = order.part
+  const { part, versions, unseen } = order
   if (kind === edgeKind.ww) return appendReason(order, a, b, inCycle)
+  const lengths = (reader: Transaction) => part.reads.filter(({ by }) => by === reader).map(read => read.list.length)
   if (kind === edgeKind.wr) {
-    const read = reads.find(({ by, list: read }) => by === b && lastOf(order, read.length)?.by === a) as ListRead
-    return { why: `which read its ${placeText(key, lastOf(order, read.list.length)?.value)}` }
+    const last = lengths(b).map(length => versions[length - 1])
+    return [`which read its ${placeText(part.key, last.find(append => append?.by === a)?.value)}`]
   }
-  const next = (read: ListRead) => order.versions[read.list.length] ?? order.unseen.find(({ by }) => by === b)
-  const read = reads.find(one => one.by === a && next(one)?.by === b) as ListRead
-  return { why: `whose ${placeText(key, next(read)?.value)} it did not see` }
+  const next = lengths(a).map(length => versions[length] ?? unseen.find(({ by }) => by === b))
+  return [`whose ${placeText(part.key, next.find(append => append?.by === b)?.value)} it did not see`]
 }
 
 /** The two values are adjacent, or the second was never read and so follows all that were. */
@@ -271,18 +244,8 @@ function appendReason(
   const length = isRead ? place + 2 : versions.length
   const witness = part.reads.find(({ by, list }) => inCycle.has(by) && list.length >= length) ?? (longest as ListRead)
   const saw = isRead ? 'read them' : `read only the first`
-  const why = `which appended ${textOf(second.value)} to ${textOf(part.key)} after its ${textOf(first.value)}, as ${named(witness.by.operation)} ${saw}`
-  return { why, witness }
-}
-
-function lastOf({ versions }: ListOrder, length: number): Append | undefined {
-  return versions[length - 1]
-}
-
-
-/** Finds the first non-repeatable read or lost update in each list. Neither needs the graph. O(reads). */
-function snapshotAnomalies(orders: readonly ListOrder[]): readonly Anomaly[] {
-  return orders.flatMap(order => changingList(order) ?? lostUpdate(order) ?? [])
+  const why = `which appended ${show(second.value)} to ${show(part.key)} after its ${show(first.value)}, as ${named(witness.by)} ${saw}`
+  return [why, witness]
 }
 
 /** Identifies the snapshot of a read by the number of values from other transactions. */
@@ -290,7 +253,7 @@ function versionOf({ list, ownBefore }: ListRead): number {
   return list.length - ownBefore
 }
 
-function changingList({ part, versions }: ListOrder): Anomaly | undefined {
+function nonRepeatableRead({ part, versions }: ListOrder): Anomaly | undefined {
   // The reads of one transaction are adjacent.
   for (let i = 1; i < part.reads.length; i++) {
     const [before, read] = [part.reads[i - 1], part.reads[i]] as [ListRead, ListRead]
@@ -298,10 +261,10 @@ function changingList({ part, versions }: ListOrder): Anomaly | undefined {
     const longer = versionOf(before) < versionOf(read) ? read : before
     const others = versions.slice(0, longer.list.length).filter(({ by }) => by !== read.by)
     const change = others[Math.min(versionOf(before), versionOf(read))] as Append
-    const writer = change.by.operation
-    const reader = read.by.operation
-    const why = `${named(reader)} read ${textOf(part.key)} twice, once with and once without ${textOf(change.value)}, which ${named(writer)} appended.`
-    return anomaly('internal inconsistency', [writer, reader], why)
+    const writer = change.by
+    const reader = read.by
+    const why = `${named(reader)} read ${show(part.key)} twice, once with and once without ${show(change.value)}, which ${named(writer)} appended.`
+    return anomalyOf('internal inconsistency', [writer, reader], why)
   }
   return
 }
@@ -313,10 +276,10 @@ function lostUpdate({ part }: ListOrder): Anomaly | undefined {
     const version = versionOf(read)
     const other = updates.get(version)
     if (other !== undefined && other !== read.by) {
-      const [a, b] = [other.operation, read.by.operation]
-      const known = version === 0 ? 'still empty' : `up to ${textOf(read.list[version - 1])}`
-      const why = `${named(a)} and ${named(b)} both read ${textOf(part.key)} ${known} and appended to it, and neither saw the other's append.`
-      return anomaly('lost update', [a, b], why)
+      const [a, b] = [other, read.by]
+      const known = version === 0 ? 'still empty' : `up to ${show(read.list[version - 1])}`
+      const why = `${named(a)} and ${named(b)} both read ${show(part.key)} ${known} and appended to it, and neither saw the other's append.`
+      return anomalyOf('lost update', [a, b], why)
     }
     updates.set(version, read.by)
   }

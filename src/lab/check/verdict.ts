@@ -1,6 +1,8 @@
 /** The result of a checker. It is not a boolean, because an undecided search must not pass as a success. */
+
 import { escapeControls } from '../../core/base/escape'
-import type { Operation } from './history'
+import { unique } from './collections'
+import { byCall, type History, isOk, type Operation } from './history'
 
 /** The verdict for a history that satisfies the guarantee. */
 export interface Satisfied {
@@ -54,4 +56,40 @@ export function verdictText(verdict: Verdict): string {
   if (verdict.kind === 'ok') return `${verdict.guarantee}: ok`
   if (verdict.kind === 'unknown') return escapeControls(`${verdict.guarantee}: unknown. ${verdict.reason}`)
   return escapeControls(`${verdict.guarantee}: violated (${verdict.anomaly}). ${verdict.explanation}`)
+}
+
+/** The evidence for a violation. */
+export type Anomaly = Pick<Violation, 'anomaly' | 'operations' | 'explanation'>
+
+/** Sorts the operations, and drops duplicates. */
+export function anomaly(name: string, operations: History, explanation: string): Anomaly {
+  return { anomaly: name, operations: byCall(unique(operations)), explanation }
+}
+
+export function violation(guarantee: string, steps: number, found: Anomaly): Violation {
+  return { kind: 'violation', guarantee, steps, ...found }
+}
+
+export function undecided(guarantee: string, steps: number, reason: string): Undecided {
+  return { kind: 'unknown', guarantee, steps, reason }
+}
+
+/** Returns the verdict of a checker that had nothing to check. */
+export function vacuous(guarantee: string, steps: number, cause: string): Undecided {
+  return { ...undecided(guarantee, steps, `There is nothing to check: ${cause}.`), isVacuous: true }
+}
+
+/** Returns the `ok` verdict, or `unknown` if there are operations and none succeeded, which proves nothing. */
+export function satisfied(history: History, guarantee: string, steps: number, order?: History): Verdict {
+  if (history.length === 0 || history.some(isOk)) return { kind: 'ok', guarantee, steps, ...(order && { order }) }
+  return vacuous(guarantee, steps, 'no operation succeeded')
+}
+
+export function verdictOf(
+  history: History,
+  guarantee: string,
+  found: Anomaly | undefined,
+  steps = history.length,
+): Verdict {
+  return found ? violation(guarantee, steps, found) : satisfied(history, guarantee, steps)
 }

@@ -1,13 +1,20 @@
 /** Measures how far reads lag behind writes, in versions. */
 
-import { invariant, show } from '../../core/base/error'
-import { satisfied } from './completeness'
-import { saysSomething } from './evidence'
-import type { History } from './history'
-import { checkLinearizable, type LinearizableOptions, mergedOrder, type Searched, searchObjects } from './linearizable'
+import { show } from '../../core/base/error'
+import { defined, isCount } from './collections'
+import { isRelevant } from './evidence'
+import { type History, refuse } from './history'
+import {
+  checkLinearizable,
+  type LinearizableOptions,
+  mergedOrder,
+  type Searched,
+  searchObjects,
+  simplerHistories,
+} from './linearizable'
 import { illegal, type Model } from './model'
 import { valueText } from './value-text'
-import type { Satisfied, Undecided, Violation } from './verdict'
+import { type Satisfied, satisfied, type Undecided, undecided, type Violation } from './verdict'
 
 /** Options of {@link versionStaleness}. */
 export interface VersionStalenessOptions extends LinearizableOptions {
@@ -52,61 +59,46 @@ export function versionStaleness<State>(
   options: VersionStalenessOptions = {},
 ): VersionStaleness {
   const { kMax = versionsOf(model, history), ...searchOptions } = options
-  invariant(Number.isSafeInteger(kMax) && kMax >= 1, 'argument', () => {
-    return `Version staleness: kMax must be a whole number of at least 1, got ${show(kMax)}. 1 is linearizability.`
-  })
-  const { found, undecided, steps } = leastK(k => searchObjects(staleModel(model, k), history, searchOptions), kMax)
-  if (found !== undefined) {
-    const guarantee = guaranteeOf(found.k)
-    const verdict = satisfied(history, { guarantee, steps, order: mergedOrder(found.searches) })
-    return verdict.kind === 'ok' ? { ...verdict, k: found.k } : verdict
+  if (!isCount(kMax) || kMax < 1)
+    refuse(`Version staleness: kMax must be a whole number of at least 1, got ${show(kMax)}. 1 is linearizability.`)
+  // A history that is valid for k is valid for any larger k. So k doubles until it is enough, then we bisect.
+  let [tooFew, enough, steps] = [0, kMax + 1, 0]
+  let found: Searched | undefined
+  while (enough - tooFew > 1) {
+    const k = found ? (tooFew + enough) >> 1 : Math.min(kMax, Math.max(1, tooFew * 2))
+    const searched = searchObjects(staleModel(model, k), history, searchOptions)
+    steps += searched.steps
+    if (searched.undecided.length > 0) {
+      const versions = k === 1 ? 'the newest version' : `one of the ${k} newest versions`
+      const reason = `The search could not decide if each read returns ${versions}. Allow more steps, or record ${simplerHistories}.`
+      return undecided(guaranteeOf(kMax), steps, reason)
+    }
+    if (searched.refuted) tooFew = k
+    else {
+      enough = k
+      found = searched
+    }
   }
-  if (undecided !== undefined) {
-    const reason = `The search could not decide if each read returns ${undecided === 1 ? 'the newest version' : `one of the ${undecided} newest versions`}. Allow more steps, or record histories with fewer concurrent operations and fewer unknown outcomes.`
-    return { kind: 'unknown', guarantee: guaranteeOf(kMax), steps, reason }
+  if (found) {
+    const verdict = satisfied(history, guaranteeOf(enough), steps, mergedOrder(found.searches))
+    return verdict.kind === 'ok' ? { ...verdict, k: enough } : verdict
   }
   const verdict = checkLinearizable(staleModel(model, kMax), history, searchOptions)
   return { ...(verdict as Violation), guarantee: guaranteeOf(kMax), steps: steps + verdict.steps }
-}
-
-interface LeastK {
-  readonly found?: Searched & { readonly k: number }
-  /** The k for which the steps ran out. */
-  readonly undecided?: number
-  readonly steps: number
-}
-
-/** A history that is valid for k is valid for any larger k. So k doubles until it is enough, then we bisect. */
-function leastK(search: (k: number) => Searched, kMax: number): LeastK {
-  let [tooFew, enough, steps] = [0, kMax + 1, 0]
-  let found: LeastK['found']
-  while (enough - tooFew > 1) {
-    const k = found === undefined ? Math.min(kMax, Math.max(1, tooFew * 2)) : (tooFew + enough) >> 1
-    const searched = search(k)
-    steps += searched.steps
-    if (searched.undecided.length > 0) return { undecided: k, steps }
-    if (searched.refuted === undefined) {
-      enough = k
-      found = { ...searched, k }
-    } else tooFew = k
-  }
-  return { ...(found && { found }), steps }
 }
 
 const guaranteeOf = (k: number): string => (k === 1 ? 'linearizability' : `reads of the ${k} newest versions`)
 
 /** Counts all versions, including the initial one. No read can lag further. */
 function versionsOf<State>(model: Model<State>, history: History): number {
-  return 1 + history.filter(operation => saysSomething(model, operation) && !model.isRead(operation)).length
+  return 1 + history.filter(operation => isRelevant(model, operation) && !model.isRead(operation)).length
 }
-
 
 /** The last `k` states, newest first. */
 export type Versions<State> = readonly State[]
 
 /** Wraps a model so that a read may see any of the `k` newest versions. */
 function staleModel<State>(model: Model<State>, k: number): Model<Versions<State>> {
-  const { about, isOutputOptional } = model
   return {
     name: `${model.name}, ${k} versions`,
     initial: [model.initial],
@@ -118,7 +110,6 @@ function staleModel<State>(model: Model<State>, k: number): Model<Versions<State
     },
     stateKey: versions => valueText(model.stateKey === undefined ? versions : versions.map(model.stateKey)),
     isRead: model.isRead,
-    ...(about && { about }),
-    ...(isOutputOptional && { isOutputOptional }),
+    ...defined({ about: model.about, isOutputOptional: model.isOutputOptional }),
   }
 }

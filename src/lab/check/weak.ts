@@ -1,11 +1,10 @@
 /** Checks the weakest guarantee: reads return only values that were written and have not expired. */
 
 import { impossibleRead } from './clusters'
-import { satisfied } from './completeness'
-import { endOf, type History, type Operation, operationText } from './history'
-import { type RegisterOptions, type RegisterPart, registerParts, valueIn, valueKey } from './register-history'
-import type { Verdict } from './verdict'
-import { byCall } from './well-formed'
+import { firstOf } from './collections'
+import { endOf, type History, operationText } from './history'
+import { type RegisterOptions, type RegisterPart, registerParts, valueKey, valueKeyOf } from './register-history'
+import { anomaly, type Verdict, verdictOf } from './verdict'
 import { sourcesOf } from './zones'
 
 /** Options of {@link checkWeak}. */
@@ -40,31 +39,24 @@ export interface WeakOptions extends RegisterOptions {
  * @see docs/check.md
  */
 export function checkWeak(history: History, options: WeakOptions = {}): Verdict {
-  const { initial = null, expiresAfter = Number.POSITIVE_INFINITY } = options
-  const guarantee = expiresAfter === Number.POSITIVE_INFINITY ? 'weak' : `weak, expiring after ${expiresAfter}`
-  for (const part of registerParts(history)) {
-    const fault = partFault(part, valueKey(initial), expiresAfter)
-    if (fault !== undefined) return { kind: 'violation', guarantee, steps: history.length, ...fault }
-  }
-  return satisfied(history, { guarantee, steps: history.length })
+  const { initial = null, expiresAfter = Infinity } = options
+  const guarantee = expiresAfter === Infinity ? 'weak' : `weak, expiring after ${expiresAfter}`
+  const found = firstOf(registerParts(history), part => partFault(part, valueKey(initial), expiresAfter))
+  return verdictOf(history, guarantee, found)
 }
 
 function partFault({ reads, writes, failed }: RegisterPart, initial: unknown, expiresAfter: number) {
   const source = sourcesOf(writes)
   for (const read of reads) {
-    const value = valueIn(read)
-    if (valueKey(value) === initial) continue
+    const value = valueKeyOf(read)
+    if (value === initial) continue
     const write = source(value, endOf(read))
-    if (write === undefined) return impossibleRead(read, source(value, Number.POSITIVE_INFINITY), failed)
-    if (endOf(write) + expiresAfter < read.call) return expiredRead(read, write, expiresAfter)
+    if (write === undefined) return impossibleRead(read, source(value, Infinity), failed)
+    const expiry = endOf(write) + expiresAfter
+    if (expiry < read.call) {
+      const why = `"${operationText(read)}" returned the value of "${operationText(write)}", which expired at ${expiry} at the latest.`
+      return anomaly('read after expiry', [write, read], why)
+    }
   }
   return undefined
-}
-
-function expiredRead(read: Operation, write: Operation, expiresAfter: number) {
-  return {
-    anomaly: 'read after expiry',
-    operations: byCall([write, read]),
-    explanation: `"${operationText(read)}" returned the value of "${operationText(write)}", which expired at ${endOf(write) + expiresAfter} at the latest.`,
-  }
 }

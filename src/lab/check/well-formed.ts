@@ -1,8 +1,8 @@
 /** Validates and sorts a history, so that a bug in the recorder is not reported as a bug in the system. */
 
-import { InvariantError, show } from '../../core/base/error'
+import { show } from '../../core/base/error'
 import { extraFields, misnamedField } from './completeness'
-import { endOf, type History, type Operation, operationText } from './history'
+import { byCall, endOf, type History, type Operation, operationText, refuse } from './history'
 
 /**
  * Validates a history and returns it sorted by call time. O(n log n).
@@ -15,11 +15,7 @@ import { endOf, type History, type Operation, operationText } from './history'
  * at the same time counts as before, as touching intervals are concurrent. After an unknown outcome it must not call at
  * all.
  */
-export function wellFormed(history: History): void {
-  inOrder(history)
-}
-
-export function inOrder(history: History): readonly Operation[] {
+export function wellFormed(history: History): History {
   for (const operation of history) checkOperation(operation)
   const operations = byCall(history)
   const lasts = new Map<string, Operation>()
@@ -29,27 +25,6 @@ export function inOrder(history: History): readonly Operation[] {
     lasts.set(operation.process, operation)
   }
   return operations
-}
-
-/** Sorts by call time, then by end. O(n log n). */
-export function byCall(history: History): readonly Operation[] {
-  return history.slice().sort((a, b) => a.call - b.call || compare(endOf(a), endOf(b)))
-}
-
-/** The operations of each process by time of call; processes by their first call. O(n log n). */
-export function byProcess(history: History): ReadonlyMap<string, readonly Operation[]> {
-  const processes = new Map<string, Operation[]>()
-  for (const operation of byCall(history)) {
-    const operations = processes.get(operation.process)
-    if (operations === undefined) processes.set(operation.process, [operation])
-    else operations.push(operation)
-  }
-  return processes
-}
-
-/** Subtraction would return NaN for two infinities. */
-function compare(a: number, b: number): number {
-  return a < b ? -1 : a > b ? 1 : 0
 }
 
 function checkOperation(operation: Operation): void {
@@ -84,8 +59,4 @@ function refuseCall(last: Operation, next: Operation): never {
       ? `History: a process must not call again after an unknown outcome, got "${after}" after "${before}". Continue under a new process name.`
       : `History: a process must call after its last return, got "${after}" after "${before}". Give each concurrent client its own name, and each event of a process a distinct time.`
   return refuse(message, [last, next])
-}
-
-function refuse(message: string, detail: unknown): never {
-  throw new InvariantError('argument', message, detail)
 }

@@ -7,8 +7,9 @@
  */
 
 import type { Cluster } from './clusters'
+import { compare, countWhere, entryOf } from './collections'
 import { endOf, type Operation } from './history'
-import { valueIn, valueKey } from './register-history'
+import { valueKeyOf } from './register-history'
 
 /** A zone is forward if `end < call`, otherwise backward. */
 export interface Zone {
@@ -26,7 +27,7 @@ export type Conflict = readonly [Zone, Zone]
 
 /** For linearizability. */
 export function atomicZone(cluster: Cluster): Zone {
-  return zone(cluster, cluster.firstEnd, cluster.ended, 0)
+  return laggingZone(cluster, 0)
 }
 
 /** For regularity, where a completed read does not constrain later reads. */
@@ -67,39 +68,20 @@ function zone(cluster: Cluster, end: number, ended: Operation | undefined, lag: 
     : { cluster, end, ended, call: writeCall, called: cluster.write }
 }
 
-function compare(a: number, b: number): number {
-  return a < b ? -1 : a > b ? 1 : 0
-}
-
-
-/** Returns the best candidate for a read: of the writes of `value` called by `time`, the one that ended last. */
-export type Source = (value: unknown, time: number) => Operation | undefined
+/** Returns the best candidate for a read: of the writes of a value called by `time`, the one that ended last. */
+export type Source = (valueKey: unknown, time: number) => Operation | undefined
 
 /** `writes` must be sorted by call time, and may repeat values. O(n), then O(log n) per lookup. */
 export function sourcesOf(writes: readonly Operation[]): Source {
   /** By value: a running maximum of the ends of its writes. */
   const lasting = new Map<unknown, { readonly call: number; readonly write: Operation }[]>()
   for (const write of writes) {
-    const value = valueKey(valueIn(write))
-    const rows = lasting.get(value)
-    const last = rows?.[rows.length - 1]?.write
-    const row = { call: write.call, write: last !== undefined && endOf(last) > endOf(write) ? last : write }
-    if (rows === undefined) lasting.set(value, [row])
-    else rows.push(row)
+    const rows = entryOf(lasting, valueKeyOf(write))
+    const last = rows.at(-1)?.write
+    rows.push({ call: write.call, write: last && endOf(last) > endOf(write) ? last : write })
   }
   return (value, time) => {
-    const rows = lasting.get(valueKey(value)) ?? []
+    const rows = lasting.get(value) ?? []
     return rows[countWhere(rows, row => row.call <= time) - 1]?.write
   }
-}
-
-export function countWhere<Row>(rows: readonly Row[], keeps: (row: Row) => boolean): number {
-  let low = 0
-  let high = rows.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (keeps(rows[middle] as Row)) low = middle + 1
-    else high = middle
-  }
-  return low
 }

@@ -1,37 +1,33 @@
 /** Parses and validates command-line arguments. */
 import { type ParseArgsConfig, parseArgs } from 'node:util'
-import { counted } from './text'
-import { messageOf, UsageError } from './usage-error'
+import { isCount } from '../check/collections'
+import { countText } from '../check/report-text'
+import { messageOf, usageError } from './usage-error'
 
-export type OptionTypes = Readonly<Record<string, 'string' | 'boolean'>>
-
-export interface Given<Types extends OptionTypes> {
-  readonly values: { readonly [Name in keyof Types]?: Types[Name] extends 'string' ? string : true }
-  readonly files: readonly string[]
-}
-
-/** Parses the arguments after the name of the command. */
-export function parseCommand<const Types extends OptionTypes>(
+/** Parses the arguments after the command's name. `names` take a value and `flags` do not. */
+export function parseCommand<Name extends string, Flag extends string = never>(
   command: string,
   args: readonly string[],
-  types: Types,
-): Given<Types> {
+  names: readonly Name[],
+  flags: readonly Flag[] = [],
+): readonly [values: Partial<Record<Name, string> & Record<Flag | 'json', true>>, files: readonly string[]] {
   const options: NonNullable<ParseArgsConfig['options']> = {}
-  for (const [name, type] of Object.entries(types)) options[name] = { type }
+  for (const name of names) options[name] = { type: 'string' }
+  for (const name of [...flags, 'json', 'debug']) options[name] = { type: 'boolean' }
   try {
     const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true })
-    return { values: values as Given<Types>['values'], files: positionals }
+    return [values as never, positionals]
   } catch (error) {
-    throw new UsageError(`${complaint(messageOf(error), types)} Run \`npx meldkit help ${command}\` for all options.`)
+    usageError(`${parseProblem(messageOf(error), options)} Run \`npx meldkit help ${command}\` for all options.`)
   }
 }
 
 /** Shortens Node's message to one sentence, and suggests a similar option. */
-function complaint(message: string, types: OptionTypes): string {
+function parseProblem(message: string, options: object): string {
   const unknown = /^Unknown option '(-+)([^']*)'/.exec(message)
   if (unknown === null) return message.split(/(?<=\.)\s/)[0]!.replace(/\.?$/, '.')
   const [, dashes, name] = unknown as unknown as [string, string, string]
-  const near = Object.keys(types).find(known => known.startsWith(name) || isNear(name, known))
+  const near = Object.keys(options).find(known => known.startsWith(name) || isNear(name, known))
   return `There is no option ${dashes}${name}${near === undefined ? '.' : `; did you mean --${near}?`}`
 }
 
@@ -43,35 +39,37 @@ function isNear(a: string, b: string): boolean {
   return restA.slice(1) === restB || restA === restB.slice(1) || restA.slice(1) === restB.slice(1)
 }
 
+function badValue(option: string, expected: string, text: string): never {
+  usageError(`--${option} needs ${expected}, got ${JSON.stringify(text)}.`)
+}
+
 export function wholeNumber(option: string, text: string, min: number): number {
   const value = Number(text.replaceAll('_', ''))
-  if (text.trim() === '' || !Number.isSafeInteger(value) || value < min) {
-    throw new UsageError(`--${option} needs a whole number of at least ${min}, got ${JSON.stringify(text)}.`)
-  }
-  return value
+  const isValid = text.trim() !== '' && isCount(value) && value >= min
+  return isValid ? value : badValue(option, `a whole number of at least ${min}`, text)
 }
 
 export function positiveNumber(option: string, text: string): number {
   const value = Number(text)
-  if (text.trim() === '' || !Number.isFinite(value) || value <= 0) {
-    throw new UsageError(`--${option} needs a number above 0, got ${JSON.stringify(text)}.`)
-  }
-  return value
+  return Number.isFinite(value) && value > 0 ? value : badValue(option, 'a number above 0', text)
 }
 
 export function oneOf<Word extends string>(option: string, text: string, words: readonly Word[]): Word {
-  const word = words.find(word => word === text)
-  if (word === undefined) {
-    throw new UsageError(`--${option} needs one of ${words.join(', ')}, got ${JSON.stringify(text)}.`)
-  }
-  return word
+  return words.find(word => word === text) ?? badValue(option, `one of ${words.join(', ')}`, text)
+}
+
+export const commaList = (text: string): readonly string[] => text.split(',').map(item => item.trim())
+
+/** Parses an option that has no default. */
+export function optional<Value>(text: string | undefined, parse: (text: string) => Value): Value | undefined {
+  return text === undefined ? undefined : parse(text)
 }
 
 export function onlyFile(command: string, what: string, files: readonly string[]): string {
   const [file, ...more] = files
   if (file === undefined || more.length > 0) {
-    throw new UsageError(
-      `meldkit ${command} needs one ${what}, got ${counted(files.length, 'argument')}${more.length > 0 ? `: ${files.join(' ')}` : ''}. Run \`npx meldkit help ${command}\` for its usage.`,
+    usageError(
+      `meldkit ${command} needs one ${what}, got ${countText(files.length, 'argument')}${more.length > 0 ? `: ${files.join(' ')}` : ''}. Run \`npx meldkit help ${command}\` for its usage.`,
     )
   }
   return file

@@ -3,67 +3,74 @@
 import { join } from 'node:path'
 import { escapeControls } from '../../core/base/escape'
 import { isReadName } from '../check/completeness'
-import { type History, type Operation, operationText } from '../check/history'
+import { byKey, byProcess, type History, type Operation, operationText } from '../check/history'
 import { historyHtml } from '../check/history-html'
-import { type Verdict, verdictText } from '../check/verdict'
-import { oneOf, parseCommand, wholeNumber } from './arguments'
+import { stepsMaxDefault } from '../check/linear-search'
+import { countText, numberText } from '../check/report-text'
+import { undecided, type Verdict, verdictText } from '../check/verdict'
+import { oneOf, optional, parseCommand, wholeNumber } from './arguments'
 import { type ExitCode, exitCode, worst } from './exit-code'
-import { ask, type GuaranteeName, guaranteeNames, type Question, searches, usualGuarantee } from './guarantees'
+import {
+  type CheckerOptions,
+  checkers,
+  type GuaranteeName,
+  guaranteeNames,
+  searches,
+  usualGuarantee,
+} from './guarantees'
 import { fittingModel, type ModelName, modelNames, modelOf } from './models'
-import { type ProgressBar, progressBar } from './progress'
-import { type HistoryFormat, historyFormats, readHistory } from './read-history'
+import { progressBar } from './progress'
+import { historyFormats, readHistory } from './read-history'
 import type { Shell } from './shell'
-import { counted, fileName, grouped } from './text'
-import { isUsersFault, messageOf, UsageError } from './usage-error'
+import { fileName, prettyJson } from './text'
+import { isUsersFault, messageOf, usageError } from './usage-error'
 
 /** Ctrl-C needs no handler, because each verdict is printed as soon as it is known. */
 export async function checkCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {
   const options = checkOptions(args)
+  const { files, json } = options
   const codes: ExitCode[] = []
   const data: unknown[] = []
   const guarantees = new Set<GuaranteeName>()
-  for (const file of options.files) {
+  for (const file of files) {
     try {
-      const checked = await checkFile(file, options, shell)
-      if (!options.json) shell.out(options.files.length === 1 ? checkedText(checked) : checkedLine(checked))
-      data.push(checkedData(checked))
-      guarantees.add(checked.asked)
+      const history = readHistory(file, await shell.read(file), options.format)
+      const guarantee = options.guarantee ?? usualGuarantee(history)
+      const checked = await checkFile(file, history, guarantee, options, shell)
+      if (!json) shell.out(files.length === 1 ? checkedText(checked, history) : checkedLine(checked))
+      // The valid order is omitted, because it is as long as the history.
+      data.push({ ...checked, verdict: { ...checked.verdict, order: undefined } })
+      guarantees.add(guarantee)
       codes.push(codeOf(checked.verdict))
     } catch (error) {
       const message = refusal(file, error)
       // With several files, one bad file does not stop the rest.
-      if (options.files.length === 1) throw new UsageError(message, { cause: error })
-      if (!options.json) shell.err(`meldkit: ${escapeControls(message)}\n`)
+      if (files.length === 1) usageError(message, error)
+      if (!json) shell.err(`meldkit: ${escapeControls(message)}\n`)
       data.push({ file, error: message })
       codes.push(exitCode.usage)
     }
   }
-  if (options.json) shell.out(`${JSON.stringify({ guarantee: commonOf([...guarantees]), files: data }, null, 2)}\n`)
+  if (json) shell.out(prettyJson({ guarantee: guarantees.size === 1 ? [...guarantees][0] : undefined, files: data }))
   return worst(codes)
 }
 
-/** Returns undefined if the files were checked against different guarantees. */
-function commonOf([first, ...others]: readonly GuaranteeName[]): GuaranteeName | undefined {
-  return others.length === 0 ? first : undefined
-}
-
-interface Asked extends CheckedFile {
-  readonly asked: GuaranteeName
-}
-
-async function checkFile(file: string, options: CheckOptions, shell: Shell): Promise<Asked> {
-  const history = readHistory(file, await shell.read(file), options.format)
-  const { guarantee = usualGuarantee(history) } = options
-  const modelName = searches(guarantee) ? (options.model ?? fittingModel(history)) : undefined
-  const bar = progressBar(shell)
-  const verdict = await decide(file, { guarantee }, questionOf(history, modelName, options), shell, bar)
-  bar.clear()
-  const model = history.length > 0 && modelName !== undefined && { model: modelName }
-  const checked = { file, history, verdict, asked: guarantee, ...model }
+async function checkFile(
+  file: string,
+  history: History,
+  guarantee: GuaranteeName,
+  options: ReturnType<typeof checkOptions>,
+  shell: Shell,
+): Promise<CheckedFile> {
+  const operations = history.length
+  const model = searches(guarantee) ? (options.model ?? fittingModel(history)) : undefined
+  const withModel = { ...options, model: () => modelOf(model as ModelName, history, options.initial) }
+  let verdict = await decide(file, history, guarantee, withModel, shell)
   if (verdict.kind === 'ok' && !history.some(hasResult)) {
-    const reason = history.length === 0 ? emptyText : 'There is nothing to check: no operation returned a result.'
-    return { ...checked, verdict: { kind: 'unknown', guarantee: verdict.guarantee, steps: 0, reason } }
+    const reason = operations === 0 ? emptyText : 'There is nothing to check: no operation returned a result.'
+    verdict = undecided(verdict.guarantee, 0, reason)
   }
+  const checked = { file, operations, model: operations > 0 ? model : undefined, verdict }
   if (verdict.kind !== 'violation') return checked
   const html = join(options.out, `${fileName(file === '-' ? 'stdin' : file)}.html`)
   await shell.write(html, historyHtml(history, verdict))
@@ -78,15 +85,6 @@ function hasResult({ name, outcome, output, seen, version }: Operation): boolean
   return typeof output === 'boolean' && ['cas', 'add', 'remove'].includes(name)
 }
 
-function questionOf(history: History, model: ModelName | undefined, { initial, steps }: CheckOptions) {
-  return {
-    history,
-    initial: initial?.value ?? null,
-    model: () => modelOf(model ?? 'register', history, initial),
-    stepsMax: steps,
-  }
-}
-
 function codeOf({ kind }: Verdict): ExitCode {
   return kind === 'ok' ? exitCode.ok : kind === 'violation' ? exitCode.problem : exitCode.undecided
 }
@@ -98,50 +96,22 @@ function refusal(file: string, error: unknown): string {
   return message.startsWith(file) ? message : `${file}: ${message}`
 }
 
+const optionNames = ['guarantee', 'model', 'initial', 'steps', 'format', 'out'] as const
 
-export interface CheckOptions {
-  readonly files: readonly string[]
-  /** Default: chosen from the operation names, like `model`. */
-  readonly guarantee?: GuaranteeName
-  readonly model?: ModelName
-  /** Overrides the model's initial value. It is wrapped because it may be any JSON. */
-  readonly initial?: { readonly value: unknown }
-  readonly steps: number
-  readonly format: HistoryFormat | 'auto'
-  readonly out: string
-  readonly json: boolean
-}
-
-const types = {
-  guarantee: 'string',
-  model: 'string',
-  initial: 'string',
-  steps: 'string',
-  format: 'string',
-  out: 'string',
-  json: 'boolean',
-  debug: 'boolean',
-} as const
-
-const stepsDefault = 20_000_000
-
-function checkOptions(args: readonly string[]): CheckOptions {
-  const { values, files } = parseCommand('check', args, types)
+function checkOptions(args: readonly string[]) {
+  const [values, files] = parseCommand('check', args, optionNames)
   if (files.length === 0) {
-    throw new UsageError(
-      'meldkit check needs at least one file, or - for standard input. Run `npx meldkit help check`.',
-    )
+    usageError('meldkit check needs at least one file, or - for standard input. Run `npx meldkit help check`.')
   }
-  const { guarantee, model, initial, steps, format = 'auto' } = values
   return {
     files,
-    ...(guarantee !== undefined && { guarantee: oneOf('guarantee', guarantee, guaranteeNames) }),
-    ...(model !== undefined && { model: oneOf('model', model, modelNames) }),
-    ...(initial !== undefined && { initial: { value: jsonValue(initial) } }),
-    steps: steps === undefined ? stepsDefault : wholeNumber('steps', steps, 1),
-    format: oneOf('format', format, ['auto', ...historyFormats] as const),
+    guarantee: optional(values.guarantee, text => oneOf('guarantee', text, guaranteeNames)),
+    model: optional(values.model, text => oneOf('model', text, modelNames)),
+    initial: optional(values.initial, jsonValue),
+    stepsMax: optional(values.steps, text => wholeNumber('steps', text, 1)) ?? stepsMaxDefault,
+    format: oneOf('format', values.format ?? 'auto', ['auto', ...historyFormats] as const),
     out: values.out ?? 'meldkit-report',
-    json: values.json === true,
+    json: values.json,
   }
 }
 
@@ -149,17 +119,16 @@ function jsonValue(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    throw new UsageError(`--initial needs JSON, such as 0 or '"a"', got ${JSON.stringify(text)}: ${messageOf(error)}.`)
+    usageError(`--initial needs JSON, such as 0 or '"a"', got ${JSON.stringify(text)}: ${messageOf(error)}.`)
   }
 }
 
-
-export interface CheckedFile {
+/** The result for one file, as `--json` prints it. */
+interface CheckedFile {
   readonly file: string
-  readonly history: History
+  readonly operations: number
+  readonly model: ModelName | undefined
   readonly verdict: Verdict
-  /** The model, where the checker has one. */
-  readonly model?: ModelName
   /** The path of the HTML report. */
   readonly html?: string
 }
@@ -170,40 +139,33 @@ const listedMax = 20
 /** An empty history does not pass, because it usually means that the recorder is broken. */
 const emptyText = 'There is nothing to check: the history has no operations.'
 
-function checkedLine({ file, verdict, history, html }: CheckedFile): string {
-  if (history.length === 0) return `${escapeControls(file)}: ${emptyText}\n`
+function checkedLine({ file, verdict, operations, html }: CheckedFile): string {
+  if (operations === 0) return `${escapeControls(file)}: ${emptyText}\n`
   const { kind, guarantee, steps } = verdict
-  const size = `${counted(history.length, 'operation')}, ${counted(steps, 'step')}`
-  const what = kind === 'ok' ? 'ok' : kind === 'unknown' ? 'unknown' : `violated (${verdict.anomaly})`
+  const size = `${countText(operations, 'operation')}, ${countText(steps, 'step')}`
+  const what = kind === 'violation' ? `violated (${verdict.anomaly})` : kind
   return `${escapeControls(`${file}: ${guarantee}: ${what} (${size})${html === undefined ? '' : `; see ${html}`}`)}\n`
 }
 
-function checkedText(checked: CheckedFile): string {
-  const { file, history, verdict, model, html } = checked
+function checkedText(checked: CheckedFile, history: History): string {
+  const { file, verdict, model, html } = checked
   if (history.length === 0) return checkedLine(checked)
-  const keys = counted(new Set(history.map(({ key }) => key)).size, 'key')
-  const processes = counted(new Set(history.map(operation => operation.process)).size, 'process', 'processes')
+  const keys = countText(byKey(history).length, 'key')
+  const processes = countText(byProcess(history).length, 'process', 'processes')
   const as = model === undefined ? '' : `, as ${model}`
   const lines = [
-    `${file}: ${counted(history.length, 'operation')} of ${processes} on ${keys}${as}.`,
-    `${verdictText(verdict)} (${counted(verdict.steps, 'step')})`,
+    `${file}: ${countText(history.length, 'operation')} of ${processes} on ${keys}${as}.`,
+    `${verdictText(verdict)} (${countText(verdict.steps, 'step')})`,
   ]
   if (verdict.kind === 'violation') {
     const { operations } = verdict
-    lines.push('', `Smallest violation found, ${counted(operations.length, 'operation')}:`)
+    lines.push('', `Smallest violation found, ${countText(operations.length, 'operation')}:`)
     for (const operation of operations.slice(0, listedMax)) lines.push(`  ${operationText(operation)}`)
     if (operations.length > listedMax) lines.push(`  and ${operations.length - listedMax} more`)
   }
   if (html !== undefined) lines.push('', `Wrote ${html} (open it in a browser).`)
   return `${lines.map(escapeControls).join('\n')}\n`
 }
-
-/** Builds the `--json` output. It omits the valid order, which is as long as the history. */
-function checkedData({ file, history, verdict, model, html }: CheckedFile): Readonly<Record<string, unknown>> {
-  const { order: _, ...told } = { order: undefined, ...verdict }
-  return { file, operations: history.length, model, verdict: told, html }
-}
-
 
 const growth = 4
 
@@ -213,23 +175,23 @@ const growth = 4
  */
 export async function decide(
   file: string,
-  { guarantee }: { readonly guarantee: GuaranteeName },
-  question: Question,
+  history: History,
+  guarantee: GuaranteeName,
+  options: CheckerOptions,
   shell: Shell,
-  bar: ProgressBar,
   firstSteps = 250_000,
 ): Promise<Verdict> {
-  const { stepsMax } = question
-  if (!searches(guarantee)) return ask(guarantee, question)
-  for (let steps = firstSteps; steps < stepsMax; steps *= growth) {
-    const verdict = ask(guarantee, { ...question, stepsMax: steps })
-    if (verdict.kind !== 'unknown') return verdict
-    bar.show(() => ({
-      part: steps / stepsMax,
-      before: file,
-      after: `undecided after ${grouped(steps)} of ${grouped(stepsMax)} steps`,
-    }))
+  const { stepsMax } = options
+  const [, check] = checkers[guarantee]
+  const bar = progressBar(shell)
+  for (let steps = firstSteps; ; steps *= growth) {
+    const verdict = check(history, { ...options, stepsMax: Math.min(steps, stepsMax) })
+    if (verdict.kind !== 'unknown' || steps >= stepsMax || !searches(guarantee)) {
+      bar.clear()
+      return verdict
+    }
+    const after = `undecided after ${numberText(steps)} of ${numberText(stepsMax)} steps`
+    bar.show({ part: steps / stepsMax, before: file, after })
     await shell.breathe()
   }
-  return ask(guarantee, question)
 }

@@ -5,13 +5,15 @@
  * - EDN maps such as `{:process 0, :type :invoke, :f :get, :key "k", :value nil}`, as in Porcupine's test data and
  *   Jepsen's `history.edn`.
  */
+
+import { isRecord } from '../check/collections'
 import { isReadName, isWriteName } from '../check/completeness'
 import type { History, Operation } from '../check/history'
-import { type Edn, type EdnMap, endsAt, readEdn, skipBlank } from './edn'
-import { UsageError } from './usage-error'
+import { eventTypes } from '../check/history-text'
+import { type Edn, type EdnMap, endsAt, keyText, readEdn, skipBlank } from './edn'
+import { usageError } from './usage-error'
 
 const logLine = /\bjepsen\.util:?\s+(?:-\s+)?(\S+)\s+:(\S+)\s+:(\S+)\s*(.*)$/
-const eventTypes = ['invoke', 'ok', 'fail', 'info']
 
 export function isLogLine(line: string): boolean {
   return logLine.test(line)
@@ -19,15 +21,17 @@ export function isLogLine(line: string): boolean {
 
 export function parseJepsenLog(path: string, text: string): History {
   const events: RecordedEvent[] = []
-  for (const [line, content] of numbered(text)) {
+  for (const [at, content] of text.split(/\r?\n/).entries()) {
+    const line = at + 1
     const found = logLine.exec(content)
     if (found === null) continue
     const [, process, type, name, rest] = found as unknown as [string, string, string, string, string]
-    const read = rest.trim() === '' ? { value: undefined, end: rest.length } : readEdn(rest)
-    if (read === undefined) throw new UsageError(`${path}:${line}: cannot read the value ${JSON.stringify(rest)}.`)
+    const read = rest.trim() === '' ? ([undefined, rest.length] as const) : readEdn(rest)
+    if (read === undefined) usageError(`${path}:${line}: cannot read the value ${JSON.stringify(rest)}.`)
+    const [value, end] = read
     // Any text after the value is an error message.
-    const error = endsAt(rest, read.end) ? null : rest.slice(read.end).trim()
-    const map = { ':process': process, ':type': `:${type}`, ':f': `:${name}`, ':value': read.value, ':error': error }
+    const error = endsAt(rest, end) ? null : rest.slice(end)
+    const map = { ':process': process, ':type': `:${type}`, ':f': `:${name}`, ':value': value, ':error': error }
     const event = eventOf(path, line, map)
     if (event !== undefined) events.push(event)
   }
@@ -44,19 +48,18 @@ export function parseEdnMaps(path: string, text: string): History {
   while (at < text.length && !(isVector && text[at] === ']' && endsAt(text, at + 1))) {
     line += text.slice(counted, at).split('\n').length - 1
     counted = at
-    const read = readEdn(text, at)
-    const map = read?.value
-    if (read === undefined || typeof map !== 'object' || map === null || Array.isArray(map)) {
-      const came = JSON.stringify(text.slice(at, at + 80).split('\n')[0])
-      throw new UsageError(
-        `${path}:${line}: expected a map such as {:process 0, :type :invoke, :f :read, :value nil}, got ${came}.`,
+    const [map, end] = readEdn(text, at) ?? []
+    if (!isRecord(map)) {
+      const excerpt = JSON.stringify(text.slice(at, at + 80).split('\n')[0])
+      usageError(
+        `${path}:${line}: expected a map such as {:process 0, :type :invoke, :f :read, :value nil}, got ${excerpt}.`,
       )
     }
     const event = eventOf(path, line, map as EdnMap)
     if (event !== undefined) events.push(event)
-    at = skipBlank(text, read.end)
+    at = skipBlank(text, end)
   }
-  if (isVector && at >= text.length) throw new UsageError(`${path}:${line}: the end of the vector, "]", is missing.`)
+  if (isVector && at >= text.length) usageError(`${path}:${line}: the end of the vector, "]", is missing.`)
   return eventHistory(path, events)
 }
 
@@ -72,18 +75,18 @@ function eventOf(path: string, line: number, map: Partial<EdnMap>): RecordedEven
   } = map
   const word = bare(type)?.toLowerCase()
   const isNamed = typeof process === 'string' && !/^\d+$/.test(process)
-  if (isNamed && (/nemesis/i.test(process) || !eventTypes.includes(word ?? ''))) return undefined
-  if (process === undefined || process === null || word === undefined || !eventTypes.includes(word)) {
-    throw new UsageError(`${path}:${line}: an event needs :process and a :type of :invoke, :ok, :fail or :info.`)
+  if (isNamed && (/nemesis/i.test(process) || !eventTypes.includes(word))) return undefined
+  if (process === undefined || process === null || !eventTypes.includes(word)) {
+    usageError(`${path}:${line}: an event needs :process and a :type of :invoke, :ok, :fail or :info.`)
   }
   const f = bare(name)
-  if (f === undefined) throw new UsageError(`${path}:${line}: an event needs :f, the name of the operation.`)
+  if (f === undefined) usageError(`${path}:${line}: an event needs :f, the name of the operation.`)
   return {
     line,
     process: String(process),
     type: word as RecordedEvent['type'],
     name: f,
-    key: typeof key === 'string' ? key : JSON.stringify(key),
+    key: keyText(key),
     value: f === 'txn' ? stepsOf(value) : value,
     isPlain: error === null,
   }
@@ -98,11 +101,6 @@ function stepsOf(value: Edn | undefined): Edn | undefined {
 function bare(keyword: Edn | undefined): string | undefined {
   return typeof keyword === 'string' ? keyword.replace(/^:/, '') : undefined
 }
-
-function numbered(text: string): readonly (readonly [number, string])[] {
-  return text.split(/\r?\n/).flatMap((line, at) => (line.trim() === '' ? [] : [[at + 1, line] as const]))
-}
-
 
 export interface RecordedEvent {
   readonly line: number
@@ -126,30 +124,29 @@ function eventHistory(path: string, events: readonly RecordedEvent[]): History {
   const open = new Map<string, Open>()
   const history: Operation[] = []
   // After an unknown outcome, the same process number continues under a new name.
-  const lives = new Map<string, number>()
-  const processName = (process: string): string => {
-    const life = lives.get(process) ?? 0
-    return life === 0 ? process : `${process}.${life}`
-  }
+  const generations = new Map<string, number>()
+  const processName = (process: string): string =>
+    generations.has(process) ? `${process}.${generations.get(process)}` : process
   for (const [at, event] of events.entries()) {
     const { process, type, line } = event
     const opened = open.get(process)
     if (type === 'invoke') {
-      if (opened !== undefined) throw new UsageError(twice(path, event, opened.event))
+      if (opened !== undefined)
+        usageError(
+          `${path}:${line}: process ${process} invokes ${event.name} while its ${opened.event.name} of line ${opened.event.line} is open. A process can have only one open operation.`,
+        )
       open.set(process, { event, call: at })
       continue
     }
     // Fault injectors log their actions as `info` under names of their own.
     if (opened === undefined && type === 'info' && !/^\d+$/.test(process)) continue
     if (opened === undefined || opened.event.name !== event.name) {
-      throw new UsageError(
-        `${path}:${line}: process ${process} has an outcome of ${event.name}, which it did not invoke.`,
-      )
+      usageError(`${path}:${line}: process ${process} has an outcome of ${event.name}, which it did not invoke.`)
     }
     open.delete(process)
-    const told = operationOf(opened, processName(process), event, at)
-    if (told.outcome === 'unknown') lives.set(process, (lives.get(process) ?? 0) + 1)
-    history.push(told)
+    const operation = operationOf(opened, processName(process), event, at)
+    if (operation.outcome === 'unknown') generations.set(process, (generations.get(process) ?? 0) + 1)
+    history.push(operation)
   }
   for (const [process, opened] of open) history.push(operationOf(opened, processName(process), undefined, 0))
   return history
@@ -158,16 +155,16 @@ function eventHistory(path: string, events: readonly RecordedEvent[]): History {
 function operationOf({ event, call }: Open, process: string, end: RecordedEvent | undefined, at: number): Operation {
   const { key, name, value } = event
   const hasInput = value !== undefined && (value !== null || isWriteName(name))
-  const asked = { process, key, name, ...(hasInput && { input: value }), call }
-  if (end === undefined || end.type === 'info') return { ...asked, outcome: 'unknown' }
+  const request = { process, key, name, ...(hasInput && { input: value }), call }
+  if (end === undefined || end.type === 'info') return { ...request, outcome: 'unknown' }
   if (end.type === 'ok') {
     const output = outputOf(event, end.value)
-    return { ...asked, ...(output !== undefined && { output }), outcome: 'ok', return: at }
+    return { ...request, ...(output !== undefined && { output }), outcome: 'ok', return: at }
   }
   // A `cas` that fails without an error did run: it observed a different value.
   if (name === 'cas' && end.isPlain && Array.isArray(end.value))
-    return { ...asked, output: false, outcome: 'ok', return: at }
-  return { ...asked, outcome: 'failed', return: at }
+    return { ...request, output: false, outcome: 'ok', return: at }
+  return { ...request, outcome: 'failed', return: at }
 }
 
 /** Returns the result of an `:ok`. A write repeats its argument there, and so does a `cas` that swapped. */
@@ -175,8 +172,4 @@ function outputOf({ name, value: input }: RecordedEvent, value: Edn | undefined)
   if (value === undefined || isReadName(name) || name === 'txn') return value
   if (name === 'cas') return value !== false
   return typeof value === 'boolean' && value !== input ? value : undefined
-}
-
-function twice(path: string, event: RecordedEvent, before: RecordedEvent): string {
-  return `${path}:${event.line}: process ${event.process} invokes ${event.name} while its ${before.name} of line ${before.line} is open. A process can have only one open operation.`
 }

@@ -2,8 +2,7 @@
 
 import { compare, compareText, explainText } from '../../guarantees/planner/explain-text'
 import type { Topology } from '../../guarantees/planner/topology'
-import type { Guaranteed } from '../../schema/catalog'
-import { guarantees } from '../../schema/catalog'
+import { type Guaranteed, guarantees } from '../../schema/catalog'
 import { bounded } from '../../schema/fields/bounded'
 import { causal } from '../../schema/fields/causal'
 import { eventual } from '../../schema/fields/eventual'
@@ -14,30 +13,36 @@ import { weak } from '../../schema/fields/weak'
 import { pnCounter } from '../../types/pn-counter'
 import { presence } from '../../types/presence'
 import { register } from '../../types/register'
-import { onlyFile, parseCommand, positiveNumber } from './arguments'
+import { defined, isObject, times } from '../check/collections'
+import { commaList, onlyFile, optional, parseCommand, positiveNumber } from './arguments'
 import { type ExitCode, exitCode } from './exit-code'
 import type { Shell } from './shell'
-import { messageOf, UsageError } from './usage-error'
+import { prettyJson } from './text'
+import { messageOf, usageError } from './usage-error'
 
-type Data = Readonly<Record<string, Guaranteed>>
+type Fields = Readonly<Record<string, Guaranteed>>
 
 export async function explainCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {
-  const options = explainOptions(args)
-  const { module, file } = options
-  const topology = file === undefined ? options.topology : topologyOf(file, await shell.read(file))
-  const data = module === undefined ? usual() : dataOf(await shell.load(module), module)
-  const rows = compare(data, topology)
-  if (options.json) {
-    shell.out(`${JSON.stringify({ topology, data: rows }, null, 2)}\n`)
-    return exitCode.ok
+  const [{ topology: file, json, ...values }, files] = parseCommand('explain', args, optionNames)
+  const other = Object.keys(values).find(name => name !== 'debug')
+  if (file !== undefined && other)
+    usageError(`--topology cannot be combined with --${other}. Put the value in the topology file.`)
+  const module = files.length === 0 ? undefined : onlyFile('explain', 'module', files)
+  const topology = file === undefined ? topologyFromOptions(values) : topologyOf(file, await shell.read(file))
+  const rows = compare(
+    module === undefined ? sampleFields() : exportedFields(await shell.load(module), module),
+    topology,
+  )
+  if (json) shell.out(prettyJson({ topology, data: rows }))
+  else {
+    if (module !== undefined) for (const row of rows) shell.out(`${row.name}: ${explainText(row)}\n`)
+    if (module === undefined || rows.length > 1) shell.out(compareText(rows))
   }
-  if (module !== undefined) for (const row of rows) shell.out(`${row.name}: ${explainText(row)}\n`)
-  if (module === undefined || rows.length > 1) shell.out(compareText(rows))
   return exitCode.ok
 }
 
 /** One field of each guarantee that the planner has a model of. */
-function usual(): Data {
+function sampleFields(): Fields {
   return {
     weak: weak(presence<string>()),
     eventual: eventual(pnCounter()),
@@ -50,73 +55,44 @@ function usual(): Data {
 }
 
 /** The declarations that a module exports, alone or in schemas, by name. */
-function dataOf(exports: Readonly<Record<string, unknown>>, path: string): Data {
+function exportedFields(exports: Readonly<Record<string, unknown>>, path: string): Fields {
   const found: Record<string, Guaranteed> = {}
   for (const [name, value] of Object.entries(exports)) {
-    if (isDatum(value)) found[name] = value
+    if (isField(value)) found[name] = value
     else if (isSchema(value)) Object.assign(found, value)
   }
   if (Object.keys(found).length > 0) return found
-  throw new UsageError(
+  usageError(
     `${path} exports no declaration, such as eventual(pnCounter()), and no schema of them; it exports ${Object.keys(exports).join(', ') || 'nothing'}.`,
   )
 }
 
-function isDatum(value: unknown): value is Guaranteed {
-  if (typeof value !== 'object' || value === null) return false
-  const { guarantee, type } = value as { readonly guarantee?: unknown; readonly type?: unknown }
+function isField(value: unknown): value is Guaranteed {
+  if (!isObject(value)) return false
+  const { guarantee, type } = value
   return typeof guarantee === 'string' && Object.hasOwn(guarantees, guarantee) && typeof type === 'object'
 }
 
-function isSchema(value: unknown): value is Data {
-  if (typeof value !== 'object' || value === null) return false
+function isSchema(value: unknown): value is Fields {
+  if (!isObject(value)) return false
   const parts = Object.values(value)
-  return parts.length > 0 && parts.every(isDatum)
+  return parts.length > 0 && parts.every(isField)
 }
 
+const optionNames = ['members', 'latency', 'disk', 'up', 'writers', 'readers', 'writes', 'topology'] as const
 
-export interface ExplainCommandOptions {
-  /** The module with the declarations. Without it, all guarantees are compared. */
-  readonly module: string | undefined
-  /** A JSON file that replaces `topology`. */
-  readonly file: string | undefined
-  readonly topology: Topology
-  readonly json: boolean
-}
-
-const types = {
-  members: 'string',
-  latency: 'string',
-  disk: 'string',
-  up: 'string',
-  writers: 'string',
-  readers: 'string',
-  writes: 'string',
-  topology: 'string',
-  json: 'boolean',
-  debug: 'boolean',
-} as const
-
-function explainOptions(args: readonly string[]): ExplainCommandOptions {
-  const { values, files } = parseCommand('explain', args, types)
-  const { members = '3', latency = '20', disk, up, writers, readers, writes, topology, json } = values
-  const others = Object.keys(values).filter(name => name !== 'topology' && name !== 'json' && name !== 'debug')
-  if (topology !== undefined && others.length > 0) {
-    throw new UsageError(`--topology cannot be combined with --${others[0]}. Put the value in the topology file.`)
-  }
+function topologyFromOptions(values: Partial<Record<string, string>>): Topology {
+  const number = (name: string) => optional(values[name], text => positiveNumber(name, text))
   return {
-    module: files.length === 0 ? undefined : onlyFile('explain', 'module', files),
-    file: topology,
-    topology: {
-      members: membersOf(members),
-      latency: positiveNumber('latency', latency),
-      ...(disk !== undefined && { disk: positiveNumber('disk', disk) }),
-      ...(up !== undefined && { up: positiveNumber('up', up) }),
-      ...(writers !== undefined && { writers: namesOf(writers) }),
-      ...(readers !== undefined && { readers: namesOf(readers) }),
-      ...(writes !== undefined && { writesPerSecond: positiveNumber('writes', writes) }),
-    },
-    json: json === true,
+    members: membersOf(values.members ?? '3'),
+    latency: number('latency') ?? 20,
+    ...defined({
+      disk: number('disk'),
+      up: number('up'),
+      writers: optional(values.writers, commaList),
+      readers: optional(values.readers, commaList),
+      writesPerSecond: number('writes'),
+    }),
   }
 }
 
@@ -124,23 +100,19 @@ function explainOptions(args: readonly string[]): ExplainCommandOptions {
 function topologyOf(file: string, text: string): Topology {
   try {
     const topology: unknown = JSON.parse(text)
-    if (typeof topology === 'object' && topology !== null && 'members' in topology && 'latency' in topology) {
-      return topology as Topology
+    if (isObject(topology) && 'members' in topology && 'latency' in topology) {
+      return topology as unknown as Topology
     }
   } catch (error) {
-    throw new UsageError(`${file} is not valid JSON: ${messageOf(error)}.`, { cause: error })
+    usageError(`${file} is not valid JSON: ${messageOf(error)}.`, error)
   }
-  throw new UsageError(`${file} is not a topology: expected at least "members", a list of names, and "latency", in ms.`)
+  usageError(`${file} is not a topology: expected at least "members", a list of names, and "latency", in ms.`)
 }
 
 /** Accepts a count or a list of names. */
 function membersOf(text: string): readonly string[] {
   const count = Number(text)
-  if (!Number.isInteger(count)) return namesOf(text)
-  if (count < 1 || count > 64) throw new UsageError(`--members needs 1 to 64 members or their names, got ${count}.`)
-  return Array.from({ length: count }, (_, at) => `m${at + 1}`)
-}
-
-function namesOf(text: string): readonly string[] {
-  return text.split(',').map(name => name.trim())
+  if (!Number.isInteger(count)) return commaList(text)
+  if (count < 1 || count > 64) usageError(`--members needs 1 to 64 members or their names, got ${count}.`)
+  return times(count, at => `m${at + 1}`)
 }

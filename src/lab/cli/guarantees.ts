@@ -1,5 +1,6 @@
 /** The values of `--guarantee` and `--model`, with their checkers and models. */
-import { checkCausal } from '../check/causal'
+
+import { type CausalLevel, checkCausal } from '../check/causal'
 import { checkCausalDots } from '../check/causal-dots'
 import type { History } from '../check/history'
 import { checkLinearizable } from '../check/linearizable'
@@ -12,133 +13,89 @@ import { checkSessions, type SessionGuarantee } from '../check/sessions'
 import { checkTransactions, type IsolationLevel } from '../check/transactions'
 import type { Verdict } from '../check/verdict'
 import { checkWeak } from '../check/weak'
-import { UsageError } from './usage-error'
+import { usageError } from './usage-error'
 
-export interface Question {
-  readonly history: History
-  /** The value of registers at the start. */
+export interface CheckerOptions {
+  /** The initial value of registers. */
   readonly initial: unknown
   readonly model: () => Model<unknown>
   readonly stepsMax: number
 }
 
-interface Guarantee {
-  readonly text: string
-  /** True if the checker needs a model and can run out of steps. */
-  readonly searches: boolean
-  readonly check: (question: Question) => Verdict
-}
+type Checker = readonly [help: string, check: (history: History, options: CheckerOptions) => Verdict]
 
-const guarantees = {
-  linearizable: {
-    text: 'each operation takes effect at one instant between call and return',
-    searches: true,
-    check: ({ model, history, stepsMax }) => checkLinearizable(model(), history, { stepsMax }),
-  },
-  sequential: {
-    text: 'one order of all operations that preserves the order of each process',
-    searches: true,
-    check: ({ model, history, stepsMax }) => checkSequential(model(), history, { stepsMax }),
-  },
-  register: {
-    text: 'linearizable, for registers where no value is written twice; fast at any length',
-    searches: false,
-    check: ({ history, initial }) => checkRegister(history, { initial }),
-  },
-  regular: {
-    text: 'a read sees the last write before it or a concurrent one',
-    searches: false,
-    check: ({ history, initial }) => checkRegular(history, 'weak', { initial }),
-  },
-  weak: {
-    text: 'a read sees some value that had been written',
-    searches: false,
-    check: ({ history, initial }) => checkWeak(history, { initial }),
-  },
-  causal: {
-    text: 'no process sees an effect without its causes; for registers where no value is written twice',
-    searches: false,
-    check: ({ history, initial }) => checkCausal(history, 'CC', { initial }),
-  },
-  'causal-memory': {
-    text: 'causal, and one order of writes explains all reads of a process',
-    searches: false,
-    check: ({ history, initial }) => checkCausal(history, 'CM', { initial }),
-  },
-  'causal-convergence': {
-    text: 'causal, and all processes agree on the order of concurrent writes',
-    searches: false,
-    check: ({ history, initial }) => checkCausal(history, 'CCv', { initial }),
-  },
-  'causal-dots': {
-    text: 'causal, for objects of any kind whose operations have `dot` and `seen`',
-    searches: false,
-    check: ({ history }) => checkCausalDots(telling(history, ['dot', 'seen'])),
-  },
-  sessions: {
-    text: 'all of the four below; operations must have `version`, or `dot` and `seen`',
-    searches: false,
-    check: ({ history }) => sessionVerdict(history),
-  },
-  'read-your-writes': session('read your writes', 'a process sees its own writes'),
-  'monotonic-reads': session('monotonic reads', 'a process never sees older data than before'),
-  'monotonic-writes': session('monotonic writes', 'the writes of a process are seen in order'),
-  'writes-follow-reads': session(
-    'writes follow reads',
+const causal =
+  (level: CausalLevel): Checker[1] =>
+  (history, options) =>
+    checkCausal(history, level, options)
+const isolation =
+  (level: IsolationLevel): Checker[1] =>
+  history =>
+    checkTransactions(history, level)
+const sessions =
+  (only?: SessionGuarantee): Checker[1] =>
+  history => {
+    const hasVersions = withMetadata(history, ['dot', 'seen', 'version']).some(({ version }) => version !== undefined)
+    return (hasVersions ? checkSessionVersions : checkSessions)(history, only && [only])
+  }
+
+export const checkers = {
+  linearizable: [
+    'each operation takes effect at one instant between call and return',
+    (history, options) => checkLinearizable(options.model(), history, options),
+  ],
+  sequential: [
+    'one order of all operations that preserves the order of each process',
+    (history, options) => checkSequential(options.model(), history, options),
+  ],
+  register: ['linearizable, for registers where no value is written twice; fast at any length', checkRegister],
+  regular: [
+    'a read sees the last write before it or a concurrent one',
+    (history, options) => checkRegular(history, 'weak', options),
+  ],
+  weak: ['a read sees some value that had been written', checkWeak],
+  causal: ['no process sees an effect without its causes; for registers where no value is written twice', causal('CC')],
+  'causal-memory': ['causal, and one order of writes explains all reads of a process', causal('CM')],
+  'causal-convergence': ['causal, and all processes agree on the order of concurrent writes', causal('CCv')],
+  'causal-dots': [
+    'causal, for objects of any kind whose operations have `dot` and `seen`',
+    history => checkCausalDots(withMetadata(history, ['dot', 'seen'])),
+  ],
+  sessions: ['all of the four below; operations must have `version`, or `dot` and `seen`', sessions()],
+  'read-your-writes': ['a process sees its own writes', sessions('read your writes')],
+  'monotonic-reads': ['a process never sees older data than before', sessions('monotonic reads')],
+  'monotonic-writes': ['the writes of a process are seen in order', sessions('monotonic writes')],
+  'writes-follow-reads': [
     'a write is visible only with the writes that its author had read',
-  ),
-  'read-committed': isolation('read committed', 'transactions read only committed data'),
-  'snapshot-isolation': isolation(
-    'snapshot isolation',
+    sessions('writes follow reads'),
+  ],
+  'read-committed': ['transactions read only committed data', isolation('read committed')],
+  'snapshot-isolation': [
     'each transaction reads from one snapshot, and no update is lost',
-  ),
-  serializable: isolation('serializable', 'transactions appear to run one at a time'),
-  'strict-serializable': isolation('strict serializable', 'serializable, in an order that respects real time'),
-} satisfies Readonly<Record<string, Guarantee>>
+    isolation('snapshot isolation'),
+  ],
+  serializable: ['transactions appear to run one at a time', isolation('serializable')],
+  'strict-serializable': ['serializable, in an order that respects real time', isolation('strict serializable')],
+} satisfies Readonly<Record<string, Checker>>
 
-function session(guarantee: SessionGuarantee, text: string): Guarantee {
-  return { text, searches: false, check: ({ history }) => sessionVerdict(history, [guarantee]) }
-}
-
-function isolation(level: IsolationLevel, text: string): Guarantee {
-  return { text, searches: false, check: ({ history }) => checkTransactions(history, level) }
-}
-
-function sessionVerdict(history: History, guarantees?: readonly SessionGuarantee[]): Verdict {
-  const told = telling(history, ['dot', 'seen', 'version'])
-  return told.some(({ version }) => version !== undefined)
-    ? checkSessionVersions(told, guarantees)
-    : checkSessions(told, guarantees)
-}
+/** True if the checker needs a model and can run out of steps. */
+export const searches = (name: GuaranteeName): boolean => name === 'linearizable' || name === 'sequential'
 
 /** Throws if no operation has the metadata that the checker needs, because everything would pass. */
-function telling(history: History, fields: readonly ('dot' | 'seen' | 'version')[]): History {
+function withMetadata(history: History, fields: readonly ('dot' | 'seen' | 'version')[]): History {
   if (history.length === 0 || history.some(operation => fields.some(field => operation[field] !== undefined))) {
     return history
   }
-  throw new UsageError(
+  usageError(
     `this guarantee needs operations with ${fields.join(' or ')}, but this history has none. Record these fields, or choose another --guarantee.`,
   )
 }
 
-export type GuaranteeName = keyof typeof guarantees
+export type GuaranteeName = keyof typeof checkers
 
-export const guaranteeNames = Object.keys(guarantees) as readonly GuaranteeName[]
+export const guaranteeNames = Object.keys(checkers) as readonly GuaranteeName[]
 
 /** The default is the strongest guarantee that applies. */
 export function usualGuarantee(history: History): GuaranteeName {
   return history.length > 0 && history.every(({ name }) => name === 'txn') ? 'strict-serializable' : 'linearizable'
-}
-
-export const guaranteeTexts: readonly (readonly [GuaranteeName, string])[] = guaranteeNames.map(name => [
-  name,
-  guarantees[name].text,
-])
-
-export function searches(name: GuaranteeName): boolean {
-  return guarantees[name].searches
-}
-
-export function ask(name: GuaranteeName, question: Question): Verdict {
-  return guarantees[name].check(question)
 }

@@ -1,9 +1,9 @@
 /** The texts of `--help`. */
 
 import { type Question, questions } from '../../guarantees/planner/questions'
-import { faultKinds } from '../simulate/fault'
-import { guaranteeTexts } from './guarantees'
-import { modelTexts } from './models'
+import { faultNames } from '../simulate/fault'
+import { checkers } from './guarantees'
+import { models } from './models'
 import { table, wrapped } from './text'
 
 const exits = `Exit codes
@@ -46,7 +46,7 @@ schedule, prints it, and writes two files: an HTML timeline, and the schedule as
   --debug          prints the stack trace of an error
 
 Kinds of faults
-${wrapped(Object.keys(faultKinds).join(', '), 100, '  ')}
+${wrapped(faultNames.join(', '), 100, '  ')}
 
 Node 22.18 and newer load TypeScript directly. Older versions need esbuild or tsx in your project.
 
@@ -67,9 +67,9 @@ browser.
   --debug          prints the stack trace of an error
 
 Guarantees
-${table(guaranteeTexts.map(([name, text]) => [`  ${name}`, text]))}
+${choices(checkers)}
 Models
-${table(modelTexts.map(([name, text]) => [`  ${name}`, text]))}
+${choices(models)}
 Transactions are operations called txn: a list of steps ["append", key, value] and ["r", key, list].
 
 Formats
@@ -109,6 +109,10 @@ code is 1 when the answers contradict each other.
 Questions
 ${questionTexts()}
 ${exits}`
+
+function choices(rows: Readonly<Record<string, readonly [help: string, ...unknown[]]>>): string {
+  return table(Object.entries(rows).map(([name, [help]]) => [`  ${name}`, help]))
+}
 
 function questionTexts(): string {
   const rows = Object.entries<Question>(questions).flatMap(([name, { ask, answers }]) => {

@@ -2,18 +2,19 @@
  * Loads a user's ESM, CommonJS or TypeScript module. Node 22.18 and newer strip types. For older versions and
  * unsupported syntax, we fall back to the user's own esbuild or tsx.
  */
+
 import { spawnSync } from 'node:child_process'
 import { existsSync, statSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { basename, dirname, extname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { messageOf, UsageError } from './usage-error'
+import { messageOf, UsageError, usageError } from './usage-error'
 
 type Exports = Readonly<Record<string, unknown>>
 
 /** The errors, besides syntax errors, after which esbuild or tsx may still succeed. */
-const typeTrouble = [
+const fallbackCodes = [
   'ERR_UNKNOWN_FILE_EXTENSION',
   'ERR_UNSUPPORTED_NODE_MODULES_TYPE_STRIPPING',
   // Written for a bundler: `./protocol` or `./protocol.js` for protocol.ts.
@@ -23,13 +24,13 @@ const typeTrouble = [
 
 export async function loadModule(path: string): Promise<Exports> {
   const file = resolve(path)
-  if (!existsSync(file)) throw new UsageError(`${path}: there is no such file. Pass the path of a module.`)
-  if (!statSync(file).isFile()) throw new UsageError(`${path} is a folder. Pass the path of a module.`)
+  if (!existsSync(file)) usageError(`${path}: there is no such file. Pass the path of a module.`)
+  if (!statSync(file).isFile()) usageError(`${path} is a folder. Pass the path of a module.`)
   try {
     return await load(file)
   } catch (error) {
     if (error instanceof UsageError) throw error
-    throw new UsageError(`${path} cannot be loaded: ${reasonOf(error, file)}`, { cause: error })
+    usageError(`${path} cannot be loaded: ${loadProblem(error, file)}`, error)
   }
 }
 
@@ -39,14 +40,14 @@ async function load(file: string): Promise<Exports> {
     return await importFile(file)
   } catch (error) {
     const code = (error as { readonly code?: unknown } | null)?.code
-    if (!(error instanceof SyntaxError) && !typeTrouble.includes(String(code))) throw error
+    if (!(error instanceof SyntaxError) && !fallbackCodes.includes(String(code))) throw error
     const loaded = (await throughEsbuild(file)) ?? (await throughTsx(file))
     if (loaded !== undefined) return loaded
     const why = unloadable[String(code)]
     if (why === undefined) throw error
-    throw new UsageError(
+    usageError(
       `${file} ${why} Run \`npm install --save-dev esbuild\` (or tsx), or pass the module as JavaScript.`,
-      { cause: error },
+      error,
     )
   }
 }
@@ -63,7 +64,7 @@ async function importFile(file: string): Promise<Exports> {
 }
 
 /** Imports a package from the user's project, if it is installed. `form` can select another of its files. */
-async function theirs<Package>(
+async function userPackage<Package>(
   name: string,
   file: string,
   form = (path: string) => path,
@@ -85,7 +86,7 @@ interface Esbuild {
 
 /** The temporary bundle is written next to the module, so that its package imports resolve. */
 async function throughEsbuild(file: string): Promise<Exports | undefined> {
-  const esbuild = await theirs<Esbuild & { readonly default?: Esbuild }>('esbuild', file)
+  const esbuild = await userPackage<Esbuild & { readonly default?: Esbuild }>('esbuild', file)
   const build = esbuild?.build ?? esbuild?.default?.build
   if (build === undefined) return undefined
   const { outputFiles } = await build({
@@ -112,7 +113,7 @@ interface Tsx {
 }
 
 async function throughTsx(file: string): Promise<Exports | undefined> {
-  const tsx = await theirs<Tsx>('tsx/esm/api', file, path => path.replace(/\.cjs$/, '.mjs'))
+  const tsx = await userPackage<Tsx>('tsx/esm/api', file, path => path.replace(/\.cjs$/, '.mjs'))
   const url = pathToFileURL(file).href
   return tsx?.tsImport(url, url)
 }
@@ -123,20 +124,19 @@ interface BuildMessage {
 }
 
 /** Describes the error in one line, with its location if possible. */
-function reasonOf(error: unknown, file: string): string {
+function loadProblem(error: unknown, file: string): string {
   const { errors, name } = (error ?? {}) as { readonly errors?: readonly BuildMessage[]; readonly name?: string }
   const [first] = errors ?? []
-  if (first?.text !== undefined) return `${first.text}${first.location ? ` (${placeText(first.location)})` : ''}`
+  if (first?.text !== undefined)
+    return `${first.text}${first.location ? ` (${first.location.file}:${first.location.line})` : ''}`
   const [line] = messageOf(error).split('\n')
-  if (name === 'SyntaxError') return `${name}: ${line}${syntaxPlace(file)}`
+  if (name === 'SyntaxError') return `${name}: ${line}${syntaxErrorLocation(file)}`
   return `${name === undefined || name === 'Error' ? '' : `${name}: `}${line}`
 }
 
-const placeText = ({ file, line }: { readonly file: string; readonly line: number }): string => `${file}:${line}`
-
 /** Node only prints the line of a syntax error when it exits because of it, so this runs `node --check`. */
-function syntaxPlace(file: string): string {
+function syntaxErrorLocation(file: string): string {
   const { stderr } = spawnSync(process.execPath, ['--check', file], { encoding: 'utf8' })
   const line = /^.*:(\d+)\r?\n/.exec(stderr)?.[1]
-  return line === undefined ? '' : ` (${placeText({ file, line: Number(line) })})`
+  return line === undefined ? '' : ` (${file}:${line})`
 }

@@ -2,7 +2,7 @@
 /** The entry point of `npx meldkit`. */
 import { readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { command, complaint } from './command'
+import { command, errorReport } from './command'
 import { exitCode } from './exit-code'
 import { nodeShell } from './node-shell'
 
@@ -11,7 +11,7 @@ process.stdout.on('error', () => process.exit(process.exitCode ?? 0))
 
 // An asynchronous error in a user's module must not exit with 1, which means that a problem was found.
 process.on('uncaughtException', error => {
-  process.stderr.write(complaint(error, process.argv.includes('--debug')))
+  process.stderr.write(errorReport(error, process.argv.includes('--debug')))
   process.exit(exitCode.usage)
 })
 

@@ -1,4 +1,5 @@
 /** Implements `Shell` for Node.js. */
+
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -6,7 +7,7 @@ import { buffer } from 'node:stream/consumers'
 import { fileText } from './file-text'
 import { loadModule } from './load-module'
 import type { Shell } from './shell'
-import { messageOf, UsageError } from './usage-error'
+import { messageOf, usageError } from './usage-error'
 
 export function nodeShell(): Shell {
   return {
@@ -24,7 +25,7 @@ export function nodeShell(): Shell {
       try {
         return fileText(path === '-' ? await buffer(process.stdin) : await readFile(path))
       } catch (error) {
-        throw new UsageError(`${path} cannot be read: ${reasonOf(error)}`, { cause: error })
+        usageError(`${path} cannot be read: ${reasonOf(error)}`, error)
       }
     },
     async write(path, content) {
@@ -32,9 +33,7 @@ export function nodeShell(): Shell {
         await mkdir(dirname(path), { recursive: true })
         await writeFile(path, content)
       } catch (error) {
-        throw new UsageError(`${path} cannot be written: ${reasonOf(error)} Choose another folder with \`--out\`.`, {
-          cause: error,
-        })
+        usageError(`${path} cannot be written: ${reasonOf(error)} Choose another folder with \`--out\`.`, error)
       }
     },
     load: loadModule,

@@ -1,5 +1,7 @@
 /** Shows progress on standard error: a bar on a terminal, and otherwise one line every few seconds. */
+
 import { escapeControls } from '../../core/base/escape'
+import { cutText } from '../check/report-text'
 import type { Shell } from './shell'
 
 export interface Progress {
@@ -12,7 +14,7 @@ export interface Progress {
 
 /** `show` is throttled. Call `clear` before any other output. */
 export interface ProgressBar {
-  readonly show: (progress: () => Progress) => void
+  readonly show: (progress: Progress) => void
   readonly clear: () => void
 }
 
@@ -23,13 +25,12 @@ const lineEveryMs = 5000
 export function progressLine({ part, before, after }: Progress, columns: number): string {
   const done = Math.round(Math.min(Math.max(part ?? 0, 0), 1) * barWidth)
   const bar = part === undefined ? '' : `${'█'.repeat(done)}${'░'.repeat(barWidth - done)}  `
-  const line = escapeControls(`${before}  ${bar}${after}`)
-  return line.length < columns ? line : `${line.slice(0, columns - 2)}…`
+  return cutText(escapeControls(`${before}  ${bar}${after}`), columns - 1)
 }
 
 export function progressBar(shell: Shell): ProgressBar {
   const started = shell.now()
-  let shown = Number.NEGATIVE_INFINITY
+  let shown = -Infinity
   let drawn = false
   return {
     show(progress) {
@@ -37,11 +38,11 @@ export function progressBar(shell: Shell): ProgressBar {
       const now = shell.now()
       if (columns === undefined) {
         if (now - Math.max(shown, started) < lineEveryMs) return
-        const { before, after } = progress()
+        const { before, after } = progress
         shell.err(`${escapeControls(`${before}  ${after}`)}\n`)
       } else {
         if (now - shown < terminalEveryMs) return
-        shell.err(`\r${progressLine(progress(), columns)}\u001b[K`)
+        shell.err(`\r${progressLine(progress, columns)}\u001b[K`)
         drawn = true
       }
       shown = now

@@ -2,7 +2,7 @@
 import type { History } from '../check/history'
 import { parseHistory } from '../check/history-text'
 import { isLogLine, parseEdnMaps, parseJepsenLog } from './event-file'
-import { UsageError } from './usage-error'
+import { usageError } from './usage-error'
 
 export const historyFormats = ['jsonl', 'jepsen', 'porcupine'] as const
 
@@ -13,7 +13,7 @@ export function readHistory(path: string, text: string, format: HistoryFormat | 
   if (known === 'jsonl') return parseHistory(text)
   const history = known === 'jepsen' && !isEdn(text) ? parseJepsenLog(path, text) : parseEdnMaps(path, text)
   if (history.length === 0 && text.trim() !== '') {
-    throw new UsageError(`${path} has no operations in the format ${known}. Choose another format with --format.`)
+    usageError(`${path} has no operations in the format ${known}. Choose another format with --format.`)
   }
   return history
 }
@@ -24,7 +24,7 @@ function formatOf(path: string, text: string): HistoryFormat {
   if (start === '' || /^(\[\s*)?\{\s*["}]|^\[\s*\]/.test(start)) return 'jsonl'
   if (isEdn(text)) return 'porcupine'
   if (text.split('\n').some(isLogLine)) return 'jepsen'
-  throw new UsageError(
+  usageError(
     `${path}: cannot detect the format. Expected JSON lines, EDN maps, or a Jepsen log; the file starts with ${JSON.stringify(start.slice(0, 40).split('\n')[0])}. Set it with --format.`,
   )
 }

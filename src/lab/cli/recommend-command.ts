@@ -4,22 +4,22 @@ import { type Advice, type Recommendation, recommend } from '../../guarantees/pl
 import { oneOf, parseCommand } from './arguments'
 import { type ExitCode, exitCode } from './exit-code'
 import type { Shell } from './shell'
-import { table } from './text'
-import { UsageError } from './usage-error'
+import { prettyJson, table } from './text'
+import { usageError } from './usage-error'
 
-const types = { answers: 'string', json: 'boolean', debug: 'boolean' } as const
+const optionNames = ['answers'] as const
 const names = Object.keys(questions) as readonly QuestionName[]
 
 /** Exits with 1 if the answers contradict each other. */
 export async function recommendCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {
-  const { values, files } = parseCommand('recommend', args, types)
+  const [values, files] = parseCommand('recommend', args, optionNames)
   if (files.length > 0) {
-    throw new UsageError(`meldkit recommend takes no files, got ${files.join(' ')}. Pass answers with --answers.`)
+    usageError(`meldkit recommend takes no files, got ${files.join(' ')}. Pass answers with --answers.`)
   }
-  const answers = values.answers === undefined ? await asked(shell) : answersOf(values.answers)
+  const answers = values.answers === undefined ? await promptAnswers(shell) : answersOf(values.answers)
   if (answers === undefined) return exitCode.interrupted
   const advice = recommend(answers)
-  shell.out(values.json === true ? `${JSON.stringify({ answers, advice }, null, 2)}\n` : adviceText(advice))
+  shell.out(values.json ? prettyJson({ answers, advice }) : adviceText(advice))
   return advice.kind === 'use' ? exitCode.ok : exitCode.problem
 }
 
@@ -29,7 +29,7 @@ function answersOf(text: string): FieldAnswers {
   for (const part of text.split(',')) {
     const [name = '', answer = ''] = part.split('=').map(word => word.trim())
     if (!Object.hasOwn(questions, name)) {
-      throw new UsageError(`--answers: there is no question ${JSON.stringify(name)}, only ${names.join(', ')}.`)
+      usageError(`--answers: there is no question ${JSON.stringify(name)}, only ${names.join(', ')}.`)
     }
     given.set(name, answer)
   }
@@ -37,9 +37,7 @@ function answersOf(text: string): FieldAnswers {
   if (missing.length > 0) {
     const [name] = missing as [QuestionName]
     const choice = Object.keys(questions[name].answers).join('|')
-    throw new UsageError(
-      `--answers: ${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} missing; ${name}=${choice}.`,
-    )
+    usageError(`--answers: ${missing.join(', ')} ${missing.length === 1 ? 'is' : 'are'} missing; ${name}=${choice}.`)
   }
   const entries = names.map(name => {
     return [name, oneOf(`answers ${name}`, given.get(name) as string, Object.keys(questions[name].answers))]
@@ -48,10 +46,10 @@ function answersOf(text: string): FieldAnswers {
 }
 
 /** Asks one question after another; undefined when the terminal was closed. */
-async function asked(shell: Shell): Promise<FieldAnswers | undefined> {
+async function promptAnswers(shell: Shell): Promise<FieldAnswers | undefined> {
   const { ask } = shell
   if (ask === undefined) {
-    throw new UsageError(
+    usageError(
       'Cannot ask questions without a terminal. Pass --answers; `npx meldkit help recommend` lists the questions.',
     )
   }
@@ -93,10 +91,7 @@ function adviceText(advice: Advice): string {
 }
 
 function recommendationText({ declaration, because, weaker, stronger }: Recommendation): string {
-  const rows = [
-    ['use', declaration, because],
-    ...(weaker === undefined ? [] : [['weaker', weaker.declaration, weaker.but]]),
-    ...(stronger === undefined ? [] : [['stronger', stronger.declaration, stronger.but]]),
-  ]
-  return rows.map(([what = '', code, text]) => `${what.padEnd(10)}${code}\n${' '.repeat(10)}${text}\n`).join('')
+  const row = (label: string, code: string, text: string) => `${label.padEnd(10)}${code}\n${' '.repeat(10)}${text}\n`
+  const alternative = (label: string, other: typeof weaker) => (other ? row(label, other.declaration, other.but) : '')
+  return row('use', declaration, because) + alternative('weaker', weaker) + alternative('stronger', stronger)
 }

@@ -3,14 +3,14 @@
  * regularly, for signals and output.
  */
 
+import { numberText } from '../check/report-text'
 import { scheduleOf } from '../simulate/draw-schedule'
-import type { FaultKind } from '../simulate/fault'
 import type { Run } from '../simulate/run'
 import { runSchedule } from '../simulate/run-schedule'
 import type { AnyScenario } from '../simulate/scenario'
 import type { Progress, ProgressBar } from './progress'
 import type { Shell } from './shell'
-import { clockText, grouped, perSecond } from './text'
+import { clockText, perSecond } from './text'
 
 export interface SearchPlan {
   readonly from: number
@@ -19,15 +19,24 @@ export interface SearchPlan {
   readonly ms: number
 }
 
-/** The result of searching one scenario. */
+/** The result of searching one scenario. All but `failed` and `ms` is printed by `--json` under these names. */
 export interface Search {
-  readonly scenario: AnyScenario
   readonly from: number
-  readonly tally: Tally
-  readonly ms: number
-  /** The run that went wrong, without its trace. */
-  readonly failed?: Run
+  schedules: number
+  steps: number
+  messages: number
+  operations: number
+  readonly faults: Frequencies
+  readonly notes: Frequencies
+  /** The number of schedules whose check was undecided. */
+  undecided: number
+  firstUndecided?: { readonly seed: number; readonly text: string }
+  ms: number
+  failed?: Run
 }
+
+/** By name: the number of occurrences, and of schedules with at least one. */
+export type Frequencies = Record<string, { readonly times: number; readonly schedules: number }>
 
 const sliceMs = 40
 
@@ -39,95 +48,56 @@ export async function search(
   stopped: () => boolean,
 ): Promise<Search> {
   const started = shell.now()
-  let breathed = started
-  let tally = noRuns
-  let failed: Run | undefined
-  for (let i = 0; i < plan.seeds && failed === undefined; i++) {
-    const run = runSchedule(scenario, scheduleOf(scenario, plan.from + i))
-    tally = withRun(tally, run)
-    if (run.problem !== undefined && run.problem.kind !== 'unknown') failed = run
+  let yielded = started
+  const result = emptySearch(plan.from)
+  while (result.schedules < plan.seeds && !result.failed) {
+    addRun(result, runSchedule(scenario, scheduleOf(scenario, plan.from + result.schedules)))
     const now = shell.now()
-    if (now - breathed >= sliceMs) {
-      bar.show(() => progressOf(scenario, plan, tally, now - started))
+    if (now - yielded >= sliceMs) {
+      bar.show(progressOf(scenario, plan, result, now - started))
       await shell.breathe()
-      breathed = shell.now()
+      yielded = shell.now()
     }
     if (stopped() || now - started >= plan.ms) break
   }
   bar.clear()
-  return { scenario, from: plan.from, tally, ms: shell.now() - started, ...(failed !== undefined && { failed }) }
+  result.ms = shell.now() - started
+  return result
 }
 
-function progressOf({ name }: AnyScenario, plan: SearchPlan, tally: Tally, ms: number): Progress {
-  const endless = plan.seeds === Number.POSITIVE_INFINITY
-  const part = Math.max(endless ? 0 : tally.schedules / plan.seeds, ms / plan.ms)
-  const seeds = `${grouped(tally.schedules)}${endless ? '' : `/${grouped(plan.seeds)}`} schedules`
+function progressOf({ name }: AnyScenario, plan: SearchPlan, { schedules, faults }: Search, ms: number): Progress {
+  const part = Math.max(schedules / plan.seeds, ms / plan.ms)
+  const seeds = `${numberText(schedules)}${plan.seeds === Infinity ? '' : `/${numberText(plan.seeds)}`} schedules`
+  const faultCount = Object.values(faults).reduce((sum, { times }) => sum + times, 0)
   const left = part === 0 ? '' : `  ${clockText((ms / part) * (1 - part))} left`
   return {
     part,
     before: name,
-    after: `${seeds}  ${perSecond(tally.schedules, ms)}/s  ${grouped(faultsIn(tally))} faults${left}`,
+    after: `${seeds}  ${perSecond(schedules, ms)}/s  ${numberText(faultCount)} faults${left}`,
   }
 }
 
-
-export interface Often {
-  readonly times: number
-  /** The number of schedules with at least one occurrence. */
-  readonly schedules: number
+export function emptySearch(from: number): Search {
+  return { from, schedules: 0, steps: 0, messages: 0, operations: 0, faults: {}, notes: {}, undecided: 0, ms: 0 }
 }
 
-/** Sums over runs. */
-export interface Tally {
-  readonly schedules: number
-  readonly steps: number
-  readonly messages: number
-  readonly operations: number
-  readonly faults: Readonly<Partial<Record<FaultKind, Often>>>
-  readonly notes: Readonly<Record<string, Often>>
-  /** The number of schedules whose check was undecided. */
-  readonly undecided: number
-  readonly firstUndecided?: { readonly seed: number; readonly text: string }
+export function addRun(result: Search, run: Run): void {
+  const { problem } = run
+  result.schedules++
+  result.steps += run.steps
+  result.messages += run.messages
+  result.operations += run.history.length
+  addCounts(result.faults, run.faults)
+  addCounts(result.notes, run.notes)
+  if (problem?.kind === 'unknown') {
+    result.undecided++
+    result.firstUndecided ??= { seed: run.schedule.seed, text: problem.text }
+  } else if (problem) result.failed = run
 }
 
-export const noRuns: Tally = {
-  schedules: 0,
-  steps: 0,
-  messages: 0,
-  operations: 0,
-  faults: {},
-  notes: {},
-  undecided: 0,
-}
-
-export function withRun(tally: Tally, run: Run): Tally {
-  const unsure = run.problem?.kind === 'unknown' ? run.problem : undefined
-  const first = tally.firstUndecided ?? (unsure && { seed: run.schedule.seed, text: unsure.text })
-  return {
-    schedules: tally.schedules + 1,
-    steps: tally.steps + run.steps,
-    messages: tally.messages + run.messages,
-    operations: tally.operations + run.history.length,
-    faults: withCounts(tally.faults, run.faults),
-    notes: withCounts(tally.notes, run.notes),
-    undecided: tally.undecided + (unsure === undefined ? 0 : 1),
-    ...(first !== undefined && { firstUndecided: first }),
+function addCounts(sums: Frequencies, counts: Readonly<Record<string, number>>): void {
+  for (const [name, count] of Object.entries(counts)) {
+    const { times = 0, schedules = 0 } = sums[name] ?? {}
+    sums[name] = { times: times + count, schedules: schedules + 1 }
   }
-}
-
-function faultsIn(tally: Tally): number {
-  return Object.values(tally.faults).reduce((sum, { times }) => sum + times, 0)
-}
-
-function withCounts(
-  sums: Readonly<Record<string, Often>>,
-  counts: Readonly<Record<string, number>>,
-): Record<string, Often> {
-  const next: Record<string, Often> = { ...sums }
-  for (const [name, times] of Object.entries(counts)) {
-    if (times === 0) continue
-    const before = next[name] ?? { times: 0, schedules: 0 }
-    next[name] = { times: before.times + times, schedules: before.schedules + 1 }
-  }
-  return next
 }

@@ -1,18 +1,12 @@
 /** Numbers, counts, tables and file names as the terminal shows them. */
 
 import { escapeControls } from '../../core/base/escape'
-
-export function grouped(count: number): string {
-  return String(count).replace(/\B(?=(\d{3})+$)/g, ',')
-}
-
-export function counted(count: number, one: string, many = `${one}s`): string {
-  return `${grouped(count)} ${count === 1 ? one : many}`
-}
+import { times } from '../check/collections'
+import { numberText } from '../check/report-text'
 
 export function perSecond(count: number, ms: number): string {
   const rate = (count * 1000) / Math.max(ms, 1)
-  return rate < 10 ? rate.toFixed(1) : grouped(Math.round(rate))
+  return rate < 10 ? rate.toFixed(1) : numberText(Math.round(rate))
 }
 
 /** Formats a duration as `0:09` or `1:02:03`. */
@@ -27,15 +21,15 @@ export function clockText(ms: number): string {
 /** The first and last columns are left-aligned. The rest hold numbers and are right-aligned. */
 export function table(rows: readonly (readonly string[])[]): string {
   const columns = Math.max(...rows.map(row => row.length))
-  const widths = Array.from({ length: columns }, (_, at) => Math.max(...rows.map(row => (row[at] ?? '').length)))
+  const widths = times(columns, at => Math.max(...rows.map(row => (row[at] ?? '').length)))
   const cell = (text: string, at: number) => {
     return at === 0 || at === columns - 1 ? text.padEnd(widths[at]!) : text.padStart(widths[at]!)
   }
   return rows.map(row => `${row.map(cell).join('  ').trimEnd()}\n`).join('')
 }
 
-export function indented(text: string, by = '  '): string {
-  return text.replace(/^(?=.)/gm, by)
+export function indented(text: string): string {
+  return text.replace(/^(?=.)/gm, '  ')
 }
 
 export function fileName(name: string): string {
@@ -57,3 +51,5 @@ export function wrapped(text: string, width: number, by: string): string {
   }
   return lines.join('\n')
 }
+
+export const prettyJson = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`

@@ -3,12 +3,14 @@
 import type { Arbitrary } from 'fast-check'
 import * as fc from 'fast-check'
 import { InvariantError } from '../../core/base/error'
+import { once } from '../../core/base/memo'
 import type { AnyCrdt } from '../../types/contract'
+import { defined } from '../check/collections'
 import { checkFastCheck } from './fast-check-version'
 import type { History, Step } from './history'
 import { interpret, type World } from './interpret'
-import type { Law } from './law'
-import { laws as allLaws, type Broken, brokenLaws } from './laws'
+import { type Law, pairs } from './law'
+import { laws as allLaws, brokenLaws } from './laws'
 import type { AnySubject, Subject } from './subject'
 import { timeline } from './timeline'
 import { trialOf } from './trial'
@@ -92,7 +94,7 @@ export function checkLaws<T extends AnyCrdt, Op>(
   // The laws that have not applied yet, with the reason once a history has run.
   const idle = new Map<Law, string | undefined>(laws.map(law => [law, undefined]))
   let count = 0
-  const collect = fc.property(historiesOf(tried, options), history => {
+  const collect = fc.property(histories(tried.edits, options), history => {
     const world = interpret(tried, history)
     for (const { law } of brokenLaws(world, [...left])) {
       first.set(law, path === '' ? String(count) : path)
@@ -105,7 +107,7 @@ export function checkLaws<T extends AnyCrdt, Op>(
     return path === '' && left.size > 0
   })
   fc.check(collect, { seed, path, numRuns: runs, endOnFailure: true })
-  const issues = [...first].map(([law, at]) => issueOf(tried, law, { ...options, seed, path: at }))
+  const issues = [...first].map(([law, at]) => issueOf(tried, law, options, seed, at))
   const skipped = [...idle].flatMap(([{ name }, reason]) => (reason === undefined ? [] : [{ law: name, reason }]))
   return { subject: subject.name, histories: count, seed, issues, skipped }
 }
@@ -167,18 +169,14 @@ export function lawTests<T extends AnyCrdt, Op>(
   subject: Subject<T, Op>,
   options: CheckOptions = {},
 ): readonly Required<LawTest>[] {
-  let report: Required<Report> | undefined
-  return (options.laws ?? allLaws).map(law => ({
-    name: law.name,
+  const report = once(() => checkLaws(subject, options))
+  return (options.laws ?? allLaws).map(({ name }) => ({
+    name,
     run() {
-      report ??= checkLaws(subject, options)
-      const issue = report.issues.find(({ law: name }) => name === law.name)
-      if (issue !== undefined) throw new InvariantError('law', issueText(report, issue), issue)
+      const issue = report().issues.find(({ law }) => law === name)
+      if (issue !== undefined) throw new InvariantError('law', issueText(report(), issue), issue)
     },
-    skipped() {
-      report ??= checkLaws(subject, options)
-      return report.skipped.find(({ law: name }) => name === law.name)?.reason
-    },
+    skipped: () => report().skipped.find(({ law }) => law === name)?.reason,
   }))
 }
 
@@ -211,65 +209,34 @@ export function issueText({ subject, issues }: Report, issue: Issue): string {
 }
 
 /** Replays the history at a path, and shrinks it while it breaks this law. */
-function issueOf(
-  subject: AnySubject,
-  law: Law,
-  options: CheckOptions & { readonly seed: number; readonly path: string },
-): Issue {
-  const { seed, path, shrink = true } = options
-  let last: Fault | undefined
-  const holds = fc.property(historiesOf(subject, options), history => {
-    const fault = faultOf(subject, law, history)
-    last = fault ?? last
-    return fault === undefined
-  })
-  const { counterexamplePath } = fc.check(holds, { seed, path, numRuns: 1, endOnFailure: !shrink })
-  const found = last as Fault | undefined
-  // A failure that does not repeat depends on state outside the history.
-  if (found === undefined) return unsteadyIssue(law, seed, path)
-  const { history, broken } = shrink ? trimmed(subject, law, found) : found
+function issueOf(subject: AnySubject, law: Law, options: CheckOptions, seed: number, path: string): Issue {
+  const { shrink = true } = options
+  // This stays if the failure does not repeat.
+  let history: History<unknown> = { steps: [], delivery: 'any', seed: 0 }
+  let detail = 'the same history failed once and passed once, so the type depends on state outside its values'
+  const breaks = (candidate: History<unknown>): boolean => {
+    const [broken] = brokenLaws(interpret(subject, candidate), [law])
+    if (broken === undefined) return false
+    history = candidate
+    detail = broken.detail
+    return true
+  }
+  const holds = fc.property(histories(subject.edits, options), candidate => !breaks(candidate))
+  const { failed, counterexamplePath } = fc.check(holds, { seed, path, numRuns: 1, endOnFailure: !shrink })
+  // fast-check keeps the steps after the failure. So try to remove each step, last first, and restart after a success.
+  if (shrink)
+    for (let at = history.steps.length - 1; at >= 0; at--)
+      if (breaks({ ...history, steps: history.steps.toSpliced(at, 1) })) at = history.steps.length
   return {
     law: law.name,
     says: law.says,
-    detail: broken.detail,
+    detail,
     history,
-    timeline: timeline(interpret(subject, history)),
+    timeline: failed ? timeline(interpret(subject, history)) : '',
     seed,
     path: counterexamplePath ?? path,
   }
 }
-
-function unsteadyIssue(law: Law, seed: number, path: string): Issue {
-  const history: History<unknown> = { steps: [], delivery: 'any', seed: 0 }
-  const detail = 'the same history failed once and passed once, so the type depends on state outside its values'
-  return { law: law.name, says: law.says, detail, history, timeline: '', seed, path }
-}
-
-function historiesOf(subject: AnySubject, { stepsMax }: CheckOptions) {
-  return histories(subject.edits, stepsMax === undefined ? {} : { stepsMax })
-}
-
-
-export interface Fault {
-  readonly history: History<unknown>
-  readonly broken: Broken
-}
-
-/** Removes unneeded steps, last first, because fast-check keeps those after the failure. O(steps²) runs at most. */
-function trimmed(subject: AnySubject, law: Law, fault: Fault): Fault {
-  const { steps } = fault.history
-  for (let at = steps.length - 1; at >= 0; at--) {
-    const shorter = faultOf(subject, law, { ...fault.history, steps: [...steps.slice(0, at), ...steps.slice(at + 1)] })
-    if (shorter !== undefined) return trimmed(subject, law, shorter)
-  }
-  return fault
-}
-
-function faultOf(subject: AnySubject, law: Law, history: History<unknown>): Fault | undefined {
-  const [broken] = brokenLaws(interpret(subject, history), [law])
-  return broken === undefined ? undefined : { history, broken }
-}
-
 
 /** Options of {@link histories}. */
 export interface HistoryOptions {
@@ -296,10 +263,7 @@ export interface HistoryOptions {
 export function histories<Op>(edits: Arbitrary<Op>, { stepsMax = 12 }: HistoryOptions = {}): Arbitrary<History<Op>> {
   checkFastCheck()
   return fc.record({
-    steps: fc.oneof(
-      { weight: 3, arbitrary: fc.array(stepOf(edits), { minLength: 1, maxLength: stepsMax, size: 'max' }) },
-      { weight: 2, arbitrary: roundsOf(edits, stepsMax) },
-    ),
+    steps: weighted([3, someOf(stepOf(edits), stepsMax, 'max')], [2, roundsOf(edits, stepsMax)]),
     delivery: fc.constantFrom('causal' as const, 'any' as const),
     seed: fc.nat(999),
   })
@@ -307,60 +271,50 @@ export function histories<Op>(edits: Arbitrary<Op>, { stepsMax = 12 }: HistoryOp
 
 /** Rounds of concurrent edits, each followed by a full sync. They provoke conflicts between edits and removals. */
 function roundsOf<Op>(edits: Arbitrary<Op>, stepsMax: number): Arbitrary<readonly Step<Op>[]> {
-  const round = fc.tuple(
-    fc.array(editOf(edits, 1), { minLength: 1, maxLength: 3, size: 'max' }),
-    fc.array(compacting, { maxLength: 1 }),
+  const round = fc.tuple(someOf(editOf(edits, 1), 3, 'max'), fc.array(compacting, { maxLength: 1 }))
+  return someOf(round, 4, 'max').map(rounds =>
+    rounds.flatMap(([round, after]): Step<Op>[] => [...round, { kind: 'meet' }, ...after]).slice(0, stepsMax),
   )
-  return fc
-    .array(round, { minLength: 1, maxLength: 4, size: 'max' })
-    .map(rounds =>
-      rounds.flatMap(([round, after]): Step<Op>[] => [...round, { kind: 'meet' }, ...after]).slice(0, stepsMax),
-    )
 }
 
 function editOf<Op>(edits: Arbitrary<Op>, most: number): Arbitrary<Step<Op>> {
   return fc
-    .tuple(
-      fc.nat(2),
-      fc.array(edits, { minLength: 1, maxLength: most, size: 'xsmall' }),
-      fc.option(fc.nat(3), { nil: undefined }),
-    )
-    .map(([at, ops, now]): Step<Op> => ({ kind: 'edit', at, ops, ...(now === undefined ? {} : { now }) }))
+    .tuple(fc.nat(2), someOf(edits, most, 'xsmall'), fc.option(fc.nat(3), { nil: undefined }))
+    .map(([at, ops, now]): Step<Op> => ({ kind: 'edit', at, ops, ...defined({ now }) }))
 }
 
 function stepOf<Op>(edits: Arbitrary<Op>): Arbitrary<Step<Op>> {
   const at = fc.nat(2)
   const reference = fc.nat(29)
-  const route = fc.constantFrom(...routes)
+  const route = fc.constantFrom(...pairs([0, 1, 2]))
   const all = (kind: 'merge' | 'load' | 'diff' | 'ask') => route.map(([from, to]): Step<Op> => ({ kind, from, to }))
   const editing = editOf(edits, 3)
   const sending = fc.record({
     kind: fc.constant('send' as const),
     to: at,
-    deltas: fc.array(reference, { minLength: 1, maxLength: 3, size: 'xsmall' }),
+    deltas: someOf(reference, 3, 'xsmall'),
     grouped: fc.boolean(),
   })
-  return fc.oneof(
-    { weight: 10, arbitrary: editing },
-    { weight: 5, arbitrary: sending },
-    { weight: 3, arbitrary: fc.constant<Step<Op>>({ kind: 'meet' }) },
-    { weight: 2, arbitrary: all('merge') },
-    { weight: 2, arbitrary: all('diff') },
-    { weight: 1, arbitrary: compacting },
-    { weight: 1, arbitrary: all('ask') },
-    { weight: 1, arbitrary: all('load') },
-    { weight: 1, arbitrary: fc.record({ kind: fc.constant('restart' as const), at }) },
-    { weight: 1, arbitrary: fc.record({ kind: fc.constant('branch' as const), at, version: reference }) },
+  return weighted<Step<Op>>(
+    [10, editing],
+    [5, sending],
+    [3, fc.constant({ kind: 'meet' })],
+    [2, all('merge')],
+    [2, all('diff')],
+    [1, compacting],
+    [1, all('ask')],
+    [1, all('load')],
+    [1, fc.record({ kind: fc.constant('restart' as const), at })],
+    [1, fc.record({ kind: fc.constant('branch' as const), at, version: reference })],
   )
 }
 
 const compacting = /* @__PURE__ */ fc.nat(2).map((at): Step<never> => ({ kind: 'compact', at }))
 
-const routes: readonly (readonly [from: number, to: number])[] = [
-  [0, 1],
-  [0, 2],
-  [1, 0],
-  [1, 2],
-  [2, 0],
-  [2, 1],
-]
+function weighted<Value>(...choices: readonly (readonly [weight: number, Arbitrary<Value>])[]): Arbitrary<Value> {
+  return fc.oneof(...choices.map(([weight, arbitrary]) => ({ weight, arbitrary })))
+}
+
+function someOf<Item>(item: Arbitrary<Item>, maxLength: number, size: 'max' | 'xsmall'): Arbitrary<readonly Item[]> {
+  return fc.array(item, { minLength: 1, maxLength, size })
+}

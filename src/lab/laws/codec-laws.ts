@@ -1,145 +1,117 @@
 /** The laws of the codec: bytes and JSON are lossless and canonical, and decoders reject every other form. */
-import { DecodeError } from '../../codec/decode-error'
-import { differing, firstOf, jsonOf, type Law, sameBytes, shown } from './law'
-import { nothing, type Point, type Trial } from './trial'
+
+import { emptyDelta } from '../../replica/replica'
+import { isObject, times, tryDecode } from '../check/collections'
+import { opsOf, type World } from './interpret'
+import { differing, diffText, joinText, type Law, law, sameBytes } from './law'
+import { applyOps, decodedCopy, diffOf, jsonOf, mergeAll, replicaFor } from './subject'
+import { labeled, type Point, type Trial, valuesIn } from './trial'
 import type { AnyDelta } from './verbs'
+import { shown } from './view-text'
 
-const roundTrip: Law = {
-  name: 'round trip',
-  says: 'A value decoded from bytes or JSON has the same bytes, view and merge results as the original.',
-  check: trial =>
-    firstOf(encodable(trial), ({ label, value }) => {
-      const { verbs, subject } = trial.world
-      const copy = verbs.decode(subject.type, verbs.encode(subject.type, value))
-      if (copy.stamp !== value.stamp) return `${label}: the stamp ${value.stamp} is decoded as ${copy.stamp}`
+export const codecLaws: readonly Law[] = [
+  law(
+    'round trip',
+    'A value decoded from bytes or JSON has the same bytes, view and merge results as the original.',
+    function* (trial, world) {
       const other = trial.points[0] as Point
-      const [a, b] = [copy, value].map(part => verbs.merge(subject.type, other.value, part)) as [AnyDelta, AnyDelta]
-      return (
-        sameBytes(trial, copy, value, () => `${label}, decoded and original`) ??
-        sameBytes(trial, a, b, () => `${other.label} ⊔ ${label}, decoded and original`) ??
-        jsonProblem(trial, label, value)
-      )
-    }),
-}
+      for (const { label, value } of encodable(trial)) {
+        const copy = decodedCopy(world, value)
+        if (copy.stamp !== value.stamp) yield `${label}: the stamp ${value.stamp} is decoded as ${copy.stamp}`
+        const [a, b] = [mergeAll(world, other.value, copy), mergeAll(world, other.value, value)]
+        const what = `${label}, decoded and original`
+        yield sameBytes(trial, copy, value, what)
+        yield sameBytes(trial, a, b, `${other.label} ⊔ ${what}`)
+        const text = jsonOf(world, value)
+        const again = reencoded(world, text)
+        if (again !== text) yield `${label}, from its JSON: ${differing(again, text)}`
+      }
+    },
+  ),
 
-function jsonProblem(trial: Trial, label: string, value: AnyDelta): string | undefined {
-  const { verbs, subject } = trial.world
-  const text = jsonOf(trial, value)
-  const again = jsonOf(trial, verbs.fromJson(subject.type, JSON.parse(text)))
-  return again === text ? undefined : `${label}, from its JSON: ${differing(again, text)}`
-}
+  law(
+    'revival',
+    'A replica restored from bytes behaves like the original in later edits and merges.',
+    function* (trial, world) {
+      const continued = (from: AnyDelta) => {
+        const [edited] = applyOps(world, replicaFor(world, 'zz-later', from), opsOf(world.changes.slice(-2)))
+        return mergeAll(world, edited, ...valuesIn(world.newest))
+      }
+      for (const { label, value } of trial.shuffled(trial.replicas, 4).slice(0, 2)) {
+        const copy = decodedCopy(world, value)
+        const what = `${label} with later edits and merges, and the same after decoding`
+        yield sameBytes(trial, continued(value), continued(copy), what)
+      }
+    },
+  ),
 
-const revival: Law = {
-  name: 'revival',
-  says: 'A replica restored from bytes behaves like the original in later edits and merges.',
-  check: trial => {
-    const { verbs, subject, changes, newest } = trial.world
-    const { type } = subject
-    return firstOf(trial.shuffled(trial.replicas, 4).slice(0, 2), ({ label, value }) => {
-      const kept = verbs.replica(type, 'zz-later', value)
-      const revived = verbs.replica(type, 'zz-later', verbs.decode(type, verbs.encode(type, value)))
-      const edits = changes.slice(-2).flatMap(change => change.writes.map(write => write.op))
-      const [a, b] = [kept, revived].map(from => {
-        const [edited] = verbs.change(type, from, edit => edits.forEach(op => subject.apply(edit as never, op)))
-        return newest.reduce<AnyDelta>((sum, version) => verbs.merge(type, sum, version.value), edited)
-      }) as [AnyDelta, AnyDelta]
-      return sameBytes(trial, a, b, () => `${label} with later edits and merges, and the same after decoding`)
-    })
-  },
-}
+  law(
+    'strict reading',
+    'Decoding throws a DecodeError for any input that encoding would not produce.',
+    function* (trial, world) {
+      for (const { label, value } of trial.shuffled(trial.points, 5).slice(0, 2))
+        for (const text of damaged(trial, jsonOf(world, value))) {
+          const again = tryDecode(() => reencoded(world, text))
+          if (again !== undefined && again !== text) yield `${label}: ${text} is read as ${again}`
+        }
+    },
+  ),
 
-const strictReading: Law = {
-  name: 'strict reading',
-  says: 'Decoding throws a DecodeError for any input that encoding would not produce.',
-  check: trial => {
-    const { verbs, subject } = trial.world
-    return firstOf(trial.shuffled(trial.points, 5).slice(0, 2), ({ label, value }) => {
-      const json = JSON.parse(jsonOf(trial, value)) as Json
-      return firstOf(damaged(trial, json), broken => {
-        const text = JSON.stringify(broken)
-        const again = readOrRefuse(() => verbs.toJson(subject.type, verbs.fromJson(subject.type, broken)))
-        if (again === undefined || JSON.stringify(again) === text) return undefined
-        return `${label}: ${text} is read as ${JSON.stringify(again)}`
-      })
-    })
-  },
-}
+  law(
+    'fresh views',
+    'Repeated calls of `view` return the same object, and a decoded copy has an equal view.',
+    function* (trial, world) {
+      for (const { label, value } of labeled(world, trial.versions)) {
+        const [first, second] = times(2, () => world.verbs.view(world.subject.type, value))
+        if (first !== second) yield `${label}: two calls of view return different objects`
+        const [live, decoded] = [shown(world, value), shown(world, decodedCopy(world, value))]
+        if (live !== decoded) yield `${label} shows ${live}, a decoded copy ${decoded}`
+      }
+    },
+  ),
+]
 
-const freshViews: Law = {
-  name: 'fresh views',
-  says: 'Repeated calls of `view` return the same object, and a decoded copy has an equal view.',
-  check: trial => {
-    const { verbs, subject } = trial.world
-    return firstOf(trial.versions, ({ value, column, step }) => {
-      const label = `${trial.world.names[column]} after step ${step}`
-      const [first, second] = [1, 2].map(() => verbs.view(subject.type, value))
-      if (first !== second) return `${label}: two calls of view return different objects`
-      const copy = verbs.decode(subject.type, verbs.encode(subject.type, value))
-      const [live, decoded] = [shown(trial, value), shown(trial, copy)]
-      return live === decoded ? undefined : `${label} shows ${live}, a decoded copy ${decoded}`
-    })
-  },
+function reencoded(world: World, json: string): string {
+  return jsonOf(world, world.verbs.fromJson(world.subject.type, JSON.parse(json)))
 }
-
-export const codecLaws: readonly Law[] = [roundTrip, revival, strictReading, freshViews]
 
 /** Yields each kind of value that can be sent: the samples, the empty delta, diffs and merges. */
-function* encodable(trial: Trial): IterableIterator<Point> {
-  const { points, world } = trial
+function* encodable({ points, world, merged }: Trial): Iterable<Omit<Point, 'knows'>> {
   yield* points
-  const knows = new Set<number>()
-  yield { label: 'the empty delta', value: nothing(trial), knows }
+  yield { label: 'the empty delta', value: emptyDelta(world.subject.type) }
   for (let i = 1; i < points.length; i += 2) {
     const [a, b] = [points[i - 1] as Point, points[i] as Point]
-    yield {
-      label: `diff(${a.label}, ${b.label})`,
-      value: world.verbs.diff(world.subject.type, a.value, b.value),
-      knows,
-    }
-    yield { label: `${a.label} ⊔ ${b.label}`, value: trial.merged(a, b), knows }
+    yield { label: diffText(a, b), value: diffOf(world, a.value, b.value) }
+    yield { label: joinText(a, b), value: merged(a, b) }
   }
 }
-
-type Json = null | boolean | number | string | Json[] | { [key: string]: Json }
 
 /** Yields copies with one defect each: an array item that is duplicated, missing, reordered or altered. */
-function* damaged(trial: Trial, json: Json): IterableIterator<Json> {
-  const places = trial.shuffled([...placesIn(json, [])], 3)
-  const inState = places.filter(([part]) => part === 'state')
-  for (const path of [...inState.slice(0, 1), ...places.slice(0, 1)]) {
-    const at = path[path.length - 1] as number | string
-    yield altered(json, path, list => list.splice(at as number, 0, list[at as number] as Json))
-    yield altered(json, path, list => list.splice(at as number, 1))
-    yield altered(json, path, list => list.reverse())
-    yield altered(json, path, list => {
-      const item = list[at as number]
-      list[at as number] = typeof item === 'number' ? item + 1 : typeof item === 'string' ? `${item}0` : [item as Json]
-    })
+function* damaged(trial: Trial, text: string): Iterable<string> {
+  const json: unknown = JSON.parse(text)
+  const items = trial.shuffled([...itemsIn(json)], 3)
+  const inState = items.filter(([, , section]) => section === 'state')
+  for (const [list, at] of [...inState.slice(0, 1), ...items.slice(0, 1)]) {
+    const item = list[at]
+    const altered = typeof item === 'number' ? item + 1 : typeof item === 'string' ? `${item}0` : [item]
+    for (const defect of [
+      list.toSpliced(at, 0, item),
+      list.toSpliced(at, 1),
+      list.toReversed(),
+      list.with(at, altered),
+    ])
+      yield JSON.stringify(json, (_, part: unknown) => (part === list ? defect : part))
   }
 }
 
-/** The paths to all items of lists below `json`. */
-function* placesIn(json: Json, path: readonly (number | string)[]): IterableIterator<readonly (number | string)[]> {
-  if (typeof json !== 'object' || json === null) return
+/** Yields every array item at any depth. `section` is the top-level key that it is under. */
+function* itemsIn(
+  json: unknown,
+  section?: string,
+): Iterable<readonly [list: unknown[], at: number, section: string | undefined]> {
+  if (!isObject(json)) return
   for (const [key, item] of Object.entries(json)) {
-    const at = [...path, Array.isArray(json) ? Number(key) : key]
-    if (Array.isArray(json)) yield at
-    yield* placesIn(item, at)
-  }
-}
-
-function altered(json: Json, path: readonly (number | string)[], alter: (list: Json[]) => void): Json {
-  const copy = JSON.parse(JSON.stringify(json)) as Json
-  const list = path.slice(0, -1).reduce<Json>((part, key) => (part as { [key: string]: Json })[key] as Json, copy)
-  alter(list as Json[])
-  return copy
-}
-
-function readOrRefuse<Result>(read: () => Result): Result | undefined {
-  try {
-    return read()
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined
-    throw error
+    if (Array.isArray(json)) yield [json, Number(key), section]
+    yield* itemsIn(item, section ?? key)
   }
 }

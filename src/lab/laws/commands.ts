@@ -5,6 +5,7 @@ import { InvariantError } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
 import { checkFastCheck } from './fast-check-version'
 import { replicaNames } from './history'
+import { syncs } from './interpret'
 import {
   deliver,
   edit,
@@ -16,7 +17,7 @@ import {
   send,
   start,
 } from './replica-model'
-import type { Subject } from './subject'
+import { opsText, type Subject } from './subject'
 import type { AnyReplica } from './verbs'
 
 /** A fast-check command that acts on the replicas and their model. */
@@ -73,13 +74,11 @@ export function replicaCommands<T extends AnyCrdt, Op>(
   const edits = fc
     .tuple(at, subject.edits)
     .map(([of, op]) =>
-      command(`${name(of)} edits ${subject.show?.(op) ?? JSON.stringify(op)}`, (model, real) =>
-        edit(model, real, of, op),
-      ),
+      command(`${name(of)} edits ${opsText(subject, [op])}`, (model, real) => edit(model, real, of, op)),
     )
   const exchanges = fc
-    .tuple(at, at, fc.constantFrom(...ways))
-    .map(([from, to, how]) => exchange(from, to, how, `${name(to)} receives ${how} of ${name(from)}`))
+    .tuple(at, at, fc.constantFrom(...methods))
+    .map(([from, to, method]) => exchange(from, to, method, `${name(to)} receives ${method[0]} of ${name(from)}`))
   const partitions = fc.array(fc.nat(1), { minLength: names.length, maxLength: names.length }).map(groups =>
     command(`partition into ${groups.join('')}`, (model, real) => {
       model.groups = groups
@@ -153,21 +152,15 @@ export function assertReplicas<T extends AnyCrdt, Op>(subject: Subject<T, Op>, o
   )
 }
 
-const ways = ['the state', 'the bytes', 'the diff'] as const
+const methods: readonly (typeof syncs.merge)[] = [['the state', (_, source) => source], syncs.load, syncs.diff]
 
 /** Syncs one replica from another in the same partition. The message may be delivered again later. */
-function exchange(from: number, to: number, how: (typeof ways)[number], text: string): ReplicaCommand {
+function exchange(from: number, to: number, [how, payload]: (typeof methods)[number], text: string): ReplicaCommand {
   return {
     check: ({ groups }) => from !== to && groups[from] === groups[to],
     run(model, real) {
-      const { verbs, subject, replicas } = real
-      const source = replicas[from] as AnyReplica
-      const value =
-        how === 'the state'
-          ? source
-          : how === 'the bytes'
-            ? verbs.decode(subject.type, verbs.encode(subject.type, source))
-            : verbs.diff(subject.type, source, replicas[to] as AnyReplica)
+      const source = real.replicas[from] as AnyReplica
+      const value = payload(real, source, real.replicas[to] as AnyReplica)
       const sent = model.knows[from] as ReadonlySet<number>
       const known = model.knows[to] as ReadonlySet<number>
       send(model, real, value, how === 'the diff' ? new Set([...sent].filter(number => !known.has(number))) : sent)

@@ -1,155 +1,151 @@
 /** The laws of cache engines: values may be lost, but keys never collide, values expire, and calls never block. */
+
 import type { CacheEngine } from '../../store/engine-adapter'
-import { inTime } from './engine-strong-laws'
+import { times } from '../check/collections'
 import {
   bytesOf,
   demand,
   type EngineLaw,
   type EngineWorld,
+  engineLaw,
+  faultLaw,
   manyBytes,
   meaningOf,
   oddNames,
-  sameBytes,
+  outages,
+  sameContent,
+  sleep,
+  until,
+  withDeadline,
 } from './engine-world'
 
 type World = EngineWorld<CacheEngine>
 
 const longMs = 60_000
 
+const get = (world: World, engine: CacheEngine, key: string) => engine.get(key, world.inTime)
+const isMiss = async (world: World, engine: CacheEngine, key: string) => (await get(world, engine, key)) === undefined
+const set = (world: World, engine: CacheEngine, key: string, value: Uint8Array, expireMs = longMs) =>
+  engine.update(key, () => value, expireMs, world.inTime)
+
 /** Retries until the value is readable, because a cache may drop an update. */
-async function put(engine: CacheEngine, key: string, value: Uint8Array, world: World, expireMs = longMs) {
-  await world.until('a visible update', async () => {
-    await engine.update(key, () => value, expireMs, world.inTime)
-    return sameBytes(await engine.get(key, world.inTime), value) || undefined
+function put(world: World, engine: CacheEngine, key: string, value: Uint8Array, expireMs?: number) {
+  return until(world, 'a visible update', async () => {
+    await set(world, engine, key, value, expireMs)
+    return sameContent(await get(world, engine, key), value)
   })
 }
 
-const shares: EngineLaw<CacheEngine> = {
-  name: 'cache: others see updates',
-  says: 'A value that one client writes reaches other clients and the next update, for any key and any bytes.',
-  async run(world) {
-    const [a, b] = [world.client(), world.client()]
-    const key = world.name('x')
-    demand((await a.get(key, world.inTime)) === undefined, () => 'a key that was never written had a value')
-    for (const value of [bytesOf('one'), new Uint8Array(), manyBytes(Math.min(a.valueBytesMax, 500_000))]) {
-      await put(a, key, value, world)
-      demand(
-        sameBytes(await b.get(key, world.inTime), value),
-        () => `${value.length} bytes were changed when another client read them`,
-      )
-    }
-    await put(a, key, bytesOf(1), world)
-    let before: unknown
-    await b.update(
-      key,
-      bytes => {
+export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [
+  engineLaw(
+    'cache: others see updates',
+    'A value that one client writes reaches other clients and the next update, for any key and any bytes.',
+    async world => {
+      const [a, b, key] = [world.client(), world.client(), world.name('x')]
+      demand(await isMiss(world, a, key), 'a key that was never written had a value')
+      for (const value of [bytesOf('one'), new Uint8Array(), manyBytes(Math.min(a.valueBytesMax, 500_000))]) {
+        await put(world, a, key, value)
+        demand(
+          sameContent(await get(world, b, key), value),
+          `${value.length} bytes were changed when another client read them`,
+        )
+      }
+      await put(world, a, key, bytesOf(1))
+      let before: unknown
+      const replace = (bytes: Uint8Array | undefined) => {
         before = bytes && meaningOf(bytes)
         return bytesOf(2)
-      },
-      longMs,
-      world.inTime,
-    )
-    demand(before === 1, () => `an update received ${before}, expected the current value`)
-    const keys = oddNames.map(odd => `${world.name('')}${odd}`)
-    for (const odd of keys) await put(a, odd, bytesOf(odd), world)
-    for (const odd of keys)
-      demand(
-        sameBytes(await b.get(odd, world.inTime), bytesOf(odd)),
-        () => `the key ${JSON.stringify(odd)} collides with another key`,
-      )
-  },
-}
+      }
+      await b.update(key, replace, longMs, world.inTime)
+      demand(before === 1, `an update received ${before}, expected the current value`)
+      const keys = oddNames.map(world.name)
+      for (const odd of keys) await put(world, a, odd, bytesOf(odd))
+      for (const odd of keys)
+        demand(
+          sameContent(await get(world, b, odd), bytesOf(odd)),
+          `the key ${JSON.stringify(odd)} collides with another key`,
+        )
+    },
+  ),
 
-const merges: EngineLaw<CacheEngine> = {
-  name: 'cache: updates at once are merged',
-  says: 'An update is a function of the current value, so concurrent updates merge when each client repeats its own.',
-  async run(world) {
-    const key = world.name('x')
-    const clients = [0, 1, 2].map(() => world.client())
-    const say = (at: number) => (before: Uint8Array | undefined) => {
-      const names = new Set(before === undefined ? [] : String(meaningOf(before)).split(' '))
-      return bytesOf([...names.add(`c${at}`)].sort().join(' '))
-    }
-    await world.until('the updates of three clients in one value', async () => {
-      await Promise.all(clients.map((client, at) => client.update(key, say(at), longMs, world.inTime)))
-      const value = await clients[0]?.get(key, world.inTime)
-      return (value !== undefined && meaningOf(value) === 'c0 c1 c2') || undefined
-    })
-  },
-}
+  engineLaw(
+    'cache: updates at once are merged',
+    'An update is a function of the current value, so concurrent updates merge when each client repeats its own.',
+    async world => {
+      const [clients, key] = [times(3, world.client), world.name('x')]
+      const addName = (at: number) => (before: Uint8Array | undefined) => {
+        const names = new Set(before && String(meaningOf(before)).split(' '))
+        return bytesOf([...names.add(`c${at}`)].sort().join(' '))
+      }
+      await until(world, 'the updates of three clients in one value', async () => {
+        await Promise.all(clients.map((client, at) => client.update(key, addName(at), longMs, world.inTime)))
+        return sameContent(await get(world, clients[0]!, key), bytesOf('c0 c1 c2'))
+      })
+    },
+  ),
 
-const expires: EngineLaw<CacheEngine> = {
-  name: 'cache: what is not said again goes',
-  says: 'A value expires after its time to live, counted from the last update, and not much earlier.',
-  async run(world) {
-    const engine = world.client()
-    const [kept, left] = [world.name('kept'), world.name('left')]
-    await put(engine, left, bytesOf(1), world, 1000)
-    await put(engine, kept, bytesOf(1), world, longMs)
-    await world.until('the expiry of a value that is not updated', async () => {
-      return (await engine.get(left, world.inTime)) === undefined || undefined
-    })
-    demand((await engine.get(kept, world.inTime)) !== undefined, () => 'a value expired much too early')
-  },
-}
+  engineLaw(
+    'cache: what is not said again goes',
+    'A value expires after its time to live, counted from the last update, and not much earlier.',
+    async world => {
+      const [engine, kept, left] = [world.client(), world.name('kept'), world.name('left')]
+      await put(world, engine, left, bytesOf(1), 1000)
+      await put(world, engine, kept, bytesOf(1))
+      await until(world, 'the expiry of a value that is not updated', () => isMiss(world, engine, left))
+      demand(!(await isMiss(world, engine, kept)), 'a value expired much too early')
+    },
+  ),
 
-const listens: EngineLaw<CacheEngine> = {
-  name: 'cache: who listens is told',
-  says: 'If the engine has `listen`, it reports updates by other clients, only for the requested keys, until unsubscribed.',
-  async run(world) {
-    const [a, b] = [world.client(), world.client()]
-    if (a.listen === undefined) return
-    const [key, other] = [world.name('x'), world.name('y')]
-    const told: string[] = []
-    const end = await a.listen([key], (of, value) => told.push(`${of === key} ${meaningOf(value)}`))
-    let n = 0
-    await world.until('a notification of an update', async () => {
-      await b.update(other, () => bytesOf('other'), longMs, world.inTime)
-      await b.update(key, () => bytesOf(++n), longMs, world.inTime)
-      return told.length > 0 || undefined
-    })
-    demand(
-      told.every(text => text.startsWith('true ') && !text.endsWith('other')),
-      () => `a listener received ${told[0]}`,
-    )
-    end()
-    await world.sleep(50)
-    const before = told.length
-    await b.update(key, () => bytesOf('late'), longMs, world.inTime)
-    await world.sleep(50)
-    demand(told.length === before, () => 'a listener was called after it unsubscribed')
-  },
-}
+  engineLaw(
+    'cache: who listens is told',
+    'If the engine has `listen`, it reports updates by other clients, only for the requested keys, until unsubscribed.',
+    async world => {
+      const [a, b, key] = [world.client(), world.client(), world.name('x')]
+      if (a.listen === undefined) return
+      const received: string[] = []
+      const unsubscribe = await a.listen([key], (of, value) => received.push(`${of === key} ${meaningOf(value)}`))
+      let n = 0
+      await until(world, 'a notification of an update', async () => {
+        await set(world, b, world.name('y'), bytesOf('other'))
+        await set(world, b, key, bytesOf(++n))
+        return received.length > 0
+      })
+      const areRequested = received.every(text => text.startsWith('true ') && !text.endsWith('other'))
+      demand(areRequested, `a listener received ${received[0]}`)
+      unsubscribe()
+      await sleep(50)
+      const before = received.length
+      await set(world, b, key, bytesOf('late'))
+      await sleep(50)
+      demand(received.length === before, 'a listener was called after it unsubscribed')
+    },
+  ),
 
-const inTheWay: EngineLaw<CacheEngine> = {
-  name: 'cache: never in the way',
-  says: 'Without the server, a get misses and an update is dropped, within the deadline and without an error. Both work again after a reconnect.',
-  needsFaults: true,
-  async run(world) {
+  faultLaw(
+    'cache: never in the way',
+    'Without the server, a get misses and an update is dropped, within the deadline and without an error. Both work again after a reconnect.',
+    async world => {
+      const [engine, key] = [world.client(), world.name('x')]
+      await put(world, engine, key, bytesOf(1))
+      for (const fault of outages) {
+        await world.faults[fault]()
+        const what = `a get under a ${fault}`
+        demand((await withDeadline(world, what, by => engine.get(key, by))) === undefined, `${what} was answered`)
+        await withDeadline(world, `an update under a ${fault}`, by =>
+          engine.update(key, () => bytesOf(fault), longMs, by),
+        )
+        await world.faults.heal()
+        await put(world, engine, key, bytesOf(2))
+      }
+    },
+  ),
+
+  engineLaw('cache: closed is closed', 'After close, which may be called twice, every get is a miss.', async world => {
     const [engine, key] = [world.client(), world.name('x')]
-    await put(engine, key, bytesOf(1), world)
-    for (const fault of ['stall', 'cut'] as const) {
-      await world.faults[fault]()
-      const value = await inTime(world, `a get under a ${fault}`, deadline => engine.get(key, deadline))
-      demand(value === undefined, () => `a get under a ${fault} was answered`)
-      await inTime(world, `an update under a ${fault}`, at => engine.update(key, () => bytesOf(fault), longMs, at))
-      await world.faults.heal()
-      await put(engine, key, bytesOf(2), world)
-    }
-  },
-}
-
-const closes: EngineLaw<CacheEngine> = {
-  name: 'cache: closed is closed',
-  says: 'After close, which may be called twice, every get is a miss.',
-  async run(world) {
-    const [engine, key] = [world.client(), world.name('x')]
-    await put(engine, key, bytesOf(1), world)
+    await put(world, engine, key, bytesOf(1))
     await engine.close()
     await engine.close()
-    await engine.update(key, () => bytesOf(2), longMs, world.inTime)
-    demand((await engine.get(key, world.inTime)) === undefined, () => 'a get returned a value after close')
-  },
-}
-
-export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [shares, merges, expires, listens, inTheWay, closes]
+    await set(world, engine, key, bytesOf(2))
+    demand(await isMiss(world, engine, key), 'a get returned a value after close')
+  }),
+]

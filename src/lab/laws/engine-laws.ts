@@ -1,12 +1,13 @@
 /** The conformance suite for engines. It does not test speed, or durability after the loss of a server's disk. */
+
 import { InvariantError } from '../../core/base/error'
-import type { CacheEngine, RelayEngine, StrongEngine } from '../../store/engine-adapter'
+import { systemRandom } from '../../store/platform'
 import { cacheLaws } from './engine-cache-laws'
 import { raceLaws } from './engine-race-laws'
 import { relayLaws } from './engine-relay-laws'
 import { relayStoreLaws, strongStoreLaws } from './engine-store-laws'
 import { strongLaws } from './engine-strong-laws'
-import { type EngineLaw, type EngineSubject, engineWorld } from './engine-world'
+import { closeAll, type EngineFaults, type EngineLaw, type EngineSubject } from './engine-world'
 
 /** A conformance test of an engine, for any test runner. */
 export interface EngineCheck {
@@ -37,39 +38,54 @@ export interface EngineCheck {
 export function engineLaws(subject: EngineSubject): readonly EngineCheck[] {
   const { strong, relay, cache } = subject
   return [
-    ...(strong === undefined
-      ? []
-      : checksOf<StrongEngine>(strong, [...strongLaws, ...raceLaws, ...strongStoreLaws], subject)),
-    ...(relay === undefined ? [] : checksOf<RelayEngine>(relay, [...relayLaws, ...relayStoreLaws], subject)),
-    ...(cache === undefined ? [] : checksOf<CacheEngine>(cache, cacheLaws, subject)),
+    ...checksOf(strong, [...strongLaws, ...raceLaws, ...strongStoreLaws], subject),
+    ...checksOf(relay, [...relayLaws, ...relayStoreLaws], subject),
+    ...checksOf(cache, cacheLaws, subject),
   ]
 }
 
-function checksOf<Engine extends { readonly label: string; readonly close: () => Promise<void> }>(
-  make: () => Engine,
+interface Closable {
+  readonly close: () => Promise<void>
+}
+
+function checksOf<Engine extends Closable>(
+  make: (() => Engine) | undefined,
   laws: readonly EngineLaw<Engine>[],
   subject: EngineSubject,
 ): readonly EngineCheck[] {
-  const possible = laws.filter(({ needsFaults }) => needsFaults !== true || subject.faults !== undefined)
+  if (make === undefined) return []
+  const possible = laws.filter(law => !law.needsFaults || subject.faults)
   return possible.map(law => ({ name: law.name, says: law.says, run: () => runLaw(make, law, subject) }))
 }
 
-async function runLaw<Engine extends { readonly label: string; readonly close: () => Promise<void> }>(
+const noFaults: EngineFaults = { cut() {}, stall() {}, heal() {} }
+
+async function runLaw<Engine extends Closable>(
   make: () => Engine,
-  { name, says, run }: EngineLaw<Engine>,
-  subject: EngineSubject,
+  law: EngineLaw<Engine>,
+  { faults = noFaults, patienceMs = 10_000 }: EngineSubject,
 ): Promise<void> {
-  const { world, end } = engineWorld(make, subject)
+  const random = systemRandom()
+  const prefix = `laws/${random().toString(36)}${random().toString(36)}/`
+  const clients: Engine[] = []
   try {
-    await run(world)
+    await law.run({
+      client() {
+        const client = make()
+        clients.push(client)
+        return client
+      },
+      faults,
+      name: what => prefix + what,
+      inTime: { deadlineMs: patienceMs },
+      below: n => random() % n,
+    })
   } catch (error) {
     if (!(error instanceof InvariantError) || error.code !== 'law') throw error
-    throw new InvariantError(
-      'law',
-      `The engine breaks the law "${name}": ${says}\nFound: ${error.message}.`,
-      error.detail,
-    )
+    const message = `The engine breaks the law "${law.name}": ${law.says}\nFound: ${error.message}.`
+    throw new InvariantError('law', message, error.detail)
   } finally {
-    await end()
+    await faults.heal()
+    await closeAll(clients)
   }
 }

@@ -1,115 +1,95 @@
 /** The laws of strong engines under concurrent clients. */
 
 import type { StrongEngine } from '../../store/engine-adapter'
+import { times } from '../check/collections'
 import { checkLinearizable } from '../check/linearizable'
-import { type HistoryRecorder, historyRecorder } from '../check/recorder'
+import { historyRecorder } from '../check/recorder'
 import { casRegisterModel } from '../check/register-models'
 import { verdictText } from '../check/verdict'
-import { readOne } from './engine-strong-laws'
+import { demandValue, readOne, type StrongWorld, swap } from './engine-strong-laws'
 import {
   answerOf,
   bytesOf,
   demand,
   type EngineLaw,
-  type EngineWorld,
+  engineLaw,
+  type FaultPlan,
+  faultLaw,
   meaningOf,
-  sameBytes,
-  whileIt,
+  sleep,
+  underFaults,
 } from './engine-world'
 
-const oneWins: EngineLaw<StrongEngine> = {
-  name: 'strong: one wins',
-  says: 'Exactly one of several concurrent compare-and-sets from the same revision succeeds, and its value is kept.',
-  async run(world) {
-    const clients = [world.client(), world.client(), world.client(), world.client()]
-    for (let round = 0; round < 10; round++) {
-      const { key, revision } = await readOne(clients[0] as StrongEngine, world.name('x'), world)
-      const swaps = await Promise.all(
-        clients.map(async (client, at) => {
-          const write = { key, revision, value: bytesOf(10 * round + at) }
-          return answerOf(await client.compareAndSet([write], world.inTime), 'a concurrent compare-and-set')
-        }),
-      )
-      const winners = swaps.flatMap((swap, at) => (swap.kind === 'swapped' ? [at] : []))
-      demand(
-        winners.length === 1,
-        () => `${winners.length} of ${clients.length} clients swapped the same revision, expected 1`,
-      )
-      const { value } = await readOne(clients[1] as StrongEngine, key, world)
-      demand(sameBytes(value, bytesOf(10 * round + (winners[0] as number))), () => 'the value of the winner is lost')
-    }
-  },
-}
-
-const linearizable: EngineLaw<StrongEngine> = {
-  name: 'strong: linearizable',
-  says: 'Reads and compare-and-sets are linearizable: each takes effect at one instant between its call and its response.',
-  run: world => race(world, 30, async () => {}),
-}
-
-const linearizableUnderFaults: EngineLaw<StrongEngine> = {
-  name: 'strong: linearizable under faults',
-  says: 'Broken connections and lost responses cause failed or unknown outcomes, never wrong results.',
-  needsFaults: true,
-  run: world =>
-    race(world, 30, async () => {
-      for (const fault of ['cut', 'stall', 'cut'] as const) {
-        await world.sleep(20 + world.below(30))
-        await world.faults[fault]()
-        await world.sleep(20 + world.below(50))
-        await world.faults.heal()
+export const raceLaws: readonly EngineLaw<StrongEngine>[] = [
+  engineLaw(
+    'strong: one wins',
+    'Exactly one of several concurrent compare-and-sets from the same revision succeeds, and its value is kept.',
+    async world => {
+      const clients = times(4, world.client)
+      for (let round = 0; round < 10; round++) {
+        const entry = await readOne(world, clients[0]!)
+        const winners: Uint8Array[] = []
+        await Promise.all(
+          clients.map(async (client, at) => {
+            const value = bytesOf(10 * round + at)
+            const { kind } = answerOf(await swap(world, client, [entry], value), 'a concurrent compare-and-set')
+            if (kind === 'swapped') winners.push(value)
+          }),
+        )
+        demand(
+          winners.length === 1,
+          `${winners.length} of ${clients.length} clients swapped the same revision, expected 1`,
+        )
+        await demandValue(world, clients[1]!, winners[0], 'the value of the winner is lost')
       }
-    }),
-}
+    },
+  ),
 
-/** Three clients read and write two keys during `disturb`. Their history must be linearizable. */
-async function race(world: EngineWorld<StrongEngine>, rounds: number, happen: () => Promise<void>): Promise<void> {
+  engineLaw(
+    'strong: linearizable',
+    'Reads and compare-and-sets are linearizable: each takes effect at one instant between its call and its response.',
+    race,
+  ),
+
+  faultLaw(
+    'strong: linearizable under faults',
+    'Broken connections and lost responses cause failed or unknown outcomes, never wrong results.',
+    world => race(world, { count: 3, upMs: [20, 50], downMs: [20, 70] }),
+  ),
+]
+
+/** Three clients read and write two keys. Their history must be linearizable. */
+async function race(world: StrongWorld, plan?: FaultPlan): Promise<void> {
   const recorder = historyRecorder()
-  let values = 0
-  const keys = [world.name('x'), world.name('y')]
-  const goesOn = whileIt(happen)
-  const clients = ['ann', 'bob', 'eve'].map(async who => {
-    const engine = world.client()
-    for (let round = 0; round < rounds || goesOn.isSo(); round++) {
-      const key = keys[world.below(keys.length)] as string
-      await readThenWrite({ world, recorder, engine, who, key }, ++values)
-    }
-  })
-  await Promise.all([goesOn.ended, ...clients])
-  const verdict = checkLinearizable(casRegisterModel(null), recorder.history())
-  demand(verdict.kind === 'ok', () => verdictText(verdict))
-}
-
-interface Racer {
-  readonly world: EngineWorld<StrongEngine>
-  readonly recorder: HistoryRecorder
-  readonly engine: StrongEngine
-  readonly who: string
-  readonly key: string
-}
-
-/** Values are unique, so comparing revisions is equivalent to comparing values. */
-async function readThenWrite({ world, recorder, engine, who, key }: Racer, next: number): Promise<void> {
   const deadline = { deadlineMs: world.inTime.deadlineMs / 50 }
-  const reading = recorder.invoke(who, { name: 'read', key })
-  const read = await engine.read([key], deadline)
-  if (read.kind !== 'ok') {
-    recorder.failed(reading)
-    await world.sleep(5)
-    return
+  // Values are unique, so comparing revisions is equivalent to comparing values.
+  let values = 0
+  const readThenWrite = async (client: string, engine: StrongEngine) => {
+    const key = world.name(world.below(2) === 0 ? 'x' : 'y')
+    const next = ++values
+    const reading = recorder.invoke(client, { name: 'read', key })
+    const read = await engine.read([key], deadline)
+    if (read.kind !== 'ok') {
+      recorder.failed(reading)
+      return sleep(5)
+    }
+    const [entry] = read.value
+    const before = entry?.value === undefined ? null : meaningOf(entry.value)
+    recorder.ok(reading, { output: before })
+    if (entry === undefined || world.below(3) === 0) return
+    // Leave time for other clients and for faults.
+    await sleep(world.below(4))
+    const writing = recorder.invoke(client, { name: 'cas', key, input: [before, next] })
+    const outcome = await swap(world, engine, [entry], bytesOf(next), deadline)
+    if (outcome.kind === 'ok') recorder.ok(writing, { output: outcome.value.kind === 'swapped' })
+    else recorder[outcome.kind](writing)
   }
-  const [entry] = read.value
-  const before = entry?.value === undefined ? null : meaningOf(entry.value)
-  recorder.ok(reading, { output: before })
-  if (entry === undefined || world.below(3) === 0) return
-  // Leave time for other clients and for faults.
-  await world.sleep(world.below(4))
-  const writing = recorder.invoke(who, { name: 'cas', key, input: [before, next] })
-  const write = { key, revision: entry.revision, value: bytesOf(next) }
-  const swap = await engine.compareAndSet([write], deadline)
-  if (swap.kind === 'ok') recorder.ok(writing, { output: swap.value.kind === 'swapped' })
-  else if (swap.kind === 'failed') recorder.failed(writing)
-  else recorder.unknown(writing)
+  await underFaults(world, plan, isFaulty =>
+    ['ann', 'bob', 'eve'].map(async client => {
+      const engine = world.client()
+      for (let round = 0; round < 30 || isFaulty(); round++) await readThenWrite(client, engine)
+    }),
+  )
+  const verdict = checkLinearizable(casRegisterModel(null), recorder.history())
+  demand(verdict.kind === 'ok', verdictText(verdict))
 }
-
-export const raceLaws: readonly EngineLaw<StrongEngine>[] = [oneWins, linearizable, linearizableUnderFaults]

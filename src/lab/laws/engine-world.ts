@@ -1,11 +1,12 @@
 /** The test fixture of the engine laws: clients, unique names, faults, time and assertions. */
 
 import { byteReader } from '../../codec/byte-reader'
+import { sameBytes } from '../../codec/byte-values'
 import { byteWriter } from '../../codec/byte-writer'
 import { InvariantError } from '../../core/base/error'
 import type { Outcome } from '../../core/base/outcome'
 import type { CacheEngine, EngineDeadline, EngineOutcome, RelayEngine, StrongEngine } from '../../store/engine-adapter'
-import { systemClock, systemRandom } from '../../store/platform'
+import { systemClock } from '../../store/platform'
 
 /** Controls network faults between the clients and the server, typically through a proxy. */
 export interface EngineFaults {
@@ -32,91 +33,111 @@ export interface EngineSubject {
 
 export interface EngineLaw<Engine> {
   readonly name: string
-  /** The description of the law. */
   readonly says: string
   readonly needsFaults?: true
   /** Rejects with InvariantError `law` if the engine breaks the law. */
   readonly run: (world: EngineWorld<Engine>) => Promise<void>
 }
 
-export interface EngineWorld<Engine> {
-  /** A new client; it is closed after the law. */
+export function engineLaw<Engine>(name: string, description: string, run: EngineLaw<Engine>['run']): EngineLaw<Engine> {
+  return { name, says: description, run }
+}
+
+/** Defines a law that is skipped if the subject has no `faults`. */
+export const faultLaw: typeof engineLaw = (...definition) => ({ ...engineLaw(...definition), needsFaults: true })
+
+export interface EngineWorld<Engine = unknown> {
+  /** Creates a client, which is closed after the law. */
   readonly client: () => Engine
   readonly faults: EngineFaults
-  /** A name for a key or a stream that no run has used before. */
+  /** Returns a name for a key or a stream that no other run uses. */
   readonly name: (what: string) => string
   /** A generous deadline, for calls that must succeed. */
   readonly inTime: EngineDeadline
-  readonly nowMs: () => number
-  readonly sleep: (ms: number) => Promise<void>
-  /** Polls until the result is truthy, and returns it. Fails the law after `patienceMs`. */
-  readonly until: <T>(what: string, ask: () => T | undefined | Promise<T | undefined>) => Promise<T>
   /** Returns a random integer in [0, n). */
   readonly below: (n: number) => number
 }
 
-/** Creates the fixture for one law. `end` heals the network and closes all clients. */
-export function engineWorld<Engine extends { readonly close: () => Promise<void> }>(
-  make: () => Engine,
-  { faults = noFaults, patienceMs = 10_000 }: EngineSubject,
-): { readonly world: EngineWorld<Engine>; readonly end: () => Promise<void> } {
-  const random = systemRandom()
-  const run = `${random().toString(36)}${random().toString(36)}`
-  const clients: Engine[] = []
-  const { monotonicMs } = systemClock
-  const sleep = (ms: number) => new Promise<void>(resolve => void systemClock.after(ms, resolve, true))
+export const sleep = (ms: number): Promise<void> => new Promise(resolve => void systemClock.after(ms, resolve, true))
 
-  async function until<T>(what: string, ask: () => T | undefined | Promise<T | undefined>): Promise<T> {
-    const endMs = monotonicMs() + patienceMs
-    for (let waitMs = 1; ; waitMs = Math.min(2 * waitMs, 100)) {
-      const answer = await ask()
-      if (answer !== undefined) return answer
-      if (monotonicMs() > endMs) complain(`${what}: not within ${patienceMs} ms`)
-      await sleep(waitMs)
+/** Polls until the result is truthy, and returns it. Fails the law after the deadline of `inTime`. */
+export async function until<T>(
+  { inTime: { deadlineMs } }: EngineWorld,
+  what: string,
+  poll: () => T | false | undefined | Promise<T | false | undefined>,
+): Promise<T> {
+  const endMs = systemClock.monotonicMs() + deadlineMs
+  for (let waitMs = 1; ; waitMs = Math.min(2 * waitMs, 100)) {
+    const result = await poll()
+    if (result) return result
+    if (systemClock.monotonicMs() > endMs) complain(`${what}: not within ${deadlineMs} ms`)
+    await sleep(waitMs)
+  }
+}
+
+/** Makes a call with a short deadline, and fails the law if it takes much longer. The margin allows for slow machines. */
+export async function withDeadline<T>(
+  world: EngineWorld,
+  what: string,
+  call: (deadline: EngineDeadline) => Promise<T>,
+): Promise<T> {
+  const deadlineMs = 200
+  const startMs = systemClock.monotonicMs()
+  const result = await call({ deadlineMs })
+  const tookMs = systemClock.monotonicMs() - startMs
+  demand(
+    tookMs <= deadlineMs + world.inTime.deadlineMs / 4,
+    `${what} had a deadline of ${deadlineMs} ms and took ${tookMs} ms`,
+  )
+  return result
+}
+
+export const outages = ['stall', 'cut'] as const
+
+/** Alternating cuts and stalls. The durations are drawn from the ranges `[from, to)`. */
+export interface FaultPlan {
+  readonly count: number
+  readonly upMs: readonly [from: number, to: number]
+  readonly downMs: readonly [from: number, to: number]
+}
+
+/** Runs workloads while faults occur. A workload must continue while `isFaulty()`, so that it meets them all. */
+export async function underFaults(
+  { faults, below }: EngineWorld,
+  plan: FaultPlan | undefined,
+  start: (isFaulty: () => boolean) => readonly Promise<void>[],
+): Promise<void> {
+  let isFaulty = plan !== undefined
+  const wait = ([from, to]: FaultPlan['upMs']) => sleep(from + below(to - from))
+  const inject = async ({ count, upMs, downMs }: FaultPlan) => {
+    try {
+      for (let i = 0; i < count; i++) {
+        await wait(upMs)
+        await (i % 2 === 0 ? faults.cut() : faults.stall())
+        await wait(downMs)
+        await faults.heal()
+      }
+    } finally {
+      isFaulty = false
     }
   }
-
-  const world: EngineWorld<Engine> = {
-    client() {
-      const client = make()
-      clients.push(client)
-      return client
-    },
-    faults,
-    name: what => `laws/${run}/${what}`,
-    inTime: { deadlineMs: patienceMs },
-    nowMs: monotonicMs,
-    sleep,
-    until,
-    below: n => random() % n,
-  }
-  return {
-    world,
-    async end() {
-      await faults.heal()
-      await Promise.all(clients.map(client => client.close()))
-    },
-  }
+  await Promise.all([plan && inject(plan), ...start(() => isFaulty)])
 }
 
-/** Starts the faults in the background. A workload must continue while `isRunning()`, so that it meets them all. */
-export function whileIt(happen: () => Promise<void>): { readonly ended: Promise<void>; readonly isSo: () => boolean } {
-  let isSo = true
-  const ended = happen().finally(() => {
-    isSo = false
-  })
-  return { ended, isSo: () => isSo }
-}
-
-const noFaults: EngineFaults = { cut() {}, stall() {}, heal() {} }
+export const closeAll = (all: readonly { close(): Promise<unknown> }[]): Promise<unknown> =>
+  Promise.all(all.map(each => each.close()))
 
 /** Fails the current law. */
 export function complain(detail: string): never {
   throw new InvariantError('law', detail)
 }
 
-export function demand(isSo: boolean, detail: () => string): asserts isSo {
-  if (!isSo) complain(detail())
+export function demand(fact: boolean, problem: string): asserts fact {
+  if (!fact) complain(problem)
+}
+
+export function demandFailed({ kind }: EngineOutcome<unknown>, what: string): void {
+  demand(kind === 'failed', `${what} was ${kind}, expected failed`)
 }
 
 /** The value of an outcome that must be `ok`. */
@@ -136,9 +157,9 @@ export function meaningOf(bytes: Uint8Array): unknown {
   return byteReader(bytes, 0, bytes.length).value()
 }
 
-export function sameBytes(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
-  if (a === undefined || b === undefined) return a === b
-  return a.length === b.length && a.every((byte, at) => byte === b[at])
+/** Compares values that may be absent. */
+export function sameContent(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  return a === undefined || b === undefined ? a === b : sameBytes(a, b)
 }
 
 /** Returns a pattern that cycles through all byte values. */

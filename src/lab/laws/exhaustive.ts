@@ -3,14 +3,14 @@
  *
  * Most CRDT bugs need only two or three edits. Clocks, restarts and delta groups are left to the random histories.
  */
-import { textOf } from '../../codec/plain'
+
 import type { AnyCrdt } from '../../types/contract'
 import type { History, Step } from './history'
-import { type Change, interpret, type World } from './interpret'
-import { sameBytes } from './law'
-import type { AnySubject, Subject } from './subject'
-import { cut, timeline } from './timeline'
-import { fresh, nothing, type Trial, trialOf } from './trial'
+import { interpret, type World } from './interpret'
+import { failureText, firstProblem, oracleProblem, type Problems, sameBytes } from './law'
+import { type AnySubject, mergeAll, type Subject } from './subject'
+import { timeline } from './timeline'
+import { fresh, trialOf, valuesIn } from './trial'
 import type { AnyDelta } from './verbs'
 
 /** Options of {@link exhaustive}. */
@@ -61,10 +61,7 @@ export function exhaustive<T extends AnyCrdt, Op>(
     executions++
     const history: History<unknown> = { steps, delivery: 'any', seed: 0 }
     const world = interpret(tried, history)
-    const detail =
-      world.failure === undefined
-        ? deliveryProblem(world)
-        : `step ${world.failure.step} throws ${String(world.failure.error)}`
+    const detail = failureText(world) ?? firstProblem(deliveryProblems(world))
     if (detail !== undefined) return { executions, issue: { detail, history, timeline: timeline(world) } }
   }
   return { executions }
@@ -87,7 +84,7 @@ interface Execution<Op> {
 
 function continuations<Op>({ steps, authors }: Execution<Op>, ops: readonly Op[]): readonly Execution<Op>[] {
   const used = Math.max(-1, ...authors) + 1
-  const candidates = Array.from({ length: Math.min(used + 1, 3) }, (_, at) => at)
+  const candidates = [0, 1, 2].slice(0, used + 1)
   return candidates.flatMap(at => {
     const foreign = authors.flatMap((author, edit) => (author === at ? [] : [edit]))
     return subsets(foreign).flatMap(deltas =>
@@ -104,28 +101,19 @@ function deliveries<Op>(to: number, deltas: readonly number[]): readonly Step<Op
 }
 
 /** Delivers all deltas in every order, each once and again, to each replica and an empty one. */
-function deliveryProblem(world: World): string | undefined {
+function* deliveryProblems(world: World): Problems {
+  const { subject, changes, newest } = world
   const trial = trialOf(world)
-  const { verbs, subject } = world
-  const deltas = world.changes.flatMap(change => change.delta ?? [])
-  const starts: readonly AnyDelta[] = [fresh(trial), ...world.newest.map(({ value }) => value)]
-  let first: AnyDelta | undefined
-  for (const order of permutations(deltas)) {
+  const starts = [fresh(world), ...valuesIn(newest)]
+  let previous: AnyDelta | undefined
+  for (const order of permutations(changes.flatMap(change => change.delta ?? [])))
     for (const start of starts) {
-      const end = [...order, ...order].reduce((sum, delta) => verbs.merge(subject.type, sum, delta), start)
-      const complaint = sameBytes(trial, end, first ?? end, () => 'all deltas in two orders')
-      if (complaint !== undefined) return complaint
-      first = end
+      const end = mergeAll(world, start, ...order, ...order)
+      yield sameBytes(trial, end, previous ?? end, 'all deltas in two orders')
+      previous = end
     }
-  }
-  return oracleProblem(trial, first ?? nothing(trial), world.changes)
-}
-
-function oracleProblem({ world, view }: Trial, all: AnyDelta, changes: readonly Change[]): string | undefined {
-  const isCausal = changes.every(change => change.before.isCausal)
-  if (!isCausal || world.subject.oracle === undefined) return undefined
-  const expected = textOf(world.subject.oracle(changes.flatMap(change => change.writes)))
-  return view(all) === expected ? undefined : `all deltas show ${cut(view(all), 120)}, expected ${cut(expected, 120)}`
+  if (subject.oracle && changes.every(change => change.before.isCausal))
+    yield oracleProblem(trial, previous as AnyDelta, changes, 'all deltas show')
 }
 
 function subsets<Item>(items: readonly Item[]): readonly (readonly Item[])[] {
@@ -137,6 +125,6 @@ function subsets<Item>(items: readonly Item[]): readonly (readonly Item[])[] {
 function* permutations<Item>(items: readonly Item[]): IterableIterator<readonly Item[]> {
   if (items.length === 0) yield []
   for (const [at, item] of items.entries()) {
-    for (const rest of permutations([...items.slice(0, at), ...items.slice(at + 1)])) yield [item, ...rest]
+    for (const rest of permutations(items.toSpliced(at, 1))) yield [item, ...rest]
   }
 }

@@ -9,55 +9,46 @@ import { plainOf, textOf } from '../../codec/plain'
 import { isPlainObject } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
-import { facetsOf, hasFacets } from '../../types/facets'
+import { facetsOf } from '../../types/facets'
 import { newRestored } from '../../types/record-fields'
 import { isStruct } from '../../types/shape'
-import { firstOf, type Law } from './law'
-import { cut } from './timeline'
+import type { World } from './interpret'
+import { type Law, law, type Problems, short } from './law'
 import type { Trial } from './trial'
 import type { AnyDelta, AnyReplica } from './verbs'
 
-/** One application of a law. */
-interface Attempt {
-  /** False if the view was already the wanted one. */
-  readonly changesView: boolean
-  readonly problem: string | undefined
-}
+/** Stands for an attempt that changed the view as required. A law without any such attempt counts as skipped. */
+const passed = undefined
 
-function lawOf(name: string, says: string, attempts: (trial: Trial) => Iterable<Attempt>, whySkipped: string): Law {
+function facetLaw(
+  name: string,
+  description: string,
+  attempts: (trial: Trial, world: World) => Problems,
+  whySkipped: string,
+): Law {
   return {
-    name,
-    says,
-    check: trial => firstOf(attempts(trial), ({ problem }) => problem),
-    skips: trial => ([...attempts(trial)].some(({ changesView }) => changesView) ? undefined : whySkipped),
+    ...law(name, description, attempts),
+    skips: trial => ([...attempts(trial, trial.world)].length > 0 ? undefined : whySkipped),
   }
 }
 
-export const reconciling: Law = lawOf(
+const shortView = (view: unknown): string => short(textOf(view))
+
+export const reconciling: Law = facetLaw(
   'reconcile',
   'After reconciling with the view of another version, a replica has that view, unless the type rejects it.',
   reconcileAttempts,
   'The type rejected every other view, or the subject excluded it.',
 )
 
-export const undoing: Law = lawOf(
+export const undoing: Law = facetLaw(
   'inverse',
   'Applying the inverse directly after a change restores the previous view, if the type can return to it.',
   undoAttempts,
   'The type cannot return to an earlier view, or the subject excluded it.',
 )
 
-/** Applies a law only to types that have facets. */
-export function ofFacets(law: Law): Law {
-  return {
-    ...law,
-    check: trial => (hasFacets(trial.world.subject.type) ? law.check(trial) : undefined),
-    skips: trial => (hasFacets(trial.world.subject.type) ? law.skips?.(trial) : 'The type has no facets.'),
-  }
-}
-
-function* reconcileAttempts(trial: Trial): Iterable<Attempt> {
-  const { subject } = trial.world
+function* reconcileAttempts(trial: Trial, { subject }: World): Problems {
   for (const from of trial.shuffled(trial.replicas, 7).slice(0, 3))
     for (const to of trial.replicas.slice(0, 4)) {
       const [now, next] = [plainView(trial, from.value), plainView(trial, to.value)]
@@ -67,13 +58,12 @@ function* reconcileAttempts(trial: Trial): Iterable<Attempt> {
       const mayReject = changesView && declared === undefined
       if (mayReject && rejects(trial, from.value, next)) continue
       const got = plainView(trial, reconciled(trial, from.value, next))
-      const problem = `${from.label} reconciled with ${short(next)} shows ${short(got)}`
-      yield { changesView, problem: isSame(trial, got, next) ? undefined : problem }
+      if (!isSame(trial, got, next)) yield `${from.label} reconciled with ${shortView(next)} shows ${shortView(got)}`
+      else if (changesView) yield passed
     }
 }
 
-function* undoAttempts(trial: Trial): Iterable<Attempt> {
-  const { subject } = trial.world
+function* undoAttempts(trial: Trial, { subject }: World): Problems {
   for (const { number, before, after, writes } of trial.changes) {
     // A compaction changes no view, so there is nothing to undo.
     if (writes.length === 0) continue
@@ -84,12 +74,10 @@ function* undoAttempts(trial: Trial): Iterable<Attempt> {
       facetsOf(subject.type).inverse(scope, before.value.state, after.value.state, newRestored()),
     )
     const got = plainView(trial, undone)
-    if (isSame(trial, got, old)) yield { changesView: !isSame(trial, now, old), problem: undefined }
-    else if (declared === true || !isIrreversible(trial, undone, subject.type, [old, now, got], view => view))
-      yield {
-        changesView: true,
-        problem: `change ${number + 1} undone shows ${short(got)}, before it was ${short(old)}`,
-      }
+    if (isSame(trial, got, old)) {
+      if (!isSame(trial, now, old)) yield passed
+    } else if (declared === true || !isIrreversible(trial, undone, subject.type, [old, now, got], view => view))
+      yield `change ${number + 1} undone shows ${shortView(got)}, before it was ${shortView(old)}`
   }
 }
 
@@ -146,8 +134,6 @@ function isSame({ world }: Trial, a: unknown, b: unknown): boolean {
 
 const hasRights = ({ tag, children }: AnyCrdt): boolean =>
   tag === 'boundedCounter' || children.some(([, child]) => hasRights(child))
-
-const short = (view: unknown): string => cut(textOf(view), 120)
 
 type AnyScope = Parameters<AnyCrdt['edit']>[0]
 

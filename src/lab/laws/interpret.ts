@@ -2,16 +2,32 @@
  * Runs a history and keeps every version and change. Visibility is tracked by change numbers, independently of the
  * library's causal contexts.
  */
-import { type CausalContext, contextLeq, contextOf, versionOf } from '../../clocks/causal-context'
+
+import { contextLeq, contextOf, versionOf } from '../../clocks/causal-context'
 import { hlcTick, stamp as stampOf } from '../../clocks/hlc'
 import { replicaId } from '../../clocks/replica-id'
 import { emptyReplicaMap, mapReplicas } from '../../clocks/replica-map'
 import { counterOf, joinVersions, type VersionVector } from '../../clocks/version-vector'
 import type { AnyCrdt } from '../../types/contract'
+import { compare, defined, unique } from '../check/collections'
 import { type History, replicaNames, type Step } from './history'
-import type { AnySubject, Subject, Write } from './subject'
+import {
+  type AnySubject,
+  applyOps,
+  bytesText,
+  decodedCopy,
+  diffOf,
+  groupOf,
+  isEmpty,
+  mergeAll,
+  opsText,
+  replicaFor,
+  type Subject,
+  type Tested,
+  type Write,
+} from './subject'
 import { type AnyDelta, type AnyReplica, freezingVerbs, standardVerbs, type Verbs } from './verbs'
-import { textOfBytes, viewText } from './view-text'
+import { shown } from './view-text'
 
 /** One change of a history. `delta` is undefined if the change was a no-op. */
 export interface Change {
@@ -69,17 +85,13 @@ export interface InterpretOptions {
   readonly freeze?: boolean
 }
 
-interface Run {
-  readonly subject: AnySubject
-  readonly names: readonly string[]
-  readonly verbs: Verbs
-  readonly delivery: History<unknown>['delivery']
+/** A world in the making. */
+interface Run extends World {
   readonly changes: Change[]
   readonly versions: Version[]
   readonly newest: Version[]
   readonly happenings: Happening[]
   readonly incarnations: number[]
-  writes: number
   step: number
   /** The join of the version vectors up to which any replica has compacted. */
   horizon: VersionVector
@@ -107,31 +119,17 @@ export function interpret<T extends AnyCrdt, Op>(
   { names = replicaNames, freeze = true }: InterpretOptions = {},
 ): World {
   const subject = of as unknown as AnySubject
-  const own: Verbs = { ...standardVerbs, ...subject.verbs }
-  // Only the history's values are frozen. Freezing those of the laws too would double the run time.
-  const verbs = freeze ? freezingVerbs(own) : own
-  const empty = (name: string) => verbs.replica(subject.type, name)
-  const start = names.map((name, column) =>
-    makeVersion(subject, own, { step: 0, column, value: empty(name), knows: new Set(), isCausal: true }),
-  )
-  const { delivery } = history
-  const versions = [...start]
+  const verbs: Verbs = { ...standardVerbs, ...subject.verbs }
+  const world = { subject, history, names, verbs, changes: [], versions: [], newest: [], happenings: [] }
   const run: Run = {
-    subject,
-    names,
-    verbs,
-    delivery,
-    changes: [],
-    versions,
-    newest: start,
-    happenings: [],
+    ...world,
+    // Only the history's values are frozen. Freezing those of the laws too would double the run time.
+    verbs: freeze ? freezingVerbs(verbs) : verbs,
     incarnations: names.map(() => 0),
-    writes: 0,
     step: 0,
     horizon: emptyReplicaMap(),
   }
-  const { changes, newest, happenings } = run
-  const world: World = { subject, history, names, verbs: own, changes, versions, newest, happenings }
+  names.forEach((name, column) => addVersion(run, column, replicaFor(run, name), []))
   for (const step of history.steps) {
     run.step++
     try {
@@ -149,8 +147,8 @@ function take(run: Run, step: Step<unknown>): void {
   else if (step.kind === 'compact') takeCompact(run, step.at)
   else if (step.kind === 'restart') takeRestart(run, step.at)
   else if (step.kind === 'branch') takeBranch(run, step.at, step.version)
-  else if (step.kind === 'meet') for (const [from, to] of meeting) takeAll(run, 'merge', from, to)
-  else takeAll(run, step.kind, step.from, step.to)
+  else if (step.kind === 'meet') for (const [from, to] of meeting) takeSync(run, 'merge', from, to)
+  else takeSync(run, step.kind, step.from, step.to)
 }
 
 /** These merges make three replicas converge. */
@@ -162,168 +160,143 @@ const meeting: readonly (readonly [from: number, to: number])[] = [
 ]
 
 function takeEdit(run: Run, at: number, ops: readonly unknown[], now: number | undefined): void {
-  const { subject, verbs } = run
   const before = run.newest[at] as Version
-  const seen = [...before.knows].map(number => run.changes[number] as Change)
-  const saw = new Set(seen.flatMap(change => change.writes.map(write => write.number)))
-  const stamp = hlcTick(stampOf(stampSeen(seen)), now ?? 0)
-  const writes = ops.map((op): Write<unknown> => {
-    const write = { number: run.writes++, by: before.value.id, op, stamp, saw: new Set(saw) }
-    saw.add(write.number)
+  const saw = writesOf(changesOf(run, before.knows)).map(write => write.number)
+  const stamp = nextStamp(run, before, now)
+  const first = writesOf(run.changes).length
+  const writes = ops.map((op, i): Write<unknown> => {
+    const write = { number: first + i, by: before.value.id, op, stamp, saw: new Set(saw) }
+    saw.push(write.number)
     return write
   })
-  const [value, delta] = verbs.change(
-    subject.type,
-    before.value,
-    edit => ops.forEach(op => subject.apply(edit as never, op)),
-    now === undefined ? {} : { now },
-  )
-  const shown = ops.map(op => subject.show?.(op) ?? JSON.stringify(op)).join(', ')
-  record(run, { before, writes, value, delta, stamp }, `${shown}${now === undefined ? '' : ` at ${now} ms`}`)
+  const result = applyOps(run, before.value, ops, defined({ now }))
+  addChange(run, before, result, writes, stamp, opsText(run.subject, ops) + (now === undefined ? '' : ` at ${now} ms`))
 }
 
 function takeCompact(run: Run, at: number): void {
   const before = run.newest[at] as Version
-  const stable = stableFor(before, run.newest, run.changes)
-  const [value, delta] = run.verbs.compact(run.subject.type, before.value, stable)
-  if (value !== before.value) run.horizon = joinVersions(run.horizon, stable)
-  const seen = [...before.knows].map(number => run.changes[number] as Change)
-  record(run, { before, writes: [], value, delta, stamp: hlcTick(stampOf(stampSeen(seen)), 0) }, 'compacts')
-}
-
-/** Records a change and the resulting version. `delta` is empty for a no-op. */
-function record(
-  run: Run,
-  made: Pick<Change, 'before' | 'writes' | 'stamp'> & { readonly value: AnyReplica; readonly delta: AnyDelta },
-  what: string,
-): void {
-  const { before, writes, value, delta, stamp } = made
-  const number = run.changes.length
-  const isNews = value !== before.value || delta.seen.ids.length > 0
-  const knows = new Set([...before.knows, number])
-  const { column, isCausal } = before
-  const after = makeVersion(run.subject, run.verbs, { step: run.step, column, value, knows, isCausal })
-  run.changes.push({ number, writes, before, after, delta: isNews ? delta : undefined, stamp })
-  keep(run, after, what)
+  const stable = stableFor(run, before)
+  const result = run.verbs.compact(run.subject.type, before.value, stable)
+  if (result[0] !== before.value) run.horizon = joinVersions(run.horizon, stable)
+  addChange(run, before, result, [], nextStamp(run, before), 'compacts')
 }
 
 function takeSend(run: Run, to: number, references: readonly number[], grouped: boolean): void {
   if (run.changes.length === 0) return
   const { value, knows } = run.newest[to] as Version
-  const { type } = run.subject
-  const wanted = references.map(reference => run.changes[reference % run.changes.length] as Change)
-  const sent = (run.delivery === 'any' ? wanted : withCauses(run, wanted, knows)).filter(
-    change => change.delta !== undefined,
-  )
+  const wanted = references.map(reference => reference % run.changes.length)
+  const sent = changesOf(run, run.history.delivery === 'any' ? wanted : withCauses(run, wanted, knows)).filter(hasDelta)
   if (sent.length === 0) return
   const deltas = sent.map(change => change.delta as AnyDelta)
-  const received = grouped
-    ? run.verbs.merge(
-        type,
-        value,
-        deltas.reduce((group, delta) => run.verbs.merge(type, group, delta)),
-      )
-    : deltas.reduce<AnyReplica>((replica, delta) => run.verbs.merge(type, replica, delta), value)
+  const received = mergeAll(run, value, ...(grouped ? [groupOf(run, deltas)] : deltas))
   const numbers = sent.map(change => change.number + 1).join(grouped ? '+' : ', ')
-  put(run, to, received, new Set([...knows, ...sent.map(change => change.number)]), `receives change ${numbers}`)
+  addVersion(run, to, received, [...knows, ...sent.map(change => change.number)], `receives change ${numbers}`)
 }
 
 /** Adds the causes that the receiver lacks, and sorts by creation. */
-function withCauses(run: Run, changes: readonly Change[], known: ReadonlySet<number>): readonly Change[] {
-  const numbers = new Set(changes.flatMap(change => [change.number, ...change.before.knows]))
-  const lacking = [...numbers].filter(number => !known.has(number) || changes.some(change => change.number === number))
-  return lacking.sort((a, b) => a - b).map(number => run.changes[number] as Change)
+function withCauses(run: Run, wanted: readonly number[], known: ReadonlySet<number>): readonly number[] {
+  const causes = changesOf(run, wanted).flatMap(change => [...change.before.knows])
+  return unique([...wanted, ...causes.filter(number => !known.has(number))]).sort(compare)
 }
 
-function takeAll(run: Run, kind: 'merge' | 'load' | 'diff' | 'ask', from: number, to: number): void {
-  const { verbs } = run
-  const { type } = run.subject
+/** The methods of syncing: the name in a timeline, and the value that is sent. */
+export const syncs: Record<
+  'merge' | 'load' | 'diff' | 'ask',
+  readonly [name: string, payload: (tested: Tested, source: AnyReplica, target: AnyReplica) => AnyDelta]
+> = {
+  merge: ['all', (_, source) => source],
+  load: ['the bytes', decodedCopy],
+  diff: ['the diff', diffOf],
+  ask: ['the log', ({ subject, verbs }, source, target) => verbs.changesSince(subject.type, source, target.seen).delta],
+}
+
+function takeSync(run: Run, kind: keyof typeof syncs, from: number, to: number): void {
   const source = run.newest[from] as Version
-  const target = run.newest[to] as Version
-  const sent = {
-    merge: () => source.value,
-    load: () => verbs.decode(type, verbs.encode(type, source.value)),
-    diff: () => verbs.diff(type, source.value, target.value),
-    ask: () => verbs.changesSince(type, source.value, target.value.seen).delta,
-  }[kind]()
-  const how = { merge: 'all', load: 'the bytes', diff: 'the diff', ask: 'the log' }[kind]
-  put(
-    run,
-    to,
-    verbs.merge(type, target.value, sent),
-    new Set([...target.knows, ...source.knows]),
-    `receives ${how} of ${run.names[from]}`,
-  )
+  const { value, knows } = run.newest[to] as Version
+  const [name, payload] = syncs[kind]
+  const merged = mergeAll(run, value, payload(run, source.value, value))
+  addVersion(run, to, merged, [...knows, ...source.knows], `receives ${name} of ${run.names[from]}`)
+}
+
+function takeRestart(run: Run, at: number): void {
+  const { value, knows } = run.newest[at] as Version
+  addVersion(run, at, replicaFor(run, nextId(run, at), decodedCopy(run, value)), knows, 'restarts')
 }
 
 function takeBranch(run: Run, at: number, reference: number): void {
   const wanted = run.versions[reference % run.versions.length] as Version
   // Compaction assumes that no concurrent change can still arrive, so older versions must not write again.
-  const isGhost = !contextLeq(contextOf(run.horizon), wanted.value.seen)
-  const from = isGhost ? (run.newest[at] as Version) : wanted
+  const isBeforeCompaction = !contextLeq(contextOf(run.horizon), wanted.value.seen)
+  const from = isBeforeCompaction ? (run.newest[at] as Version) : wanted
   const value = run.verbs.branch(run.subject.type, from.value, nextId(run, at))
-  put(run, at, value, from.knows, `branches ${run.names[from.column]} of step ${from.step}`)
-}
-
-function takeRestart(run: Run, at: number): void {
-  const { value, knows } = run.newest[at] as Version
-  const { verbs, subject } = run
-  const stored = verbs.decode(subject.type, verbs.encode(subject.type, value))
-  put(run, at, verbs.replica(subject.type, nextId(run, at), stored), knows, 'restarts')
+  addVersion(run, at, value, from.knows, `branches ${run.names[from.column]} of step ${from.step}`)
 }
 
 function nextId(run: Run, at: number): string {
-  run.incarnations[at] = (run.incarnations[at] as number) + 1
-  return replicaId(run.names[at] as string, run.incarnations[at])
+  return replicaId(run.names[at] as string, ++run.incarnations[at]!)
 }
 
-function put(run: Run, column: number, value: AnyReplica, knows: ReadonlySet<number>, what: string): void {
-  const version = { step: run.step, column, value, knows, isCausal: isCausal(run, knows) }
-  keep(run, makeVersion(run.subject, run.verbs, version), what)
+function nextStamp(run: Run, before: Version, now = 0): number {
+  return hlcTick(stampOf(stampSeen(run, before.knows)), now)
 }
 
-function makeVersion(subject: AnySubject, verbs: Verbs, parts: Omit<Version, 'bytes' | 'view'>): Version {
-  const { value } = parts
-  return { ...parts, bytes: textOfBytes(verbs.encode(subject.type, value)), view: viewText(subject, verbs, value) }
+function addChange(
+  run: Run,
+  before: Version,
+  [value, delta]: readonly [AnyReplica, AnyDelta],
+  writes: Change['writes'],
+  stamp: number,
+  what: string,
+): void {
+  const number = run.changes.length
+  const after = addVersion(run, before.column, value, [...before.knows, number], what, before.isCausal)
+  const isNoOp = value === before.value && isEmpty(delta)
+  run.changes.push({ number, writes, before, after, delta: isNoOp ? undefined : delta, stamp })
 }
 
-function keep(run: Run, version: Version, what: string): void {
+/** Records the newest version of a replica. `what` is its row in the timeline. */
+function addVersion(
+  run: Run,
+  column: number,
+  value: AnyReplica,
+  numbers: Iterable<number>,
+  what?: string,
+  isCausal = hasAllCauses(run, new Set(numbers)),
+): Version {
+  const { step } = run
+  const knows = new Set(numbers)
+  const version = { step, column, value, knows, isCausal, bytes: bytesText(run, value), view: shown(run, value) }
   run.versions.push(version)
-  run.newest[version.column] = version
-  run.happenings.push({ step: run.step, what, version })
+  run.newest[column] = version
+  if (what !== undefined) run.happenings.push({ step, what, version })
+  return version
 }
 
-function isCausal({ changes }: Run, knows: ReadonlySet<number>): boolean {
-  const holds = (number: number) => knows.has(number) || (changes[number] as Change).delta === undefined
-  return [...knows].every(number => {
-    const { before } = changes[number] as Change
-    return before.isCausal && [...before.knows].every(holds)
-  })
+function hasAllCauses(run: Run, knows: ReadonlySet<number>): boolean {
+  const isPresent = (cause: Change) => knows.has(cause.number) || !hasDelta(cause)
+  return changesOf(run, knows).every(({ before }) => before.isCausal && changesOf(run, before.knows).every(isPresent))
 }
 
-/** Returns the largest timestamp, ignoring no-ops. */
-export function stampSeen(changes: readonly Change[]): number {
-  return Math.max(0, ...changes.map(change => (change.delta === undefined ? 0 : change.stamp)))
-}
+export const changesOf = ({ changes }: World, numbers: Iterable<number>): Change[] =>
+  [...numbers].map(number => changes[number] as Change)
 
+/** False for a no-op. */
+export const hasDelta = ({ delta }: Change): boolean => delta !== undefined
+export const writesOf = (changes: readonly Change[]): Write<unknown>[] => changes.flatMap(change => change.writes)
+export const opsOf = (changes: readonly Change[]): unknown[] => writesOf(changes).map(write => write.op)
 
-interface Known {
-  readonly value: { readonly seen: CausalContext }
-  readonly knows: ReadonlySet<number>
-}
-
-interface Made {
-  readonly number: number
-  readonly before: Known
-  readonly delta: unknown
+/** Returns the largest timestamp of some changes, ignoring no-ops. */
+export function stampSeen(world: World, knows: ReadonlySet<number>): number {
+  const changes = changesOf(world, knows).filter(hasDelta)
+  return Math.max(0, ...changes.map(change => change.stamp))
 }
 
 /**
  * Returns the causally stable changes: seen by all replicas, and not concurrent with any that `version` may still
  * receive. It uses global knowledge, so it is the most that a real replica could ever compact.
  */
-export function stableFor(version: Known, newest: readonly Known[], changes: readonly Made[]): VersionVector {
-  const arriving = changes.filter(change => change.delta !== undefined && !version.knows.has(change.number))
+export function stableFor({ newest, changes }: World, version: Version): VersionVector {
+  const arriving = changes.filter(change => hasDelta(change) && !version.knows.has(change.number))
   return [...newest, ...arriving.map(change => change.before)].map(({ value }) => versionOf(value.seen)).reduce(meet)
 }
 

@@ -3,7 +3,7 @@
 import { checkValue } from '../../codec/check-value'
 import { frozenMap } from '../../codec/frozen-map'
 import type { Json } from '../../codec/value'
-import { InvariantError, invariant, show } from '../../core/base/error'
+import { InvariantError, show } from '../../core/base/error'
 import { escapeControls } from '../../core/base/escape'
 import type { Delta, Replica } from '../../replica/replica'
 import { seedingOf } from '../../replica/seeding'
@@ -12,7 +12,7 @@ import { refusePromise } from '../../store/context'
 import type { AnyCrdt, Scope } from '../../types/contract'
 import { view } from '../../views/view'
 import type { Field, Model } from './invariant-model'
-import type { ByField, InvariantContext, Operation } from './invariant-rule'
+import { type ByField, type InvariantContext, type Operation, reject } from './invariant-rule'
 
 /** The latest weak value of one writer. `content` is undefined after `leave` or expiry. */
 export interface Slot {
@@ -168,9 +168,7 @@ export function breachOf(model: Model, copies: readonly Copy[]): Breach | undefi
   }
   if (result === true) return undefined
   refusePromise(result, 'checkInvariant: the invariant must be synchronous. Remove async.')
-  invariant(result === false, 'argument', () => {
-    return `checkInvariant: the invariant must return true or false, got ${show(result)}.`
-  })
+  if (result !== false) reject(`the invariant must return true or false, got ${show(result)}.`)
   return { values }
 }
 

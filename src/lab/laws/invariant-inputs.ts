@@ -8,27 +8,13 @@
 import * as fc from 'fast-check'
 import { isBytes } from '../../codec/byte-values'
 import { isPlainObject } from '../../codec/value'
-import { randomFrom, randomInt } from '../../core/base/random'
+import { isObject, times } from '../check/collections'
+import type { Dice } from '../simulate/keyed-random'
 import type { Operation, Rule } from './invariant-rule'
 
 export type Leaf = string | number
 
-/** A seeded source of random choices. */
-export interface Dice {
-  below(count: number): number
-  chance(percent: number): boolean
-  pick<Item>(items: readonly Item[]): Item
-}
-
-export function diceOf(seed: number): Dice {
-  let random = randomFrom(seed)
-  const below = (count: number): number => {
-    const [drawn, next] = randomInt(random, count)
-    random = next
-    return drawn
-  }
-  return { below, chance: percent => below(100) < percent, pick: items => items[below(items.length)] as never }
-}
+const isLeaf = (value: unknown): value is Leaf => typeof value === 'string' || typeof value === 'number'
 
 /** Samples of the input of each operation. */
 export type Samples = ReadonlyMap<Operation, readonly unknown[]>
@@ -59,8 +45,8 @@ const leavesMax = 8
 /** Returns habits for filling something up: every leaf is new, or all but one, which is the key of what fills up. */
 export function fillingHabits(samples: Samples, operation: Operation): readonly (readonly Habit[])[] {
   const count = leavesOf(samples.get(operation)?.[0], 3).length
-  const keys = count < 2 ? [] : Array.from({ length: count }, (_, key) => key)
-  return [-1, ...keys].map(key => Array.from({ length: leavesMax }, (_, at) => (at === key ? 'same' : 'sample')))
+  const keys = count < 2 ? [] : times(count, key => key)
+  return [-1, ...keys].map(key => times(leavesMax, at => (at === key ? 'same' : 'sample')))
 }
 
 /**
@@ -140,8 +126,8 @@ export function canGenerate(operation: Operation, input: unknown): boolean {
 
 /** Returns the first strings and numbers in an input or a value. The keys of maps count, property names do not. */
 export function leavesOf(value: unknown, countMax: number, found: Leaf[] = []): readonly Leaf[] {
-  if (typeof value === 'string' || typeof value === 'number') found.push(value)
-  else if (typeof value === 'object' && value !== null && !isBytes(value))
+  if (isLeaf(value)) found.push(value)
+  else if (isObject(value) && !isBytes(value))
     for (const item of Symbol.iterator in value ? (value as Iterable<unknown>) : Object.values(value)) {
       if (found.length >= countMax) break
       leavesOf(item, countMax, found)
@@ -153,7 +139,7 @@ export function leavesOf(value: unknown, countMax: number, found: Leaf[] = []): 
 export function mapLeaves(input: unknown, replace: (leaf: Leaf, position: number) => Leaf): unknown {
   let position = 0
   const visit = (value: unknown): unknown => {
-    if (typeof value === 'string' || typeof value === 'number') return replace(value, position++)
+    if (isLeaf(value)) return replace(value, position++)
     if (Array.isArray(value)) return value.map(visit)
     if (!isPlainObject(value)) return value
     return Object.fromEntries(Object.entries(value as object).map(([key, item]) => [key, visit(item)]))

@@ -1,13 +1,15 @@
 /** The arguments of `checkInvariant`: their types, and the checks that reject bad ones. */
 
 import type { Arbitrary } from 'fast-check'
-import { invariant, show } from '../../core/base/error'
+import { show } from '../../core/base/error'
 import type { Said, WeakEdit, WeakValue } from '../../guarantees/weak/handle'
 import { type Guaranteed, guarantees } from '../../schema/catalog'
 import type { Weak } from '../../schema/fields/weak'
 import type { Schema } from '../../schema/schema'
 import { containsType } from '../../store/plan'
 import type { Edit, Value } from '../../types/contract'
+import { isCount, isRecord } from '../check/collections'
+import { refuse } from '../check/history'
 
 /** The mutators of all fields of a schema, by name. */
 export type InvariantEdits<S extends Schema> = {
@@ -78,16 +80,13 @@ export interface Rule {
 
 /** Checks the arguments of `checkInvariant`. */
 export function ruleOf(schema: Schema, options: InvariantOptions<Schema>): Rule {
-  demand(isRecord(schema) && typeof schema.guarantee !== 'string' && typeof schema.view !== 'function', () => {
-    return `expected fields by name, such as { guests: eventual(addWinsSet()) }, got ${show(schema)}.`
-  })
+  if (!hasEntries(schema) || typeof schema.guarantee === 'string' || typeof schema.view === 'function')
+    reject(`expected fields by name, such as { guests: eventual(addWinsSet()) }, got ${show(schema)}.`)
   for (const [name, field] of Object.entries(schema)) checkField(name, field)
-  demand(isRecord(options?.operations), () => {
-    return `expected operations by name, such as { book: { input, run } }, got ${show(options?.operations)}.`
-  })
-  demand(typeof options.invariant === 'function', () => {
-    return `expected invariant to be a function of the values, got ${show(options.invariant)}.`
-  })
+  if (!hasEntries(options?.operations))
+    reject(`expected operations by name, such as { book: { input, run } }, got ${show(options?.operations)}.`)
+  if (typeof options.invariant !== 'function')
+    reject(`expected invariant to be a function of the values, got ${show(options.invariant)}.`)
   const operations = Object.entries(options.operations).map(([name, operation]) => operationOf(name, operation))
   const { seed = 1, histories = 250 * Math.max(4, operations.length), replicasMax = 5, prefixMax = 120 } = options
   return {
@@ -103,44 +102,37 @@ export function ruleOf(schema: Schema, options: InvariantOptions<Schema>): Rule 
 
 // Unlike `open`, this allows field names such as `members`, because no store has to hold them.
 function checkField(name: string, field: Guaranteed & { readonly slot?: { readonly sources?: unknown } }): void {
-  demand(Object.hasOwn(guarantees, field?.guarantee ?? '') && typeof field.type?.view === 'function', () => {
-    return `the field ${show(name)} needs a guarantee and a data type, such as eventual(addWinsSet()).`
-  })
-  demand(field.guarantee !== 'strong' || !containsType(field.type, 'presence'), () => {
-    return `the strong field ${show(name)} cannot contain presence(). Use strong(lwwMap()) with a key per store.`
-  })
-  demand(field.guarantee !== 'quorum' || !containsType(field.type, 'boundedCounter'), () => {
-    return `the quorum field ${show(name)} cannot contain a boundedCounter(). Use strong(register(0)).`
-  })
-  demand(field.slot?.sources === undefined, () => {
-    return `the field ${show(name)} has a derived default, which the search cannot compute. Declare it without evolve.`
-  })
+  if (!Object.hasOwn(guarantees, field?.guarantee ?? '') || typeof field.type?.view !== 'function')
+    reject(`the field ${show(name)} needs a guarantee and a data type, such as eventual(addWinsSet()).`)
+  if (field.guarantee === 'strong' && containsType(field.type, 'presence'))
+    reject(`the strong field ${show(name)} cannot contain presence(). Use strong(lwwMap()) with a key per store.`)
+  if (field.guarantee === 'quorum' && containsType(field.type, 'boundedCounter'))
+    reject(`the quorum field ${show(name)} cannot contain a boundedCounter(). Use strong(register(0)).`)
+  if (field.slot?.sources !== undefined)
+    reject(`the field ${show(name)} has a derived default, which the search cannot compute. Declare it without evolve.`)
 }
 
 function operationOf(name: string, operation: InvariantOperation<Schema>): Operation {
-  demand(typeof operation?.run === 'function', () => {
-    return `the operation ${show(name)} needs a function run: write { run: (edits, input, values) => … }.`
-  })
+  if (typeof operation?.run !== 'function')
+    reject(`the operation ${show(name)} needs a function run: write { run: (edits, input, values) => … }.`)
   const { input } = operation
-  demand(input === undefined || typeof input?.generate === 'function', () => {
+  if (input !== undefined && typeof input?.generate !== 'function') {
     const got = typeof input === 'function' ? 'a function' : show(input)
-    return `the input of ${show(name)} must be a fast-check arbitrary, such as fc.string(), got ${got}.`
-  })
+    reject(`the input of ${show(name)} must be a fast-check arbitrary, such as fc.string(), got ${got}.`)
+  }
   return { name, input, run: (...given) => operation.run(...given) }
 }
 
-function checkedInteger(name: string, value: number, min: number, max = Number.MAX_SAFE_INTEGER): number {
-  demand(Number.isSafeInteger(value) && value >= min && value <= max, () => {
-    const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`
-    return `${name} must be an integer ${range}, got ${show(value)}.`
-  })
-  return value
+function checkedInteger(name: string, value: number, min: number, max = Infinity): number {
+  if (isCount(value) && value >= min && value <= max) return value
+  const range = max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`
+  return reject(`${name} must be an integer ${range}, got ${show(value)}.`)
 }
 
-function isRecord(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) && Object.keys(value).length > 0
+function hasEntries(value: unknown): boolean {
+  return isRecord(value) && Object.keys(value).length > 0
 }
 
-function demand(fact: boolean, message: () => string): void {
-  invariant(fact, 'argument', () => `checkInvariant: ${message()}`)
+export function reject(message: string): never {
+  refuse(`checkInvariant: ${message}`)
 }

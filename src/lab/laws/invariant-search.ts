@@ -5,16 +5,10 @@
  * concurrent operations, with deliveries in random order. A prefix with one race counts as one history.
  */
 
+import { times } from '../check/collections'
+import { type Dice, diceOf } from '../simulate/keyed-random'
 import { valuesOf } from './invariant-copies'
-import {
-  type Dice,
-  diceOf,
-  fillingHabits,
-  type Habit,
-  type InputPool,
-  inputPool,
-  type Samples,
-} from './invariant-inputs'
+import { fillingHabits, type Habit, type InputPool, inputPool, type Samples } from './invariant-inputs'
 import type { Model } from './invariant-model'
 import type { Operation } from './invariant-rule'
 import {
@@ -23,6 +17,7 @@ import {
   expiries,
   pendingAt,
   type RunStep,
+  resume,
   settle,
   siteOf,
   start,
@@ -83,8 +78,16 @@ const shortPrefix = 12
 
 export function search(model: Model, samples: Samples, limits: Limits): Finding {
   const dice = diceOf(limits.seed)
-  const counts = { histories: 0, pairs: 0 }
-  const state: Search = { model, limits, samples, dice, effective: new Set(), errors: new Map(), ...counts }
+  const state: Search = {
+    model,
+    limits,
+    samples,
+    dice,
+    effective: new Set(),
+    errors: new Map(),
+    histories: 0,
+    pairs: 0,
+  }
   const fillings = model.rule.operations.flatMap(operation =>
     fillingHabits(samples, operation).map((habits): Filling => ({ operation, habits })),
   )
@@ -117,10 +120,7 @@ function drawOperations({ model, dice }: Search): readonly Operation[] {
   if (dice.chance(20)) return all
   const rest = all.filter(operation => operation !== favorite)
   const count = rest.length === 0 ? 0 : dice.pick([0, 1, 1, 1, 2, 3])
-  return [
-    ...Array.from({ length: count }, () => dice.pick(rest)),
-    ...Array.from({ length: dice.pick([1, 1, 5]) }, () => favorite),
-  ]
+  return [...times(count, () => dice.pick(rest)), ...times(dice.pick([1, 1, 5]), () => favorite)]
 }
 
 function play(round: Round): World | undefined {
@@ -174,7 +174,7 @@ function race(round: Round, from: World, done: number, given?: readonly Operatio
   let world = from
   for (let count = 0; count < Math.min(size, (limits.operationsMax ?? Infinity) - done); count++) {
     const pause = dice.pick(style === 'chain' ? [1, 1, 1, 2, 3, undefined] : [0, 0, 0, 0, 1, 1, 2, undefined])
-    world = applyStep(world, { kind: 'resume', replica })
+    world = resume(world, replica)
     if (style === 'chain') world = pendingAt(world, replica).reduce(applyStep, world)
     world = runAny(round, world, replica, operations, { pause, tries: 8 })
     if (style === 'mixed') for (let left = dice.below(4); left > 0; left--) world = deliverAny(dice, world)
@@ -198,7 +198,7 @@ function racePair(round: Round, from: World): World {
   // One replica must stay out, so that it can receive the second operation without the first.
   const replica = follows && replicas < 3 ? 0 : 1 % replicas
   const ready = follows ? pendingAt(one, replica).reduce(applyStep, one) : one
-  const idle = applyStep(ready, { kind: 'resume', replica })
+  const idle = resume(ready, replica)
   return finish(dice, runAny(round, idle, replica, [second as Operation], { isLinked: true, tries: 8 }), follows)
 }
 

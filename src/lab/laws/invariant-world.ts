@@ -5,6 +5,7 @@
  * history is a history too, under any choice of guarantees.
  */
 
+import { times } from '../check/collections'
 import {
   type Breach,
   breachOf,
@@ -85,7 +86,7 @@ export interface World {
 
 /** Returns a world of `count` new replicas. */
 export function worldOf(model: Model, count: number): World {
-  const names = Object.freeze(Array.from({ length: count }, (_, i) => String.fromCharCode(65 + i)))
+  const names = Object.freeze(times(count, i => String.fromCharCode(65 + i)))
   const sites = names.map(name => ({ copies: model.fields.map(field => firstCopy(field, name)), inbox: [], weak: [] }))
   return { model, names, sites, last: undefined }
 }
@@ -102,7 +103,7 @@ export function applyStep(world: World, step: Step): World {
   if (world.broken !== undefined) return world
   switch (step.kind) {
     case 'run': {
-      const idle = applyStep(world, { kind: 'resume', replica: step.replica })
+      const idle = resume(world, step.replica)
       return idle.broken === undefined ? start(idle, step, attempt(idle, step)) : idle
     }
     case 'resume':
@@ -114,6 +115,11 @@ export function applyStep(world: World, step: Step): World {
     case 'expire':
       return expire(world, step)
   }
+}
+
+/** Finishes the running operation of a replica, if there is one. */
+export function resume(world: World, replica: number): World {
+  return applyStep(world, { kind: 'resume', replica })
 }
 
 /** Returns the possible steps other than new operations, at one replica. Expiry is separate. */
@@ -137,7 +143,7 @@ export function expiries({ model, sites, names }: World): readonly Step[] {
 
 /** Finishes all operations, and delivers all changes in order to the given replicas. */
 export function settle(world: World, replicas: readonly number[] = world.sites.map((_, i) => i)): World {
-  let next = world.sites.reduce((all, _, replica) => applyStep(all, { kind: 'resume', replica }), world)
+  let next = world.sites.reduce((all, _, replica) => resume(all, replica), world)
   for (const replica of replicas)
     for (const change of siteOf(next, replica).inbox) next = deliver(next, replica, change)
   return next

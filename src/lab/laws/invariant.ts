@@ -8,7 +8,7 @@ import { breachOf, errorText, mistake } from './invariant-copies'
 import { type Samples, samplesOf } from './invariant-inputs'
 import { atLeast, type Model, modelOf, withLevel } from './invariant-model'
 import { type Refute, refuter, weakestModel } from './invariant-needs'
-import { type InvariantOptions, type Rule, ruleOf } from './invariant-rule'
+import { type InvariantOptions, type Rule, reject, ruleOf } from './invariant-rule'
 import { type Finding, search } from './invariant-search'
 import { operationCount, replay, shortest, stepsOf } from './invariant-shrink'
 import { adviceText, breachText, historyText, listText } from './invariant-story'
@@ -113,8 +113,9 @@ function held({ operations }: Rule, { histories, effective, errors }: Finding): 
   const problem = `${listText(untested)} never changed anything. Check the inputs, the guards and the initial values.`
   if (effective.size === 0) {
     const [first] = errors
-    if (first !== undefined) throw mistake(`nothing was tested, because ${problem}`, first[1])
-    throw new InvariantError('argument', `checkInvariant: nothing was tested, because ${problem}`)
+    const message = `nothing was tested, because ${problem}`
+    if (first !== undefined) throw mistake(message, first[1])
+    reject(message)
   }
   const lines = [`No violation was found in ${histories} histories. This is evidence, not proof.`]
   if (untested.length > 0) lines.push(`But ${problem}`)

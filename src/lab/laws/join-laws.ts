@@ -4,144 +4,108 @@
  * Source: Shapiro et al., "Conflict-free Replicated Data Types" (SSS 2011), section 2.3. Meldkit also requires that a
  * merge which adds nothing returns the same object.
  */
+
 import { contextLeq, countDots, emptyContext, joinContexts } from '../../clocks/causal-context'
-import { firstOf, type Law, pairs, sameBytes } from './law'
-import { fresh, nothing, type Point, type Trial } from './trial'
+import { emptyDelta } from '../../replica/replica'
+import type { World } from './interpret'
+import { joinText, type Law, law, pairs, sameBytes } from './law'
+import { mergeAll } from './subject'
+import { deltaPoint, fresh, type Point } from './trial'
 import type { AnyDelta } from './verbs'
 
-const commutative: Law = {
-  name: 'commutative',
-  says: 'Merging a into b produces the same bytes as merging b into a.',
-  check: trial =>
-    firstOf(couples(trial.points), ([a, b]) =>
-      sameBytes(trial, trial.merged(a, b), trial.merged(b, a), () => `${a.label} ⊔ ${b.label}, and in reverse order`),
-    ),
-}
+export const joinLaws: readonly Law[] = [
+  law('commutative', 'Merging a into b produces the same bytes as merging b into a.', function* (trial) {
+    const { points, merged } = trial
+    for (const [at, a] of points.entries())
+      for (const b of points.slice(at + 1))
+        yield sameBytes(trial, merged(a, b), merged(b, a), `${joinText(a, b)}, and in reverse order`)
+  }),
 
-const associative: Law = {
-  name: 'associative',
-  says: 'Merging three values produces the same bytes whichever two are merged first.',
-  check: trial => {
-    const { verbs, subject } = trial.world
-    return firstOf(triples(trial.points), ([a, b, c]) => {
-      const left = verbs.merge(subject.type, trial.merged(a, b), c.value)
-      const right = verbs.merge(subject.type, a.value, trial.merged(b, c))
-      return sameBytes(
-        trial,
-        left,
-        right,
-        () => `${a.label} ⊔ ${b.label} ⊔ ${c.label}, from the left and from the right`,
-      )
-    })
-  },
-}
+  law(
+    'associative',
+    'Merging three values produces the same bytes whichever two are merged first.',
+    function* (trial, world) {
+      const { points, merged } = trial
+      // One triple per sample, because all triples would be too slow.
+      for (const [at, a] of points.entries()) {
+        const [b, c] = [1, 3].map(offset => points[(at + offset) % points.length]) as [Point, Point]
+        const [left, right] = [mergeAll(world, merged(a, b), c.value), mergeAll(world, a.value, merged(b, c))]
+        yield sameBytes(trial, left, right, `${joinText(a, b, c)}, from the left and from the right`)
+      }
+    },
+  ),
 
-const idempotent: Law = {
-  name: 'idempotent',
-  says: 'Joining a value a second time changes nothing, also when `join` is called directly.',
-  check: trial =>
-    firstOf(pairs(trial.points), ([a, b]) => {
-      const both = trial.merged(a, b)
-      const state = joinInto(trial, both, b.value)
-      if (state === both.state) return undefined
-      const again = trial.withState(both, state)
-      if (trial.form(again) === trial.form(both)) return undefined
-      return `${b.label} joined again into ${a.label} ⊔ ${b.label}: ${trial.form(both)} became ${trial.form(again)}`
-    }),
-}
+  law(
+    'idempotent',
+    'Joining a value a second time changes nothing, also when `join` is called directly.',
+    function* (trial, world) {
+      for (const [a, b] of pairs(trial.points)) {
+        const both = trial.merged(a, b)
+        const state = joinInto(world, both, b.value)
+        if (state === both.state) continue
+        const [once, twice] = [trial.form(both), trial.form(trial.withState(both, state))]
+        if (once !== twice) yield `${b.label} joined again into ${joinText(a, b)}: ${once} became ${twice}`
+      }
+    },
+  ),
 
-const bottom: Law = {
-  name: 'bottom',
-  says: 'Joining a state with `bottom`, in either order, returns that state.',
-  check: trial => {
-    const { verbs, subject } = trial.world
-    const { join, bottom: empty } = subject.type
-    const contextOf = ({ names, seen }: AnyDelta) => (names ? emptyContext() : seen)
-    return firstOf(trial.points, ({ label, value }) => {
-      if (verbs.merge(subject.type, value, nothing(trial)) !== value)
-        return `${label} ⊔ the empty delta is a new object`
-      if (join(value.state, empty, contextOf(value), emptyContext(), null) !== value.state)
-        return `${label}: joining bottom returns a new object`
-      const over = verbs.merge(subject.type, fresh(trial), value)
-      return sameBytes(trial, over, value, () => `an empty replica ⊔ ${label}, and ${label}`)
-    })
-  },
-}
+  law('bottom', 'Joining a state with `bottom`, in either order, returns that state.', function* (trial, world) {
+    const { type } = world.subject
+    const { join, bottom } = type
+    for (const { label, value } of trial.points) {
+      const { state, names, seen } = value
+      if (mergeAll(world, value, emptyDelta(type)) !== value) yield `${label} ⊔ the empty delta is a new object`
+      if (join(state, bottom, names ? emptyContext() : seen, emptyContext(), null) !== state)
+        yield `${label}: joining bottom returns a new object`
+      yield sameBytes(trial, mergeAll(world, fresh(world), value), value, `an empty replica ⊔ ${label}, and ${label}`)
+    }
+  }),
 
-const inflation: Law = {
-  name: 'inflation',
-  says: 'The version after a change includes the previous version and the change’s delta.',
-  check: trial => {
-    const { verbs, subject } = trial.world
-    return firstOf(trial.changes, change => {
-      const { before, after } = change
-      const what = (how: string) => () => `change ${change.number + 1}: ${how}`
-      const up = verbs.merge(subject.type, before.value, after.value)
-      const complaint = sameBytes(trial, up, after.value, what('before ⊔ after, and after'))
-      if (complaint !== undefined) return complaint
-      if (verbs.merge(subject.type, after.value, before.value) !== after.value)
-        return what('after ⊔ before is a new object')()
-      const delta = change.delta as AnyDelta
-      if (verbs.merge(subject.type, after.value, delta) !== after.value)
-        return what('after ⊔ its delta is a new object')()
-      return sameBytes(
-        trial,
-        verbs.merge(subject.type, before.value, delta),
-        after.value,
-        what('before ⊔ delta, and after'),
-      )
-    })
-  },
-}
+  law(
+    'inflation',
+    'The version after a change includes the previous version and the change’s delta.',
+    function* (trial, world) {
+      for (const change of trial.changes) {
+        const [before, after] = [change.before.value, change.after.value]
+        const { label, value: delta } = deltaPoint(change)
+        yield sameBytes(trial, mergeAll(world, before, after), after, `${label}: before ⊔ after, and after`)
+        if (mergeAll(world, after, before) !== after) yield `${label}: after ⊔ before is a new object`
+        if (mergeAll(world, after, delta) !== after) yield `${label}: after ⊔ its delta is a new object`
+        yield sameBytes(trial, mergeAll(world, before, delta), after, `${label}: before ⊔ delta, and after`)
+      }
+    },
+  ),
 
-const stable: Law = {
-  name: 'stable references',
-  says: 'A merge returns the same object exactly when it adds nothing, and reuses the state object if the state is equal.',
-  check: trial =>
-    firstOf(pairs(trial.points), ([a, b]) => {
-      const both = trial.merged(a, b)
-      const addsNothing = [...b.knows].every(number => a.knows.has(number) || !isEffective(trial, number))
-      if ((both === a.value) !== addsNothing)
-        return `${a.label} ⊔ ${b.label} is ${addsNothing ? 'a new object, although it adds nothing' : 'the same object, although it adds something'}`
-      if (both.state !== a.value.state && trial.form(both) === trial.form(a.value))
-        return `${a.label} ⊔ ${b.label} has an equal state that is a new object`
-      if (joinInto(trial, both, b.value) !== both.state)
-        return `join returns a new object when ${b.label} is joined again into ${a.label} ⊔ ${b.label}`
-      return undefined
-    }),
-}
+  law(
+    'stable references',
+    'A merge returns the same object exactly when it adds nothing, and reuses the state object if the state is equal.',
+    function* (trial, world) {
+      for (const [a, b] of pairs(trial.points)) {
+        const both = trial.merged(a, b)
+        const label = joinText(a, b)
+        const adds = trial.changes.some(({ number }) => b.knows.has(number) && !a.knows.has(number))
+        if (!adds && both !== a.value) yield `${label} is a new object, although it adds nothing`
+        if (adds && both === a.value) yield `${label} is the same object, although it adds something`
+        if (both.state !== a.value.state && trial.form(both) === trial.form(a.value))
+          yield `${label} has an equal state that is a new object`
+        if (joinInto(world, both, b.value) !== both.state)
+          yield `join returns a new object when ${b.label} is joined again into ${label}`
+      }
+    },
+  ),
 
-const contexts: Law = {
-  name: 'contexts',
-  says: 'The context of a merge is the union of the two contexts.',
-  check: trial =>
-    firstOf(pairs(trial.points), ([a, b]) => {
+  law('contexts', 'The context of a merge is the union of the two contexts.', function* (trial) {
+    for (const [a, b] of pairs(trial.points)) {
       const { seen } = trial.merged(a, b)
       const union = joinContexts(a.value.seen, b.value.seen)
-      if (contextLeq(union, seen) && contextLeq(seen, union)) return undefined
-      return `${a.label} ⊔ ${b.label} has seen ${countDots(seen)} dots, the two together ${countDots(union)}`
-    }),
-}
-
-export const joinLaws: readonly Law[] = [commutative, associative, idempotent, bottom, inflation, stable, contexts]
+      if (!contextLeq(union, seen) || !contextLeq(seen, union))
+        yield `${joinText(a, b)} has seen ${countDots(seen)} dots, the two together ${countDots(union)}`
+    }
+  }),
+]
 
 /** Calls the type's `join` directly, with the contexts that `merge` would pass. `whole` already includes `part`. */
-function joinInto({ world }: Trial, whole: AnyDelta, part: AnyDelta): never {
+function joinInto({ subject }: World, whole: AnyDelta, part: AnyDelta): never {
   const seenBy = ({ names, seen }: AnyDelta) => (whole.names ? emptyContext() : names ? { ...seen, names } : seen)
-  return world.subject.type.join(whole.state, part.state, seenBy(whole), seenBy(part), null) as never
-}
-
-function isEffective({ world }: Trial, number: number): boolean {
-  return world.changes[number]?.delta !== undefined
-}
-
-/** Yields each unordered pair. */
-function* couples(points: readonly Point[]): IterableIterator<readonly [Point, Point]> {
-  for (const [at, a] of points.entries()) for (const b of points.slice(at + 1)) yield [a, b]
-}
-
-/** Yields one triple per sample, because all triples would be too slow. */
-function* triples(points: readonly Point[]): IterableIterator<readonly [Point, Point, Point]> {
-  const at = (i: number): Point => points[i % points.length] as Point
-  for (let i = 0; i < points.length; i++) yield [at(i), at(i + 1), at(i + 3)]
+  return subject.type.join(whole.state, part.state, seenBy(whole), seenBy(part), null) as never
 }

@@ -2,7 +2,7 @@
 
 import { codecLaws } from './codec-laws'
 import { deltaLaws, exchangeLaws } from './delta-laws'
-import { editLaws } from './edit-laws'
+import { editLaws, failureLaws } from './edit-laws'
 import type { World } from './interpret'
 import { joinLaws } from './join-laws'
 import type { Law } from './law'
@@ -24,6 +24,7 @@ import { twoVersions } from './version-law'
  * @see docs/laws.md#the-laws
  */
 export const laws: readonly Law[] = [
+  ...failureLaws,
   ...editLaws,
   ...deltaLaws,
   ...joinLaws,
@@ -54,17 +55,17 @@ export interface Broken {
  */
 export function brokenLaws(world: World, among: readonly Law[] = laws): readonly Broken[] {
   const trial = trialOf(world)
-  const asked = trial.world.failure === undefined ? among : among.filter(law => lawsOfFailure.includes(law))
-  return asked.flatMap(law => {
-    const detail = complaintOf(law, trial)
+  const applicable = trial.world.failure === undefined ? among : among.filter(law => lawsOfFailure.includes(law))
+  return applicable.flatMap(law => {
+    const detail = problemOf(law, trial)
     return detail === undefined ? [] : [{ law, detail }]
   })
 }
 
 /** The laws that apply after a step threw. `twoVersions` runs the history itself. */
-const lawsOfFailure: readonly Law[] = [...editLaws.slice(0, 2), twoVersions]
+const lawsOfFailure: readonly Law[] = [...failureLaws, twoVersions]
 
-function complaintOf(law: Law, trial: Trial): string | undefined {
+function problemOf(law: Law, trial: Trial): string | undefined {
   try {
     return law.check(trial)
   } catch (error) {

@@ -1,10 +1,14 @@
 /**
  * The optional law of rejected changes: it checks a type's `blank` and `rebase`, or their defaults.
  */
+
 import { blankDelta, rebaseDelta } from '../../replica/settle'
-import { firstOf, type Law, shown } from './law'
-import { fresh, type Trial } from './trial'
+import { startsOf } from './edit-laws'
+import { opsOf, type World } from './interpret'
+import { type Law, law } from './law'
+import { applyOps, decodedCopy, mergeAll, opsText } from './subject'
 import type { AnyReplica } from './verbs'
+import { shown } from './view-text'
 
 /**
  * Checks that a change which a server rejects has no effect, and that its author's later changes keep theirs. It is not
@@ -23,38 +27,38 @@ import type { AnyReplica } from './verbs'
  *
  * @see docs/write-a-type.md#rejected-changes
  */
-export const rejections: Law = {
-  name: 'rejections',
-  says: 'After a rejection, a replica shows the same view as if it had made only the allowed changes.',
-  check(trial) {
-    const { verbs, subject, changes } = trial.world
-    const ops = changes.flatMap(change => change.writes.map(write => write.op)).slice(-5)
-    const others = trial.replicas.slice(-2).map(({ value }) => verbs.replica(subject.type, 'zz-author', value))
-    return firstOf([fresh(trial), ...others], start =>
-      firstOf(ops.keys(), rejected => problemOf(trial, start, ops, rejected)),
-    )
+export const rejections: Law = law(
+  'rejections',
+  'After a rejection, a replica shows the same view as if it had made only the allowed changes.',
+  function* (trial, world) {
+    const ops = opsOf(world.changes).slice(-5)
+    for (const start of startsOf(trial, 'zz-author'))
+      for (const rejected of ops.keys()) yield rejectionProblem(world, start, ops, rejected)
   },
-}
+)
 
 /** Makes one change of each edit, and rejects one of them. */
-function problemOf(trial: Trial, start: AnyReplica, ops: readonly unknown[], rejected: number): string | undefined {
-  const { verbs, subject } = trial.world
+function rejectionProblem(
+  world: World,
+  start: AnyReplica,
+  ops: readonly unknown[],
+  rejected: number,
+): string | undefined {
+  const { subject } = world
   const { type } = subject
-  const make = (from: AnyReplica, op: unknown) => verbs.change(type, from, edit => subject.apply(edit as never, op))
-  const story = ops.map((op, i) => `${subject.show?.(op) ?? JSON.stringify(op)}${i === rejected ? ' (rejected)' : ''}`)
+  const story = ops.map((op, i) => `${opsText(subject, [op])}${i === rejected ? ' (rejected)' : ''}`)
   let [was, now, allowed] = [start, start, start]
   let isComparable = true
   for (const [i, op] of ops.entries()) {
-    const [next, delta] = make(was, op)
+    const [next, delta] = applyOps(world, was, [op])
     if (next === was) continue
     const rebased = i === rejected ? undefined : rebaseDelta(type, delta, was, now)
-    const settled = verbs.decode(type, verbs.encode(type, rebased ?? blankDelta(type, delta)))
-    const after = verbs.merge(type, now, settled) as AnyReplica
+    const after = mergeAll(world, now, decodedCopy(world, rebased ?? blankDelta(type, delta)))
     isComparable &&= i <= rejected || subject.dependsOnView?.(op) !== true
-    if (rebased !== undefined && isComparable) [allowed] = make(allowed, op)
-    const [got, expected] = [shown(trial, after), shown(trial, rebased === undefined ? now : allowed)]
+    if (rebased !== undefined && isComparable) [allowed] = applyOps(world, allowed, [op])
+    const [got, expected] = [shown(world, after), shown(world, rebased === undefined ? now : allowed)]
     if ((rebased === undefined || isComparable) && got !== expected)
-      return `from ${shown(trial, start)}, after ${story.slice(0, i + 1).join(', ')}: got ${got}, expected ${expected}`
+      return `from ${shown(world, start)}, after ${story.slice(0, i + 1).join(', ')}: got ${got}, expected ${expected}`
     was = next
     now = after
   }

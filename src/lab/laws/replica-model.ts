@@ -9,11 +9,23 @@ import { replicaId } from '../../clocks/replica-id'
 import { textOf } from '../../codec/plain'
 import { InvariantError } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
+import { compare, groupsOf } from '../check/collections'
+import { cutText } from '../check/report-text'
 import { replicaNames } from './history'
-import type { AnySubject, Subject, Write } from './subject'
-import { cut } from './timeline'
+import {
+  type AnySubject,
+  applyOps,
+  bytesText,
+  isEmpty,
+  mergeAll,
+  opsText,
+  replicaFor,
+  type Subject,
+  type Write,
+} from './subject'
+import { cellMax } from './timeline'
 import { type AnyDelta, type AnyReplica, standardVerbs, type Verbs } from './verbs'
-import { textOfBytes, viewText } from './view-text'
+import { shown } from './view-text'
 
 /** The expected state of the replicas in a model-based test, tracked without the library. */
 export interface ReplicaModel {
@@ -99,18 +111,17 @@ export function replicaSetup<T extends AnyCrdt, Op>(
 
 /** Applies one edit and sends its delta. */
 export function edit(model: ReplicaModel, real: ReplicaReal, at: number, op: unknown): void {
-  const { subject, verbs } = real
   const before = real.replicas[at] as AnyReplica
   const saw = model.knows[at] as ReadonlySet<number>
   const seen = [...saw].map(number => (model.idle.has(number) ? 0 : (model.writes[number] as Write<unknown>).stamp))
   const number = model.writes.length
   const stamp = hlcTick(stampOf(Math.max(0, ...seen)), 0)
-  const [after, delta] = verbs.change(subject.type, before, mutators => subject.apply(mutators as never, op))
+  const [after, delta] = applyOps(real, before, [op])
   model.writes.push({ number, by: before.id, op, stamp, saw: new Set(saw) })
   if (!isCausal(model, saw)) model.loose.add(number)
-  if (after === before && delta.seen.ids.length === 0) model.idle.add(number)
+  if (after === before && isEmpty(delta)) model.idle.add(number)
   else send(model, real, delta, new Set([number]))
-  put(model, real, at, after, new Set([...saw, number]), subject.show?.(op) ?? JSON.stringify(op))
+  put(model, real, at, after, new Set([...saw, number]), opsText(real.subject, [op]))
 }
 
 export function send(model: ReplicaModel, real: ReplicaReal, value: AnyDelta, knows: ReadonlySet<number>): void {
@@ -119,7 +130,7 @@ export function send(model: ReplicaModel, real: ReplicaReal, value: AnyDelta, kn
 }
 
 export function deliver(model: ReplicaModel, real: ReplicaReal, message: number, to: number, what: string): void {
-  const merged = real.verbs.merge(real.subject.type, real.replicas[to] as AnyReplica, real.sent[message] as AnyDelta)
+  const merged = mergeAll(real, real.replicas[to] as AnyReplica, real.sent[message] as AnyDelta)
   const knows = new Set([...(model.knows[to] as ReadonlySet<number>), ...(model.sent[message] as ReadonlySet<number>)])
   put(model, real, to, merged, knows, what)
 }
@@ -131,11 +142,8 @@ export function save(model: ReplicaModel, real: ReplicaReal, at: number): void {
 
 /** Restarts a replica from its saved bytes, under a new id. */
 export function start(model: ReplicaModel, real: ReplicaReal, at: number, what: string): void {
-  const { verbs, subject, incarnations } = real
-  incarnations[at] = (incarnations[at] as number) + 1
-  const name = (real.replicas[at] as AnyReplica).id.replace(/#.*/, '')
-  const stored = verbs.decode(subject.type, real.saved[at] as Uint8Array)
-  const started = verbs.replica(subject.type, replicaId(name, incarnations[at] as number), stored)
+  const id = replicaId(nameOf(real, at).replace(/#.*/, ''), ++real.incarnations[at]!)
+  const started = replicaFor(real, id, real.verbs.decode(real.subject.type, real.saved[at] as Uint8Array))
   put(model, real, at, started, model.saved[at] as ReadonlySet<number>, what)
 }
 
@@ -165,9 +173,8 @@ export function healReplicas({ model, real }: ReplicaSetup): void {
       deliver(model, real, real.sent.length - 1, to, `receives all of ${nameOf(real, from)}`)
     }
   }
-  const [first, ...others] = real.replicas.map((_, at) => heldBy(model, real, at))
-  for (const other of others)
-    demand(real, other.key === first?.key, () => 'The replicas have not received the same edits.')
+  if (groupsOf(model.knows, knows => editsKey(model, knows)).length > 1)
+    report(real, 'The replicas have not received the same edits.')
 }
 
 /** Updates a replica, and compares it with the other replicas and the oracle. */
@@ -181,36 +188,28 @@ function put(
 ): void {
   real.replicas[at] = value
   model.knows[at] = knows
-  const held = heldBy(model, real, at)
-  real.log.push(`${nameOf(real, at)}: ${what} → ${cut(held.view)}`)
-  real.replicas.forEach((_, other) => {
-    if (other === at) return
-    const { key, view, bytes } = heldBy(model, real, other)
-    const who = () => `${nameOf(real, at)} and ${nameOf(real, other)} have seen the same edits, and`
-    demand(real, key !== held.key || view === held.view, () => `${who()} show ${held.view} and ${view}.`)
-    demand(real, key !== held.key || bytes === held.bytes, () => `${who()} encode to different bytes.`)
+  const [view, bytes] = [shown(real, value), bytesText(real, value)]
+  real.log.push(`${value.id}: ${what} → ${cutText(view, cellMax)}`)
+  real.replicas.forEach((other, i) => {
+    if (i === at) return
+    const [otherView, otherBytes] = [shown(real, other), bytesText(real, other)]
+    if (editsKey(model, model.knows[i]!) !== editsKey(model, knows)) return
+    const both = `${value.id} and ${other.id} have seen the same edits, and`
+    if (otherView !== view) report(real, `${both} show ${view} and ${otherView}.`)
+    if (otherBytes !== bytes) report(real, `${both} encode to different bytes.`)
   })
   const { oracle } = real.subject
   if (oracle === undefined || !isCausal(model, knows)) return
   const expected = textOf(oracle(model.writes.filter(({ number }) => knows.has(number))))
-  demand(real, held.view === expected, () => `${nameOf(real, at)} shows ${held.view}, expected ${expected}.`)
+  if (view !== expected) report(real, `${value.id} shows ${view}, expected ${expected}.`)
 }
 
-interface Held {
-  /** Equal for replicas that have seen the same edits. */
-  readonly key: string
-  readonly view: string
-  readonly bytes: string
-}
-
-function heldBy({ knows, idle }: ReplicaModel, { replicas, subject, verbs }: ReplicaReal, at: number): Held {
-  const value = replicas[at] as AnyReplica
-  const numbers = [...(knows[at] as ReadonlySet<number>)].filter(number => !idle.has(number)).sort((a, b) => a - b)
-  return {
-    key: numbers.join(),
-    view: viewText(subject, verbs, value),
-    bytes: textOfBytes(verbs.encode(subject.type, value)),
-  }
+/** Equal for replicas that have seen the same edits, apart from no-ops. */
+function editsKey({ idle }: ReplicaModel, knows: ReadonlySet<number>): string {
+  return [...knows]
+    .filter(number => !idle.has(number))
+    .sort(compare)
+    .join()
 }
 
 /** True if all these edits and their causes were delivered in causal order. Only then does the oracle apply. */
@@ -225,6 +224,6 @@ function nameOf({ replicas }: ReplicaReal, at: number): string {
   return (replicas[at] as AnyReplica).id
 }
 
-function demand({ subject, log }: ReplicaReal, fact: boolean, problem: () => string): void {
-  if (!fact) throw new InvariantError('law', `${subject.name}: ${problem()}\n\n${log.join('\n')}`)
+function report({ subject, log }: ReplicaReal, problem: string): never {
+  throw new InvariantError('law', `${subject.name}: ${problem}\n\n${log.join('\n')}`)
 }

@@ -1,8 +1,10 @@
-/** The subject of the laws: a data type, its edits as plain data, and its expected behavior. */
+/** The subject of the laws (a data type, its edits and its expected behavior), and the operations on its values. */
+
 import type { Arbitrary } from 'fast-check'
 import type { ReplicaId } from '../../clocks/replica-id'
+import type { ChangeOptions } from '../../replica/change'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
-import type { Verbs } from './verbs'
+import type { AnyDelta, AnyReplica, Verbs } from './verbs'
 
 /**
  * A data type under test, with its edits. Use few keys and values, so that edits conflict often.
@@ -56,3 +58,65 @@ export interface Write<Op> {
   /** The numbers of the edits that its author had seen, including earlier edits in the same change. */
   readonly saw: ReadonlySet<number>
 }
+
+/** A subject with the implementation of the core functions to run it on. */
+export interface Tested {
+  readonly subject: AnySubject
+  readonly verbs: Verbs
+}
+
+export function replicaFor({ subject, verbs }: Tested, id: string, from?: AnyDelta): AnyReplica {
+  return verbs.replica(subject.type, id, from)
+}
+
+/** Merges from left to right. */
+export function mergeAll<Target extends AnyDelta>(
+  { subject, verbs }: Tested,
+  target: Target,
+  ...sources: readonly AnyDelta[]
+): Target {
+  return sources.reduce<Target>((sum, source) => verbs.merge(subject.type, sum, source), target)
+}
+
+/** Merges one or more deltas into a delta group. */
+export function groupOf(tested: Tested, [first, ...rest]: readonly AnyDelta[]): AnyDelta {
+  return mergeAll(tested, first as AnyDelta, ...rest)
+}
+
+export function diffOf({ subject, verbs }: Tested, newer: AnyDelta, older: AnyDelta): AnyDelta {
+  return verbs.diff(subject.type, newer, older)
+}
+
+/** Applies edits as one change. */
+export function applyOps(
+  { subject, verbs }: Tested,
+  from: AnyReplica,
+  ops: readonly unknown[],
+  options?: ChangeOptions,
+): readonly [AnyReplica, AnyDelta] {
+  return verbs.change(subject.type, from, edit => ops.forEach(op => subject.apply(edit as never, op)), options)
+}
+
+export function opsText(subject: Pick<AnySubject, 'show'>, ops: readonly unknown[]): string {
+  return ops.map(op => subject.show?.(op) ?? JSON.stringify(op)).join(', ')
+}
+
+export function decodedCopy({ subject, verbs }: Tested, value: AnyDelta): AnyDelta {
+  return verbs.decode(subject.type, verbs.encode(subject.type, value))
+}
+
+/** Returns the encoded bytes as a string, for comparison. */
+export function bytesText({ subject, verbs }: Tested, value: AnyDelta, type = subject.type): string {
+  const bytes = verbs.encode(type, value)
+  let text = ''
+  // Chunks keep the number of arguments within the engine's limit.
+  for (let at = 0; at < bytes.length; at += 4096)
+    text += String.fromCharCode.apply(null, bytes.subarray(at, at + 4096) as never)
+  return text
+}
+
+export function jsonOf({ subject, verbs }: Tested, value: AnyDelta): string {
+  return JSON.stringify(verbs.toJson(subject.type, value))
+}
+
+export const isEmpty = ({ seen }: AnyDelta): boolean => seen.ids.length === 0

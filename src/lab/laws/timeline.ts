@@ -1,8 +1,10 @@
 /** Formats an interpreted history as text. */
 
-import type { Happening, World } from './interpret'
+import { cutText } from '../check/report-text'
+import type { World } from './interpret'
 
-const cellMax = 56
+/** The longest text of one step in a report. */
+export const cellMax = 56
 
 /**
  * Formats an interpreted history as a table, with one column per replica and one row per step.
@@ -19,29 +21,16 @@ const cellMax = 56
  * timeline(world).includes('receives all of west → 5') // => true
  * ```
  */
-export function timeline(world: World): string {
-  const rows = world.happenings.map(happening => {
-    const cell = cut(`${happening.what} → ${happening.version.view}`)
-    return {
-      step: happening.step,
-      cells: world.names.map((_, column) => (column === columnOf(happening) ? cell : '·')),
-    }
+export function timeline({ names, happenings, failure }: World): string {
+  const rows = happenings.map(({ step, what, version }) => {
+    const cell = cutText(`${what} → ${version.view}`, cellMax)
+    return [step, names.map((_, column) => (column === version.column ? cell : '·'))] as const
   })
-  const widths = world.names.map((name, column) =>
-    Math.max(name.length, ...rows.map(({ cells }) => cells[column]!.length)),
-  )
-  const line = (start: string, cells: readonly string[]) =>
-    [start.padStart(3), ...cells.map((cell, column) => cell.padEnd(widths[column] as number))].join('  ').trimEnd()
-  const lines = [line('', world.names), ...rows.map(({ step, cells }) => line(String(step), cells))]
-  if (world.failure !== undefined)
-    lines.push(line(String(world.failure.step), [`throws ${String(world.failure.error)}`]))
-  return lines.join('\n')
-}
-
-export function cut(text: string, max = cellMax): string {
-  return text.length > max ? `${text.slice(0, max - 1)}…` : text
-}
-
-function columnOf({ version }: Happening): number {
-  return version.column
+  const widths = names.map((name, column) => Math.max(name.length, ...rows.map(([, cells]) => cells[column]!.length)))
+  if (failure) rows.push([failure.step, [`throws ${String(failure.error)}`]])
+  const line = ([step, cells]: readonly [number | '', readonly string[]]) =>
+    [String(step).padStart(3), ...cells.map((cell, column) => cell.padEnd(widths[column] as number))]
+      .join('  ')
+      .trimEnd()
+  return [line(['', names]), ...rows.map(line)].join('\n')
 }

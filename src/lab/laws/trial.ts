@@ -4,12 +4,14 @@
  * All samples are reachable: versions, deltas and delta groups. Unreachable states would report false bugs and miss
  * real ones.
  */
+
 import { randomFrom, randomShuffle } from '../../core/base/random'
-import { emptyDelta } from '../../replica/replica'
 import type { State } from '../../types/contract'
-import type { Change, Version, World } from './interpret'
+import { getOrAdd } from '../check/collections'
+import { type Change, hasDelta, type Version, type World } from './interpret'
+import { bytesText, groupOf, mergeAll, replicaFor } from './subject'
 import type { AnyDelta, AnyReplica } from './verbs'
-import { textOfBytes, viewText } from './view-text'
+import { shown } from './view-text'
 
 /** A sample value from a history, with the numbers of the changes that it contains. */
 export interface Point {
@@ -62,109 +64,79 @@ export interface Trial {
  * ```
  */
 export function trialOf(world: World): Trial {
-  if (world.failure !== undefined) return withPoints(world, () => [])
   try {
-    return withPoints(world, versions => replicaPoints(world, versions))
+    return sampled(world)
   } catch (error) {
-    return trialOf({ ...world, failure: { step: world.history.steps.length, error } })
+    return sampled({ ...world, failure: { step: world.history.steps.length, error } })
   }
 }
 
-function withPoints(world: World, pointsOf: (versions: readonly Version[]) => readonly Point[]): Trial {
-  const { subject, verbs } = world
-  const { type } = subject
-  const merges = new Map<Point, Map<Point, AnyDelta>>()
-  const changes = world.changes.filter(change => change.delta !== undefined)
+function sampled(world: World): Trial {
+  const changes = world.changes.filter(hasDelta)
   const versions = distinct(world.versions)
   const shuffled: Trial['shuffled'] = (items, salt) =>
     randomShuffle(randomFrom(world.history.seed * 64 + salt), items)[0]
-  const replicas = pointsOf(versions)
+  const replicas = world.failure ? [] : replicaPoints(world, versions)
+  const recorded = new Map<AnyDelta, Version>(versions.map(version => [version.value, version]))
+  const merged = cached((a: Point) => cached((b: Point) => mergeAll(world, a.value, b.value)))
   return {
     world,
     changes,
-    points: replicas.length === 0 ? replicas : [...replicas, ...deltaPoints(world, shuffled(changes, 0))],
+    points: world.failure ? [] : [...replicas, ...deltaPoints(world, shuffled(changes, 0))],
     replicas,
     versions,
-    bytes: remembered(
-      value => textOfBytes(verbs.encode(type, value)),
-      versions.map(version => [version.value, version.bytes]),
-    ),
-    view: remembered(
-      value => viewText(subject, verbs, value),
-      versions.map(version => [version.value, version.view]),
-    ),
-    form: remembered(value => JSON.stringify(verbs.toJson(type, value).state)),
-    merged(a, b) {
-      const row = merges.get(a) ?? new Map<Point, AnyDelta>()
-      merges.set(a, row)
-      const known = row.get(b) ?? verbs.merge(type, a.value, b.value)
-      row.set(b, known)
-      return known
-    },
+    bytes: cached(value => recorded.get(value)?.bytes ?? bytesText(world, value)),
+    view: cached(value => recorded.get(value)?.view ?? shown(world, value)),
+    form: cached(value => JSON.stringify(world.verbs.toJson(world.subject.type, value).state)),
+    merged: (a, b) => merged(a)(b),
     withState: ({ seen, ahead, chains, names, stamp }, state) => ({ seen, ahead, chains, names, stamp, state }),
-    settled: remembered(value => (value.names ? verbs.merge(type, verbs.replica(type, 'zz-settled'), value) : value)),
+    settled: cached(value => (value.names ? mergeAll(world, replicaFor(world, 'zz-settled'), value) : value)),
     shuffled,
   }
 }
 
-export function nothing({ world }: Trial): AnyDelta {
-  return emptyDelta(world.subject.type)
-}
+/** Returns an empty replica that occurs in no history. */
+export const fresh = (world: World): AnyReplica => replicaFor(world, 'zz-fresh')
 
-/** An empty replica that occurs in no history. */
-export function fresh({ world }: Trial): AnyReplica {
-  return world.verbs.replica(world.subject.type, 'zz-fresh')
+export const valuesIn = <Value>(items: readonly { readonly value: Value }[]): Value[] => items.map(({ value }) => value)
+
+/** Merges samples or versions from left to right. */
+export function mergedPoint(world: World, label: string, parts: readonly (Point | Version)[]): Point {
+  return { label, value: groupOf(world, valuesIn(parts)), knows: new Set(parts.flatMap(({ knows }) => [...knows])) }
 }
 
 function replicaPoints(world: World, versions: readonly Version[]): readonly Point[] {
-  const { subject, verbs, newest } = world
-  const chosen = distinct([...newest, versions[Math.floor(versions.length / 2)] as Version])
-  const points = chosen.map(version => pointOf(world, version))
-  const [first, ...rest] = newest as readonly [Version, ...Version[]]
-  const all = rest.reduce((sum, { value }) => verbs.merge(subject.type, sum, value), first.value)
-  const knows = new Set(newest.flatMap(version => [...version.knows]))
-  return chosen.some(version => version.value === all)
-    ? points
-    : [...points, { label: 'all merged', value: all, knows }]
+  const chosen = distinct([...world.newest, versions[Math.floor(versions.length / 2)] as Version])
+  const points = labeled(world, chosen).map(({ label, value, knows }): Point => ({ label, value, knows }))
+  const all = mergedPoint(world, 'all merged', world.newest)
+  return valuesIn(points).includes(all.value) ? points : [...points, all]
 }
 
-function deltaPoints({ subject, verbs }: World, changes: readonly Change[]): readonly Point[] {
-  const [one, two] = changes
+function deltaPoints(world: World, [one, two]: readonly Change[]): readonly Point[] {
   if (one === undefined) return []
   if (two === undefined) return [deltaPoint(one)]
-  const value = verbs.merge(subject.type, two.delta as AnyDelta, one.delta as AnyDelta)
-  const group = {
-    label: `changes ${two.number + 1}+${one.number + 1}`,
-    value,
-    knows: new Set([one.number, two.number]),
-  }
-  return [deltaPoint(one), group]
+  return [
+    deltaPoint(one),
+    mergedPoint(world, `changes ${two.number + 1}+${one.number + 1}`, [two, one].map(deltaPoint)),
+  ]
+}
+
+/** A trial is short-lived, so a plain Map does. */
+function cached<Key, Result>(compute: (key: Key) => Result): (key: Key) => Result {
+  const results = new Map<Key, Result>()
+  return key => getOrAdd(results, key, () => compute(key))
 }
 
 export function deltaPoint(change: Change): Point {
   return { label: `change ${change.number + 1}`, value: change.delta as AnyDelta, knows: new Set([change.number]) }
 }
 
-export function pointOf(world: World, version: Version): Point {
-  const label = `${world.names[version.column]} after step ${version.step}`
-  return { label, value: version.value, knows: version.knows }
+/** Adds a label for reports, which also makes a version a `Point`. */
+export function labeled({ names }: World, versions: readonly Version[]): readonly (Version & Point)[] {
+  return versions.map(version => ({ ...version, label: `${names[version.column]} after step ${version.step}` }))
 }
 
 function distinct(versions: readonly Version[]): readonly Version[] {
   const known = new Set<AnyReplica>()
   return versions.filter(({ value }) => !known.has(value) && known.add(value))
-}
-
-function remembered<Result>(
-  compute: (value: AnyDelta) => Result,
-  start: readonly (readonly [AnyDelta, Result])[] = [],
-): (value: AnyDelta) => Result {
-  const known = new Map(start)
-  return value => {
-    const hit = known.get(value)
-    if (hit !== undefined) return hit
-    const result = compute(value)
-    known.set(value, result)
-    return result
-  }
 }

@@ -2,6 +2,7 @@
  * The core functions that the laws call, with erased types. `leq`, `equal` and `select` are omitted because they only
  * inspect results.
  */
+
 import type { CausalContext } from '../../clocks/causal-context'
 import type { VersionVector } from '../../clocks/version-vector'
 import type { ChangeOptions } from '../../replica/change'
@@ -14,6 +15,7 @@ import type { Delta, Replica } from '../../replica/replica'
 import { branch, change, diff, encode, merge, replica } from '../../replica/verbs'
 import type { AnyCrdt } from '../../types/contract'
 import { view } from '../../views/view'
+import { isObject } from '../check/collections'
 
 /** A delta or a replica of any type. */
 export type AnyDelta = Delta<AnyCrdt>
@@ -69,37 +71,22 @@ export const standardVerbs: Verbs = {
   view,
 }
 
-/** Freezes every result, so that mutating it later throws. */
+/** Freezes the replicas and deltas that a history creates, so that mutating one later throws. */
 export function freezingVerbs(verbs: Verbs): Verbs {
   const freeze = deepFreezer()
-  return {
-    ...verbs,
-    replica: (type, id, from) => freeze(verbs.replica(type, id, from)),
-    branch: (type, from, id) => freeze(verbs.branch(type, from, id)),
-    change(type, replica, recipe, options) {
-      const [after, delta] = verbs.change(type, replica, recipe, options)
-      return [freeze(after), freeze(delta)]
-    },
-    compact(type, replica, stable) {
-      const [after, delta] = verbs.compact(type, replica, stable)
-      return [freeze(after), freeze(delta)]
-    },
-    merge: (type, target, source) => freeze(verbs.merge(type, target, source)),
-    diff: (type, newer, older) => freeze(verbs.diff(type, newer, older)),
-    changesSince: (type, replica, seen) => freeze(verbs.changesSince(type, replica, seen)),
-    decode: (type, bytes) => freeze(verbs.decode(type, bytes)),
-    fromJson: (type, json) => freeze(verbs.fromJson(type, json)),
-  }
+  const names = ['replica', 'branch', 'change', 'compact', 'merge', 'diff', 'changesSince', 'decode'] as const
+  const frozen = names.map(name => [name, (...args: unknown[]) => freeze(Reflect.apply(verbs[name], verbs, args))])
+  return { ...verbs, ...Object.fromEntries(frozen) }
 }
 
 /** Skips the `log` of a replica, because versions share its last chunk and append to it. */
 function deepFreezer(): <Value>(value: Value) => Value {
   const known = new WeakSet<object>()
   const visit = (value: unknown): void => {
-    if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || known.has(value)) return
+    if (!isObject(value) || ArrayBuffer.isView(value) || known.has(value)) return
     known.add(value)
     Object.freeze(value)
-    for (const key of Object.keys(value)) if (key !== 'log') visit((value as Record<string, unknown>)[key])
+    for (const key of Object.keys(value)) if (key !== 'log') visit(value[key])
   }
   return value => {
     visit(value)

@@ -8,7 +8,6 @@ import { versionOf } from '../../clocks/causal-context'
 import { replicaId } from '../../clocks/replica-id'
 import { textOf } from '../../codec/plain'
 import { invariant } from '../../core/base/error'
-import { type Random, randomFrom, randomInt } from '../../core/base/random'
 import { decode } from '../../replica/encode'
 import { record, undoHistory } from '../../replica/history'
 import { deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'
@@ -16,12 +15,14 @@ import { undo } from '../../replica/undo'
 import type { AnyCrdt } from '../../types/contract'
 import { hasFacets } from '../../types/facets'
 import { namedForm } from '../../types/named-fields'
+import { firstOf } from '../check/collections'
+import { type Dice, diceOf } from '../simulate/keyed-random'
 import type { Step } from './history'
 import type { World } from './interpret'
-import { differing, firstOf, type Law } from './law'
+import { differing, type Law } from './law'
+import { bytesText, opsText } from './subject'
 import type { AnyDelta, AnyReplica } from './verbs'
 import { type Program, type RowEdit, type VersionPair, versionPairs } from './version-pairs'
-import { textOfBytes } from './view-text'
 
 /**
  * Checks that a type can be added to a schema, or removed from it, while other versions keep running. It is not part of
@@ -62,7 +63,7 @@ interface Run extends VersionPair, Pick<World, 'subject' | 'verbs'> {
   readonly members: readonly Member[]
   readonly deltas: Held[]
   readonly log: string[]
-  random: Random
+  readonly dice: Dice
 }
 
 function problemOf({ subject, verbs, names, history }: World, pair: VersionPair, salt: number): string | undefined {
@@ -75,7 +76,7 @@ function problemOf({ subject, verbs, names, history }: World, pair: VersionPair,
     members,
     deltas: [],
     log: [],
-    random: randomFrom(history.seed * 8 + salt),
+    dice: diceOf(history.seed * 8 + salt),
   }
   const oldAt = draw(run, names.length)
   const [older, newer] = draw(run, 2) === 0 ? [narrow, wide] : [wide, narrow]
@@ -94,11 +95,11 @@ function problemOf({ subject, verbs, names, history }: World, pair: VersionPair,
     history.steps.forEach((step, i) => {
       if (i === upgradeAt) restart(run, first, newer)
       take(run, step)
-      interfere(run, members[draw(run, members.length)] as Member)
+      interfere(run, run.dice.pick(members))
     })
     meet(run)
     for (const member of members) restart(run, member, wide)
-    const ends = new Set(members.map(({ now }) => textOfBytes(verbs.encode(wide.type, now.value))))
+    const ends = new Set(members.map(({ now }) => bytesText(run, now.value, wide.type)))
     invariant(ends.size === 1, 'law', () => 'the replicas end with different bytes')
     return undefined
   } catch (error) {
@@ -107,11 +108,7 @@ function problemOf({ subject, verbs, names, history }: World, pair: VersionPair,
   }
 }
 
-function draw(run: Run, below: number): number {
-  const [value, next] = randomInt(run.random, below)
-  run.random = next
-  return value
-}
+const draw = (run: Run, below: number): number => run.dice.below(below)
 
 function note(run: Run, { name, now }: Member, what: string): void {
   run.log.push(`${name}${now.program === run.narrow ? '*' : ''} ${what}`)
@@ -123,7 +120,7 @@ function take(run: Run, step: Step<unknown>): void {
   const member = members['at' in step ? step.at : step.to] as Member
   if (step.kind === 'edit') {
     const author = [member, ...members].find(({ now }) => now.program === run.wide) as Member
-    const shown = step.ops.map(op => subject.show?.(op) ?? JSON.stringify(op)).join(', ')
+    const shown = opsText(subject, step.ops)
     editRow(run, author, shown, row => step.ops.forEach(op => subject.apply(row.field, op)))
   } else if (step.kind === 'send') {
     for (const reference of step.deltas) deliver(run, member, reference % deltas.length, step.grouped)
@@ -238,7 +235,7 @@ function sync(run: Run, from: Member, to: Member, isDiff: boolean): void {
 }
 
 function meet(run: Run): void {
-  const hub = run.members[draw(run, run.members.length)] as Member
+  const hub = run.dice.pick(run.members)
   const others = run.members.filter(member => member !== hub)
   for (const other of others) sync(run, other, hub, false)
   for (const other of others) sync(run, hub, other, draw(run, 2) === 0)
@@ -259,7 +256,7 @@ function put(run: Run, member: Member, next: Held<AnyReplica>): void {
   if (value === member.now.value && twin === member.now.twin) return
   member.now = next
   if (program === run.wide) sameRows(run, value, twin)
-  const bytes = ({ type }: Program, of: AnyDelta): string => textOfBytes(run.verbs.encode(namedForm(type), of))
+  const bytes = ({ type }: Program, of: AnyDelta): string => bytesText(run, of, namedForm(type))
   invariant(
     bytes(program, value) === bytes(run.wide, twin),
     'law',

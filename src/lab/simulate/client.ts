@@ -1,12 +1,13 @@
 /** Simulated clients. Each sends one request at a time, retries or abandons it, and records the outcome. */
+
 import { operationId } from '../../core/base/operation-id'
 import type { Outcome } from '../../core/base/outcome'
 import type { Operation } from '../check/history'
-import { between, randomBits } from './keyed-random'
-import { type Entry, enqueue, entryKind } from './queue'
+import { arrivalTime } from './network'
+import { enqueue, entryKind } from './queue'
 import type { Action } from './schedule'
 import { traceText } from './trace-text'
-import { type Asked, type ClientCell, countFault, fail, type NodeCell, rollNext, type World } from './world'
+import { type Asked, type ClientCell, countFault, fail, type NodeCell, rollNext, runAt, type World } from './world'
 
 type RequestAction = Extract<Action, { readonly kind: 'request' }>
 
@@ -46,71 +47,54 @@ function ask(world: World, client: ClientCell, asked: Asked): void {
   asked.attempt++
   const node = world.byName.get(asked.to)
   const { operation } = asked
-  if (world.trace !== undefined) {
-    const text = traceText(asked.request)
-    const base = { step: world.steps, atUs: world.now, client: client.process, to: asked.to }
-    world.trace.push({ ...base, kind: 'request', operation, text })
-  }
+  world.log?.({ client: client.process, to: asked.to, kind: 'request', operation, text: traceText(asked.request) })
   if (node !== undefined) {
     enqueue(world.queue, delayed(world, client), entryKind.request, node.index, client.index, node.life, asked)
   }
-  enqueue(world.queue, world.now + asked.patienceUs, entryKind.patience, -1, client.index, asked.attempt, asked)
+  setTimeoutFor(world, client, asked, asked.patienceUs)
 }
 
 function delayed(world: World, client: ClientCell): number {
-  return (
-    world.now + between(randomBits(world.salt, 0xa000 + client.index, world.rolls++), world.schedule.rates.networkUs)
-  )
+  return arrivalTime(world, 0xa000 + client.index, world.rolls++)
+}
+
+function setTimeoutFor(world: World, client: ClientCell, asked: Asked, afterUs: number): void {
+  const { attempt } = asked
+  runAt(world, world.now + afterUs, () => {
+    if (client.asked === asked && asked.attempt === attempt) onTimeout(world, client, asked)
+  })
 }
 
 /** Adds a timeout to requests that are open when the faults stop, because a crash may have lost them. */
 export function limitPatience(world: World): void {
   const { timeoutMs = 200 } = world.scenario.workload ?? {}
-  for (const { asked, index } of world.clients) {
-    if (asked === undefined) continue
-    enqueue(world.queue, world.now + timeoutMs * 10_000, entryKind.patience, -1, index, asked.attempt, asked)
-  }
+  for (const client of world.clients) if (client.asked) setTimeoutFor(world, client, client.asked, timeoutMs * 10_000)
 }
 
 /** Sends a node's reply to the client. */
-export function answer(world: World, node: NodeCell, operation: string, outcome: Outcome<unknown>): void {
-  world.trace?.push({ step: world.steps, atUs: world.now, node: node.id, kind: 'answer', operation })
+export function answer(world: World, { id: node }: NodeCell, operation: string, outcome: Outcome<unknown>): void {
+  world.log?.({ node, kind: 'answer', operation })
   const client = world.clients.find(each => each.asked?.operation === operation)
   if (client === undefined) return
-  enqueue(world.queue, delayed(world, client), entryKind.reply, node.index, client.index, 0, { operation, outcome })
-}
-
-/** Ignores replies to abandoned requests. */
-export function takeReply(world: World, entry: Entry): void {
-  const client = world.clients[entry.other] as ClientCell
-  const { operation, outcome } = entry.body as { operation: string; outcome: Outcome<unknown> }
-  const { asked } = client
-  if (asked === undefined || asked.operation !== operation) return
-  if (world.trace !== undefined) {
-    const text = outcome.kind === 'ok' ? traceText(outcome.value) : `${outcome.kind}: ${outcome.reason}`
-    const node = (world.nodes[entry.node] as NodeCell).id
-    world.trace.push({
-      step: world.steps,
-      atUs: world.now,
+  runAt(world, delayed(world, client), () => {
+    const { asked } = client
+    // The client may have abandoned the request in the meantime.
+    if (asked?.operation !== operation) return
+    world.log?.({
       node,
       kind: 'reply',
       client: client.process,
       operation,
-      text,
+      text: outcome.kind === 'ok' ? traceText(outcome.value) : `${outcome.kind}: ${outcome.reason}`,
     })
-  }
-  if (outcome.kind === 'unknown' && asked.call >= world.calmUs && world.scenario.mayBeUnknown !== true) {
-    const text = `${operation}, sent after all faults had stopped, returned unknown: ${outcome.reason}`
-    fail(world, { kind: 'settle', text })
-  }
-  close(world, client, asked, outcome)
+    if (outcome.kind === 'unknown' && asked.call >= world.calmUs && world.scenario.mayBeUnknown !== true)
+      fail(world, 'settle', `${operation}, sent after all faults had stopped, returned unknown: ${outcome.reason}`)
+    close(world, client, asked, outcome)
+  })
 }
 
 /** Retries on a random node, or abandons the request. */
-export function losePatience(world: World, entry: Entry): void {
-  const client = world.clients[entry.other] as ClientCell
-  const { asked } = client
-  if (asked !== entry.body || asked === undefined || asked.attempt !== entry.number) return
+function onTimeout(world: World, client: ClientCell, asked: Asked): void {
   if (asked.retriesLeft > 0) {
     asked.retriesLeft--
     countFault(world, 'retry')
@@ -123,7 +107,7 @@ export function losePatience(world: World, entry: Entry): void {
   if (asked.call >= world.calmUs) {
     const { operation, to } = asked
     const text = `${operation}, sent to ${to} after all faults had stopped, was not answered within ${asked.patienceUs / 1000} ms.`
-    fail(world, { kind: 'settle', text })
+    fail(world, 'settle', text)
   }
   close(world, client, asked, undefined)
 }

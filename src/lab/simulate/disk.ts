@@ -1,8 +1,10 @@
 /** A simulated key-value disk with sequential writes, and the effects of crashes on it. */
+
+import type { FaultKind } from './fault'
 import { between, randomBits } from './keyed-random'
 import { enqueue, entryKind } from './queue'
 import { traceText } from './trace-text'
-import { countFault, type NodeCell, type World, type Write } from './world'
+import { countFault, type NodeCell, runAt, type World, type Write } from './world'
 
 /** Starts a write; `persisted` comes when it is done. Writes end in the order in which they began. */
 export function write(world: World, node: NodeCell, token: number, key: string, value: unknown): void {
@@ -14,26 +16,16 @@ export function write(world: World, node: NodeCell, token: number, key: string, 
   if (armed !== undefined && armed.untilUs >= world.now) {
     node.armed = undefined
     // Crash before the write completes.
-    enqueue(
-      world.queue,
-      world.now + 1 + (bits % Math.max(1, at - world.now)),
-      entryKind.strike,
-      node.index,
-      -1,
-      node.life,
-      armed,
-    )
+    runAt(world, world.now + 1 + (bits % Math.max(1, at - world.now)), armed.crash)
   }
   enqueue(world.queue, at, entryKind.persisted, node.index, -1, node.life, undefined)
-  if (world.trace === undefined) return
-  const text = `${key} = ${traceText(value)}`
-  world.trace.push({ step: world.steps, atUs: world.now, node: node.id, kind: 'persist', token, text })
+  world.log?.({ node: node.id, kind: 'persist', token, text: `${key} = ${traceText(value)}` })
 }
 
-/** Completes the oldest write. */
-export function finishWrite(world: World, node: NodeCell): Write | undefined {
-  const done = node.writes.shift()
-  if (done !== undefined) store(world, node, done)
+/** Completes the oldest write. There is one for each `persisted` entry of the running instance. */
+export function finishWrite(world: World, node: NodeCell): Write {
+  const done = node.writes.shift() as Write
+  store(world, node, done)
   return done
 }
 
@@ -49,26 +41,20 @@ function put(node: NodeCell, { key, value }: Pick<Write, 'key' | 'value'>): void
 }
 
 /** Decides which pending writes survive a crash. */
-export function settleWrites(world: World, node: NodeCell, kind: 'all' | 'prefix' | 'torn'): void {
-  const writes = node.writes.splice(0)
-  if (kind === 'all' || writes.length === 0) {
-    writes.forEach(each => store(world, node, each))
-    return
+export function settleWrites(world: World, node: NodeCell, kind: FaultKind): void {
+  let writes = node.writes.splice(0)
+  if (writes.length > 0 && (kind === 'lost-write' || kind === 'torn-write')) {
+    countFault(world, kind)
+    const bits = randomBits(world.salt, 0x9000 + node.index, node.writeCount++)
+    const failing = bits % writes.length
+    if (kind === 'lost-write') writes = writes.slice(0, failing)
+    else {
+      // A disk may reorder writes: one is torn, and a random subset of the rest completes.
+      node.damaged.push((writes[failing] as Write).key)
+      writes = writes.filter((_, i) => i !== failing && ((bits >>> (8 + (i % 24))) & 1) === 1)
+    }
   }
-  const bits = randomBits(world.salt, 0x9000 + node.index, node.writeCount++)
-  if (kind === 'prefix') {
-    const kept = bits % writes.length
-    writes.slice(0, kept).forEach(each => store(world, node, each))
-    countFault(world, 'lost-write')
-    return
-  }
-  // A disk may reorder writes: one is torn, and a random subset of the rest completes.
-  const torn = bits % writes.length
-  writes.forEach((each, i) => {
-    if (i !== torn && ((bits >>> (8 + (i % 24))) & 1) === 1) store(world, node, each)
-  })
-  node.damaged.push((writes[torn] as Write).key)
-  countFault(world, 'torn-write')
+  for (const each of writes) store(world, node, each)
 }
 
 /** Restores the records of an earlier time. Returns false if nothing was written since. */

@@ -4,10 +4,13 @@
  * @see Groce, Zhang, Eide, Chen & Regehr, "Swarm Testing" (ISSTA 2012). We also randomize the strength of each fault.
  */
 
-import { invariant, show } from '../../core/base/error'
+import { show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
-import { type Draw, type Random, randomFrom, randomInt } from '../../core/base/random'
+import type { Random } from '../../core/base/random'
+import { times } from '../check/collections'
+import { refuse } from '../check/history'
 import { dataLossFaults, type FaultKind, usualFaults } from './fault'
+import { type Dice, diceOf, shuffledBy } from './keyed-random'
 import type { AnyScenario, Workload } from './scenario'
 import type { Action, ActionKind, Rates, Schedule } from './schedule'
 
@@ -29,15 +32,14 @@ const rateKinds = ['loss', 'duplication', 'reordering', 'delay', 'corruption', '
  * ```
  */
 export function scheduleOf(scenario: AnyScenario, seed: number): Schedule {
-  const { nodes = 3, durationMs = 2000, workload } = scenario
-  invariant(Number.isInteger(nodes) && nodes >= 1 && nodes <= 16, 'argument', () => {
-    return `Scenario ${show(scenario.name)}: nodes must be a whole number from 1 to 16, got ${show(nodes)}.`
-  })
-  const { forgetfulNodes = nodes } = scenario
-  invariant(Number.isInteger(forgetfulNodes) && forgetfulNodes >= 1 && forgetfulNodes <= nodes, 'argument', () => {
-    return `Scenario ${show(scenario.name)}: forgetfulNodes must be a whole number from 1 to ${nodes}, got ${show(forgetfulNodes)}.`
-  })
-  const draw = drawer(randomFrom(seed))
+  const { nodes = 3, durationMs = 2000, workload, forgetfulNodes = nodes } = scenario
+  const checkCount = (option: string, count: number, max: number) => {
+    if (!Number.isInteger(count) || count < 1 || count > max)
+      refuse(`Scenario ${show(scenario.name)}: ${option} must be a whole number from 1 to ${max}, got ${show(count)}.`)
+  }
+  checkCount('nodes', nodes, 16)
+  checkCount('forgetfulNodes', forgetfulNodes, nodes)
+  const draw = diceOf(seed)
   const allowed = allowedOf(scenario)
   const span = drawSpan(draw, durationMs * 1000)
   const faults = drawFaults(draw, actionsOf(scenario), nodes, span).map(fault => spared(fault, scenario))
@@ -73,35 +75,30 @@ const actionsOf: (scenario: AnyScenario) => readonly ActionKind[] = /* @__PURE__
     ) as ActionKind[],
 )
 
-function drawRates(draw: Drawer, allowed: ReadonlySet<FaultKind>, replay: number): Rates {
+function drawRates(draw: Dice, allowed: ReadonlySet<FaultKind>, replay: number): Rates {
   const strengths = [655, 3277, 13107]
   const rate = (kind: FaultKind) => (allowed.has(kind) && draw.below(2) === 0 ? draw.pick(strengths) : 0)
-  const loss = rate('loss')
-  const duplication = rate('duplication')
-  const reordering = rate('reordering')
-  const delay = rate('delay')
-  const corruption = rate('corruption')
-  const slowest = draw.pick([2000, 5000, 20_000])
+  // The order of the properties is the order of the draws, which stored seeds depend on.
   return {
-    loss,
-    duplication,
-    reordering,
-    delay,
-    corruption,
+    loss: rate('loss'),
+    duplication: rate('duplication'),
+    reordering: rate('reordering'),
+    delay: rate('delay'),
+    corruption: rate('corruption'),
     replay,
-    networkUs: [200, slowest],
+    networkUs: [200, draw.pick([2000, 5000, 20_000])],
     diskUs: [50, draw.pick([200, 2000, 10_000])],
   }
 }
 
 /** Picks the time window of all actions. A short window makes them overlap. */
-function drawSpan(draw: Drawer, durationUs: number): Span {
+function drawSpan(draw: Dice, durationUs: number): Span {
   const most = Math.floor(durationUs * 0.9)
   const lengthUs = Math.max(1, Math.floor(most / draw.pick([1, 4, 16])))
   return { fromUs: draw.below(most - lengthUs + 1), lengthUs, durationUs }
 }
 
-function drawFaults(draw: Drawer, possible: readonly ActionKind[], nodes: number, span: Span): readonly Action[] {
+function drawFaults(draw: Dice, possible: readonly ActionKind[], nodes: number, span: Span): readonly Action[] {
   const actions: Action[] = []
   if (possible.length === 0) return actions
   const kinds = draw.below(5)
@@ -114,7 +111,7 @@ function drawFaults(draw: Drawer, possible: readonly ActionKind[], nodes: number
 }
 
 function drawRequests(
-  draw: Drawer,
+  draw: Dice,
   workload: Workload<unknown, unknown>,
   allowed: ReadonlySet<FaultKind>,
   nodes: number,
@@ -125,17 +122,18 @@ function drawRequests(
   // A client that may neither retry nor abandon has no timeout.
   const [mayRetry, mayAbandon] = [allowed.has('retry'), allowed.has('abandon')]
   const retriesOf = () => (!mayRetry ? 0 : mayAbandon ? draw.below(3) : 1000)
-  const ask = (client: number, atUs: number, number: number, retries: number, patienceUs: number) => {
+  const addRequest = (client: number, atUs: number, number: number, retries: number, patienceUs: number) => {
     const made = draw.with((random: Random) => request(random, number))
     actions.push({ atUs, kind: 'request', client, to: `n${1 + draw.below(nodes)}`, request: made, retries, patienceUs })
   }
   const patienceUs = mayRetry || mayAbandon ? timeoutMs * 1000 : 1e12
-  for (let i = 0; i < operations; i++) ask(i % clients, fromUs + draw.below(lengthUs), i, retriesOf(), patienceUs)
+  for (let i = 0; i < operations; i++)
+    addRequest(i % clients, fromUs + draw.below(lengthUs), i, retriesOf(), patienceUs)
   // Two new clients check liveness after the faults have stopped.
-  for (let i = 0; i < 2; i++) ask(clients + i, durationUs + 1 + i, operations + i, mayRetry ? 5 : 0, timeoutMs * 10_000)
+  for (let i = 0; i < 2; i++)
+    addRequest(clients + i, durationUs + 1 + i, operations + i, mayRetry ? 5 : 0, timeoutMs * 10_000)
   return actions
 }
-
 
 /** Actions start within `lengthUs` from `fromUs`. All faults end at `durationUs`. */
 export interface Span {
@@ -144,33 +142,35 @@ export interface Span {
   readonly durationUs: number
 }
 
-function drawFault(draw: Drawer, kind: ActionKind, nodes: number, { fromUs, lengthUs, durationUs }: Span): Action {
+function drawFault(draw: Dice, kind: ActionKind, nodes: number, { fromUs, lengthUs, durationUs }: Span): Action {
+  const drawBetween = (least: number, most: number) => least + draw.below(most - least + 1)
+  const drawDuration = (most: number) => drawBetween(1000, Math.max(1000, Math.floor(most)))
   const atUs = fromUs + draw.below(lengthUs)
-  const forUs = draw.between(1000, Math.max(1000, Math.floor(durationUs / 3)))
-  const names = Array.from({ length: nodes }, (_, i) => `n${i + 1}`)
+  const forUs = drawDuration(durationUs / 3)
+  const names = times(nodes, i => `n${i + 1}`)
   const node = draw.pick(names)
-  const some = () => draw.shuffled(names).slice(0, 1 + draw.below(Math.max(1, nodes - 1)))
+  const shuffled = () => shuffledBy(names, () => draw.below(0x10000))
   switch (kind) {
     case 'clog':
       return { atUs, kind, from: node, to: draw.pick(names), forUs }
     case 'swizzle-clog':
-      return { atUs, kind, clog: draw.shuffled(names), unclog: draw.shuffled(names), forUs }
+      return { atUs, kind, clog: shuffled(), unclog: shuffled(), forUs }
     case 'partition':
     case 'one-way':
-      return { atUs, kind, side: some(), forUs }
+      return { atUs, kind, side: shuffled().slice(0, drawBetween(1, Math.max(1, nodes - 1))), forUs }
     case 'ring':
-      return { atUs, kind, order: draw.shuffled(names), forUs }
+      return { atUs, kind, order: shuffled(), forUs }
     case 'bridge': {
-      const [over = node, ...rest] = draw.shuffled(names)
+      const [over = node, ...rest] = shuffled()
       return { atUs, kind, side: rest.slice(0, Math.ceil(rest.length / 2)), over, forUs }
     }
     case 'rollback':
     case 'truncated-log':
     case 'clone':
-      return { atUs, kind, node, forUs, backUs: draw.between(1000, Math.max(1000, Math.floor(durationUs / 2))) }
+      return { atUs, kind, node, forUs, backUs: drawDuration(durationUs / 2) }
     case 'skew':
       // The clock is up to a minute off from the start.
-      return { atUs: 0, kind, node, byMs: draw.between(-60_000, 60_000) }
+      return { atUs: 0, kind, node, byMs: drawBetween(-60_000, 60_000) }
     case 'jump':
       return { atUs, kind, node, byMs: draw.pick([-3_600_000, -1000, -10, 10, 1000, 3_600_000, 31_536_000_000]) }
     case 'drift':
@@ -184,41 +184,5 @@ function drawFault(draw: Drawer, kind: ActionKind, nodes: number, { fromUs, leng
       return { atUs, kind, days: draw.pick([1, 30, 400]) }
     default:
       return { atUs, kind, node, forUs } as Action
-  }
-}
-
-
-export interface Drawer {
-  /** A whole number from 0 to `count - 1`. */
-  below(count: number): number
-  /** A whole number from `least` to `most`. */
-  between(least: number, most: number): number
-  pick<Item>(items: readonly Item[]): Item
-  /** The items in another order. */
-  shuffled<Item>(items: readonly Item[]): readonly Item[]
-  /** Lets somebody else draw. */
-  with<Value>(draw: (random: Random) => Draw<Value>): Value
-}
-
-function drawer(start: Random): Drawer {
-  let random = start
-  const below = (count: number) => {
-    const [value, next] = randomInt(random, count)
-    random = next
-    return value
-  }
-  return {
-    below,
-    between: (least, most) => least + below(most - least + 1),
-    pick: items => items[below(items.length)] as never,
-    shuffled(items) {
-      const order = items.map(item => [below(0x10000), item] as const)
-      return order.sort(([a], [b]) => a - b).map(([, item]) => item)
-    },
-    with(draw) {
-      const [value, next] = draw(random)
-      random = next
-      return value
-    },
   }
 }

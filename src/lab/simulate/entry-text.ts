@@ -20,9 +20,8 @@ export function entryWords(entry: TraceEntry): string {
     case 'fault':
       return faultWords(entry)
     case 'start':
-      return entry.text === '' ? 'starts' : `starts: ${entry.text}`
     case 'stop':
-      return entry.text === '' ? 'stops' : `stops: ${entry.text}`
+      return `${entry.kind}s${entry.text && `: ${entry.text}`}`
     case 'members':
       return `members ${entry.members.join(' ')}`
     case 'note':
@@ -43,13 +42,8 @@ export function plainWords(text: string): string {
 }
 
 function faultWords({ fault, nodes, text, atUs, untilUs }: Extract<TraceEntry, { readonly kind: 'fault' }>): string {
-  const isData = text.startsWith('{')
-  const rest = isData
-    ? plainWords(text)
-        .replace(/\b(node|side|from|to|forUs):(\[[^\]]*\]|\S+)/g, '')
-        .trim()
-    : text
-  const what = isData ? [fault, ...nodes, ...(rest === '' ? [] : [rest.replace(/ +/g, ' ')])].join(' ') : text
+  const details = plainWords(text).replace(/\b(node|side|from|to|forUs):(\[[^\]]*\]|\S+)/g, '')
+  const what = text.startsWith('{') ? [fault, ...nodes, ...(details.match(/[^ ]+/g) ?? [])].join(' ') : text
   return untilUs === undefined ? what : `${what}, ${durationText(untilUs - atUs)}`
 }
 

@@ -5,14 +5,16 @@
 
 import { hasSeen } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
+import { sameBytes } from '../../codec/byte-values'
 import { plainOf, textOf } from '../../codec/plain'
 import { memoByIdentity } from '../../core/base/memo'
 import { type Draw, type Random, randomInt, randomPick } from '../../core/base/random'
 import type { Replica } from '../../replica/replica'
 import type { AnyCrdt, Value } from '../../types/contract'
 import { view } from '../../views/view'
+import { defined, firstOf, getOrAdd } from '../check/collections'
 import { type History, operationText } from '../check/history'
-import type { Verdict } from '../check/verdict'
+import { type Verdict, violation } from '../check/verdict'
 import { allFaults, dataLossFaults, type FaultKind } from './fault'
 import { type GossipOptions, gossip } from './gossip'
 import {
@@ -61,7 +63,6 @@ export type GossipScenario<T extends AnyCrdt, Op> = Scenario<
 
 /** The faults that can destroy the only copy of an acknowledged edit. */
 const losing: readonly FaultKind[] = [...dataLossFaults, 'amnesia-new-id', 'leave', 'replace']
-const forging: readonly FaultKind[] = dataLossFaults
 
 /**
  * Creates a scenario that checks that a data type converges under faults, with random edits and reads on the
@@ -91,17 +92,17 @@ export function gossipScenario<T extends AnyCrdt, Op>(
   const has = (kinds: readonly FaultKind[]) => faults.some(kind => kinds.includes(kind))
   const holds = convergence(type, plain, incarnation === 'kept' ? 'durable' : 'replica')
   // A node that loses data but keeps its id reuses write ids, so replicas differ until one detects the fork.
-  const isForged = incarnation === 'kept' && has(forging)
+  const isForged = incarnation === 'kept' && has(dataLossFaults)
   return {
     name,
-    protocol: gossip(type, { apply, plain, ...present({ everyMs, to, incarnation }) }),
+    protocol: gossip(type, { apply, plain, ...defined({ everyMs, to, incarnation }) }),
     // Every node answers alone.
     coreNodes: 1,
     ...(isForged ? { settleSteps: 2000 } : { always: holds.always }),
     ...rest,
     faults,
     workload: {
-      ...present({ clients, operations }),
+      ...defined({ clients, operations }),
       request(random, number) {
         const [isRead, next] = randomInt(random, 4)
         if (isRead === 0) return [{ kind: 'read' }, next]
@@ -109,7 +110,7 @@ export function gossipScenario<T extends AnyCrdt, Op>(
         return [{ kind: 'edit', op }, last]
       },
       operation: request => (request.kind === 'read' ? { name: 'read' } : { name: 'edit', input: request.op }),
-      answer: ({ view: output, dot, seen }) => ({ seen, ...present({ output, dot }) }),
+      answer: ({ view: output, dot, seen }) => ({ seen, ...defined({ output, dot }) }),
     },
     wire: {
       encode: message => message.bytes,
@@ -124,12 +125,6 @@ export function gossipScenario<T extends AnyCrdt, Op>(
       return holds.settled(cluster) ?? (has(losing) ? undefined : lostEdit(cluster, history))
     },
   }
-}
-
-/** Drops undefined properties. */
-function present<Fields extends object>(fields: Fields): { [Name in keyof Fields]?: NonNullable<Fields[Name]> } {
-  const given = Object.entries(fields).filter(([, value]) => value !== undefined)
-  return Object.fromEntries(given) as { [Name in keyof Fields]?: NonNullable<Fields[Name]> }
 }
 
 // Replicas that have seen the same dots (write ids) must have equal bytes and views, and all must eventually see the
@@ -170,20 +165,19 @@ function convergence<T extends AnyCrdt>(
   const heldBy = (node: string, replica: Replica<T>): Held => {
     return { node, bytes: bytesOf(type).encode(replica), view: textOf(plain(view(type, replica))) }
   }
-  const look = ({ byDots, last }: Known, node: string, state: GossipState<T>): string | undefined => {
+  const observe = ({ byDots, last }: Known, node: string, state: GossipState<T>): string | undefined => {
     const replica = state[of]
     if (last.get(node) === replica) return undefined
     last.set(node, replica)
     const held = heldBy(node, replica)
-    const other = byDots.get(dotsOf(replica))
-    if (other === undefined) byDots.set(dotsOf(replica), held)
-    return other && difference(held, other)
+    const first = getOrAdd(byDots, dotsOf(replica), () => held)
+    return first === held ? undefined : difference(held, first)
   }
   return {
     always(cluster, stepped) {
       const known = knownIn(cluster)
       for (const [node, state] of cluster) {
-        const wrong = node === stepped || !known.last.has(node) ? look(known, node, state) : undefined
+        const wrong = node === stepped || !known.last.has(node) ? observe(known, node, state) : undefined
         if (wrong !== undefined) return wrong
       }
       return undefined
@@ -192,7 +186,7 @@ function convergence<T extends AnyCrdt>(
       const lacking = unsettled(cluster)
       if (lacking !== undefined) return lacking
       const [first, ...others] = [...cluster].map(([node, state]) => heldBy(node, state[of]))
-      return first && others.reduce<string | undefined>((found, held) => found ?? difference(held, first), undefined)
+      return first && firstOf(others, held => difference(held, first))
     },
   }
 }
@@ -200,8 +194,7 @@ function convergence<T extends AnyCrdt>(
 function difference(ours: Held, theirs: Held): string | undefined {
   const who = `${ours.node} has seen the same dots as ${theirs.node} ${ours.node === theirs.node ? 'earlier' : 'now or earlier'}`
   if (ours.view !== theirs.view) return `${who}, and shows ${ours.view} instead of ${theirs.view}.`
-  const isSame = ours.bytes.length === theirs.bytes.length && ours.bytes.every((byte, at) => byte === theirs.bytes[at])
-  return isSame ? undefined : `${who}, and has the same view, but different bytes.`
+  return sameBytes(ours.bytes, theirs.bytes) ? undefined : `${who}, and has the same view, but different bytes.`
 }
 
 function unsettled(cluster: Cluster<GossipState<AnyCrdt>>): string | undefined {
@@ -247,7 +240,7 @@ function checkAnswers(history: History): Verdict {
         ? (['divergent read', 'Two reads have seen the same dots but returned different views'] as const)
         : (['dot used twice', `Two edits were acknowledged with one dot, ${dot[1]}@${dot[0]}`] as const)
     const explanation = `${what}: ${operationText(other)}; ${operationText(operation)}.`
-    return { kind: 'violation', guarantee, steps: history.length, anomaly, operations: [other, operation], explanation }
+    return violation(guarantee, history.length, { anomaly, operations: [other, operation], explanation })
   }
   return { kind: 'ok', guarantee, steps: history.length }
 }

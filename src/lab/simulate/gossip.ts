@@ -8,23 +8,22 @@
 import { highestOf, versionOf } from '../../clocks/causal-context'
 import { type ReplicaId, replicaId } from '../../clocks/replica-id'
 import { getOf } from '../../clocks/replica-map'
-import { DecodeError } from '../../codec/decode-error'
 import { plainOf } from '../../codec/plain'
 import { InvariantError } from '../../core/base/error'
 import type { Step } from '../../core/base/machine'
 import type { OperationId } from '../../core/base/operation-id'
 import { failed, ok } from '../../core/base/outcome'
-import type { Moment, Protocol, ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
+import type { Protocol, ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
 import { randomFrom, randomPick } from '../../core/base/random'
 import { ForkedReplicaError } from '../../replica/chain'
 import { type Delta, emptyDeltaLog, type Replica, replicaOf } from '../../replica/replica'
 import { change, merge, replica } from '../../replica/verbs'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import { view } from '../../views/view'
+import { tryDecode } from '../check/collections'
 import {
   bytesOf,
   type GossipAnswer,
-  type GossipBytes,
   type GossipMessage,
   type GossipRecord,
   type GossipRequest,
@@ -82,173 +81,134 @@ export type GossipProtocol<T extends AnyCrdt, Op> = Protocol<
  */
 export function gossip<T extends AnyCrdt, Op>(type: T, options: GossipOptions<T, Op>): GossipProtocol<T, Op> {
   const { everyMs = 50, to = 'one', incarnation = 'fresh', apply, plain = plainOf } = options
-  const shared = {
-    type,
-    apply,
-    everyMs,
-    to,
-    incarnation,
-    plain,
-    ...bytesOf(type),
+  const { encode, decode } = bytesOf(type)
+  const tick: Effect = { kind: 'timer', timer: 'gossip', afterMs: everyMs }
+
+  /** Starts from the newest intact record. */
+  function start(
+    name: string,
+    { members, epoch, records, damaged, random }: Extract<Event<Op>, { kind: 'start' }>,
+  ): Next<T> {
+    const found = [...records.values()].sort((a, b) => b.number - a.number)
+    const past = found.find(record => tryDecode(() => decode(record.bytes)))
+    const isDamaged = damaged.length > 0 || past !== found[0]
+    const isNew = incarnation === 'fresh' || isDamaged
+    // The new id is random, because a stored counter may have been lost too.
+    const id = isNew ? replicaId(name, 1 + random) : replicaId(past?.writer ?? name)
+    const from = past && decode(past.bytes)
+    const held = from === undefined || isNew ? replica(type, id, from) : replicaOf(id, from, emptyDeltaLog())
+    return next({ ...stateOf(held, past), members, epoch }, isDamaged ? [tick, note('damaged record')] : [tick])
   }
-  return ({ id }) => {
-    const context: Context<T, Op> = { ...shared, name: id }
-    const empty = replica(type, id)
-    return {
-      initial: {
-        members: [],
-        epoch: 0,
-        replica: empty,
-        durable: empty,
-        answers: new Map(),
-        waiting: [],
-        written: 0,
-        forked: [],
-      },
-      step: (state, event) => take(context, state, event),
+
+  /** Applies an edit. The reply waits for the disk. */
+  function edit(state: GossipState<T>, operation: OperationId, op: Op, wallMs: number): Next<T> {
+    const { replica: before, answers, waiting, writing, forked } = state
+    const reject = (reason: string) => next(state, [reply(operation, failed(reason))])
+    if (answers.has(operation)) {
+      const isOpen = waiting.includes(operation) || writing?.operations.includes(operation)
+      return next(state, isOpen ? [] : acknowledge(state, [operation]))
+    }
+    if (forked.includes(before.id)) return reject(`Replica ${before.id} is forked and accepts no more edits.`)
+    try {
+      const [after] = change(type, before, edit => void apply(edit, op), { now: Math.max(0, wallMs) })
+      const seen = vectorOf(before)
+      const answer: GossipAnswer =
+        after === before ? { seen } : { seen, dot: [after.id, highestOf(after.seen, after.id)] }
+      return flush({
+        ...state,
+        replica: after,
+        answers: new Map(answers).set(operation, answer),
+        waiting: [...waiting, operation],
+      })
+    } catch (error) {
+      // The type rejected the edit, so nothing has changed.
+      if (error instanceof InvariantError) return reject(error.message)
+      throw error
     }
   }
-}
 
-function take<T extends AnyCrdt, Op>(context: Context<T, Op>, state: GossipState<T>, event: Event<Op>): Next<T> {
-  if (event.kind === 'start') return start(context, event)
-  if (event.kind === 'timer') return { state, effects: [tick(context), ...sendings(context, state, event.random)] }
-  if (event.kind === 'message') return hear(context, state, event.message)
-  if (event.kind === 'members') return { state: joined(state, event.members, event.epoch), effects: [] }
-  if (event.kind === 'persisted') return written(context, state, event.token)
-  const { operation, request } = event
-  return request.kind === 'read'
-    ? { state, effects: [{ kind: 'reply', operation, outcome: ok(shown(context, state.durable)) }] }
-    : edit(context, state, operation, request.op, event)
-}
+  /** Adds a disk write to `effects`, unless one is in progress or nothing has changed. */
+  function flush(state: GossipState<T>, effects: readonly Effect[] = []): Next<T> {
+    const { replica: newest, durable, waiting: operations, answers, forked } = state
+    if (state.writing) return next(state, effects)
+    if (newest === durable) return next({ ...state, waiting: [] }, [...effects, ...acknowledge(state, operations)])
+    const number = state.written + 1
+    const value: GossipRecord = { number, writer: newest.id, bytes: encode(newest), answers, forked }
+    const persist: Effect = { kind: 'persist', token: number, key: `state-${number % 2}`, value }
+    return next({ ...state, waiting: [], writing: { replica: newest, operations }, written: number }, [
+      ...effects,
+      persist,
+    ])
+  }
 
-/** Membership events may arrive out of order. */
-function joined<T extends AnyCrdt>(state: GossipState<T>, members: readonly string[], epoch: number): GossipState<T> {
-  return epoch < state.epoch ? state : { ...state, members, epoch }
-}
+  /** Acknowledges the edits of a completed write, and starts the next write. */
+  function onPersisted(state: GossipState<T>, token: number): Next<T> {
+    const { writing, ...rest } = state
+    if (writing === undefined || token !== state.written) return next(state)
+    return flush({ ...rest, durable: writing.replica }, acknowledge(state, writing.operations))
+  }
 
+  function receive(state: GossipState<T>, { bytes }: GossipMessage): Next<T> {
+    const { replica: ours, forked } = state
+    const theirs = tryDecode(() => decode(bytes))
+    if (theirs === undefined) return next(state, [note('damaged message')])
+    if (forked.some(id => isOther(ours, theirs, id as ReplicaId))) return next(state)
+    // Only persisted edits are sent, so a peer that has more of our own edits proves that our disk lost data.
+    const notes = highestOf(theirs.seen, ours.id) > highestOf(ours.seen, ours.id) ? [note('own dots lost')] : []
+    try {
+      const merged = merge(type, ours, theirs)
+      return merged === ours ? next(state, notes) : flush({ ...state, replica: merged }, notes)
+    } catch (error) {
+      if (!(error instanceof ForkedReplicaError)) throw error
+      return next({ ...state, forked: [...forked, error.writer] }, [...notes, note('fork')])
+    }
+  }
+
+  /** Sends the persisted version to one peer or to all. */
+  function push(name: string, { members, durable }: GossipState<T>, random: number): readonly Effect[] {
+    const peers = members.filter(member => member !== name)
+    if (peers.length === 0 || durable.seen.ids.length === 0) return []
+    const message: GossipMessage = { kind: 'state', bytes: encode(durable) }
+    const chosen = to === 'all' ? peers : [randomPick(randomFrom(random), peers)[0]]
+    return chosen.map(peer => ({ kind: 'send', to: peer, message }))
+  }
+
+  return ({ id }) => ({
+    initial: stateOf(replica(type, id)),
+    step(state, event) {
+      if (event.kind === 'start') return start(id, event)
+      if (event.kind === 'timer') return next(state, [tick, ...push(id, state, event.random)])
+      if (event.kind === 'message') return receive(state, event.message)
+      if (event.kind === 'persisted') return onPersisted(state, event.token)
+      // Membership events may arrive out of order.
+      if (event.kind === 'members')
+        return next(event.epoch < state.epoch ? state : { ...state, members: event.members, epoch: event.epoch })
+      const { operation, request } = event
+      if (request.kind !== 'read') return edit(state, operation, request.op, event.wallMs)
+      const answer = { view: plain(view(type, state.durable)), seen: vectorOf(state.durable) }
+      return next(state, [reply(operation, ok(answer))])
+    },
+  })
+}
 
 type Effect = ProtocolEffect<GossipMessage, GossipAnswer, GossipRecord>
 
 export type Event<Op> = ProtocolEvent<GossipMessage, GossipRequest<Op>, GossipRecord>
 export type Next<T extends AnyCrdt> = Step<GossipState<T>, Effect>
 
-export interface Context<T extends AnyCrdt, Op> extends GossipBytes<T> {
-  readonly name: string
-  readonly type: T
-  readonly apply: (edit: Edit<T>, op: Op) => unknown
-  readonly everyMs: number
-  readonly to: 'one' | 'all'
-  readonly incarnation: 'fresh' | 'kept'
-  readonly plain: (view: Value<T>) => unknown
+const next = <T extends AnyCrdt>(state: GossipState<T>, effects: readonly Effect[] = []): Next<T> => ({
+  state,
+  effects,
+})
+const note = (text: string): Effect => ({ kind: 'note', note: text })
+
+function stateOf<T extends AnyCrdt>(held: Replica<T>, past?: GossipRecord): GossipState<T> {
+  const { answers = new Map(), number: written = 0, forked = [] } = past ?? {}
+  return { members: [], epoch: 0, replica: held, durable: held, answers, waiting: [], written, forked }
 }
 
-/** Starts from the newest intact record. */
-function start<T extends AnyCrdt, Op>(
-  context: Context<T, Op>,
-  { members, epoch, records, damaged, random }: Extract<Event<Op>, { kind: 'start' }>,
-): Next<T> {
-  const found = [...records.values()].sort((a, b) => b.number - a.number)
-  const past = found.find(record => decodedOr(context, record.bytes) !== undefined)
-  const isDamaged = damaged.length > 0 || past !== found[0]
-  const isNew = context.incarnation === 'fresh' || isDamaged
-  // The new id is random, because a stored counter may have been lost too.
-  const id = isNew ? replicaId(context.name, 1 + random) : replicaId(past?.writer ?? context.name)
-  const from = past && context.decode(past.bytes)
-  const held = from === undefined || isNew ? replica(context.type, id, from) : replicaOf(id, from, emptyDeltaLog())
-  const state: GossipState<T> = {
-    members,
-    epoch,
-    replica: held,
-    durable: held,
-    answers: past?.answers ?? new Map(),
-    waiting: [],
-    written: past?.number ?? 0,
-    forked: past?.forked ?? [],
-  }
-  const notes: Effect[] = isDamaged ? [{ kind: 'note', note: 'damaged record' }] : []
-  return { state, effects: [tick(context), ...notes] }
-}
-
-/** Applies an edit. The reply waits for the disk. */
-function edit<T extends AnyCrdt, Op>(
-  context: Context<T, Op>,
-  state: GossipState<T>,
-  operation: OperationId,
-  op: Op,
-  { wallMs }: Moment,
-): Next<T> {
-  const { type, apply } = context
-  const { replica: before, answers } = state
-  const refuse = (reason: string): Next<T> => ({ state, effects: [reply(operation, failed(reason))] })
-  const known = answers.get(operation)
-  if (known !== undefined) {
-    const isOpen = state.waiting.includes(operation) || state.writing?.operations.includes(operation)
-    return { state, effects: isOpen ? [] : [reply(operation, ok(known))] }
-  }
-  if (state.forked.includes(before.id)) return refuse(`Replica ${before.id} is forked and accepts no more edits.`)
-  try {
-    const [after] = change(type, before, edit => void apply(edit, op), { now: Math.max(0, wallMs) })
-    const answer = answerOf(before, after)
-    const next = { ...state, replica: after, answers: new Map(answers).set(operation, answer) }
-    return flush(context, { ...next, waiting: [...state.waiting, operation] })
-  } catch (error) {
-    // The type rejected the edit, so nothing has changed.
-    if (error instanceof InvariantError) return refuse(error.message)
-    throw error
-  }
-}
-
-/** Starts a disk write, unless one is in progress or nothing has changed. */
-function flush<T extends AnyCrdt, Op>(context: Context<T, Op>, state: GossipState<T>): Next<T> {
-  const { replica: newest, durable, waiting: operations, answers, forked } = state
-  if (state.writing !== undefined) return { state, effects: [] }
-  if (newest === durable) {
-    return { state: { ...state, waiting: [] }, effects: operations.map(operation => answered(state, operation)) }
-  }
-  const number = state.written + 1
-  const value: GossipRecord = { number, writer: newest.id, bytes: context.encode(newest), answers, forked }
-  return {
-    state: { ...state, waiting: [], writing: { replica: newest, operations }, written: number },
-    effects: [{ kind: 'persist', token: number, key: `state-${number % 2}`, value }],
-  }
-}
-
-/** Acknowledges the edits of a completed write, and starts the next write. */
-function written<T extends AnyCrdt, Op>(context: Context<T, Op>, state: GossipState<T>, token: number): Next<T> {
-  const { writing, ...rest } = state
-  if (writing === undefined || token !== state.written) return { state, effects: [] }
-  const next = flush(context, { ...rest, durable: writing.replica })
-  return {
-    state: next.state,
-    effects: [...writing.operations.map(operation => answered(state, operation)), ...next.effects],
-  }
-}
-
-function hear<T extends AnyCrdt, Op>(
-  context: Context<T, Op>,
-  state: GossipState<T>,
-  { bytes }: GossipMessage,
-): Next<T> {
-  const { replica: ours } = state
-  const theirs = decodedOr(context, bytes)
-  if (theirs === undefined) return { state, effects: [{ kind: 'note', note: 'damaged message' }] }
-  if (state.forked.some(id => isOther(ours, theirs, id as ReplicaId))) return { state, effects: [] }
-  // Only persisted edits are sent, so a peer that has more of our own edits proves that our disk lost data.
-  const isLost = highestOf(theirs.seen, ours.id) > highestOf(ours.seen, ours.id)
-  const notes: Effect[] = isLost ? [{ kind: 'note', note: 'own dots lost' }] : []
-  try {
-    const merged = merge(context.type, ours, theirs)
-    if (merged === ours) return { state, effects: notes }
-    const next = flush(context, { ...state, replica: merged })
-    return { state: next.state, effects: [...notes, ...next.effects] }
-  } catch (error) {
-    if (!(error instanceof ForkedReplicaError)) throw error
-    return {
-      state: { ...state, forked: [...state.forked, error.writer] },
-      effects: [...notes, { kind: 'note', note: 'fork' }],
-    }
-  }
+function acknowledge({ answers }: GossipState<AnyCrdt>, operations: readonly OperationId[]): readonly Effect[] {
+  return operations.map(operation => reply(operation, ok(answers.get(operation) as GossipAnswer)))
 }
 
 /** True if `theirs` has changes of writer `id`, and they differ from ours. */
@@ -259,53 +219,11 @@ function isOther(ours: Delta<AnyCrdt>, theirs: Delta<AnyCrdt>, id: ReplicaId): b
   return text(ours) !== text(theirs)
 }
 
-/** Sends the persisted version to one peer or to all. */
-function sendings<T extends AnyCrdt, Op>(
-  { name, to, encode }: Context<T, Op>,
-  { members, durable }: GossipState<T>,
-  random: number,
-): readonly Effect[] {
-  const peers = members.filter(member => member !== name)
-  if (peers.length === 0 || durable.seen.ids.length === 0) return []
-  const message: GossipMessage = { kind: 'state', bytes: encode(durable) }
-  const chosen = to === 'all' ? peers : [randomPick(randomFrom(random), peers)[0]]
-  return chosen.map(peer => ({ kind: 'send', to: peer, message }))
-}
-
-function tick({ everyMs }: { readonly everyMs: number }): Effect {
-  return { kind: 'timer', timer: 'gossip', afterMs: everyMs }
-}
-
 function reply(operation: OperationId, outcome: Extract<Effect, { kind: 'reply' }>['outcome']): Effect {
   return { kind: 'reply', operation, outcome }
-}
-
-function answered({ answers }: GossipState<AnyCrdt>, operation: OperationId): Effect {
-  return reply(operation, ok(answers.get(operation) as GossipAnswer))
-}
-
-function answerOf(before: Replica<AnyCrdt>, after: Replica<AnyCrdt>): GossipAnswer {
-  const seen = vectorOf(before)
-  return after === before ? { seen } : { seen, dot: [after.id, highestOf(after.seen, after.id)] }
-}
-
-function shown<T extends AnyCrdt>(
-  { type, plain }: { readonly type: T; readonly plain: (view: Value<T>) => unknown },
-  held: Replica<T>,
-): GossipAnswer {
-  return { view: plain(view(type, held)), seen: vectorOf(held) }
 }
 
 function vectorOf({ seen }: Replica<AnyCrdt>): Readonly<Record<string, number>> {
   const { ids, values } = versionOf(seen)
   return Object.fromEntries(ids.map((id, i) => [id, values[i] as number]))
-}
-
-function decodedOr<T extends AnyCrdt>({ decode }: GossipBytes<T>, bytes: Uint8Array): Delta<T> | undefined {
-  try {
-    return decode(bytes)
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined
-    throw error
-  }
 }

@@ -1,7 +1,9 @@
 /**
- * Counter-based random numbers: a seed, a stream and an index determine the bits. So the fate of one message does not
- * depend on how many were sent on other paths.
+ * Seeded randomness. `Dice` draws in sequence. `randomBits` is counter-based: a seed, a stream and an index determine
+ * the bits, so the fate of one message does not depend on how many were sent on other paths.
  */
+
+import { type Draw, type Random, randomFrom, randomInt } from '../../core/base/random'
 import { mix } from '../../core/collections/key'
 
 /** Hashes a seed to 32 bits, for `randomBits`. */
@@ -21,4 +23,35 @@ export function randomBits(salt: number, stream: number, number: number): number
 /** A whole number from `least` to `most`, from 32 random bits. */
 export function between(bits: number, [least, most]: readonly [number, number]): number {
   return least + Math.floor((bits / 4294967296) * (most - least + 1))
+}
+
+/** Sorts items by one random number each. */
+export function shuffledBy<Item>(items: readonly Item[], draw: (index: number) => number): Item[] {
+  const keyed = items.map((item, index) => [draw(index), item] as const)
+  return keyed.sort(([a], [b]) => a - b).map(([, item]) => item)
+}
+
+/** A stateful wrapper around the immutable generator of `core/base/random.ts`. */
+export interface Dice {
+  /** Returns an integer from 0 to `count - 1`. */
+  below(count: number): number
+  chance(percent: number): boolean
+  pick<Item>(items: readonly Item[]): Item
+  /** Runs a function that takes and returns the immutable generator. */
+  with<Value>(draw: (random: Random) => Draw<Value>): Value
+}
+
+export function diceOf(seed: number): Dice {
+  let random = randomFrom(seed)
+  const advance = <Value>([value, next]: Draw<Value>): Value => {
+    random = next
+    return value
+  }
+  const below = (count: number) => advance(randomInt(random, count))
+  return {
+    below,
+    chance: percent => below(100) < percent,
+    pick: items => items[below(items.length)] as never,
+    with: draw => advance(draw(random)),
+  }
 }

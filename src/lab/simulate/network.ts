@@ -5,10 +5,10 @@
 
 import type { FaultKind } from './fault'
 import { between, randomBits } from './keyed-random'
-import { type Entry, enqueue, entryKind, insert, makeEntry } from './queue'
+import { type Entry, enqueue, entryKind, insert } from './queue'
 import type { Fate, Rates } from './schedule'
 import { traceText } from './trace-text'
-import { countFault, fail, type NodeCell, type World } from './world'
+import { beginFault, countFault, countOnce, fail, type NodeCell, type World } from './world'
 
 /** The latency of messages that `schedule.fates` does not list. */
 const plainDelayUs = 1000
@@ -18,7 +18,7 @@ const tailMax = 1024
 export function send(world: World, from: NodeCell, to: string, message: unknown): void {
   const number = ++world.messages
   const target = world.byName.get(to)
-  if (world.trace) traceSend(world, from, to, number, message)
+  world.log?.({ node: from.id, kind: 'send', to, message: number, text: traceText(message) })
   if (target === undefined) {
     drop(world, from.id, number, `no node is named ${to}`)
     return
@@ -29,31 +29,31 @@ export function send(world: World, from: NodeCell, to: string, message: unknown)
     arrive(world, path, number, message, 1, -1)
     return
   }
-  const index = world.sentOn[path] as number
-  world.sentOn[path] = index + 1
+  const index = world.sentOn[path]!++
   if (isCut(world, path)) {
     drop(world, from.id, number, 'the path is cut')
     return
   }
   const { fates, rates } = world.schedule
   if (fates !== undefined || world.drawnFates !== undefined) {
-    const fate = fates === undefined ? drawnFate(world, path, index) : (fates[`${from.id}>${to}#${index}`] ?? unhurt)
-    if (world.drawnFates) world.drawnFates[`${from.id}>${to}#${index}`] = fate
+    const name = `${from.id}>${to}#${index}`
+    const fate = fates === undefined ? drawnFate(world, path, index) : (fates[name] ?? normalFate)
+    if (world.drawnFates) world.drawnFates[name] = fate
     follow(world, path, number, message, fate)
     return
   }
   const first = randomBits(world.salt, path, index)
   const usual = usualUs(rates, first)
-  if (world.isCalm || (first >>> 16 >= rates.loss && !isHurt(world))) {
+  if (world.isCalm || (first >>> 16 >= rates.loss && !hasMessageFaults(world))) {
     arrive(world, path, number, message, usual, -1)
     return
   }
   follow(world, path, number, message, drawnFate(world, path, index))
 }
 
-const unhurt: Fate = { delaysUs: [plainDelayUs] }
+const normalFate: Fate = { delaysUs: [plainDelayUs] }
 
-function isHurt({ schedule: { rates } }: World): boolean {
+function hasMessageFaults({ schedule: { rates } }: World): boolean {
   return rates.duplication + rates.reordering + rates.delay + rates.corruption + rates.replay > 0
 }
 
@@ -96,36 +96,43 @@ function follow(world: World, path: number, number: number, message: unknown, fa
   const { delaysUs, flip = -1, replay } = fate
   if (delaysUs.length === 0) {
     countFault(world, 'loss')
-    drop(world, fromOf(world, path).id, number, 'lost')
+    drop(world, world.nodes[Math.floor(path / world.size)]!.id, number, 'lost')
     return
   }
   if (delaysUs.length > 1) countFault(world, 'duplication')
   // Only the first copy is corrupted.
   delaysUs.forEach((delay, copy) => arrive(world, path, number, message, delay, copy === 0 ? flip : -1))
-  if (replay === true) {
-    const to = path % world.size
-    // Kept for the next `replay` action.
-    world.replays.push(makeEntry(0, entryKind.deliver, to, (path - to) / world.size, number, message, -1))
-  }
+  if (replay === true) world.replays.push([path, number, message])
 }
 
 function arrive(world: World, path: number, number: number, message: unknown, delay: number, flip: number): void {
-  const to = path % world.size
   const at = Math.max(world.now + delay, world.clogUntil[path] as number)
-  if (at > world.now + delay) effectOn(world, path, true)
-  enqueue(world.queue, at, entryKind.deliver, to, (path - to) / world.size, number, message, flip)
+  if (at > world.now + delay) effectOn(world, path, 'clog')
+  deliverAt(world, at, path, number, message, flip)
+}
+
+function deliverAt(
+  { queue, size }: World,
+  at: number,
+  path: number,
+  number: number,
+  message: unknown,
+  flip = -1,
+): void {
+  const to = path % size
+  enqueue(queue, at, entryKind.deliver, to, (path - to) / size, number, message, flip)
 }
 
 /** Returns false if the path drops or postpones the message on arrival. */
 export function passes(world: World, entry: Entry): boolean {
   const path = entry.other * world.size + entry.node
   if (isCut(world, path)) {
-    drop(world, fromOf(world, path).id, entry.number, 'the path was cut in transit', world.nodes[entry.node]?.id)
+    dropOnArrival(world, entry, 'the path was cut in transit')
     return false
   }
   const until = world.clogUntil[path] as number
   if (until > world.now) {
-    effectOn(world, path, true)
+    effectOn(world, path, 'clog')
     entry.at = until
     insert(world.queue, entry)
     return false
@@ -139,68 +146,80 @@ export function refusesDamage(world: World, entry: Entry): void {
   if (wire === undefined) return
   const bytes = wire.encode(entry.body).slice()
   const bit = entry.flip % Math.max(1, bytes.length * 8)
-  if (bytes.length > 0) bytes[bit >>> 3] = (bytes[bit >>> 3] as number) ^ (1 << (bit & 7))
+  if (bytes.length > 0) bytes[bit >>> 3]! ^= 1 << (bit & 7)
   countFault(world, 'corruption')
-  const from = world.nodes[entry.other]?.id ?? ''
+  const from = senderOf(world, entry)
   try {
     wire.decode(bytes)
   } catch {
-    drop(world, from, entry.number, 'damaged, and refused', world.nodes[entry.node]?.id)
+    dropOnArrival(world, entry, 'damaged, and refused')
     return
   }
   const text = `Bit ${bit} of message ${entry.number} from ${from} flipped, but decode accepted the ${bytes.length} bytes.`
-  fail(world, { kind: 'corruption', text: `${text} Add a checksum to messages.` })
+  fail(world, 'corruption', `${text} Add a checksum to messages.`)
 }
 
 function isCut(world: World, path: number): boolean {
   if (world.cutCount[path] === 0) return false
-  effectOn(world, path, false)
+  effectOn(world, path, 'cut')
   return true
 }
 
 /** Counts each fault that cuts or clogs this path, the first time that it affects a message. */
-function effectOn(world: World, path: number, clogs: boolean): void {
-  for (const fault of world.active) {
-    if (fault.tookEffect || fault.isOver || !(clogs ? fault.clogs : fault.cuts).includes(path)) continue
-    fault.tookEffect = true
-    countFault(world, fault.kind)
-  }
+function effectOn(world: World, path: number, effect: 'cut' | 'clog'): void {
+  for (const fault of world.active.keys())
+    if (!fault.tookEffect && effectOf(fault.kind) === effect && fault.paths.includes(path)) countOnce(world, fault)
 }
 
-function fromOf(world: World, path: number): NodeCell {
-  return world.nodes[Math.floor(path / world.size)] as NodeCell
+const effectOf = (kind: FaultKind) => (kind === 'clog' || kind === 'swizzle-clog' ? 'clog' : 'cut')
+
+export const senderOf = (world: World, entry: Entry): string => world.nodes[entry.other]!.id
+
+function drop(world: World, from: string, message: number, why: string, node?: string): void {
+  world.log?.({ kind: 'drop', from, message, why, ...(node && { node }) })
 }
 
-export function drop(world: World, from: string, message: number, why: string, node?: string): void {
-  world.trace?.push({ step: world.steps, atUs: world.now, kind: 'drop', from, message, why, ...(node ? { node } : {}) })
-}
-
-function traceSend(world: World, from: NodeCell, to: string, message: number, body: unknown): void {
-  const text = traceText(body)
-  world.trace?.push({ step: world.steps, atUs: world.now, node: from.id, kind: 'send', to, message, text })
+export function dropOnArrival(world: World, entry: Entry, why: string): void {
+  drop(world, senderOf(world, entry), entry.number, why, world.nodes[entry.node]!.id)
 }
 
 /** Delivers the messages that were kept for replay. */
 export function replayOld(world: World): void {
-  const old = world.replays.splice(0)
-  for (const entry of old) {
+  for (const [path, number, message] of world.replays.splice(0)) {
     countFault(world, 'replay')
-    entry.at = world.now + between(randomBits(world.salt, 0x4e91a, entry.number), world.schedule.rates.networkUs)
-    insert(world.queue, entry)
+    deliverAt(world, arrivalTime(world, 0x4e91a, number), path, number, message)
+  }
+}
+
+/** Returns the time after one normal network latency. `stream` and `index` select the random bits. */
+export function arrivalTime(world: World, stream: number, index: number): number {
+  return world.now + between(randomBits(world.salt, stream, index), world.schedule.rates.networkUs)
+}
+
+/** Cuts or clogs the paths that `affects` accepts, depending on the kind of fault. */
+export function beginPathFault(world: World, kind: FaultKind, untilUs: number, affects: PathFilter): void {
+  const paths = pathsWhere(world, affects)
+  if (effectOf(kind) === 'cut') {
+    addCuts(world, paths, 1)
+    beginFault(world, kind, untilUs, paths, () => addCuts(world, paths, -1))
+  } else {
+    for (const path of paths) world.clogUntil[path] = Math.max(world.clogUntil[path] as number, untilUs)
+    beginFault(world, kind, untilUs, paths, () => {})
   }
 }
 
 /** Cuts are counted, so a path stays cut until the last of its faults ends. */
-export function beginPathFault(
-  world: World,
-  kind: FaultKind,
-  cuts: readonly number[],
-  clogs: readonly number[],
-  untilUs: number,
-): void {
-  const fault = { kind, cuts, clogs, untilUs, node: -1, tookEffect: false, isOver: false }
-  for (const path of cuts) world.cutCount[path] = (world.cutCount[path] as number) + 1
-  for (const path of clogs) world.clogUntil[path] = Math.max(world.clogUntil[path] as number, untilUs)
-  world.active.push(fault)
-  enqueue(world.queue, untilUs, entryKind.end, -1, -1, 0, fault)
+export function addCuts(world: World, paths: readonly number[], by: 1 | -1): void {
+  for (const path of paths) world.cutCount[path]! += by
+}
+
+/** Selects paths by the indexes of their nodes. */
+export type PathFilter = (from: number, to: number) => boolean
+
+export function pathsWhere({ size }: World, accepts: PathFilter): readonly number[] {
+  const paths: number[] = []
+  for (let from = 0; from < size; from++) {
+    for (let to = 0; to < size; to++) if (accepts(from, to)) paths.push(from * size + to)
+  }
+  return paths
 }

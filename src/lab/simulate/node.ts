@@ -6,7 +6,7 @@ import { write } from './disk'
 import { randomBits } from './keyed-random'
 import { send } from './network'
 import { type Entry, enqueue, entryKind, insert } from './queue'
-import { countFault, fail, type NodeCell, type World } from './world'
+import { countFault, countOnce, fail, type NodeCell, type World } from './world'
 
 type Event = ProtocolEvent<unknown, unknown, unknown>
 type Effect = ProtocolEffect<unknown, unknown, unknown>
@@ -42,7 +42,6 @@ export function addNode(world: World, journaled: boolean): NodeCell {
     wallMs: -1000 * (1 + index),
     frozenMs: undefined,
     pending: [],
-    slowUs: 0,
     slowBy: undefined,
   }
   world.nodes.push(node)
@@ -57,10 +56,12 @@ export function startNode(world: World, node: NodeCell): void {
   node.life++
   node.state = node.machine.initial
   const damaged = node.damaged.splice(0)
-  if (world.trace !== undefined) {
-    const text = damaged.length > 0 ? `damaged: ${damaged.join(', ')}` : `${node.records.size} records`
-    world.trace.push({ step: world.steps + 1, atUs: world.now, node: node.id, kind: 'start', text })
-  }
+  world.log?.({
+    step: world.steps + 1,
+    node: node.id,
+    kind: 'start',
+    text: damaged.length > 0 ? `damaged: ${damaged.join(', ')}` : `${node.records.size} records`,
+  })
   const { wallMs, monotonicMs, random } = momentOf(world, node)
   const records = new Map(node.records)
   take(world, node, {
@@ -85,7 +86,7 @@ export function stopNode(world: World, node: NodeCell, text: string): void {
   for (const timer of node.timers.values()) timer.live = false
   node.timers.clear()
   world.cluster.delete(node.id)
-  world.trace?.push({ step: world.steps, atUs: world.now, node: node.id, kind: 'stop', text })
+  world.log?.({ node: node.id, kind: 'stop', text })
 }
 
 /** Both clocks and a random number. */
@@ -106,7 +107,7 @@ export function take(world: World, node: NodeCell, event: Event): void {
     effects = next.effects
   } catch (error) {
     const why = error instanceof Error ? `${error.name}: ${error.message}` : String(error)
-    fail(world, { kind: 'throw', text: `The machine of ${node.id} threw on an event of kind ${event.kind}: ${why}` })
+    fail(world, 'throw', `The machine of ${node.id} threw on an event of kind ${event.kind}: ${why}`)
     return
   }
   for (let i = 0; i < effects.length; i++) carryOut(world, node, effects[i] as Effect)
@@ -114,7 +115,7 @@ export function take(world: World, node: NodeCell, event: Event): void {
   if (always === undefined && settled === undefined) return
   world.cluster.set(node.id, node.state)
   const wrong = always?.(world.cluster, node.id, world.now + world.daysUs)
-  if (wrong !== undefined) fail(world, { kind: 'always', text: wrong })
+  if (wrong !== undefined) fail(world, 'always', wrong)
 }
 
 function carryOut(world: World, node: NodeCell, effect: Effect): void {
@@ -136,7 +137,7 @@ function carryOut(world: World, node: NodeCell, effect: Effect): void {
       return
     case 'note':
       world.notes[effect.note] = (world.notes[effect.note] ?? 0) + 1
-      world.trace?.push({ step: world.steps, atUs: world.now, node: node.id, kind: 'note', note: effect.note })
+      world.log?.({ node: node.id, kind: 'note', note: effect.note })
   }
 }
 
@@ -157,6 +158,9 @@ function cancelTimer(node: NodeCell, timer: string): void {
   node.timers.delete(timer)
 }
 
+/** The longest delay of a slow node: enough to cause timeouts, while it still makes progress. */
+const slowUsMax = 100_000
+
 /** Returns false if the node is down (the entry is lost), paused (it is queued) or slow (it is postponed). */
 export function isReady(world: World, node: NodeCell, entry: Entry): boolean {
   if (!node.isUp) return false
@@ -164,14 +168,10 @@ export function isReady(world: World, node: NodeCell, entry: Entry): boolean {
     node.waiting.push(entry)
     return false
   }
-  if (node.slowUs === 0 || entry.held) return true
-  const { slowBy } = node
-  if (slowBy !== undefined && !slowBy.tookEffect) {
-    slowBy.tookEffect = true
-    countFault(world, 'slow')
-  }
+  if (node.slowBy === undefined || entry.held) return true
+  countOnce(world, node.slowBy)
   entry.held = true
-  entry.at = world.now + (randomBits(world.salt, 0x7000 + node.index, world.steps) % node.slowUs)
+  entry.at = world.now + (randomBits(world.salt, 0x7000 + node.index, world.steps) % slowUsMax)
   insert(world.queue, entry)
   return false
 }

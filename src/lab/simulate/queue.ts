@@ -1,21 +1,6 @@
 /** The event queue: a mutable binary heap, ordered by time and then by insertion. */
 
-export const entryKind = {
-  deliver: 0,
-  timer: 1,
-  persisted: 2,
-  request: 3,
-  reply: 4,
-  patience: 5,
-  action: 6,
-  end: 7,
-  start: 8,
-  members: 9,
-  calm: 10,
-  begin: 11,
-  strike: 12,
-  original: 13,
-} as const
+export const entryKind = { deliver: 0, timer: 1, persisted: 2, request: 3, members: 4, task: 5 } as const
 
 export type EntryKind = (typeof entryKind)[keyof typeof entryKind]
 
@@ -28,7 +13,7 @@ export interface Entry {
   readonly node: number
   /** The sender of a message, or the client, by index. */
   readonly other: number
-  /** Depending on `kind`: the message number, node instance, client attempt or action index. */
+  /** The number of a message, or the instance of the node. */
   readonly number: number
   readonly body: unknown
   /** The bit to flip in a message, or -1. */
@@ -64,18 +49,6 @@ export function emptyQueue(): Queue {
   return { heap: [], count: 0 }
 }
 
-export function makeEntry(
-  at: number,
-  kind: EntryKind,
-  node: number,
-  other: number,
-  number: number,
-  body: unknown,
-  flip: number,
-): Entry {
-  return new EntryCell(at, 0, kind, node, other, number, body, flip, false, true)
-}
-
 export function enqueue(
   queue: Queue,
   at: number,
@@ -86,7 +59,7 @@ export function enqueue(
   body: unknown,
   flip = -1,
 ): Entry {
-  const entry = makeEntry(at, kind, node, other, number, body, flip)
+  const entry = new EntryCell(at, 0, kind, node, other, number, body, flip, false, true)
   insert(queue, entry)
   return entry
 }
@@ -95,16 +68,16 @@ export function enqueue(
 export function insert(queue: Queue, entry: Entry): void {
   const { heap } = queue
   entry.order = queue.count++
-  let place = heap.length
+  let index = heap.length
   heap.push(entry)
-  while (place > 0) {
-    const up = (place - 1) >> 1
+  while (index > 0) {
+    const up = (index - 1) >> 1
     const parent = heap[up] as Entry
     if (!isBefore(entry, parent)) break
-    heap[place] = parent
-    place = up
+    heap[index] = parent
+    index = up
   }
-  heap[place] = entry
+  heap[index] = entry
 }
 
 /** Removes the earliest entry. O(log n). */
@@ -112,17 +85,17 @@ export function dequeue({ heap }: Queue): Entry | undefined {
   const first = heap[0]
   const last = heap.pop()
   if (heap.length === 0 || last === undefined) return first
-  let place = 0
+  let index = 0
   for (;;) {
-    let down = place * 2 + 1
+    let down = index * 2 + 1
     if (down >= heap.length) break
     if (down + 1 < heap.length && isBefore(heap[down + 1] as Entry, heap[down] as Entry)) down++
     const child = heap[down] as Entry
     if (!isBefore(child, last)) break
-    heap[place] = child
-    place = down
+    heap[index] = child
+    index = down
   }
-  heap[place] = last
+  heap[index] = last
   return first
 }
 

@@ -1,28 +1,17 @@
 /** The event loop of the simulator. */
-import type { Moment } from '../../core/base/protocol'
-import type { Verdict } from '../check/verdict'
-import { act, begin, endClone, strike } from './action'
-import { closeOpen, losePatience, takeReply } from './client'
-import { finishWrite, type Journal } from './disk'
-import { beginPathFault, drop, passes, refusesDamage } from './network'
-import type { TimerEffect } from './node'
-import { isReady, momentOf, startNode, take } from './node'
+
+import { begin } from './action'
+import { closeOpen } from './client'
+import { finishWrite } from './disk'
+import { dropOnArrival, passes, refusesDamage, senderOf } from './network'
+import { isReady, momentOf, type TimerEffect, take } from './node'
 import { dequeue, type Entry, entryKind } from './queue'
-import { beginRecovery, endFault, isSettled } from './recovery'
-import type { Run } from './run'
+import { isSettled } from './recovery'
+import type { Run, TraceEntry } from './run'
 import type { AnyScenario } from './scenario'
 import type { Fate, Schedule } from './schedule'
 import { traceHash, traceText } from './trace-text'
-import {
-  type ArmedCrash,
-  type Asked,
-  emptyWorld,
-  fail,
-  faultsOf,
-  type NodeCell,
-  type PathFault,
-  type World,
-} from './world'
+import { type Asked, emptyWorld, fail, faultsOf, type NodeCell, type World } from './world'
 
 /** Options of {@link runSchedule}. */
 export interface RunOptions {
@@ -45,20 +34,37 @@ export interface RunOptions {
  *
  * @see docs/simulate.md
  */
-export function runSchedule(scenario: AnyScenario, schedule: Schedule, { trace = false }: RunOptions = {}): Run {
-  return runOf(played(emptyWorld(scenario, schedule, trace, false)))
+export function runSchedule(scenario: AnyScenario, schedule: Schedule, { trace: isTraced }: RunOptions = {}): Run {
+  const world = emptyWorld(scenario, schedule)
+  const trace: TraceEntry[] = []
+  if (isTraced) world.log = entry => trace.push({ step: world.steps, atUs: world.now, ...entry })
+  play(world)
+  const { history, steps, messages, notes, problem } = world
+  return {
+    scenario: scenario.name,
+    schedule,
+    history,
+    steps,
+    messages,
+    endUs: world.now,
+    faults: faultsOf(world),
+    notes,
+    ...(problem && { problem }),
+    trace,
+    hash: trace.length === 0 ? 0 : traceHash(trace),
+  }
 }
 
 /** Runs a schedule and returns the fate of every message. */
-export function runWithFates(
-  scenario: AnyScenario,
-  schedule: Schedule,
-): readonly [Run, Readonly<Record<string, Fate>>] {
-  const world = played(emptyWorld(scenario, schedule, false, true))
-  return [runOf(world), world.drawnFates ?? {}]
+export function fatesOf(scenario: AnyScenario, schedule: Schedule): Readonly<Record<string, Fate>> {
+  const world = emptyWorld(scenario, schedule)
+  const fates: Record<string, Fate> = Object.create(null)
+  world.drawnFates = fates
+  play(world)
+  return fates
 }
 
-function played(world: World): World {
+function play(world: World): void {
   begin(world)
   for (;;) {
     const entry = dequeue(world.queue)
@@ -70,170 +76,69 @@ function played(world: World): World {
     // Every event gets a distinct time.
     world.now = entry.at > world.now ? entry.at : world.now + 1
     world.turns++
-    happen(world, entry)
+    if (entry.kind === entryKind.task) (entry.body as () => void)()
+    else if (entry.kind === entryKind.deliver) deliver(world, entry)
+    else dispatch(world, entry)
     if (world.problem !== undefined || (world.isCalm && isSettled(world, false))) break
     if (world.turns > world.turnsMax) {
-      fail(world, {
-        kind: 'settle',
-        text: `The run reached the limit of ${world.turnsMax} events before the faults stopped. Look for a loop of messages or timers.`,
-      })
+      fail(
+        world,
+        'settle',
+        `The run reached the limit of ${world.turnsMax} events before the faults stopped. Look for a loop of messages or timers.`,
+      )
       break
     }
   }
   closeOpen(world)
-  judge(world)
-  return world
-}
-
-function happen(world: World, entry: Entry): void {
-  switch (entry.kind) {
-    case entryKind.deliver:
-      deliver(world, entry)
-      return
-    case entryKind.timer:
-    case entryKind.persisted:
-    case entryKind.request:
-    case entryKind.members:
-      tell(world, world.nodes[entry.node] as NodeCell, entry)
-      return
-    case entryKind.reply:
-      takeReply(world, entry)
-      return
-    case entryKind.patience:
-      losePatience(world, entry)
-      return
-    case entryKind.action:
-      act(world, entry.number)
-      return
-    case entryKind.begin:
-      beginLater(world, entry.body as PathFault)
-      return
-    case entryKind.strike:
-      strike(world, world.nodes[entry.node] as NodeCell, entry.body as ArmedCrash)
-      return
-    case entryKind.original:
-      endClone(world, world.nodes[entry.node] as NodeCell, entry.body as Journal)
-      return
-    case entryKind.end:
-      endFault(world, entry.body as PathFault)
-      return
-    case entryKind.calm:
-      beginRecovery(world)
-      return
-    default: {
-      const node = world.nodes[entry.node] as NodeCell
-      // During recovery, nodes outside the chosen quorum stay down until it has answered.
-      if (!world.isCalm || world.core.includes(node.id)) startNode(world, node)
-    }
-  }
+  checkHistory(world)
 }
 
 function deliver(world: World, entry: Entry): void {
-  const from = world.nodes[entry.other] as NodeCell
-  const node = world.nodes[entry.node] as NodeCell
   if (!passes(world, entry)) return
-  if (entry.flip >= 0) {
-    refusesDamage(world, entry)
-    return
-  }
-  if (!node.isUp) {
-    drop(world, from.id, entry.number, 'the node is down', node.id)
-    return
-  }
-  tell(world, node, entry)
+  if (entry.flip >= 0) refusesDamage(world, entry)
+  else if (world.nodes[entry.node]!.isUp) dispatch(world, entry)
+  else dropOnArrival(world, entry, 'the node is down')
 }
 
 /** Converts a queue entry to a protocol event, and passes it to the node. */
-function tell(world: World, node: NodeCell, entry: Entry): void {
+function dispatch(world: World, entry: Entry): void {
+  const { kind, number, body } = entry
+  const node = world.nodes[entry.node] as NodeCell
   // Timers and disk writes do not survive a restart.
-  const isBound = entry.kind === entryKind.timer || entry.kind === entryKind.persisted
-  if ((isBound && entry.number !== node.life) || !isReady(world, node, entry)) return
+  const isObsolete = (kind === entryKind.timer || kind === entryKind.persisted) && number !== node.life
+  if (isObsolete || !isReady(world, node, entry)) return
+  // Each event lists these three, because a spread would slow down every step.
   const { wallMs, monotonicMs, random } = momentOf(world, node)
-  if (world.trace !== undefined) traceEvent(world, node, entry)
-  switch (entry.kind) {
-    case entryKind.deliver: {
-      const from = (world.nodes[entry.other] as NodeCell).id
-      take(world, node, { kind: 'message', from, message: entry.body, wallMs, monotonicMs, random })
-      return
-    }
-    case entryKind.timer:
-      fire(world, node, entry.body as TimerEffect, { wallMs, monotonicMs, random })
-      return
-    case entryKind.persisted: {
-      const done = finishWrite(world, node)
-      if (done === undefined) return
-      take(world, node, { kind: 'persisted', token: done.token, wallMs, monotonicMs, random })
-      return
-    }
-    case entryKind.request: {
-      const { operation, request, attempt } = entry.body as Asked
-      // Once the client has retried, a delayed first attempt counts as a retry too, so at most one is the first.
-      take(world, node, { kind: 'request', operation, request, isRetry: attempt > 1, wallMs, monotonicMs, random })
-      return
-    }
-    default: {
-      const { members, epoch } = entry.body as { readonly members: readonly string[]; readonly epoch: number }
-      take(world, node, { kind: 'members', members, epoch, wallMs, monotonicMs, random })
-      return
-    }
-  }
-}
-
-function traceEvent(world: World, node: NodeCell, entry: Entry): void {
-  const base = { step: world.steps + 1, atUs: world.now, node: node.id }
-  if (entry.kind === entryKind.deliver) {
-    const from = (world.nodes[entry.other] as NodeCell).id
-    world.trace?.push({ ...base, kind: 'deliver', from, message: entry.number, text: traceText(entry.body) })
-  } else if (entry.kind === entryKind.timer)
-    world.trace?.push({ ...base, kind: 'timer', timer: (entry.body as TimerEffect).timer })
-  else if (entry.kind === entryKind.persisted) {
-    const { token, key } = node.writes[0] ?? { token: 0, key: '' }
-    world.trace?.push({ ...base, kind: 'persisted', token, text: key })
-  } else if (entry.kind === entryKind.request)
-    world.trace?.push({ ...base, kind: 'asked', operation: (entry.body as Asked).operation })
-}
-
-function beginLater(world: World, fault: PathFault): void {
-  if (!world.isCalm) beginPathFault(world, fault.kind, fault.cuts, fault.clogs, fault.untilUs)
+  const step = world.steps + 1
+  if (kind === entryKind.deliver) {
+    const from = senderOf(world, entry)
+    world.log?.({ step, node: node.id, kind: 'deliver', from, message: number, text: traceText(body) })
+    take(world, node, { kind: 'message', from, message: body, wallMs, monotonicMs, random })
+  } else if (kind === entryKind.timer) {
+    const { timer, detail } = body as TimerEffect
+    world.log?.({ step, node: node.id, kind: 'timer', timer })
+    node.timers.delete(timer)
+    if (detail === undefined) take(world, node, { kind: 'timer', timer, wallMs, monotonicMs, random })
+    else take(world, node, { kind: 'timer', timer, detail, wallMs, monotonicMs, random })
+  } else if (kind === entryKind.persisted) {
+    const { token, key } = finishWrite(world, node)
+    world.log?.({ step, node: node.id, kind: 'persisted', token, text: key })
+    take(world, node, { kind: 'persisted', token, wallMs, monotonicMs, random })
+  } else if (kind === entryKind.request) {
+    const { operation, request, attempt } = body as Asked
+    world.log?.({ step, node: node.id, kind: 'asked', operation })
+    // Once the client has retried, a delayed first attempt counts as a retry too, so at most one is the first.
+    take(world, node, { kind: 'request', operation, request, isRetry: attempt > 1, wallMs, monotonicMs, random })
+  } else
+    take(world, node, { kind: 'members', ...(body as Pick<World, 'members' | 'epoch'>), wallMs, monotonicMs, random })
 }
 
 /** Checks the clients' history, unless the run has already failed. */
-function judge(world: World): void {
+function checkHistory(world: World): void {
   if (world.problem !== undefined || world.scenario.check === undefined) return
   const verdict = world.scenario.check(world.history)
-  // Faults may keep every operation of a run from succeeding.
-  if (verdict.kind === 'ok' || (verdict.kind === 'unknown' && verdict.isVacuous)) return
-  fail(world, { kind: verdict.kind === 'unknown' ? 'unknown' : 'check', text: textOf(verdict), verdict })
-}
-
-function textOf(verdict: Verdict): string {
-  return verdict.kind === 'violation' ? verdict.explanation : verdict.kind === 'unknown' ? verdict.reason : ''
-}
-
-function runOf(world: World): Run {
-  const { scenario, schedule, history, steps, messages, notes, problem, trace = [] } = world
-  return {
-    scenario: scenario.name,
-    schedule,
-    history,
-    steps,
-    messages,
-    endUs: world.now,
-    faults: faultsOf(world),
-    notes,
-    ...(problem === undefined ? {} : { problem }),
-    trace,
-    hash: trace.length === 0 ? 0 : traceHash(trace),
-  }
-}
-
-function fire(
-  world: World,
-  node: NodeCell,
-  { timer, detail }: TimerEffect,
-  { wallMs, monotonicMs, random }: Moment,
-): void {
-  node.timers.delete(timer)
-  if (detail === undefined) take(world, node, { kind: 'timer', timer, wallMs, monotonicMs, random })
-  else take(world, node, { kind: 'timer', timer, detail, wallMs, monotonicMs, random })
+  if (verdict.kind === 'ok') return
+  if (verdict.kind !== 'unknown') fail(world, 'check', verdict.explanation ?? '', verdict)
+  // Nothing to check is no problem here, because faults may keep every operation from succeeding.
+  else if (!verdict.isVacuous) fail(world, 'unknown', verdict.reason, verdict)
 }

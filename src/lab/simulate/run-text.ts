@@ -1,5 +1,7 @@
 /** Formats a run as a text table, with one column per client and node. */
+
 import { escapeControls } from '../../core/base/escape'
+import { groupsOf } from '../check/collections'
 import { countText, cutText, durationText, numberText } from '../check/report-text'
 import { entryWords, momentText, plainWords } from './entry-text'
 import type { Run, TraceEntry } from './run'
@@ -30,18 +32,21 @@ const linesAtEnd = 140
 export function runText(run: Run): string {
   const layout = layoutOf(run)
   const lines = run.trace.length === 0 ? [] : ['', ...table(layout)]
-  const isTold = run.trace.some(({ kind }) => kind === 'problem')
-  const problem = run.problem === undefined || isTold ? [] : [`problem: ${run.problem.text}`]
+  const isInTrace = run.trace.some(({ kind }) => kind === 'problem')
+  const problem = run.problem === undefined || isInTrace ? [] : [`problem: ${run.problem.text}`]
   return [...head(run), ...lines, ...problem].map(line => escapeControls(line.replace(/[\r\n\t]+/g, ' '))).join('\n')
 }
 
 function head({ scenario, schedule, steps, messages, history, endUs, faults }: Run): readonly string[] {
-  const counts = [countText(steps, 'step'), countText(messages, 'message'), countText(history.length, 'operation')]
   const effective = Object.entries(faults).map(([kind, count]) => `${kind} ${numberText(count)}`)
   return [
-    `${scenario}, seed ${schedule.seed}: ${counts.join(', ')}, ${durationText(endUs)}`,
+    `${scenario}, seed ${schedule.seed}: ${totalsText(steps, messages, history.length)}, ${durationText(endUs)}`,
     ...(effective.length === 0 ? [] : [`faults: ${effective.join(', ')}`]),
   ]
+}
+
+export function totalsText(steps: number, messages: number, operations: number): string {
+  return [countText(steps, 'step'), countText(messages, 'message'), countText(operations, 'operation')].join(', ')
 }
 
 /** A line of the table: cells by lane, or one text across all of them. */
@@ -53,7 +58,7 @@ interface Line {
 
 function table(layout: Layout): readonly string[] {
   const { lanes, rows } = layout
-  const names = lanes.all.map(({ names }) => names[0] ?? '')
+  const names = lanes.map(({ names }) => names[0] ?? '')
   const most = Math.max(14, Math.min(56, Math.floor(170 / Math.max(1, names.length))))
   const marks = marksOf(layout)
   const isLong = rows.length > linesAtStart + linesAtEnd + 1
@@ -65,26 +70,21 @@ function table(layout: Layout): readonly string[] {
   const widths = names.map((name, lane) =>
     Math.max(name.length, ...all.map(({ cells }) => Math.min(most, cells?.get(lane)?.length ?? 1))),
   )
-  const print = ({ time, cells, across }: Line) => {
+  const print = ({ time, cells, across }: Line, max = most) => {
     const parts =
-      across !== undefined
-        ? [across]
-        : widths.map((width, lane) => cutText(cells?.get(lane) ?? '·', most).padEnd(width))
+      across !== undefined ? [across] : widths.map((width, lane) => cutText(cells?.get(lane) ?? '·', max).padEnd(width))
     return [time.padStart(timeWidth + 1), ...parts].join('  ').replace(/[ ·]+$/, '')
   }
-  const title = [' '.repeat(timeWidth + 1), ...names.map((name, lane) => name.padEnd(widths[lane]!))]
-    .join('  ')
-    .trimEnd()
+  const title = print({ time: '', cells: new Map(names.entries()) }, Infinity)
   const left = isLong ? [`  … ${numberText(rows.length - start.length - end.length)} lines omitted …`] : []
-  return [title, ...startLines!.map(print), ...left, ...endLines!.map(print)]
+  return [title, ...startLines!.map(line => print(line)), ...left, ...endLines!.map(line => print(line))]
 }
 
 /** Global events span all columns. The rest go into the column of their client or node. */
 function linesOf(layout: Layout, { entries, atUs }: Row, marks: ReadonlyMap<string, string>): readonly Line[] {
   const time = momentText(atUs)
   const across = entries.flatMap(entry => acrossOf(entry).map((text): Line => ({ time, across: text })))
-  const cells = new Map<number, string>()
-  for (const [lane, words] of cellsOf(layout, entries, marks)) cells.set(lane, words.join('; '))
+  const cells = cellsOf(layout, entries, marks)
   return cells.size === 0 ? across : [{ time, cells }, ...across]
 }
 
@@ -94,42 +94,32 @@ function acrossOf(entry: TraceEntry): readonly string[] {
   return entry.kind === 'problem' ? [`** problem: ${entry.text}`] : []
 }
 
-function cellsOf({ lanes }: Layout, entries: readonly TraceEntry[], marks: ReadonlyMap<string, string>) {
-  const cells = new Map<number, string[]>()
+function cellsOf({ ofNode, ofClient }: Layout, entries: readonly TraceEntry[], marks: ReadonlyMap<string, string>) {
+  const cells = new Map<number, string>()
   const add = (lane: number, text: string) => {
-    if (lane >= 0 && text !== '') cells.set(lane, [...(cells.get(lane) ?? []), text])
+    if (lane >= 0 && text !== '') cells.set(lane, cells.has(lane) ? `${cells.get(lane)}; ${text}` : text)
   }
   for (const entry of entries) {
-    const node = lanes.ofNode(entry.node ?? '')
-    if (entry.kind === 'request')
-      add(lanes.ofClient(entry.client), `${marks.get(entry.operation) ?? ''}${plainWords(entry.text)} → ${entry.to}`)
-    else if (entry.kind === 'reply') add(lanes.ofClient(entry.client), `${entry.node ?? ''}: ${plainWords(entry.text)}`)
-    else if (entry.kind === 'deliver') add(node, `${entry.from}: ${entryWords(entry)}`)
-    else if (entry.kind === 'drop' && node >= 0) add(node, `✗ ${entry.from}: ${entry.why}`)
-    else if (entry.kind !== 'fault') add(node, entryWords(entry))
+    const { kind, node = '' } = entry
+    if (kind === 'request')
+      add(ofClient(entry.client), `${marks.get(entry.operation)}${plainWords(entry.text)} → ${entry.to}`)
+    else if (kind === 'reply') add(ofClient(entry.client), `${node}: ${plainWords(entry.text)}`)
+    else if (kind === 'deliver') add(ofNode(node), `${entry.from}: ${entryWords(entry)}`)
+    else if (kind === 'drop') add(ofNode(node), `✗ ${entry.from}: ${entry.why}`)
+    else if (kind !== 'fault') add(ofNode(node), entryWords(entry))
   }
-  for (const [from, text] of sendings(entries)) add(lanes.ofNode(from), text)
-  return cells
-}
-
-/** Groups equal messages of a sender, and marks those that are dropped at once with `✗`. */
-function sendings(entries: readonly TraceEntry[]): readonly (readonly [from: string, text: string])[] {
+  // Equal messages of a sender are grouped. Those that are dropped at once are marked.
   const lost = new Set(entries.flatMap(entry => (entry.kind === 'drop' ? [entry.message] : [])))
-  const groups = new Map<string, { from: string; to: string[]; text: string }>()
-  for (const entry of entries) {
-    if (entry.kind !== 'send') continue
-    const from = entry.node ?? ''
-    const key = JSON.stringify([from, entry.text])
-    const group = groups.get(key) ?? { from, to: [], text: plainWords(entry.text) }
-    groups.set(key, group)
-    group.to.push(entry.to + (lost.has(entry.message) ? '✗' : ''))
+  const sends = entries.filter(entry => entry.kind === 'send')
+  for (const group of groupsOf(sends, ({ node, text }) => JSON.stringify([node, text]))) {
+    const { node = '', text } = group[0]!
+    const targets = group.map(({ to, message }) => (lost.has(message) ? `${to}✗` : to))
+    add(ofNode(node), `→ ${targets.join(' ')}: ${plainWords(text)}`)
   }
-  return [...groups.values()].map(({ from, to, text }) => [from, `→ ${to.join(' ')}: ${text}`])
+  return cells
 }
 
 /** Returns markers such as `[1]` for the operations of a violation, by operation id. */
 function marksOf(layout: Layout): ReadonlyMap<string, string> {
-  return new Map(
-    operationsOf(layout).flatMap(({ id, illegal }) => (illegal > 0 ? [[id, `[${illegal}] `] as const] : [])),
-  )
+  return new Map(operationsOf(layout).map(({ id, illegal }) => [id, illegal > 0 ? `[${illegal}] ` : '']))
 }

@@ -6,21 +6,14 @@
  */
 
 import type { Problem } from './run'
-import { runSchedule, runWithFates } from './run-schedule'
+import { fatesOf, runSchedule } from './run-schedule'
 import type { AnyScenario } from './scenario'
-import type { Fate, Rates, Schedule } from './schedule'
+import type { Rates, Schedule } from './schedule'
 
 /** Options of {@link shrinkSchedule}. */
 export interface ShrinkOptions {
   /** The maximum number of runs. Default: 1,000. */
   readonly triesMax?: number
-}
-
-interface Shrinking {
-  readonly scenario: AnyScenario
-  readonly problem: Problem
-  schedule: Schedule
-  triesLeft: number
 }
 
 /**
@@ -42,55 +35,37 @@ export function shrinkSchedule(
 ): Schedule {
   const { problem } = runSchedule(scenario, schedule)
   if (problem === undefined) return schedule
-  const shrinking: Shrinking = { scenario, problem, schedule, triesLeft: triesMax }
-  shrinkActions(shrinking)
-  shrinkRates(shrinking)
-  nameFates(shrinking)
-  shrinkActions(shrinking)
-  return shrinking.schedule
+  let best = schedule
+  let tries = 0
+  // Keeps a change if the schedule still fails with the same kind of problem.
+  const adopt = (change: Partial<Schedule>): boolean => {
+    if (tries++ >= triesMax) return false
+    const candidate = { ...best, ...change }
+    const found = runSchedule(scenario, candidate).problem
+    if (found === undefined || !isAlike(found, problem)) return false
+    best = candidate
+    return true
+  }
+  const removeActions = () => fewest(best.actions, actions => adopt({ actions }))
+
+  // 1. Remove actions, and turn off whole kinds of message faults.
+  removeActions()
+  for (const kind of Object.keys(noFaults) as (keyof Rates)[])
+    if (best.rates[kind] !== 0) adopt({ rates: { ...best.rates, [kind]: 0 } })
+  // 2. Replace the rates with an explicit fate per message, and remove the fates that do not matter.
+  const fates = fatesOf(scenario, best)
+  if (adopt({ rates: { ...best.rates, ...noFaults }, fates }))
+    fewest(Object.entries(fates), entries => adopt({ fates: Object.fromEntries(entries) }))
+  // 3. With rest message faults, more actions may be unnecessary.
+  removeActions()
+  return best
 }
 
-/** Keeps the candidate if it fails with the same kind of problem. */
-function adopt(shrinking: Shrinking, candidate: Schedule): boolean {
-  if (shrinking.triesLeft <= 0) return false
-  shrinking.triesLeft--
-  const { problem } = runSchedule(shrinking.scenario, candidate)
-  if (problem === undefined || !isAlike(problem, shrinking.problem)) return false
-  shrinking.schedule = candidate
-  return true
-}
+const noFaults = { loss: 0, duplication: 0, reordering: 0, delay: 0, corruption: 0, replay: 0 }
 
 function isAlike(a: Problem, b: Problem): boolean {
   const [one, other] = [a.verdict, b.verdict]
   return a.kind === b.kind && one?.kind === other?.kind && one?.guarantee === other?.guarantee
-}
-
-function shrinkActions(shrinking: Shrinking): void {
-  fewest(shrinking.schedule.actions, actions => adopt(shrinking, { ...shrinking.schedule, actions }))
-}
-
-/** Tries to turn off each kind of message fault. */
-function shrinkRates(shrinking: Shrinking): void {
-  const kinds = ['loss', 'duplication', 'reordering', 'delay', 'corruption', 'replay'] as const
-  for (const kind of kinds) {
-    const { rates } = shrinking.schedule
-    if (rates[kind] === 0) continue
-    const weaker: Rates = { ...rates, [kind]: 0 }
-    adopt(shrinking, { ...shrinking.schedule, rates: weaker })
-  }
-}
-
-/** Replaces the rates with an explicit fate per message, then removes the fates that do not matter. */
-function nameFates(shrinking: Shrinking): void {
-  const [, fates] = runWithFates(shrinking.scenario, shrinking.schedule)
-  const { rates } = shrinking.schedule
-  const unhurt: Rates = { ...rates, loss: 0, duplication: 0, reordering: 0, delay: 0, corruption: 0, replay: 0 }
-  if (!adopt(shrinking, { ...shrinking.schedule, rates: unhurt, fates })) return
-  fewest(Object.entries(fates), entries => adopt(shrinking, { ...shrinking.schedule, fates: fatesFrom(entries) }))
-}
-
-function fatesFrom(entries: readonly (readonly [string, Fate])[]): Readonly<Record<string, Fate>> {
-  return Object.fromEntries(entries)
 }
 
 /** Removes ever smaller chunks, as long as `keeps` accepts the rest. */
@@ -99,8 +74,8 @@ function fewest<Item>(items: readonly Item[], keeps: (items: readonly Item[]) =>
   if (left.length > 0 && keeps([])) return
   for (let size = Math.ceil(left.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let at = 0; at < left.length; ) {
-      const fewer = [...left.slice(0, at), ...left.slice(at + size)]
-      if (keeps(fewer)) left = fewer
+      const rest = [...left.slice(0, at), ...left.slice(at + size)]
+      if (keeps(rest)) left = rest
       else at += size
     }
   }

@@ -1,17 +1,16 @@
 /** Draws the messages, operations and faults of a run as SVG. */
-import { escapeHtml } from '../check/html'
+import { pathSvg, rectSvg, tag, textSvg, textTag } from '../check/html'
 import { cutText, durationText } from '../check/report-text'
 import { plainWords } from './entry-text'
 import type { Stretch } from './timeline-faults'
-import type { Layout } from './timeline-layout'
-import type { Copy, MessagePath } from './timeline-messages'
-import type { ClientOperation, Contact } from './timeline-operations'
+import { type Layout, nodeX } from './timeline-layout'
+import { type Copy, hasArrived, type MessagePath } from './timeline-messages'
+import type { ClientOperation, Transfer } from './timeline-operations'
 
 /** An SVG group with its vertical extent. Other tiles of the timeline reuse it by its id. */
 export interface Piece {
   readonly id: string
-  readonly className: string
-  readonly inner: string
+  readonly svg: string
   readonly top: number
   readonly bottom: number
 }
@@ -19,27 +18,24 @@ export interface Piece {
 /** An arrow longer than this is drawn as its two ends only. */
 const arrowMax = 460
 
-/** The maximum length of a tooltip. */
-const titleMax = 400
+/** Renders a tooltip of at most `max` characters. */
+export const titleSvg = (text: string, max: number): string => textTag('title', cutText(text, max))
+
+/** Groups `parts` under a tooltip. The piece spans all the coordinates `ys`. */
+function piece(id: string, classes: string, title: string, ys: readonly number[], parts: readonly string[]): Piece {
+  const svg = tag(`g.${classes}`, { id }, titleSvg(title, 400), ...parts)
+  return { id, svg, top: Math.min(...ys), bottom: Math.max(...ys) }
+}
 
 /** Draws one arrow per copy of a message. */
 export function messagePiece(layout: Layout, message: MessagePath): Piece {
   const { number, from, to, sent, copies } = message
-  const away = layout.lanes.all[layout.lanes.ofNode(to)]?.x ?? 0
-  const x = layout.lanes.all[layout.lanes.ofNode(from)]?.x ?? away
-  const y = sent === undefined ? undefined : layout.rows[sent]!.y
-  const rows = [...(sent === undefined ? [] : [sent]), ...copies.map(({ row }) => row)]
-  const ys = rows.map(row => layout.rows[row]!.y)
-  const paths = copies.map(copy => copySvg(copy, number, [x, y], [away, layout.rows[copy.row]!.y]))
-  if (copies.length === 0 && y !== undefined)
-    paths.push(`<path class="open" d="M${x} ${y}l${Math.sign(away - x || 1) * 40} 14"/>`)
-  return {
-    id: `m${number}`,
-    className: 'm',
-    inner: `<title>${escapeHtml(cutText(messageTitle(message), titleMax))}</title>${paths.join('')}`,
-    top: Math.min(...ys) - 26,
-    bottom: Math.max(...ys) + 26,
-  }
+  const away = nodeX(layout, to) ?? 0
+  const x = nodeX(layout, from) ?? away
+  const paths = copies.map(copy => copySvg(copy, number, [x, sent?.y], [away, copy.row.y]))
+  if (copies.length === 0 && sent) paths.push(pathSvg('open', `M${x} ${sent.y}l${Math.sign(away - x || 1) * 40} 14`))
+  const ys = [sent, ...copies.map(({ row }) => row)].flatMap(row => (row ? [row.y - 26, row.y + 26] : []))
+  return piece(`m${number}`, 'm', messageTitle(message), ys, paths)
 }
 
 type Point = readonly [x: number, y: number]
@@ -51,15 +47,15 @@ function copySvg(
   [away, end]: Point,
 ): string {
   const side = Math.sign(away - x || -1)
-  const path = (d: string) => `<path class="${copy.fate}" d="${d}"/>`
-  if (copy.fate === 'lost' || copy.fate === 'damaged') return path(stopped(copy.fate, [x, y ?? end], [away, end], side))
+  const path = (d: string) => pathSvg(copy.fate, d)
+  if (!hasArrived(copy)) return path(stopped(copy.fate, [x, y ?? end], [away, end], side))
   const tip = away - side * 5
   if (y !== undefined && end - y <= arrowMax)
     return path(
       away === x ? `M${x} ${y}C${x - 21} ${y + 3} ${x - 21} ${end - 3} ${x - 5} ${end}` : `M${x} ${y}L${tip} ${end}`,
     )
   const start = y === undefined ? '' : `M${x} ${y}l${side * 40} 13`
-  const label = (at: number, row: number) => `<text class="far" x="${at}" y="${row}">#${number}</text>`
+  const label = (at: number, row: number) => textSvg('far', at, row, `#${number}`)
   const texts =
     (y === undefined ? '' : label(x + side * 46 - (side < 0 ? 20 : 0), y + 22)) +
     label(away - side * 52 - (side < 0 ? 0 : 20), end - 14)
@@ -67,21 +63,20 @@ function copySvg(
 }
 
 /** A lost message ends in a cross, and a corrupted one in a zigzag and a cross. */
-function stopped(fate: 'lost' | 'damaged', [x, y]: Point, [away, end]: Point, side: number): string {
+function stopped(fate: Copy['fate'], [x, y]: Point, [away, end]: Point, side: number): string {
   // The cross is near the sender if the message was dropped at once, otherwise near the receiver.
-  const near = end - y < 30 || end - y > arrowMax
-  const [crossX, crossY] = near && end - y < 30 ? [x + side * 58, y + 15] : [away - side * 22, end]
+  const [crossX, crossY] = end - y < 30 ? [x + side * 58, y + 15] : [away - side * 22, end]
   const start = end - y > arrowMax ? `M${crossX - side * 30} ${crossY - 10}` : `M${x} ${y}`
-  const way =
+  const line =
     fate === 'lost'
       ? `L${crossX} ${crossY}`
       : `L${crossX - side * 22} ${crossY - 5}l${side * 5} -5l${side * 4} 9l${side * 5} -9l${side * 8} 10`
-  return `${start}${way}M${crossX - 4} ${crossY - 4}l8 8m0 -8l-8 8`
+  return `${start}${line}M${crossX - 4} ${crossY - 4}l8 8m0 -8l-8 8`
 }
 
-function messageTitle({ number, text, from, to, copies }: MessagePath): string {
-  const fates = copies.map(({ fate, flightUs, why }) => {
-    const flight = flightUs === undefined ? '' : ` after ${durationText(flightUs)}`
+function messageTitle({ number, text, from, to, sent, copies }: MessagePath): string {
+  const fates = copies.map(({ fate, row, why }) => {
+    const flight = sent ? ` after ${durationText(row.atUs - sent.atUs)}` : ''
     if (why !== undefined) return `${fate}: ${why}`
     return fate === 'plain' ? `arrives${flight}` : `${fate === 'copy' ? 'another copy' : 'late'}${flight}`
   })
@@ -95,68 +90,55 @@ export function operationPiece(
   number: number,
   next: number,
 ): Piece | undefined {
-  const { client, attempts, answers, text, told, illegal } = operation
-  const lane = layout.lanes.all[layout.lanes.ofClient(client)]
+  const { client, attempts, answers, text, reply, illegal } = operation
+  const lane = layout.lanes[layout.ofClient(client)]
   if (lane === undefined) return undefined
-  const { x } = lane
-  const yOf = (row: number) => layout.rows[row]!.y
-  const rows = [...attempts, ...answers].flatMap(({ left, came }) => [left, came ?? left])
-  const first = attempts[0]?.left ?? operation.end ?? rows[0]!
-  const top = yOf(first)
-  const end = yOf(operation.end ?? attempts.at(-1)?.left ?? first)
+  const { x, names, characters } = lane
+  // The client is only known from a request or a reply, so one of them exists.
+  const end = (reply?.row ?? attempts.at(-1)!.sent).y
+  const top = attempts[0]?.sent.y ?? end
   const wait = Math.max(16, next - end - 22)
-  const lines = [...attempts.map(part => askSvg(layout, part, x)), ...answers.map(part => answerSvg(layout, part, x))]
-  const label = (y: number, words: string) =>
-    `<text x="${x + 13}" y="${y + 4}">${escapeHtml(cutText(words, lane.characters))}</text>`
-  const again = attempts.slice(1).map(({ left }) => label(yOf(left), 'retries'))
-  const answer = told === undefined ? '' : label(end === top ? end + 12 : end, `→ ${plainWords(told)}`)
-  const tail =
-    operation.end === undefined ? `<rect class="tail" x="${x - 6}" y="${end + 6}" width="12" height="${wait}"/>` : ''
-  const mark =
-    illegal === 0
-      ? ''
-      : `<circle cx="${x}" cy="${top}" r="9"/><text class="mark" x="${x}" y="${top + 4}">${illegal}</text>`
-  const title = `${client}: ${text}\n${told === undefined ? 'never answered' : `→ ${told}`}`
-  const shared = lane.names.length > 1 ? `${client}: ` : ''
-  return {
-    id: illegal === 0 ? `o${number}` : `bad${illegal}`,
-    className: illegal === 0 ? 'o' : 'o bad',
-    inner: `<title>${escapeHtml(cutText(title, titleMax))}</title>${lines.join('')}<rect x="${x - 6}" y="${top - 6}" width="12" height="${end - top + 12}" rx="3"/>${tail}${label(top, shared + text)}${again.join('')}${answer}${mark}`,
-    top: Math.min(top, ...rows.map(yOf)) - 12,
-    bottom: Math.max(end + (operation.end === undefined ? wait : 18), ...rows.map(yOf)),
+  const label = (y: number, words: string) => textSvg('', x + 13, y + 4, cutText(words, characters))
+  const line = (kind: 'ask' | 'answer', { node, sent, arrived }: Transfer) => {
+    const away = nodeX(layout, node)
+    if (away === undefined) return ''
+    const [from, to, stub] = kind === 'ask' ? [x + 7, away - 5, 46] : [away, x + 8, -46]
+    const start = `M${from} ${sent.y}`
+    return arrived ? pathSvg(kind, `${start}L${to} ${arrived.y}`) : pathSvg(`${kind} open`, `${start}l${stub} 10`)
   }
+  const parts = [
+    ...attempts.map(each => line('ask', each)),
+    ...answers.map(each => line('answer', each)),
+    rectSvg('', x - 6, top - 6, 12, end - top + 12, { rx: 3 }),
+    reply ? '' : rectSvg('tail', x - 6, end + 6, 12, wait),
+    label(top, names.length > 1 ? `${client}: ${text}` : text),
+    ...attempts.slice(1).map(({ sent }) => label(sent.y, 'retries')),
+    reply ? label(end === top ? end + 12 : end, `→ ${plainWords(reply.text)}`) : '',
+    illegal > 0 ? markSvg(x, top, 9, illegal) : '',
+  ]
+  const rows = [...attempts, ...answers].flatMap(({ sent, arrived = sent }) => [sent.y - 12, arrived.y])
+  const title = `${client}: ${text}\n${reply ? `→ ${reply.text}` : 'never answered'}`
+  const [id, classes] = illegal > 0 ? [`bad${illegal}`, 'o bad'] : [`o${number}`, 'o']
+  return piece(id, classes, title, [top - 12, end + (reply ? 18 : wait), ...rows], parts)
 }
 
-function askSvg({ lanes, rows }: Layout, { node, left, came }: Contact, x: number): string {
-  const to = lanes.all[lanes.ofNode(node)]
-  if (to === undefined) return ''
-  const y = rows[left]!.y
-  return came === undefined
-    ? `<path class="ask open" d="M${x + 7} ${y}l46 10"/>`
-    : `<path class="ask" d="M${x + 7} ${y}L${to.x - 5} ${rows[came]!.y}"/>`
+/** Draws the number of an operation in the violation. */
+export function markSvg(x: number, y: number, r: number, number: number): string {
+  return tag('circle', { cx: x, cy: y, r }) + textSvg('mark', x, y + 4, number)
 }
 
-function answerSvg({ lanes, rows }: Layout, { node, left, came }: Contact, x: number): string {
-  const from = lanes.all[lanes.ofNode(node)]
-  if (from === undefined) return ''
-  const y = rows[left]!.y
-  return came === undefined
-    ? `<path class="answer open" d="M${from.x} ${y}l-46 10"/>`
-    : `<path class="answer" d="M${from.x} ${y}L${x + 8} ${rows[came]!.y}"/>`
-}
+/** Marks the start of a fault. */
+export const diamondSvg = (x: number, y: number): string => pathSvg('diamond', `M${x - 7} ${y}l7 -7l7 7l-7 7z`)
 
 /** Draws a fault as a patterned strip. */
-export function stretchPiece(layout: Layout, { look, lane, wall, from, to, text }: Stretch, number: number): Piece {
-  const { x } = layout.lanes.all[lane]!
-  const top = layout.rows[from]!.y
-  const bottom = Math.max(top + 8, layout.rows[to]!.y + (wall === undefined ? 0 : 6))
-  const left = wall === undefined ? x - 9 : x - 28 - wall * 11
-  const size = `x="${left}" y="${top}" width="${wall === undefined ? 18 : 9}" height="${bottom - top}"`
-  return {
-    id: `f${number}`,
-    className: `f ${look}`,
-    inner: `<title>${escapeHtml(cutText(text, titleMax))}</title><rect class="under" ${size} rx="2"/><rect ${size} rx="2" fill="url(#p-${look})"/>`,
-    top,
-    bottom,
-  }
+export function stretchPiece(
+  { lanes }: Layout,
+  { look, lane, wall, top, bottom, text }: Stretch,
+  number: number,
+): Piece {
+  const { x } = lanes[lane]!
+  const [left, width, end] = wall === undefined ? [x - 9, 18, bottom] : [x - 28 - wall * 11, 9, bottom + 6]
+  const height = Math.max(8, end - top)
+  const strip = (classes: string, fill?: string) => rectSvg(classes, left, top, width, height, { rx: 2, fill })
+  return piece(`f${number}`, `f ${look}`, text, [top, top + height], [strip('under'), strip('', `url(#p-${look})`)])
 }

@@ -1,15 +1,26 @@
 /** Renders a run as an HTML page with its problem, its schedule and a timeline. */
 
-import { operationText } from '../check/history'
-import { historyStyle, historySvg, scrollScript, verdictHtml, verdictTitle } from '../check/history-html'
-import { historyLayout, operationKey } from '../check/history-layout'
-import { escapeHtml, factsHtml, htmlPage } from '../check/html'
+import { historyStyle, historySvg, scrollScript, verdictHtml } from '../check/history-html'
+import { historyLayout } from '../check/history-layout'
+import {
+  escapeHtml,
+  factsHtml,
+  type Heading,
+  headerHtml,
+  htmlPage,
+  noteHtml,
+  pathSvg,
+  rectSvg,
+  tag,
+  textTag,
+} from '../check/html'
 import { durationText, numberText } from '../check/report-text'
-import type { Violation } from '../check/verdict'
+import { undecided } from '../check/verdict'
 import { type FaultKind, faultKinds } from './fault'
 import type { Problem, Run } from './run'
-import { type Layout, layoutOf } from './timeline-layout'
-import { type MessagePath, messagesOf } from './timeline-messages'
+import { diamondSvg, markSvg } from './timeline-draw'
+import { type Layout, layoutOf, type Row } from './timeline-layout'
+import { hasArrived, type MessagePath, messagesOf } from './timeline-messages'
 import { type ClientOperation, operationsOf } from './timeline-operations'
 import { mapHtml, sharedSvg, timelineSvg } from './timeline-svg'
 
@@ -31,27 +42,28 @@ import { mapHtml, sharedSvg, timelineSvg } from './timeline-svg'
  * ```
  */
 export function timelineHtml(run: Run): string {
-  const { title, tone } = runTitle(run.problem)
+  const { scenario, schedule, problem, trace } = run
+  const isTraced = trace.length > 0
+  const heading = headingOf(problem)
   const layout = layoutOf(run)
-  const messages = messagesOf(layout)
-  const operations = operationsOf(layout)
-  const verdict = run.problem?.verdict
+  const drawn = layout.entries.length
+  const cropped = `The run has ${numberText(trace.length)} entries; ${numberText(drawn)} of them are drawn, those around the ${problem ? 'problem' : 'end'}.`
   const body = [
-    '<header class="intro">',
-    `<p class="kicker">${escapeHtml(run.scenario)} · seed ${run.schedule.seed}</p>`,
-    `<h1${tone}>${escapeHtml(title)}</h1>`,
-    problemHtml(run.problem, layout),
-    factsOf(run),
-    faultsHtml(run),
-    repeatHtml(run),
-    legendHtml,
-    `<p class="note">${escapeHtml(layout.leftOut)}</p>`,
-    '</header>',
-    verdict?.kind === 'violation' || run.trace.length === 0 ? historySection(run, run.trace.length > 0) : '',
-    run.trace.length === 0 ? '' : pictureHtml(layout, messages, operations),
+    headerHtml(
+      `${scenario} · seed ${schedule.seed}`,
+      heading,
+      problem ? problemHtml(problem, isTraced) : '',
+      factsOf(run),
+      faultsHtml(run),
+      repeatHtml(run),
+      legendHtml(),
+      noteHtml(drawn < trace.length ? cropped : ''),
+    ),
+    problem?.verdict?.kind === 'violation' || !isTraced ? historySection(run, isTraced) : '',
+    isTraced ? pictureHtml(layout) : '',
   ].join('\n')
-  const script = scrollScript + (run.trace.length === 0 ? '' : timelineScript)
-  return htmlPage({ title: `${run.scenario}: ${title}`, body, style: historyStyle + timelineStyle, script })
+  const script = scrollScript + (isTraced ? timelineScript : '')
+  return htmlPage({ title: `${scenario}: ${heading[0]}`, body, style: historyStyle + timelineStyle, script })
 }
 
 const titles: Readonly<Record<Problem['kind'], string>> = {
@@ -63,78 +75,76 @@ const titles: Readonly<Record<Problem['kind'], string>> = {
   unknown: 'The check gave up',
 }
 
-function runTitle(problem: Problem | undefined): { readonly title: string; readonly tone: string } {
-  if (problem === undefined) return { title: 'No problem found', tone: ' class="good"' }
-  const { verdict } = problem
-  const said = verdict?.kind === 'violation' ? verdictTitle(verdict).title : titles[problem.kind]
-  return { title: verdict?.kind === 'violation' ? `${said} (${verdict.guarantee})` : said, tone: ' class="bad"' }
+function headingOf(problem: Problem | undefined): Heading {
+  if (problem === undefined) return ['No problem found', 'good']
+  const { kind, verdict } = problem
+  return [verdict?.kind === 'violation' ? `Violated: ${verdict.anomaly} (${verdict.guarantee})` : titles[kind], 'bad']
 }
 
-function problemHtml(problem: Problem | undefined, layout: Layout): string {
-  if (problem === undefined) return ''
-  const { verdict, text, step } = problem
-  const seen = `<p class="note"><a href="#problem">Detected after step ${numberText(step)}.</a></p>`
-  if (verdict?.kind !== 'violation') return `<p>${escapeHtml(text)}</p>${seen}`
-  const own = text.includes(verdict.explanation) ? '' : `<p>${escapeHtml(text)}</p>`
-  return own + operationsHtml(verdict, layout) + seen
-}
-
-function operationsHtml(verdict: Violation, layout: Layout): string {
-  return verdictHtml(verdict, (operation, number) => {
-    const text = `<code>${escapeHtml(operationText(operation))}</code>`
-    return layout.illegal.has(operationKey(operation)) && layout.rows.length > 0
-      ? `<a href="#bad${number}">${text}</a>`
-      : text
-  })
+function problemHtml({ verdict, text, step }: Problem, isTraced: boolean): string {
+  const link = `<p class="note"><a href="#problem">Detected after step ${numberText(step)}.</a></p>`
+  if (verdict?.kind !== 'violation') return textTag('p', text) + link
+  return (text.includes(verdict.explanation) ? '' : textTag('p', text)) + verdictHtml(verdict, isTraced) + link
 }
 
 function factsOf({ schedule, steps, messages, endUs, history, hash }: Run): string {
-  return factsHtml([
-    ['nodes', numberText(schedule.nodes)],
-    ['steps', numberText(steps)],
-    ['messages', numberText(messages)],
-    ['operations', numberText(history.length)],
-    ['virtual time', escapeHtml(durationText(endUs))],
-    ...(hash === 0 ? [] : [['hash of the trace', `<code>${hash}</code>`] as const]),
-  ])
+  return factsHtml({
+    nodes: schedule.nodes,
+    steps,
+    messages,
+    operations: history.length,
+    'virtual time': durationText(endUs),
+    ...(hash !== 0 && { 'hash of the trace': `<code>${hash}</code>` }),
+  })
 }
 
 function faultsHtml({ faults, notes }: Run): string {
-  const chip = (name: string, count: number, title: string, tag: string) =>
-    `<li title="${escapeHtml(title)}">${tag === 'b' ? `<b>${escapeHtml(name)}</b>` : escapeHtml(name)} ${numberText(count)}</li>`
+  const chip = (html: string, count: number, title = '') =>
+    `<li title="${escapeHtml(title)}">${html} ${numberText(count)}</li>`
   const effective = Object.entries(faults).filter(([, count]) => count > 0)
   const chips = [
-    ...effective.map(([kind, count]) => chip(kind, count, faultKinds[kind as FaultKind] ?? '', 'b')),
-    ...Object.entries(notes).map(([note, count]) => chip(note, count, 'noted by a node', 'span')),
+    ...effective.map(([kind, count]) => chip(textTag('b', kind), count, faultKinds[kind as FaultKind])),
+    ...Object.entries(notes).map(([note, count]) => chip(escapeHtml(note), count, 'noted by a node')),
   ]
   return chips.length === 0
-    ? '<p class="note">No fault took effect.</p>'
+    ? noteHtml('No fault took effect.')
     : `<ul class="chips" aria-label="Faults that took effect, and notes">${chips.join('')}</ul>`
 }
 
+function detailsHtml(summary: string, note: string, html: string): string {
+  return tag('details', {}, textTag('summary', summary), noteHtml(note), html)
+}
+
 function repeatHtml({ scenario, schedule }: Run): string {
-  const how = `runSchedule(scenario, schedule, { trace: true }) with the scenario “${scenario}” and this schedule repeats this run exactly.`
-  return `<details><summary>How to repeat it</summary><p class="note">${escapeHtml(how)}</p><button type="button">Copy the schedule</button><pre>${escapeHtml(JSON.stringify(schedule))}</pre></details>`
+  return detailsHtml(
+    'How to repeat it',
+    `runSchedule(scenario, schedule, { trace: true }) with the scenario “${scenario}” and this schedule repeats this run exactly.`,
+    `<button type="button">Copy the schedule</button>${textTag('pre', JSON.stringify(schedule))}`,
+  )
 }
 
-function historySection(run: Run, links: boolean): string {
-  if (run.history.length === 0) return ''
-  const verdict = run.problem?.verdict ?? { kind: 'unknown', guarantee: '', steps: 0, reason: '' }
-  const none = links ? '' : '<p class="note">This run kept no trace, so its steps cannot be shown.</p>'
-  const layout = historyLayout(run.history, verdict)
-  return `<section><div class="intro"><h2>What the clients saw</h2>${none}<p class="note">${escapeHtml(layout.leftOut)}</p></div>${historySvg(layout, links)}</section>`
+function historySection({ history, problem }: Run, isTraced: boolean): string {
+  if (history.length === 0) return ''
+  const layout = historyLayout(history, problem?.verdict ?? undecided('', 0, ''))
+  const untraced = isTraced ? '' : noteHtml('This run kept no trace, so its steps cannot be shown.')
+  const intro = tag('div.intro', {}, '<h2>What the clients saw</h2>', untraced, noteHtml(layout.leftOut))
+  return tag('section', {}, intro, historySvg(layout, isTraced))
 }
 
-function pictureHtml(layout: Layout, messages: readonly MessagePath[], operations: readonly ClientOperation[]): string {
-  const heads = layout.lanes.all.map(({ kind, names, x }, at) => {
-    const room = (layout.lanes.all[at + 1]?.x ?? layout.lanes.width) - x - 12
-    const text = escapeHtml(names.join(' → '))
-    return `<span class="${kind}" style="left:${x}px;max-width:${room}px" title="${text}">${text}</span>`
+function pictureHtml(layout: Layout): string {
+  const { lanes, width } = layout
+  const messages = messagesOf(layout)
+  const operations = operationsOf(layout)
+  const heads = lanes.map(({ kind, names, x }, at) => {
+    const room = (lanes[at + 1]?.x ?? width) - x - 12
+    const title = escapeHtml(names.join(' → '))
+    return tag(`span.${kind}`, { style: `left:${x}px;max-width:${room}px`, title }, title)
   })
+  const fullWidth = { style: `width:${width}px` }
   return [
-    `<main aria-label="Every step of the run, time downwards"><div class="heads" style="width:${layout.lanes.width}px">${heads.join('')}</div>`,
+    `<main aria-label="Every step of the run, time downwards">${tag('div.heads', fullWidth, heads.join(''))}`,
     sharedSvg,
-    `<div class="picture" style="width:${layout.lanes.width}px">${timelineSvg(layout, messages, operations)}</div></main>`,
+    `${tag('div.picture', fullWidth, timelineSvg(layout, messages, operations))}</main>`,
     mapHtml(layout, operations),
     `<script type="application/json" id="data">${dataJson(layout, messages, operations)}</script>`,
   ].join('\n')
@@ -142,37 +152,35 @@ function pictureHtml(layout: Layout, messages: readonly MessagePath[], operation
 
 /** Returns coordinates and causal edges for the script. They are only numbers, so they need no escaping. */
 function dataJson(layout: Layout, messages: readonly MessagePath[], operations: readonly ClientOperation[]): string {
-  const { lanes, rows, height } = layout
-  const told = messages.flatMap(({ from, to, sent, copies }) =>
-    copies.flatMap(({ row, why }) =>
-      sent === undefined || why !== undefined ? [] : [[lanes.ofNode(from), sent, lanes.ofNode(to), row]],
-    ),
-  )
-  const asked = operations.flatMap(({ client, attempts, answers }) => [
-    ...attempts.map(({ left, came, node }) => [lanes.ofClient(client), left, lanes.ofNode(node), came ?? -1]),
-    ...answers.map(({ left, came, node }) => [lanes.ofNode(node), left, lanes.ofClient(client), came ?? -1]),
-  ])
-  const edges = [...told, ...asked].filter(edge => edge.every(part => part >= 0)).sort((a, b) => b[3]! - a[3]!)
-  return JSON.stringify({
-    width: lanes.width,
-    height,
-    lanes: lanes.all.map(({ x }) => x),
-    rows: rows.map(({ y }) => y),
-    edges,
-  })
+  const { lanes, rows, width, height, ofNode, ofClient } = layout
+  const edges: (readonly [from: number, sent: number, to: number, arrived: number])[] = []
+  const add = (from: number, to: number, sent?: Row, arrived?: Row) => {
+    if (from >= 0 && to >= 0 && sent && arrived) edges.push([from, sent.index, to, arrived.index])
+  }
+  for (const { from, to, sent, copies } of messages)
+    for (const { row } of copies.filter(hasArrived)) add(ofNode(from), ofNode(to), sent, row)
+  for (const { client, attempts, answers } of operations) {
+    for (const { node, sent, arrived } of attempts) add(ofClient(client), ofNode(node), sent, arrived)
+    for (const { node, sent, arrived } of answers) add(ofNode(node), ofClient(client), sent, arrived)
+  }
+  edges.sort((a, b) => b[3] - a[3])
+  return JSON.stringify({ width, height, lanes: lanes.map(({ x }) => x), rows: rows.map(({ y }) => y), edges })
 }
 
 // The legend uses the same classes and patterns as the timeline.
 
-const arrow = (fate: string, d = 'M2 6L58 12') =>
-  `<svg width="64" height="18" aria-hidden="true"><g class="m"><path class="${fate}" d="${d}"/></g></svg>`
-
-const strip = (look: string) =>
-  `<svg width="64" height="18" aria-hidden="true"><g class="f ${look}"><rect x="2" y="2" width="58" height="14" fill="none"/><rect x="2" y="2" width="58" height="14" rx="2" fill="url(#p-${look})"/></g></svg>`
-
 const sign = (svg: string) => `<svg width="64" height="18" aria-hidden="true">${svg}</svg>`
+const group = (classes: string, ...parts: readonly string[]) => sign(tag(`g.${classes}`, {}, ...parts))
+const arrow = (fate: string, d = 'M2 6L58 12') => group('m', pathSvg(fate, d))
+const strip = (look: string) =>
+  group(
+    `f ${look}`,
+    rectSvg('', 2, 2, 58, 14, { fill: 'none' }),
+    rectSvg('', 2, 2, 58, 14, { rx: 2, fill: `url(#p-${look})` }),
+  )
+const bar = (classes: string, mark = '') => group(classes, rectSvg('', 2, 3, 56, 12, { rx: 3 }), mark)
 
-const rows: readonly (readonly [picture: string, text: string])[] = [
+const legendRows = (): readonly (readonly [picture: string, text: string])[] => [
   [arrow('plain'), 'a message, from where it was sent to where it arrived, labeled at the receiver'],
   [arrow('copy'), 'a duplicate of a message that had already arrived'],
   [arrow('late'), 'a message with an unusually long delay'],
@@ -180,16 +188,8 @@ const rows: readonly (readonly [picture: string, text: string])[] = [
   [arrow('damaged', 'M2 4L24 7l5 -5l4 9l5 -9l8 10M42 8l8 8m0 -8l-8 8'), 'a message that was corrupted and rejected'],
   [arrow('open', 'M2 6L44 12'), 'a message still in transit at the end'],
   ['<code>#12</code>', 'the two ends of an arrow that would be too long to follow'],
-  [
-    sign('<g class="o"><rect x="2" y="3" width="56" height="12" rx="3"/></g>'),
-    'an operation of a client, from the call to the answer; one that was never answered fades out',
-  ],
-  [
-    sign(
-      '<g class="o bad"><rect x="2" y="3" width="56" height="12" rx="3"/><circle cx="12" cy="9" r="8"/><text class="mark" x="12" y="13">1</text></g>',
-    ),
-    'an operation of the violation, with its number',
-  ],
+  [bar('o'), 'an operation of a client, from the call to the answer; one that was never answered fades out'],
+  [bar('o bad', markSvg(12, 9, 8, 1)), 'an operation of the violation, with its number'],
   [strip('down'), 'a node is down'],
   [strip('pause'), 'a node is paused'],
   [strip('slow'), 'a node is slow'],
@@ -197,12 +197,18 @@ const rows: readonly (readonly [picture: string, text: string])[] = [
   [strip('cut'), 'lanes that cannot reach each other'],
   [strip('one-way'), 'lanes that are connected in one direction only'],
   [strip('clog'), 'a path that delays its messages'],
-  [sign('<path class="diamond" d="M2 9l7 -7l7 7l-7 7z"/>'), 'a fault begins'],
-  [sign('<path class="silence" d="M0 9H60"/>'), 'a long idle period; time is not drawn to scale'],
+  [sign(diamondSvg(9, 9)), 'a fault begins'],
+  [sign(pathSvg('silence', 'M0 9H60')), 'a long idle period; time is not drawn to scale'],
 ]
 
-const legendHtml = `<details><summary>How to read the picture</summary><p class="note">Time runs downwards. Click a step to dim all events that cannot have influenced it. Click again, or press Escape, to reset.</p><div class="legend">${rows.map(([picture, text]) => `${picture}<span>${text}</span>`).join('\n')}</div></details>`
-
+function legendHtml(): string {
+  const rows = legendRows().map(([picture, text]) => picture + textTag('span', text))
+  return detailsHtml(
+    'How to read the picture',
+    'Time runs downwards. Click a step to dim all events that cannot have influenced it. Click again, or press Escape, to reset.',
+    tag('div.legend', {}, rows.join('\n')),
+  )
+}
 
 const timelineStyle = `.heads { position: sticky; top: 0; z-index: 2; height: 34px; background: var(--paper); border-bottom: 1px solid var(--line); }
 .heads span { position: absolute; top: 6px; font-size: 13px; font-weight: 620; transform: translateX(-6px); overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }

@@ -1,4 +1,6 @@
 /** Lays out the columns of a timeline. */
+
+import { compare, getOrAdd, times } from '../check/collections'
 import { plainWords } from './entry-text'
 import type { Run, TraceEntry } from './run'
 
@@ -12,9 +14,9 @@ export interface Lane {
   readonly characters: number
 }
 
-/** `ofNode` and `ofClient` return an index in `all`, or -1. */
+/** `ofNode` and `ofClient` return an index in `lanes`, or -1. */
 export interface Lanes {
-  readonly all: readonly Lane[]
+  readonly lanes: readonly Lane[]
   readonly width: number
   readonly ofNode: (name: string) => number
   readonly ofClient: (name: string) => number
@@ -42,7 +44,7 @@ export function lanesOf(run: Run, trace: readonly TraceEntry[]): Lanes {
   const clientAt = new Map(clients.flatMap((names, at) => names.map(name => [name, at] as const)))
   const nodeAt = new Map(nodes.map((name, at) => [name, clients.length + at]))
   return {
-    all: [...ofClients, ...ofNodes],
+    lanes: [...ofClients, ...ofNodes],
     width: firstNode + nodes.length * nodePitch + 16,
     ofNode: name => nodeAt.get(name) ?? -1,
     ofClient: name => clientAt.get(name) ?? -1,
@@ -60,7 +62,7 @@ function laneAt(kind: Lane['kind'], names: readonly string[], x: number, pitch: 
 
 /** Returns the initial nodes and all nodes in the trace. */
 function nodeNames(run: Run, trace: readonly TraceEntry[]): readonly string[] {
-  const names = new Set(Array.from({ length: run.schedule.nodes }, (_, at) => `n${at + 1}`))
+  const names = new Set(times(run.schedule.nodes, at => `n${at + 1}`))
   for (const entry of trace) {
     if (entry.node !== undefined) names.add(entry.node)
     if (entry.kind === 'send') names.add(entry.to)
@@ -75,9 +77,7 @@ function clientLanes(trace: readonly TraceEntry[]): readonly (readonly string[])
   for (const entry of trace) {
     if (entry.kind !== 'request' && entry.kind !== 'reply') continue
     const first = entry.client.replace(/^(c\d+)\.\d+$/, '$1')
-    const names = lanes.get(first)
-    if (names === undefined) lanes.set(first, new Set([entry.client]))
-    else names.add(entry.client)
+    getOrAdd(lanes, first, () => new Set()).add(entry.client)
   }
   return [...lanes.keys()].sort(byNumber).map(first => [...lanes.get(first)!])
 }
@@ -98,7 +98,7 @@ function clientPitchOf(trace: readonly TraceEntry[], clients: readonly (readonly
 /** Returns the 95th percentile of the label lengths. */
 function usualLength(trace: readonly TraceEntry[]): number {
   const lengths = trace.flatMap(entry => ('text' in entry ? [plainWords(entry.text).length] : []))
-  return lengths.sort((a, b) => a - b)[Math.floor(lengths.length * 0.95)] ?? 0
+  return quantile(lengths, 0.95)
 }
 
 /** Returns the width of a node lane: its share of `room`, but no more than the labels need. */
@@ -106,4 +106,8 @@ function pitchOf(trace: readonly TraceEntry[], nodes: number, room: number): num
   const long = usualLength(trace.filter(({ kind }) => kind === 'deliver'))
   const needed = Math.min(300, Math.max(170, Math.ceil(long * characterWidth) + textMargin))
   return Math.max(164, Math.min(needed, Math.floor(room / Math.max(1, nodes))))
+}
+
+export function quantile(values: number[], part: number): number {
+  return values.sort(compare)[Math.floor(values.length * part)] ?? 0
 }

@@ -4,13 +4,12 @@
  * Time is not to scale, so a run of days is as readable as one of milliseconds. Long idle periods get a marker, and a
  * very long run is cropped.
  */
-import { operationKey } from '../check/history-layout'
-import { numberText } from '../check/report-text'
 import type { Run, TraceEntry } from './run'
-import { type Lanes, lanesOf } from './timeline-lanes'
+import { type Lanes, lanesOf, quantile } from './timeline-lanes'
 
 /** The entries with the same time and step. */
 export interface Row {
+  readonly index: number
   readonly entries: readonly TraceEntry[]
   readonly atUs: number
   /** The middle of the row, and where it begins. */
@@ -19,22 +18,17 @@ export interface Row {
   /** True for a compact row without labels, which has only timers and disk writes. */
   readonly quiet: boolean
   /** The idle time before it, if that is long. */
-  readonly silenceUs?: number
+  readonly silenceUs: number | undefined
 }
 
-export interface Layout {
+export interface Layout extends Lanes {
   readonly run: Run
-  readonly lanes: Lanes
   readonly rows: readonly Row[]
+  /** The entries that are drawn, each with its row. */
+  readonly entries: readonly (readonly [TraceEntry, Row])[]
   readonly height: number
-  /** The row in which the problem was seen, if there is one. */
-  readonly problem?: Row
-  /** The last row that is not after a time. */
-  readonly rowAt: (atUs: number) => number
-  /** The number of each operation in the violation, from 1, by `operationKey`. */
-  readonly illegal: ReadonlyMap<string, number>
-  /** A note about omitted entries, or an empty string. */
-  readonly leftOut: string
+  /** The row in which the problem was detected. */
+  readonly problem: Row | undefined
 }
 
 /** The most entries that are drawn; more would make the page slow. */
@@ -45,29 +39,25 @@ const quietHeight = 9
 const silenceHeight = 26
 
 export function layoutOf(run: Run): Layout {
-  const trace = stretch(run)
+  const trace = cropped(run)
   const rows = rowsOf(trace)
-  const { verdict } = run.problem ?? {}
-  const illegal = verdict?.kind === 'violation' ? verdict.operations : []
-  const problem = problemRow(run, rows)
-  const left = run.trace.length - trace.length
   return {
+    ...lanesOf(run, trace),
     run,
-    lanes: lanesOf(run, trace),
     rows,
-    ...(problem !== undefined && { problem }),
+    entries: rows.flatMap(row => row.entries.map(entry => [entry, row] as const)),
+    problem: problemRow(run, rows),
     height: (rows.at(-1)?.y ?? 0) + rowHeight * 2,
-    rowAt: atUs => lastNotAfter(rows, atUs),
-    illegal: new Map(illegal.map((operation, at) => [operationKey(operation), at + 1])),
-    leftOut:
-      left === 0
-        ? ''
-        : `The run has ${numberText(run.trace.length)} entries; ${numberText(trace.length)} of them are drawn, those around ${run.problem === undefined ? 'the end' : 'the problem'}.`,
   }
 }
 
+export const hasEntry = ({ entries }: Row, kind: TraceEntry['kind']): boolean =>
+  entries.some(entry => entry.kind === kind)
+
+export const nodeX = ({ lanes, ofNode }: Layout, node: string): number | undefined => lanes[ofNode(node)]?.x
+
 /** Crops a long trace to the part before the problem and a little after it. */
-function stretch({ trace }: Run): readonly TraceEntry[] {
+function cropped({ trace }: Run): readonly TraceEntry[] {
   if (trace.length <= entriesMax) return trace
   const problem = trace.findIndex(({ kind }) => kind === 'problem')
   const end = Math.min(trace.length, (problem < 0 ? trace.length : problem) + entriesMax / 10)
@@ -77,9 +67,10 @@ function stretch({ trace }: Run): readonly TraceEntry[] {
 
 /** The row of the problem: that of its entry, or else the last one of its step. */
 function problemRow({ problem }: Run, rows: readonly Row[]): Row | undefined {
-  const row = rows.find(({ entries }) => entries.some(({ kind }) => kind === 'problem'))
-  if (row !== undefined || problem === undefined) return row
-  return [...rows].reverse().find(({ entries }) => entries.some(({ step }) => step <= problem.step))
+  return (
+    rows.find(row => hasEntry(row, 'problem')) ??
+    (problem && rows.findLast(({ entries }) => entries.some(({ step }) => step <= problem.step)))
+  )
 }
 
 /** Entries of one moment share a row. */
@@ -101,12 +92,13 @@ function rowsOf(trace: readonly TraceEntry[]): readonly Row[] {
     const top = y
     y += isSilence ? silenceHeight : 0
     rows.push({
+      index: rows.length,
       entries,
       atUs,
       quiet,
       top,
       y: y + (quiet ? quietHeight : rowHeight) / 2,
-      ...(isSilence && { silenceUs }),
+      silenceUs: isSilence ? silenceUs : undefined,
     })
     y += quiet ? quietHeight : rowHeight
   }
@@ -116,21 +108,9 @@ function rowsOf(trace: readonly TraceEntry[]): readonly Row[] {
 /** Returns the threshold for an idle marker: eight times the 90th percentile of the gaps. */
 function silenceFrom(times: readonly number[]): number {
   const pauses = times.slice(1).map((at, before) => at - times[before]!)
-  pauses.sort((a, b) => a - b)
-  return Math.max(1000, 8 * (pauses[Math.floor(pauses.length * 0.9)] ?? 0))
+  return Math.max(1000, 8 * quantile(pauses, 0.9))
 }
 
 function isQuiet({ kind }: TraceEntry): boolean {
   return kind === 'timer' || kind === 'persist' || kind === 'persisted'
-}
-
-function lastNotAfter(rows: readonly Row[], atUs: number): number {
-  let low = 0
-  let high = rows.length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (rows[middle]!.atUs <= atUs) low = middle + 1
-    else high = middle
-  }
-  return Math.max(0, low - 1)
 }

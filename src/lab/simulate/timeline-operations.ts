@@ -1,106 +1,71 @@
 /** Reconstructs client operations from the trace. */
-import type { Operation } from '../check/history'
-import { operationKey, operationLabel } from '../check/history-layout'
+
+import { getOrAdd } from '../check/collections'
+import { byKey } from '../check/history'
+import { numbering, operationLabel } from '../check/history-layout'
 import { plainWords } from './entry-text'
-import type { TraceEntry } from './run'
-import type { Layout } from './timeline-layout'
+import type { Layout, Row } from './timeline-layout'
 
 export interface ClientOperation {
   readonly id: string
-  readonly client: string
-  readonly attempts: readonly Contact[]
-  readonly answers: readonly Contact[]
-  /** The row in which the client received its first reply. */
-  readonly end?: number
-  /** The request as text. */
-  readonly text: string
-  /** The reply as text. */
-  readonly told?: string
-  /** Its number in the violation, from 1, or 0 if it is not part of it. */
-  readonly illegal: number
-}
-
-/** A request or a reply, with the rows in which it was sent and received. */
-export interface Contact {
-  readonly node: string
-  readonly left: number
-  readonly came?: number
-}
-
-/** The operations in the order of their first appearance. */
-export function operationsOf(layout: Layout): readonly ClientOperation[] {
-  const history = new Map(layout.run.history.map(operation => [operationKey(operation), operation]))
-  const severalKeys = new Set(layout.run.history.map(({ key }) => key)).size > 1
-  const drafts = new Map<string, Draft>()
-  for (const [row, { entries }] of layout.rows.entries()) {
-    for (const entry of entries) {
-      if (!('operation' in entry)) continue
-      const draft = drafts.get(entry.operation) ?? { client: '', key: '', attempts: [], answers: [] }
-      drafts.set(entry.operation, draft)
-      add(draft, entry, row)
-    }
-  }
-  return [...drafts].map(([id, { client, key, attempts, answers, text = '', told, end }]) => {
-    const operation = history.get(key)
-    return {
-      id,
-      client,
-      attempts,
-      answers,
-      text: operation === undefined ? plainWords(text) : asked(operation, severalKeys),
-      ...(told !== undefined && { told }),
-      ...(end !== undefined && { end }),
-      illegal: layout.illegal.get(key) ?? 0,
-    }
-  })
-}
-
-type Part = Extract<TraceEntry, { readonly kind: 'request' | 'asked' | 'answer' | 'reply' }>
-
-interface Draft {
   client: string
-  /** Its `operationKey` in the history. */
-  key: string
-  attempts: Contact[]
-  answers: Contact[]
-  text?: string
-  told?: string
-  end?: number
+  readonly attempts: Transfer[]
+  readonly answers: Transfer[]
+  /** The request as text. */
+  text: string
+  /** The first reply that reached the client. */
+  reply?: { readonly text: string; readonly row: Row }
+  /** Its number in the violation, from 1, or 0 if it is not part of it. */
+  illegal: number
 }
 
-function add(draft: Draft, entry: Part, row: number): void {
-  const { node = '' } = entry
-  switch (entry.kind) {
-    case 'request':
-      draft.attempts.push({ node: entry.to, left: row })
-      draft.client = entry.client
-      if (draft.text !== undefined) return
-      draft.text = entry.text
-      draft.key = operationKey({ process: entry.client, call: entry.atUs })
-      return
-    case 'asked':
-      came(draft.attempts, node, row)
-      return
-    case 'answer':
-      draft.answers.push({ node, left: row })
-      return
-    case 'reply':
-      draft.client = entry.client
-      draft.told ??= entry.text
-      draft.end ??= row
-      came(draft.answers, node, row)
+/** A request to `node` or a reply from it. */
+export interface Transfer {
+  readonly node: string
+  readonly sent: Row
+  arrived?: Row
+}
+
+/** Returns the operations in the order of their first appearance. */
+export function operationsOf({ entries, run: { history, problem } }: Layout): readonly ClientOperation[] {
+  const inHistory = numbering(history)
+  const inViolation = numbering(problem?.verdict?.kind === 'violation' ? problem.verdict.operations : [])
+  const severalKeys = byKey(history).length > 1
+  const operations = new Map<string, ClientOperation>()
+  for (const [entry, row] of entries) {
+    if (!('operation' in entry)) continue
+    const { operation: id, node = '' } = entry
+    const operation = getOrAdd(operations, id, () => ({
+      id,
+      client: '',
+      attempts: [],
+      answers: [],
+      text: '',
+      illegal: 0,
+    }))
+    const { attempts, answers } = operation
+    if ('client' in entry) operation.client = entry.client
+    if (entry.kind === 'request') {
+      if (attempts.length === 0) {
+        const call = { process: entry.client, call: entry.atUs }
+        const recorded = history[inHistory(call) - 1]
+        operation.text = recorded
+          ? operationLabel({ ...recorded, output: undefined }, severalKeys)[0]
+          : plainWords(entry.text)
+        operation.illegal = inViolation(call)
+      }
+      attempts.push({ node: entry.to, sent: row })
+    } else if (entry.kind === 'reply') {
+      operation.reply ??= { text: entry.text, row }
+      markArrived(answers, node, row)
+    } else if (entry.kind === 'asked') markArrived(attempts, node, row)
+    else answers.push({ node, sent: row })
   }
+  return [...operations.values()]
 }
 
-/** Marks the oldest message in transit to or from `node` as received. */
-function came(contacts: Contact[], node: string, row: number): void {
-  const at = contacts.findIndex(contact => contact.node === node && contact.came === undefined)
-  const found = contacts[at]
-  if (found !== undefined) contacts[at] = { ...found, came: row }
-}
-
-/** Labels an operation without its result. */
-function asked({ process: client, key, name, input, call }: Operation, severalKeys: boolean): string {
-  const question = { process: client, key, name, outcome: 'ok', call } as const
-  return operationLabel(input === undefined ? question : { ...question, input }, severalKeys)
+/** Marks the oldest transfer that is still in transit to or from `node`. */
+function markArrived(transfers: readonly Transfer[], node: string, row: Row): void {
+  const transfer = transfers.find(each => each.node === node && !each.arrived)
+  if (transfer) transfer.arrived = row
 }

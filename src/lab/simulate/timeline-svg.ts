@@ -3,14 +3,16 @@
  *
  * Browsers skip off-screen sheets, so long runs scroll smoothly. All sheets share one coordinate system.
  */
-import { escapeHtml } from '../check/html'
+
+import { countWhere, groupBy } from '../check/collections'
+import { escapeHtml, pathSvg, tag, textSvg, textTag } from '../check/html'
 import { cutText, durationText } from '../check/report-text'
 import { entryWords, momentText } from './entry-text'
 import type { TraceEntry } from './run'
-import { messagePiece, operationPiece, type Piece, stretchPiece } from './timeline-draw'
-import { placeOf, stretchesOf } from './timeline-faults'
+import { diamondSvg, messagePiece, operationPiece, type Piece, stretchPiece, titleSvg } from './timeline-draw'
+import { stretchesOf } from './timeline-faults'
 import { type Lane, rulerWidth } from './timeline-lanes'
-import type { Layout, Row } from './timeline-layout'
+import { hasEntry, type Layout, nodeX, type Row } from './timeline-layout'
 import type { MessagePath } from './timeline-messages'
 import type { ClientOperation } from './timeline-operations'
 
@@ -26,13 +28,15 @@ export function timelineSvg(
   const stretches = stretchesOf(layout).map((stretch, at) => stretchPiece(layout, stretch, at + 1))
   const arrows = messages.map(message => messagePiece(layout, message))
   const layers = [stretches, arrows, barsOf(layout, operations)].map(pieces => spread(pieces, edges))
-  const words = wordsOf(layout, edges)
-  const { width } = layout.lanes
+  layers.push(wordsOf(layout, edges))
+  const { width, lanes } = layout
   const sheets = edges.map((top, sheet) => {
     const bottom = edges[sheet + 1] ?? layout.height
-    const [under = '', ...over] = layers.map(layer => layer[sheet]?.join('\n'))
-    const open = `<svg class="sheet" width="${width}" height="${bottom - top}" viewBox="0 ${top} ${width} ${bottom - top}" style="contain-intrinsic-size:${width}px ${bottom - top}px">`
-    return [open, lanesSvg(layout, top, bottom), under, ...over, words[sheet]?.join('\n'), '</svg>'].join('\n')
+    const height = bottom - top
+    const lines = pathSvg('lane', lanes.map(({ x }) => `M${x} ${top}V${bottom}`).join(''))
+    const content = ['', lines, ...layers.map(layer => layer[sheet]!.join('\n')), ''].join('\n')
+    const style = `contain-intrinsic-size:${width}px ${height}px`
+    return tag('svg.sheet', { width, height, viewBox: `0 ${top} ${width} ${height}`, style }, content)
   })
   return sheets.join('\n')
 }
@@ -45,40 +49,28 @@ function edgesOf({ rows }: Layout): readonly number[] {
 }
 
 function sheetAt(edges: readonly number[], y: number): number {
-  let low = 0
-  let high = edges.length
-  while (high - low > 1) {
-    const middle = (low + high) >> 1
-    if (edges[middle]! <= y) low = middle
-    else high = middle
-  }
-  return low
+  return Math.max(0, countWhere(edges, edge => edge <= y) - 1)
 }
 
 /** An unanswered operation extends to the next request in its lane, so this iterates backwards. */
 function barsOf(layout: Layout, operations: readonly ClientOperation[]): readonly Piece[] {
   const nextOf = new Map<number, number>()
   const bars = [...operations].reverse().map((operation, at) => {
-    const lane = layout.lanes.ofClient(operation.client)
+    const lane = layout.ofClient(operation.client)
     const bar = operationPiece(layout, operation, operations.length - at, nextOf.get(lane) ?? layout.height)
-    const row = operation.attempts[0]?.left
-    if (row !== undefined) nextOf.set(lane, layout.rows[row]!.y)
+    const [first] = operation.attempts
+    if (first) nextOf.set(lane, first.sent.y)
     return bar
   })
   return bars.reverse().filter(bar => bar !== undefined)
 }
 
-function lanesSvg({ lanes }: Layout, top: number, bottom: number): string {
-  const lines = lanes.all.map(({ x }) => `M${x} ${top}V${bottom}`)
-  return `<path class="lane" d="${lines.join('')}"/>`
-}
-
 /** Draws each piece on its first sheet, and repeats it with `<use>` on the later ones. */
 function spread(pieces: readonly Piece[], edges: readonly number[]): readonly (readonly string[])[] {
   const parts: string[][] = edges.map(() => [])
-  for (const { id, className, inner, top, bottom } of pieces) {
+  for (const { id, svg, top, bottom } of pieces) {
     const [first, last] = [sheetAt(edges, top), sheetAt(edges, bottom)]
-    parts[first]!.push(`<g class="${className}" id="${id}">${inner}</g>`)
+    parts[first]!.push(svg)
     for (let sheet = first + 1; sheet <= last; sheet++) parts[sheet]!.push(`<use href="#${id}"/>`)
   }
   return parts
@@ -88,14 +80,14 @@ function spread(pieces: readonly Piece[], edges: readonly number[]): readonly (r
 function wordsOf(layout: Layout, edges: readonly number[]): readonly (readonly string[])[] {
   const parts: string[][] = edges.map(() => [])
   const beads: string[] = edges.map(() => '')
-  let ruled = Number.NEGATIVE_INFINITY
+  let ruled = -Infinity
   for (const row of layout.rows) {
     const sheet = sheetAt(edges, row.y)
     const part = parts[sheet]!
     const svg = silenceSvg(layout, row) + rowSvg(layout, row)
     if (svg !== '') part.push(svg)
     if (row.y - ruled >= 62 || row.silenceUs !== undefined) {
-      part.push(`<text class="time" x="${rulerWidth - 20}" y="${row.y + 4}">${momentText(row.atUs)}</text>`)
+      part.push(textSvg('time', rulerWidth - 20, row.y + 4, momentText(row.atUs)))
       ruled = row.y
     }
     if (row.quiet) continue
@@ -104,9 +96,9 @@ function wordsOf(layout: Layout, edges: readonly number[]): readonly (readonly s
         node === undefined || kind === 'drop' || kind === 'reply' ? [] : [node],
       ),
     )
-    for (const node of nodes) beads[sheet] += `M${layout.lanes.all[layout.lanes.ofNode(node)]?.x ?? 0} ${row.y}h0`
+    for (const node of nodes) beads[sheet] += `M${nodeX(layout, node) ?? 0} ${row.y}h0`
   }
-  return parts.map((part, sheet) => [`<path class="bead" d="${beads[sheet]}"/>`, ...part])
+  return parts.map((part, sheet) => [pathSvg('bead', beads[sheet]!), ...part])
 }
 
 /** The patterns and the tips of arrows that all sheets share. */
@@ -130,59 +122,41 @@ function pattern(name: string, size: number, inner: string): string {
 
 /** Draws a minimap with the faults, their end, and links to the violation. */
 export function mapHtml(layout: Layout, operations: readonly ClientOperation[]): string {
-  const place = (y: number) => `top:${((100 * y) / layout.height).toFixed(2)}%`
-  const marks: string[] = []
-  for (const stretch of stretchesOf(layout).slice(0, mapMarksMax)) {
-    const [top, bottom] = [layout.rows[stretch.from]!.y, layout.rows[stretch.to]!.y]
-    marks.push(
-      `<i class="span" style="${place(top)};height:${((100 * (bottom - top)) / layout.height).toFixed(2)}%"></i>`,
-    )
-  }
-  const calm = layout.rows.find(({ entries }) => entries.some(({ kind }) => kind === 'calm'))
-  if (calm !== undefined) marks.push(`<i class="calm" style="${place(calm.y)}"></i>`)
-  for (const { illegal, attempts } of operations) {
-    const row = attempts[0]?.left
-    if (illegal > 0 && row !== undefined)
-      marks.push(
-        `<a href="#bad${illegal}" style="${place(layout.rows[row]!.y)}" aria-label="illegal operation ${illegal}">${illegal}</a>`,
-      )
-  }
-  const { problem } = layout
-  if (problem !== undefined) marks.push(`<a href="#problem" style="${place(problem.y)}" aria-label="the problem">!</a>`)
+  const { rows, problem, height } = layout
+  const percent = (y: number) => `${((100 * y) / height).toFixed(2)}%`
+  const link = (id: string, row: Row | undefined, label: string, text: string | number) =>
+    row && tag('a', { href: `#${id}`, style: `top:${percent(row.y)}`, 'aria-label': label }, text)
+  const calm = rows.find(row => hasEntry(row, 'calm'))
+  const marks = [
+    ...stretchesOf(layout)
+      .slice(0, mapMarksMax)
+      .map(({ top, bottom }) => `<i class="span" style="top:${percent(top)};height:${percent(bottom - top)}"></i>`),
+    calm && `<i class="calm" style="top:${percent(calm.y)}"></i>`,
+    ...operations.map(({ illegal, attempts }) =>
+      illegal > 0 ? link(`bad${illegal}`, attempts[0]?.sent, `illegal operation ${illegal}`, illegal) : '',
+    ),
+    link('problem', problem, 'the problem', '!'),
+  ]
   return `<nav class="map" aria-label="Overview">${marks.join('')}</nav>`
 }
 
 /** The most faults that the overview shows. */
 const mapMarksMax = 200
 
-
 /** Draws the labels of a row, or tick marks if it has only timers and disk writes. */
 function rowSvg(layout: Layout, row: Row): string {
-  const byLane = new Map<number, TraceEntry[]>()
-  for (const entry of row.entries) {
-    const lane = laneOf(layout, entry)
-    const found = byLane.get(lane)
-    if (found === undefined) byLane.set(lane, [entry])
-    else found.push(entry)
-  }
-  const parts: string[] = []
-  for (const [lane, entries] of byLane) {
-    const found = layout.lanes.all[lane]
-    if (found !== undefined) parts.push(row.quiet ? signSvg(entries, found.x, row.y) : labelSvg(found, entries, row.y))
-  }
+  const parts = [...groupBy(row.entries, entry => laneOf(layout, entry))].map(([lane, entries]) => {
+    if (lane === undefined) return ''
+    if (!row.quiet) return labelSvg(lane, entries, row.y)
+    return tag('path.sign', { d: `M${lane.x - 5} ${row.y}h10` }, titleSvg(entries.map(entryWords).join('\n'), 200))
+  })
   return parts.join('') + bannerSvg(layout, row)
 }
 
 /** An entry without a node is drawn in the first node's lane. */
-function laneOf({ lanes }: Layout, entry: TraceEntry): number {
-  const node = placeOf(entry)
-  if (node !== undefined) return lanes.ofNode(node)
-  return lanes.all.findIndex(({ kind }) => kind === 'node')
-}
-
-function signSvg(entries: readonly TraceEntry[], x: number, y: number): string {
-  const words = entries.map(entryWords).join('\n')
-  return `<path class="sign" d="M${x - 5} ${y}h10"><title>${escapeHtml(cutText(words, 200))}</title></path>`
+function laneOf({ lanes, ofNode }: Layout, entry: TraceEntry): Lane | undefined {
+  const node = entry.node ?? (entry.kind === 'fault' ? entry.nodes[0] : undefined)
+  return node === undefined ? lanes.find(({ kind }) => kind === 'node') : lanes[ofNode(node)]
 }
 
 function labelSvg({ x, characters }: Lane, entries: readonly TraceEntry[], y: number): string {
@@ -198,13 +172,12 @@ function labelSvg({ x, characters }: Lane, entries: readonly TraceEntry[], y: nu
     if (room < 4) break
     const shown = (spans.length === 0 ? '' : ' · ') + cutText(text, room)
     room -= shown.length
-    spans.push(look === '' ? escapeHtml(shown) : `<tspan class="${look}">${escapeHtml(shown)}</tspan>`)
+    spans.push(look === '' ? escapeHtml(shown) : textTag(`tspan.${look}`, shown))
   }
   const whole = words.map(({ text }) => text).join('\n')
-  const title = whole.length > characters ? `<title>${escapeHtml(cutText(whole, 600))}</title>` : ''
-  const fault = entries.some(({ kind }) => kind === 'fault' || kind === 'stop')
-  const sign = fault ? `<path class="diamond" d="M${x - 7} ${y}l7 -7l7 7l-7 7z"/>` : ''
-  return `${sign}<text x="${x + 15}" y="${y + 4}">${title}${spans.join('')}</text>`
+  const title = whole.length > characters ? titleSvg(whole, 600) : ''
+  const sign = entries.map(lookOf).includes('fault') ? diamondSvg(x, y) : ''
+  return sign + tag('text', { x: x + 15, y: y + 4 }, title, ...spans)
 }
 
 /** The CSS classes of labels, by priority. A received message has none. */
@@ -216,20 +189,21 @@ function lookOf({ kind }: TraceEntry): (typeof looks)[number] {
 }
 
 /** Draws full-width lines at the end of the faults and below the problem. */
-function bannerSvg({ lanes, run, problem }: Layout, row: Row): string {
-  const line = (attributes: string, y: number, text: string, textY: number) =>
-    `<g ${attributes}><path d="M${rulerWidth - 12} ${y}H${lanes.width}"/><text x="${rulerWidth + 26}" y="${textY}">${escapeHtml(cutText(text, Math.floor((lanes.width - rulerWidth) / 7.8)))}</text></g>`
+function bannerSvg({ width, run, problem }: Layout, row: Row): string {
+  const line = (y: number, text: string, textY: number) =>
+    pathSvg('', `M${rulerWidth - 12} ${y}H${width}`) +
+    textSvg('', rulerWidth + 26, textY, cutText(text, Math.floor((width - rulerWidth) / 7.8)))
   const { y } = row
-  const calm = row.entries.some(({ kind }) => kind === 'calm')
-  const parts = calm ? [line('class="banner good"', y, 'calm: no more faults from here on', y - 6)] : []
-  if (row === problem)
-    parts.push(line('class="banner bad" id="problem"', y + 11, `problem: ${run.problem?.text ?? ''}`, y + 27))
-  return parts.join('')
+  const calm = hasEntry(row, 'calm')
+    ? tag('g.banner good', {}, line(y, 'calm: no more faults from here on', y - 6))
+    : ''
+  if (row !== problem) return calm
+  return calm + tag('g.banner bad', { id: 'problem' }, line(y + 11, `problem: ${run.problem?.text ?? ''}`, y + 27))
 }
 
 /** Marks a long idle period. */
-function silenceSvg({ lanes }: Layout, { y, quiet, silenceUs }: Row): string {
+function silenceSvg({ width }: Layout, { y, quiet, silenceUs }: Row): string {
   if (silenceUs === undefined) return ''
   const at = y - (quiet ? 4 : 10) - 13
-  return `<path class="silence" d="M0 ${at}H${lanes.width}"/><text class="soft" x="12" y="${at + 4}">${durationText(silenceUs)} of silence</text>`
+  return pathSvg('silence', `M0 ${at}H${width}`) + textSvg('soft', 12, at + 4, `${durationText(silenceUs)} of silence`)
 }

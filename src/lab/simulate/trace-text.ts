@@ -10,15 +10,14 @@ const textMax = 400
 /** Returns JSON, with bytes as their length and hash, and maps and sets as arrays. Deterministic, and never throws. */
 export function traceText(value: unknown): string {
   const text = value === undefined ? '' : safeJson(value)
-  return text.length <= textMax ? text : `${text.slice(0, textMax)}… (${text.length}, ${hashText(text).toString(36)})`
+  return text.length <= textMax ? text : `${text.slice(0, textMax)}… (${text.length}, ${shortHash(text)})`
 }
 
 function safeJson(value: unknown): string {
   try {
     return JSON.stringify(value, (_, part: unknown) => {
-      if (part instanceof Uint8Array) return `${part.length} bytes ${hashBytes(part).toString(36)}`
-      if (part instanceof Map) return [...part]
-      if (part instanceof Set) return [...part]
+      if (part instanceof Uint8Array) return `${part.length} bytes ${shortHash(part)}`
+      if (part instanceof Map || part instanceof Set) return [...part]
       return typeof part === 'bigint' ? `${part}n` : part
     })
   } catch {
@@ -40,14 +39,10 @@ export function traceHash(trace: readonly TraceEntry[]): number {
   return (mix(high) >>> 11) * 4294967296 + (mix(low ^ high) >>> 0)
 }
 
-function hashText(text: string): number {
+/** FNV-1a over bytes or UTF-16 code units. */
+function shortHash(data: string | Uint8Array): string {
   let hash = 0x811c9dc5
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193)
-  return mix(hash) >>> 0
-}
-
-function hashBytes(bytes: Uint8Array): number {
-  let hash = 0x811c9dc5
-  for (const byte of bytes) hash = Math.imul(hash ^ byte, 0x01000193)
-  return mix(hash) >>> 0
+  for (let i = 0; i < data.length; i++)
+    hash = Math.imul(hash ^ (typeof data === 'string' ? data.charCodeAt(i) : (data[i] as number)), 0x01000193)
+  return (mix(hash) >>> 0).toString(36)
 }

@@ -3,9 +3,10 @@ import type { Machine } from '../../core/base/machine'
 import type { OperationId } from '../../core/base/operation-id'
 import type { ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
 import type { Operation } from '../check/history'
+import type { Verdict } from '../check/verdict'
 import { type FaultKind, faultNames } from './fault'
 import { randomBits, saltOf } from './keyed-random'
-import { type Entry, emptyQueue, type Queue } from './queue'
+import { type Entry, emptyQueue, enqueue, entryKind, type Queue } from './queue'
 import type { Problem, TraceEntry } from './run'
 import type { AnyScenario } from './scenario'
 import type { Fate, Schedule } from './schedule'
@@ -48,8 +49,8 @@ export interface NodeCell {
   frozenMs: number | undefined
   // Faults that have begun and not yet taken effect.
   readonly pending: FaultKind[]
-  slowUs: number
-  slowBy: PathFault | undefined
+  /** The fault that currently slows it down. */
+  slowBy: ActiveFault | undefined
 }
 
 /** A write that the disk has not finished. */
@@ -61,9 +62,8 @@ export interface Write {
 
 /** A crash that happens during the next disk write, if one starts by `untilUs`. */
 export interface ArmedCrash {
-  readonly kind: 'lost-write' | 'torn-write'
   readonly untilUs: number
-  readonly forUs: number
+  readonly crash: () => void
 }
 
 export interface Persisted {
@@ -72,15 +72,11 @@ export interface Persisted {
   readonly value: unknown
 }
 
-/** A fault with a duration. It affects network paths, or the node with the index `node`. */
-export interface PathFault {
+/** A fault with a duration, and the network paths that it affects. */
+export interface ActiveFault {
   readonly kind: FaultKind
-  readonly cuts: readonly number[]
-  readonly clogs: readonly number[]
-  readonly untilUs: number
-  readonly node: number
+  readonly paths: readonly number[]
   tookEffect: boolean
-  isOver: boolean
 }
 
 export interface ClientCell {
@@ -105,6 +101,9 @@ export interface Asked {
   readonly patienceUs: number
 }
 
+/** `step` defaults to the last step, and the time is always the current one. */
+type Untimed<Entry> = Entry extends unknown ? Omit<Entry, 'step' | 'atUs'> & { readonly step?: number } : never
+
 export interface World {
   readonly scenario: AnyScenario
   readonly schedule: Schedule
@@ -119,15 +118,18 @@ export interface World {
   readonly cutCount: Uint8Array
   readonly clogUntil: Float64Array
   readonly sentOn: Uint32Array
-  readonly active: PathFault[]
-  readonly replays: Entry[]
-  /** How often each kind of fault took effect, by its number. */
+  /** The faults in progress, each with the function that ends it. */
+  readonly active: Map<ActiveFault, () => void>
+  /** The messages that the next `replay` action delivers again. */
+  readonly replays: (readonly [path: number, number: number, message: unknown])[]
+  /** How often each kind of fault took effect, by its index in `faultNames`. */
   readonly faultCounts: Uint32Array
   readonly notes: Record<string, number>
   readonly cluster: Map<string, unknown>
   /** Records the fate of each message, for shrinking. */
-  readonly drawnFates: Record<string, Fate> | undefined
-  readonly trace: TraceEntry[] | undefined
+  drawnFates: Record<string, Fate> | undefined
+  /** Adds a trace entry. Undefined without tracing, so that `log?.(…)` does not even build its argument. */
+  log: ((entry: Untimed<TraceEntry>) => void) | undefined
   members: readonly string[]
   epoch: number
   now: number
@@ -152,7 +154,7 @@ export interface World {
   problem: Problem | undefined
 }
 
-export function emptyWorld(scenario: AnyScenario, schedule: Schedule, traced: boolean, fatesKept: boolean): World {
+export function emptyWorld(scenario: AnyScenario, schedule: Schedule): World {
   const newcomers = schedule.actions.filter(
     ({ kind }) => kind === 'join' || kind === 'replace' || kind === 'amnesia-new-id',
   ).length
@@ -170,13 +172,13 @@ export function emptyWorld(scenario: AnyScenario, schedule: Schedule, traced: bo
     cutCount: new Uint8Array(size * size),
     clogUntil: new Float64Array(size * size),
     sentOn: new Uint32Array(size * size),
-    active: [],
+    active: new Map(),
     replays: [],
     faultCounts: new Uint32Array(faultNumber.size),
     notes: Object.create(null),
     cluster: new Map(),
-    drawnFates: fatesKept ? Object.create(null) : undefined,
-    trace: traced ? [] : undefined,
+    drawnFates: undefined,
+    log: undefined,
     members: [],
     epoch: 0,
     now: 0,
@@ -210,15 +212,39 @@ export function faultsOf({ faultCounts }: World): Partial<Record<FaultKind, numb
 }
 
 export function countFault(world: World, kind: FaultKind): void {
-  const number = faultNumber.get(kind) as number
-  world.faultCounts[number] = (world.faultCounts[number] as number) + 1
+  world.faultCounts[faultNumber.get(kind) as number]!++
 }
 
 /** Only the first problem is kept. */
-export function fail(world: World, problem: Omit<Problem, 'step'>): void {
+export function fail(world: World, kind: Problem['kind'], text: string, verdict?: Verdict): void {
   if (world.problem !== undefined) return
-  world.problem = { ...problem, step: world.steps }
-  world.trace?.push({ step: world.steps, atUs: world.now, kind: 'problem', text: problem.text })
+  world.problem = { kind, text, ...(verdict && { verdict }), step: world.steps }
+  world.log?.({ kind: 'problem', text })
+}
+
+/** Runs a task of the simulator itself. Events for nodes have their own kinds of entries, because nodes can delay them. */
+export function runAt(world: World, atUs: number, task: () => void): void {
+  enqueue(world.queue, atUs, entryKind.task, -1, -1, 0, task)
+}
+
+/** Registers a fault. `end` runs once: at `untilUs`, or earlier when all faults stop. */
+export function beginFault(
+  world: World,
+  kind: FaultKind,
+  untilUs: number,
+  paths: readonly number[],
+  end: () => void,
+): ActiveFault {
+  const fault = { kind, paths, tookEffect: false }
+  world.active.set(fault, end)
+  runAt(world, untilUs, () => world.active.delete(fault) && end())
+  return fault
+}
+
+/** Counts a fault with a duration only the first time that it affects something. */
+export function countOnce(world: World, fault: ActiveFault): void {
+  if (!fault.tookEffect) countFault(world, fault.kind)
+  fault.tookEffect = true
 }
 
 /** Returns the next 32 bits of a sequential stream, for choices such as the target of a retry. */
