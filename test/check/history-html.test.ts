@@ -114,7 +114,7 @@ describe('the layout', () => {
   test('an order shows where each operation takes effect, inside its bar and in that order', () => {
     const order = [history[0]!, history[1]!, history[2]!]
     const bars = historyLayout(history.slice(0, 3), ok(order)).bars
-    const byPlace = [...bars].sort((a, b) => a.place - b.place)
+    const byPlace = [...bars].sort((a, b) => a.rank - b.rank)
     expect(byPlace.map(bar => bar.operation)).toEqual(order)
     for (const [at, bar] of byPlace.entries()) {
       expect(bar.point!).toBeGreaterThan(byPlace[at - 1]?.point ?? 0)
@@ -124,7 +124,7 @@ describe('the layout', () => {
 
   test('an order that does not keep to real time has numbers and no pins', () => {
     const bars = historyLayout(history.slice(0, 3), ok([history[2]!, history[0]!])).bars
-    expect(bars.map(({ place, point }) => [place, point])).toEqual([
+    expect(bars.map(({ rank: place, point }) => [place, point])).toEqual([
       [2, undefined],
       [0, undefined],
       [1, undefined],

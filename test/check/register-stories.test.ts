@@ -26,7 +26,7 @@ const some = runs / 3
 /**
  * `w1 0-10` writes 1, `r1 2-3` reads it; each line a process of its own, `?` for an unknown outcome, `!` for a failure.
  */
-function told(...lines: readonly string[]): History {
+function historyOf(...lines: readonly string[]): History {
   return lines.map((line, at) => {
     const [, what, value, call, end] = /^([rw])(\w+) (\d+)-(\d+|[?!])$/.exec(line)!
     const outcome = end === '?' ? 'unknown' : end === '!' ? 'failed' : 'ok'
@@ -73,7 +73,7 @@ test.each([
     'two values alternate',
   ],
 ])('%s', (_, lines, expected) => {
-  expect(anomaly(checkRegister(told(...lines), options))).toBe(expected)
+  expect(anomaly(checkRegister(historyOf(...lines), options))).toBe(expected)
 })
 
 test('the evidence is a handful of operations, however long the history', () => {
@@ -81,49 +81,49 @@ test('the evidence is a handful of operations, however long the history', () => 
     `w${i + 1} ${i * 4}-${i * 4 + 1}`,
     `r${i + 1} ${i * 4 + 2}-${i * 4 + 3}`,
   ]).flat()
-  const verdict = checkRegister(told(...long, 'r250 2100-2101'), options)
+  const verdict = checkRegister(historyOf(...long, 'r250 2100-2101'), options)
   expect(verdict.kind === 'violation' && verdict.operations.length).toBeLessThanOrEqual(3)
-  expect(verdictText(checkRegister(told('w1 0-1', 'w2 2-3', 'r1 4-5'), options))).toBe(
+  expect(verdictText(checkRegister(historyOf('w1 0-1', 'w2 2-3', 'r1 4-5'), options))).toBe(
     'linearizability: violated (stale read). 1 comes before 2, since "p0: write x 1 (0 to 1)" had ended before "p1: write x 2 (2 to 3)" was called; 2 comes before 1, since "p1: write x 2 (2 to 3)" had ended before "p2: read x → 1 (4 to 5)" was called. No order of the two fits.',
   )
 })
 
 test('regularity lets reads go back while a write is under way, linearizability does not', () => {
-  const history = told('w1 0-100', 'r1 10-20', 'r0 30-40')
+  const history = historyOf('w1 0-100', 'r1 10-20', 'r0 30-40')
   expect(anomaly(checkRegular(history, 'write-order', options))).toBe('ok')
   expect(anomaly(checkRegister(history, options))).toBe('new-old inversion')
 })
 
 test('the weak condition lets reads disagree on the order of two writes, the write order does not', () => {
-  const history = told('w1 0-10', 'w2 0-10', 'r1 11-12', 'r2 13-14')
+  const history = historyOf('w1 0-10', 'w2 0-10', 'r1 11-12', 'r2 13-14')
   expect(anomaly(checkRegular(history, 'weak', options))).toBe('ok')
   expect(anomaly(checkRegular(history, 'write-order', options))).toBe('reads disagree on the order of writes')
 })
 
 test('a value may be written twice for the weak condition, and read as long as one of its writes stands', () => {
-  const history = told('w1 0-1', 'w2 2-3', 'w1 4-5', 'r1 6-7')
+  const history = historyOf('w1 0-1', 'w2 2-3', 'w1 4-5', 'r1 6-7')
   expect(anomaly(checkRegular(history, 'weak', options))).toBe('ok')
   expect(anomaly(checkRegular([...history.slice(0, 2), ...history.slice(3)], 'weak', options))).toBe('stale read')
 })
 
 test('the lag of a read is the time since its value was superseded', () => {
-  const { lag, keys } = timeStaleness(told('w1 0-10', 'w2 20-30', 'r1 35-36', 'r2 40-41', 'r1 43-44'), options)
+  const { lag, keys } = timeStaleness(historyOf('w1 0-10', 'w2 20-30', 'r1 35-36', 'r2 40-41', 'r1 43-44'), options)
   expect(lag).toBe(13)
   expect(keys[0]?.reads.map(read => read.lag)).toEqual([5, 0, 13])
 })
 
 test('reads together may need a larger lag than each alone', () => {
-  const { lag, keys } = timeStaleness(told('w1 0-?', 'w2 0-?', 'r1 1-2', 'r2 3-4', 'r1 9-10'), options)
+  const { lag, keys } = timeStaleness(historyOf('w1 0-?', 'w2 0-?', 'r1 1-2', 'r2 3-4', 'r1 9-10'), options)
   expect(lag).toBe(1)
   expect(keys[0]?.reads.map(read => read.lag)).toEqual([0, 0, 0])
 })
 
 test('a value that was never written has no lag that explains it', () => {
-  expect(timeStaleness(told('w1 0-1', 'r7 2-3'), options).lag).toBe(Number.POSITIVE_INFINITY)
+  expect(timeStaleness(historyOf('w1 0-1', 'r7 2-3'), options).lag).toBe(Number.POSITIVE_INFINITY)
 })
 
 test('after its expiry a value is gone, the initial one never is', () => {
-  const history = told('w1 0-10', 'r1 15-16', 'r0 15-16')
+  const history = historyOf('w1 0-10', 'r1 15-16', 'r0 15-16')
   expect(anomaly(checkWeak(history, { ...options, expiresAfter: 5 }))).toBe('ok')
   expect(anomaly(checkWeak(history, { ...options, expiresAfter: 4 }))).toBe('read after expiry')
 })
@@ -147,18 +147,18 @@ describe('what cannot be decided is refused', () => {
   }
 
   test.each([
-    ['one value written twice', told('w1 0-1', 'w1 2-3'), 'Use checkLinearizable, or write unique values'],
-    ['the initial value written', told('w0 0-1'), 'which writes the initial value'],
+    ['one value written twice', historyOf('w1 0-1', 'w1 2-3'), 'Use checkLinearizable, or write unique values'],
+    ['the initial value written', historyOf('w0 0-1'), 'which writes the initial value'],
     [
       'a compare-and-swap',
-      [{ ...told('w1 0-1')[0]!, name: 'cas' }],
+      [{ ...historyOf('w1 0-1')[0]!, name: 'cas' }],
       'must be read or write, got "p0: cas x 1 (0 to 1)"',
     ],
-    ['no history', [{ ...told('w1 2-3')[0]!, return: 1 }], 'must return at its call or later'],
+    ['no history', [{ ...historyOf('w1 2-3')[0]!, return: 1 }], 'must return at its call or later'],
   ])('%s', (_, history, message) => {
-    const told = code(() => checkRegister(history, options))
-    expect(told).toContain('argument: ')
-    expect(told).toContain(message)
+    const historyOf = code(() => checkRegister(history, options))
+    expect(historyOf).toContain('argument: ')
+    expect(historyOf).toContain(message)
   })
 
   test('a bound that is none', () => {
@@ -167,7 +167,7 @@ describe('what cannot be decided is refused', () => {
   })
 
   test('a failed write may have the value of another', () => {
-    expect(checkRegister(told('w1 0-!', 'w1 2-3', 'r1 4-5'), options).kind).toBe('ok')
+    expect(checkRegister(historyOf('w1 0-!', 'w1 2-3', 'r1 4-5'), options).kind).toBe('ok')
   })
 })
 

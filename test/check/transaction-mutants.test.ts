@@ -13,41 +13,41 @@ import { hasLevel } from './support/transaction-oracles'
  */
 const [count, countMax] = [1_500, 20_000]
 
-interface Judged {
+interface Sample {
   readonly history: History
   readonly has: ReadonlyMap<IsolationLevel, boolean>
 }
 
 const dice = diceFrom(seed)
-const known: Judged[] = []
+const known: Sample[] = []
 
 /** The same histories for all, made when they are first needed. */
-function judgedAt(at: number): Judged {
+function sampleAt(at: number): Sample {
   while (known.length <= at) {
     const history = smallHistory(dice)
     known.push({ history, has: new Map(isolationLevels.map(level => [level, hasLevel(history, level)])) })
   }
-  return known[at] as Judged
+  return known[at] as Sample
 }
 
 /**
  * Whether the plain check with this mistake judges the history wrongly at some level. Of snapshots only accusations
  * count: without any mistake it misses some that append what nobody reads.
  */
-function isWrong({ history, has }: Judged, mistake: Mistake | undefined): boolean {
+function isWrong({ history, has }: Sample, mistake: Mistake | undefined): boolean {
   return isolationLevels.some(level => {
     const isRight = has.get(level)
-    const says = plainIsolation(history, level, mistake)
-    return level === 'snapshot isolation' ? isRight && !says : isRight !== says
+    const accepts = plainIsolation(history, level, mistake)
+    return level === 'snapshot isolation' ? isRight && !accepts : isRight !== accepts
   })
 }
 
 test('the plain check without a mistake is right', () => {
-  for (let at = 0; at < count; at++) mustEqual(isWrong(judgedAt(at), undefined), false, judgedAt(at).history)
+  for (let at = 0; at < count; at++) mustEqual(isWrong(sampleAt(at), undefined), false, sampleAt(at).history)
 })
 
 test.each(Object.keys(mistakes) as Mistake[])('noticed: %s', mistake => {
   let at = 0
-  while (at < countMax && !isWrong(judgedAt(at), mistake)) at++
+  while (at < countMax && !isWrong(sampleAt(at), mistake)) at++
   expect(at).toBeLessThan(countMax)
 })

@@ -16,7 +16,7 @@ import {
 import { describe, expect, test } from 'vitest'
 import { freshReads, networkMs } from '../quorum/support/pbs'
 import { byDepth, isDeep } from '../support/depth'
-import { type Asked, calmRun } from './support'
+import { calmRun, type TimedRequest } from './support'
 
 describe('quorum data: reads see a write as often as predicted, within three standard errors', () => {
   const runs = byDepth(1000, 1000, 40_000)
@@ -41,15 +41,15 @@ describe('quorum data: reads see a write as often as predicted, within three sta
     ...(isDeep ? [[2, 1] as const] : []),
     [2, 2],
   ])('R = %i and W = %i of 3', (read, write) => {
-    const datum = quorum(register(0), { read, write })
-    const { staleness } = explain(datum, topology, { trials, afterMs: [0, 4, 10] })
+    const field = quorum(register(0), { read, write })
+    const { staleness } = explain(field, topology, { trials, afterMs: [0, 4, 10] })
     for (const at of staleness.fresh) expect(errors(read, write, at), JSON.stringify(at)).toBeLessThanOrEqual(3)
   })
 
   test('a prediction for another network is found out', () => {
     const slower = { ...topology, latency: { kind: 'uniform', fromMs, toMs: 2 * toMs } } as const
-    const datum = quorum(register(0), { read: 1, write: 1 })
-    const { staleness } = explain(datum, slower, { trials, afterMs: [10] })
+    const field = quorum(register(0), { read: 1, write: 1 })
+    const { staleness } = explain(field, slower, { trials, afterMs: [10] })
     expect(errors(1, 1, staleness.fresh[0] as Staleness['fresh'][number])).toBeGreaterThan(5)
   })
 })
@@ -58,7 +58,7 @@ describe('quorum data: reads see a write as often as predicted, within three sta
 // counted no attempt.
 describe('strong data: messages, round trips and time are those of nodes', () => {
   /** One operation of as many as there are users follows one of the same user, as in the model. */
-  const inTurn = (users: readonly string[], count: number): readonly Asked[] => {
+  const inTurn = (users: readonly string[], count: number): readonly TimedRequest[] => {
     let user = 0
     return Array.from({ length: count }, (_, at) => {
       if (at % users.length !== 1) user = (user + 1) % users.length
@@ -120,7 +120,7 @@ describe('eventual data: others see a change as soon as predicted', () => {
     ...(isDeep ? ([['all the time', 500, 1500]] as const) : []),
   ])('%s', (_, writesPerSecond, count) => {
     let atMs = 3000
-    const requests = gaps(1000 / writesPerSecond, count).map((gap, number): Asked => {
+    const requests = gaps(1000 / writesPerSecond, count).map((gap, number): TimedRequest => {
       atMs += gap
       return { atMs, to: 'n1', request: { of: 'eventual', add: number + 1, level: 'saved' } }
     })
@@ -148,7 +148,7 @@ describe('eventual data: others see a change as soon as predicted', () => {
 
 test('bounded data: nodes can prove them to be as young as predicted', () => {
   const [boundMs, count] = [1500, 300]
-  const requests = Array.from({ length: count }, (_, at): Asked => {
+  const requests = Array.from({ length: count }, (_, at): TimedRequest => {
     // Spread over all moments between two questions.
     return { atMs: 5000 + 173.3 * at, to: 'n2', request: { strong: 'r', read: true } }
   })

@@ -34,14 +34,14 @@ const data = {
 }
 
 const three: Topology = { members: ['fra', 'ams', 'nyc'], latency: 20, disk: 1, up: 0.9 }
-const of = (datum: Guaranteed, topology: Partial<Topology> = {}): Explained =>
-  explain(datum, { ...three, ...topology }, { trials: 1000 })
+const of = (field: Guaranteed, topology: Partial<Topology> = {}): Explained =>
+  explain(field, { ...three, ...topology }, { trials: 1000 })
 
 describe('classes', () => {
   test('of each guarantee', () => {
     expect(
       Object.values(data)
-        .map(datum => of(datum))
+        .map(field => of(field))
         .map(({ guarantee, cap, pacelc }) => [guarantee, cap, pacelc]),
     ).toEqual([
       ['weak', 'AP', 'PA/EL'],
@@ -112,8 +112,8 @@ describe('a split', () => {
   })
 
   test('of one member is none', () => {
-    for (const datum of Object.values(data)) {
-      const { larger, smaller } = of(datum, { members: ['a'] }).split
+    for (const field of Object.values(data)) {
+      const { larger, smaller } = of(field, { members: ['a'] }).split
       expect([larger.read, larger.write, smaller.members]).toEqual(['works', 'works', 0])
     }
   })
@@ -143,8 +143,8 @@ describe('availability', () => {
 
 describe('latency', () => {
   test('is nothing for what is here', () => {
-    for (const datum of [data.weak, data.eventual, data.causal]) {
-      const { read, write } = of(datum)
+    for (const field of [data.weak, data.eventual, data.causal]) {
+      const { read, write } = of(field)
       expect([read, write]).toEqual([
         write,
         { roundTrips: 0, messages: 0, latencyMs: { p50: 0, p99: 0, p999: 0 }, availability: 1 },
@@ -237,8 +237,8 @@ describe('staleness', () => {
 })
 
 describe('texts', () => {
-  test.each(Object.entries(data))('%s: lines whose columns stand below each other, and a sentence', (name, datum) => {
-    const explained = of(datum)
+  test.each(Object.entries(data))('%s: lines whose columns stand below each other, and a sentence', (name, field) => {
+    const explained = of(field)
     const [head, ...lines] = explainText(explained).trimEnd().split('\n')
     expect(head).toContain(name)
     for (const line of lines) expect(line).toMatch(/^ {2}\S.{9} \S/)

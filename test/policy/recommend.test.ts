@@ -85,9 +85,9 @@ describe('every declaration that is recommended', () => {
   test.each([...declarations])('%s', (declaration, guarantee) => {
     const entry: Readonly<Record<string, unknown>> = { ...meldkit }
     const code = declaration.replace(/<\w+>/g, '')
-    const datum = new Function(...Object.keys(entry), `return ${code}`)(...Object.values(entry))
-    expect(datum.guarantee).toBe(guarantee)
-    expect(meldkit.explain(datum, { members: ['a', 'b', 'c'], latency: 1 }, { trials: 100 }).guarantee).toBe(guarantee)
+    const field = new Function(...Object.keys(entry), `return ${code}`)(...Object.values(entry))
+    expect(field.guarantee).toBe(guarantee)
+    expect(meldkit.explain(field, { members: ['a', 'b', 'c'], latency: 1 }, { trials: 100 }).guarantee).toBe(guarantee)
   })
 
   test('none is strong presence: strong data have one writer, and so one slot for all', () => {

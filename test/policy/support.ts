@@ -9,7 +9,7 @@ import { node } from '../node/support/full-node'
 import { type ClusterMachine, nodeCluster } from '../node/support/node-cluster'
 
 /** What a client asks of a node, and when. */
-export interface Asked {
+export interface TimedRequest {
   readonly atMs: number
   readonly to: string
   readonly request: Request
@@ -40,7 +40,7 @@ const aging = (machine: ClusterMachine): ClusterMachine => ({
 })
 
 /** Notes each element of eventual data when a node sees it for the first time. */
-const telling = (machine: ClusterMachine): ClusterMachine => ({
+const notingArrivals = (machine: ClusterMachine): ClusterMachine => ({
   initial: machine.initial,
   step(state, event) {
     const next = machine.step(state, event)
@@ -55,9 +55,9 @@ const telling = (machine: ClusterMachine): ClusterMachine => ({
 })
 
 /** Runs requests where nothing fails, with the trace. */
-export function calmRun(requests: readonly Asked[], { nodes, networkMs, diskMs, boundMs, seed = 1 }: Calm): Run {
+export function calmRun(requests: readonly TimedRequest[], { nodes, networkMs, diskMs, boundMs, seed = 1 }: Calm): Run {
   const endMs = Math.max(...requests.map(({ atMs }) => atMs)) + 1000
-  const parts = boundMs === undefined ? { machine: telling } : { node: bounded(boundMs), machine: aging }
+  const parts = boundMs === undefined ? { machine: notingArrivals } : { node: bounded(boundMs), machine: aging }
   const scenario = nodeCluster('calm', { nodes, durationMs: endMs, timeoutMs: 60_000, parts })
   const actions = requests.map(({ atMs, to, request }, client): Action => {
     // Each by a client of its own, since a client waits for its answers.

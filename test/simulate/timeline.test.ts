@@ -206,7 +206,7 @@ function pasts(run: Run) {
     const isClient = entry.kind === 'request' || entry.kind === 'reply'
     const who = isClient ? laneOf(entry.client) : entry.node
     if (who === undefined || entry.kind === 'drop') continue
-    const heard =
+    const received =
       entry.kind === 'deliver'
         ? sent.get(`m${entry.message}`)
         : entry.kind === 'asked'
@@ -215,7 +215,7 @@ function pasts(run: Run) {
             ? sent.get(`a${entry.operation}${entry.node}`)
             : undefined
     const known = new Map(now.get(who) ?? [])
-    for (const [name, last] of heard ?? []) known.set(name, Math.max(last, known.get(name) ?? -1))
+    for (const [name, last] of received ?? []) known.set(name, Math.max(last, known.get(name) ?? -1))
     known.set(who, row)
     now.set(who, known)
     if (entry.kind === 'send') sent.set(`m${entry.message}`, known)

@@ -11,11 +11,11 @@ import type { Quorum } from '../../schema/fields/quorum'
 import { sizeAmong } from '../../schema/fields/quorum-level'
 import type { AnyCrdt } from '../../types/contract'
 import type { OperationCost, Staleness } from './explained'
-import { type Pair, type Places, pairsOf } from './topology'
-import { type Answers, answersOf, type Drawer, drawerOf, meanOf, quantilesOf, tried } from './trials'
+import { type Deployment, type Pair, pairsOf } from './topology'
+import { type Answers, answersOf, meanOf, quantilesOf, type Sampler, samplerOf, sortedSamples } from './trials'
 
 /** The options of `explain`, with defaults. */
-export interface Tries {
+export interface Sampling {
   readonly trials: number
   readonly seed: number
   readonly afterMs: readonly number[]
@@ -33,16 +33,16 @@ export function sizesOf({ read, write }: Quorum<AnyCrdt>, members: readonly stri
 }
 
 /** A read takes one round trip. A write takes two: it reads the newest version, then stores the next. */
-export function quorumCosts(places: Places, { read, write }: ReadWrite, tries: Tries) {
-  const answers = answersOf(places, drawerOf(tries.seed))
-  const { readers, writers } = places
-  const ask = (from: string) => answers(from, false)[read - 1] as number
+export function quorumCosts(deployment: Deployment, { read, write }: ReadWrite, sampling: Sampling) {
+  const answers = answersOf(deployment, samplerOf(sampling.seed))
+  const { readers, writers } = deployment
+  const query = (from: string) => answers(from, false)[read - 1] as number
   const store = (from: string) => answers(from, true)[write - 1] as number
-  const readMs = tried(tries.trials, at => ask(nameAt(readers, at)))
-  const writeMs = tried(tries.trials, at => ask(nameAt(writers, at)) + store(nameAt(writers, at)))
+  const readMs = sortedSamples(sampling.trials, at => query(nameAt(readers, at)))
+  const writeMs = sortedSamples(sampling.trials, at => query(nameAt(writers, at)) + store(nameAt(writers, at)))
   return {
-    read: costOf(places, readers, { roundTrips: 1, latenciesMs: readMs, needed: read }),
-    write: costOf(places, writers, { roundTrips: 2, latenciesMs: writeMs, needed: Math.max(read, write) }),
+    read: costOf(deployment, readers, { roundTrips: 1, latenciesMs: readMs, needed: read }),
+    write: costOf(deployment, writers, { roundTrips: 2, latenciesMs: writeMs, needed: Math.max(read, write) }),
   }
 }
 
@@ -50,37 +50,41 @@ export function quorumCosts(places: Places, { read, write }: ReadWrite, tries: T
  * The last proposer holds a Paxos promise for the next round, so it needs one round trip. Any other needs three: a
  * rejected attempt, a prepare and an accept.
  */
-export function strongCosts(places: Places, tries: Tries) {
-  const { readers, writers } = places
+export function strongCosts(deployment: Deployment, sampling: Sampling) {
+  const { readers, writers } = deployment
   const takingPart = new Set([...readers, ...writers]).size
-  const drawer = drawerOf(tries.seed)
-  const answers = answersOf(places, drawer)
-  const needed = majorityOf(places.members.length)
-  const costs = (askers: readonly string[]) => {
-    const latenciesMs = tried(tries.trials, at => {
+  const sampler = samplerOf(sampling.seed)
+  const answers = answersOf(deployment, sampler)
+  const needed = majorityOf(deployment.members.length)
+  const costs = (callers: readonly string[]) => {
+    const latenciesMs = sortedSamples(sampling.trials, at => {
       // Callers take turns. With n of them, one operation in n follows one of the same caller.
-      const isPromised = Math.floor(at / askers.length) % takingPart === 0
-      const from = nameAt(askers, at)
+      const isPromised = Math.floor(at / callers.length) % takingPart === 0
+      const from = nameAt(callers, at)
       const round = () => answers(from, true)[needed - 1] as number
-      return isPromised ? round() : refusedMs(answers(from, false), needed, drawer) + round() + round()
+      return isPromised ? round() : refusedMs(answers(from, false), needed, sampler) + round() + round()
     })
     const roundTrips = 3 - 2 / takingPart
-    return costOf(places, askers, { roundTrips, latenciesMs, needed })
+    return costOf(deployment, callers, { roundTrips, latenciesMs, needed })
   }
   return { read: costs(readers), write: costs(writers) }
 }
 
 /** A proposer retries once a majority is impossible, or after a backoff from the first rejection. */
-function refusedMs(refusals: ReturnType<Answers>, needed: number, drawer: Drawer): number {
+function refusedMs(refusals: ReturnType<Answers>, needed: number, sampler: Sampler): number {
   const last = refusals[refusals.length - needed] as number
-  return Math.min(last, (refusals[0] as number) + 1 + Math.floor(drawer.below(backOffMostMs)))
+  return Math.min(last, (refusals[0] as number) + 1 + Math.floor(sampler.below(backOffMostMs)))
 }
 
 /** Estimates how likely a read is to see a write if R + W ≤ N. */
-export function quorumStaleness(places: Places, sizes: ReadWrite, { trials, seed, afterMs }: Tries): Staleness {
-  const pairs = pairsOf(places)
+export function quorumStaleness(
+  deployment: Deployment,
+  sizes: ReadWrite,
+  { trials, seed, afterMs }: Sampling,
+): Staleness {
+  const pairs = pairsOf(deployment)
   const each = Math.ceil(trials / pairs.length)
-  const estimates = pairs.map((pair, at) => estimateOf(places, sizes, pair, { trials: each, seed: seed + at }))
+  const estimates = pairs.map((pair, at) => estimateOf(deployment, sizes, pair, { trials: each, seed: seed + at }))
   const fresh = afterMs.map(at => {
     const probability = meanOf(estimates.map(estimate => freshProbability(estimate, { afterMs: at })))
     return { afterMs: at, probability }
@@ -90,10 +94,10 @@ export function quorumStaleness(places: Places, sizes: ReadWrite, { trials, seed
 }
 
 function estimateOf(
-  { members, between, disk }: Places,
+  { members, between, disk }: Deployment,
   { read, write }: ReadWrite,
   { writer, reader }: Pair,
-  { trials, seed }: Pick<Tries, 'trials' | 'seed'>,
+  { trials, seed }: Pick<Sampling, 'trials' | 'seed'>,
 ): StalenessEstimate {
   const latencies = members.map(member => {
     const [there, back] = [between(writer, member), between(reader, member)]
@@ -112,25 +116,25 @@ interface Operations {
 }
 
 function costOf(
-  places: Places,
-  askers: readonly string[],
+  deployment: Deployment,
+  callers: readonly string[],
   { roundTrips, latenciesMs, needed }: Operations,
 ): OperationCost {
-  const others = askers.map(asker => places.members.filter(member => member !== asker).length)
+  const others = callers.map(caller => deployment.members.filter(member => member !== caller).length)
   return {
     roundTrips,
     messages: 2 * roundTrips * meanOf(others),
     latencyMs: quantilesOf(latenciesMs),
-    availability: meanOf(askers.map(asker => chanceOf(places, asker, needed))),
+    availability: meanOf(callers.map(caller => chanceOf(deployment, caller, needed))),
   }
 }
 
 /** Returns the probability that `needed` members are up, given that the caller is. */
-function chanceOf({ members, upOf }: Places, asker: string, needed: number): number {
+function chanceOf({ members, upOf }: Deployment, caller: string, needed: number): number {
   // `least[k]` is the probability that at least k of the members so far are up.
   const least = [1, ...members.map(() => 0)]
   for (const member of members.toReversed()) {
-    const chance = member === asker ? 1 : upOf(member)
+    const chance = member === caller ? 1 : upOf(member)
     for (let up = needed; up > 0; up--)
       least[up] = chance * (least[up - 1] as number) + (1 - chance) * (least[up] as number)
   }

@@ -11,13 +11,13 @@ import type { Quorum } from '../../schema/fields/quorum'
 import { quorumLevel, sizeAmong } from '../../schema/fields/quorum-level'
 import type { Strong } from '../../schema/fields/strong'
 import type { AnyCrdt } from '../../types/contract'
-import { quorumCosts, quorumStaleness, sizesOf, strongCosts, type Tries } from './asked-costs'
+import { quorumCosts, quorumStaleness, type Sampling, sizesOf, strongCosts } from './asked-costs'
 import type { CrashLosses, Explained, ExplainedFacts, InSplit, Split, SplitSide, Staleness } from './explained'
 import { atOnce, deliveriesMs, localLosses, stalenessOf } from './local-costs'
 import { isPlanned } from './needs'
 import { msText, percentText, rangeText } from './number-text'
 import { provenAgesMs, provenPart } from './proven-age'
-import { type Places, pairsOf, placesOf, type Topology } from './topology'
+import { type Deployment, deploymentOf, pairsOf, type Topology } from './topology'
 import { meanOf, quantilesOf } from './trials'
 
 /** Options of `explain` and `compare`. */
@@ -71,75 +71,81 @@ export function explain(field: Guaranteed, topology: Topology, options: ExplainO
     'Explain: expected a guarantee that the planner has a model of',
     field.guarantee,
   )
-  const places = placesOf(topology)
-  const tries = triesOf(options)
-  const facts = factsOf(field, places, tries)
+  const deployment = deploymentOf(topology)
+  const sampling = samplingOf(options)
+  const facts = factsOf(field, deployment, sampling)
   const { guarantee, type } = field
   return { guarantee, type: type.tag, ...facts, givesUp: givesUp(field, facts) }
 }
 
-function triesOf({ trials = 10_000, seed = 1, afterMs = [0, 10, 100, 1000] }: ExplainOptions): Tries {
+function samplingOf({ trials = 10_000, seed = 1, afterMs = [0, 10, 100, 1000] }: ExplainOptions): Sampling {
   checkWhole('Explain: trials', trials, 100, 1_000_000)
   checkThat(Array.isArray(afterMs), 'Explain: afterMs must be an array of milliseconds', afterMs)
   for (const ms of afterMs) checkNumber('Explain: each value of afterMs', ms, 0, 1e12)
   return { trials, seed, afterMs }
 }
 
-function factsOf(field: Guaranteed, places: Places, tries: Tries): ExplainedFacts {
-  if (field.guarantee === 'strong') return strongFacts(field, places, tries)
-  if (field.guarantee === 'quorum') return quorumFacts(field, places, tries)
-  return localFacts(field, places, tries)
+function factsOf(field: Guaranteed, deployment: Deployment, sampling: Sampling): ExplainedFacts {
+  if (field.guarantee === 'strong') return strongFacts(field, deployment, sampling)
+  if (field.guarantee === 'quorum') return quorumFacts(field, deployment, sampling)
+  return localFacts(field, deployment, sampling)
 }
 
 const nothing = { kind: 'nothing' } as const
 const everything = { kind: 'everything' } as const
 const nothingLost: CrashLosses = { process: nothing, disk: nothing, machine: nothing }
 
-const neverStale = ({ afterMs }: Tries): Staleness => ({
+const neverStale = ({ afterMs }: Sampling): Staleness => ({
   fresh: afterMs.map(at => ({ afterMs: at, probability: 1 })),
   freshAfterMs: { p50: 0, p99: 0, p999: 0 },
 })
 
-function strongFacts(field: Guaranteed, places: Places, tries: Tries): ExplainedFacts {
-  const { length } = places.members
+function strongFacts(field: Guaranteed, deployment: Deployment, sampling: Sampling): ExplainedFacts {
+  const { length } = deployment.members
   const split = splitOf(field, length, majoritySizes(length))
   const crash = length > 1 ? nothingLost : { process: nothing, disk: everything, machine: everything }
-  return { ...strongCosts(places, tries), split, crash, staleness: neverStale(tries), ...classesOf(split, true, true) }
+  return {
+    ...strongCosts(deployment, sampling),
+    split,
+    crash,
+    staleness: neverStale(sampling),
+    ...classesOf(split, true, true),
+  }
 }
 
-function quorumFacts(field: Quorum<AnyCrdt>, places: Places, tries: Tries): ExplainedFacts {
-  const { length } = places.members
-  const sizes = sizesOf(field, places.members)
+function quorumFacts(field: Quorum<AnyCrdt>, deployment: Deployment, sampling: Sampling): ExplainedFacts {
+  const { length } = deployment.members
+  const sizes = sizesOf(field, deployment.members)
   const split = splitOf(field, length, sizes)
   const isMet = sizes.read + sizes.write > length
   return {
-    ...quorumCosts(places, sizes, tries),
+    ...quorumCosts(deployment, sizes, sampling),
     split,
-    crash: sizes.write > 1 ? nothingLost : { ...localLosses(places, tries), process: nothing },
-    staleness: isMet ? neverStale(tries) : quorumStaleness(places, sizes, tries),
-    ...classesOf(split, quorumLevel(field, places.members).level === 'linearizable', isMet),
+    crash: sizes.write > 1 ? nothingLost : { ...localLosses(deployment, sampling), process: nothing },
+    staleness: isMet ? neverStale(sampling) : quorumStaleness(deployment, sizes, sampling),
+    ...classesOf(split, quorumLevel(field, deployment.members).level === 'linearizable', isMet),
   }
 }
 
 type Local = Exclude<Guaranteed, Quorum<AnyCrdt> | Strong<AnyCrdt>>
 
-function localFacts(field: Local, places: Places, tries: Tries): ExplainedFacts {
-  const deliveries = deliveriesMs(places, field.guarantee === 'weak' ? field.gatherMs : 'acknowledged', tries)
-  const staleness = stalenessOf(deliveries, tries)
-  const split = splitOf(field, places.members.length, undefined)
+function localFacts(field: Local, deployment: Deployment, sampling: Sampling): ExplainedFacts {
+  const deliveries = deliveriesMs(deployment, field.guarantee === 'weak' ? field.gatherMs : 'acknowledged', sampling)
+  const staleness = stalenessOf(deliveries, sampling)
+  const split = splitOf(field, deployment.members.length, undefined)
   // Weak fields are only in memory.
   const crash =
     field.guarantee === 'weak'
       ? { process: everything, disk: nothing, machine: everything }
-      : localLosses(places, tries)
+      : localLosses(deployment, sampling)
   const facts = { write: atOnce, split, ...classesOf(split, false, false), read: atOnce, staleness, crash }
   if (field.guarantee === 'session') {
     // A read waits for the session's last write, so it needs that writer to be reachable.
-    const reachable = pairsOf(places).map(({ writer, reader }) => (writer === reader ? 1 : places.upOf(writer)))
+    const reachable = pairsOf(deployment).map(({ writer, reader }) => (writer === reader ? 1 : deployment.upOf(writer)))
     facts.read = { ...atOnce, latencyMs: staleness.freshAfterMs, availability: meanOf(reachable) }
   } else if (field.guarantee === 'bounded') {
-    const ages = provenAgesMs(field, places, tries)
-    facts.read = { ...atOnce, availability: field.otherwise === 'serve' ? 1 : provenPart(field, places, ages) }
+    const ages = provenAgesMs(field, deployment, sampling)
+    facts.read = { ...atOnce, availability: field.otherwise === 'serve' ? 1 : provenPart(field, deployment, ages) }
     facts.staleness = { ...staleness, provenMs: quantilesOf(ages) }
   }
   return facts

@@ -4,10 +4,10 @@
  * It assumes that writes arrive at random and travel directly to each reader. Relays, lost messages and offline peers
  * are not modeled.
  */
-import type { Tries } from './asked-costs'
+import type { Sampling } from './asked-costs'
 import type { CrashLosses, Loss, OperationCost, Staleness } from './explained'
-import { type Pair, type Places, pairsOf } from './topology'
-import { type Drawer, drawerOf, meanOf, quantilesOf, tried } from './trials'
+import { type Deployment, type Pair, pairsOf } from './topology'
+import { meanOf, quantilesOf, type Sampler, samplerOf, sortedSamples } from './trials'
 
 /** The default time for which `sync` batches changes while earlier ones are unacknowledged. */
 export const batchMostMs = 5
@@ -26,14 +26,18 @@ export const atOnce: OperationCost = {
  * @param gatherMs for how long changes are gathered at most: weak data have a time of their own, others wait for
  * acknowledgements.
  */
-export function deliveriesMs(places: Places, gatherMs: 'acknowledged' | number, tries: Tries): readonly number[] {
-  const pairs = pairsOf(places)
-  const drawer = drawerOf(tries.seed)
-  const ways = pairs.map(pair => wayOf(places, pair, gatherMs, drawer))
-  return tried(tries.trials, at => (ways[at % ways.length] as () => number)())
+export function deliveriesMs(
+  deployment: Deployment,
+  gatherMs: 'acknowledged' | number,
+  sampling: Sampling,
+): readonly number[] {
+  const pairs = pairsOf(deployment)
+  const sampler = samplerOf(sampling.seed)
+  const links = pairs.map(pair => delaySampler(deployment, pair, gatherMs, sampler))
+  return sortedSamples(sampling.trials, at => (links[at % links.length] as () => number)())
 }
 
-export function stalenessOf(deliveries: readonly number[], { afterMs }: Tries): Staleness {
+export function stalenessOf(deliveries: readonly number[], { afterMs }: Sampling): Staleness {
   const fresh = afterMs.map(at => {
     return { afterMs: at, probability: deliveries.filter(ms => ms <= at).length / deliveries.length }
   })
@@ -44,39 +48,39 @@ export function stalenessOf(deliveries: readonly number[], { afterMs }: Tries): 
  * Returns a sampler of consecutive delays on one link. A change is sent at once if the link is idle. Otherwise it waits
  * for the acknowledgment, but at most `batchMostMs`. Weak fields are only throttled by `gatherMs`.
  */
-function wayOf(
-  { between, gapMs }: Places,
+function delaySampler(
+  { between, gapMs }: Deployment,
   { writer, reader }: Pair,
   gatherMs: 'acknowledged' | number,
-  drawer: Drawer,
+  sampler: Sampler,
 ) {
   const latency = between(writer, reader)
   let nowMs = 0
   let freeMs = 0
   let gatheredMs = -1
   return () => {
-    nowMs += drawer.gapMs(gapMs)
-    const wayMs = drawer.ms(latency)
+    nowMs += sampler.gapMs(gapMs)
+    const latencyMs = sampler.ms(latency)
     if (nowMs < freeMs && gatheredMs < nowMs) gatheredMs = gatherMs === 'acknowledged' ? nowMs + batchMostMs : freeMs
     const leavesMs = nowMs >= freeMs ? nowMs : Math.min(gatheredMs, freeMs)
-    const nextMs = leavesMs + (gatherMs === 'acknowledged' ? wayMs + drawer.ms(latency) : gatherMs)
+    const nextMs = leavesMs + (gatherMs === 'acknowledged' ? latencyMs + sampler.ms(latency) : gatherMs)
     freeMs = Math.max(freeMs, nextMs)
-    return leavesMs - nowMs + wayMs
+    return leavesMs - nowMs + latencyMs
   }
 }
 
 /** A failure loses the writes that are neither on a surviving disk nor on another machine. */
-export function localLosses(places: Places, tries: Tries): CrashLosses {
-  const drawer = drawerOf(tries.seed)
-  const { writers, members, between, disk, gapMs } = places
+export function localLosses(deployment: Deployment, sampling: Sampling): CrashLosses {
+  const sampler = samplerOf(sampling.seed)
+  const { writers, members, between, disk, gapMs } = deployment
   const savedMs: number[] = []
   const copiedMs: number[] = []
-  for (let at = 0; at < tries.trials; at++) {
+  for (let at = 0; at < sampling.trials; at++) {
     const writer = writers[at % writers.length] as string
     const others = members.filter(member => member !== writer)
-    const copied = Math.min(...others.map(member => drawer.ms(between(writer, member))))
+    const copied = Math.min(...others.map(member => sampler.ms(between(writer, member))))
     copiedMs.push(copied)
-    savedMs.push(Math.min(copied, drawer.ms(disk)))
+    savedMs.push(Math.min(copied, sampler.ms(disk)))
   }
   const killed = newest(savedMs, gapMs)
   const machine = copiedMs.includes(Infinity) ? { kind: 'everything' as const } : newest(copiedMs, gapMs)

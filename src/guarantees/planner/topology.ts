@@ -38,7 +38,7 @@ export interface TopologyLink {
 }
 
 /** A validated topology, with defaults. */
-export interface Places {
+export interface Deployment {
   readonly members: readonly string[]
   readonly writers: readonly string[]
   readonly readers: readonly string[]
@@ -57,17 +57,17 @@ export interface Pair {
 }
 
 /** Pairs each writer with each reader on another machine, or with itself if there is only one machine. */
-export function pairsOf({ writers, readers }: Pick<Places, 'writers' | 'readers'>): readonly Pair[] {
+export function pairsOf({ writers, readers }: Pick<Deployment, 'writers' | 'readers'>): readonly Pair[] {
   const all = writers.flatMap(writer => readers.map(reader => ({ writer, reader })))
   const elsewhere = all.filter(({ writer, reader }) => writer !== reader)
   return elsewhere.length > 0 ? elsewhere : all
 }
 
-export function always(ms: number): Latency {
+export function constantLatency(ms: number): Latency {
   return { kind: 'uniform', fromMs: ms, toMs: ms }
 }
 
-export function placesOf(topology: Topology): Places {
+export function deploymentOf(topology: Topology): Deployment {
   const { members, links = [], disk = 1, up = 0.99, writesPerSecond = 1 } = topology
   const { writers = members, readers = members } = topology
   for (const [what, names] of Object.entries({ members, writers, readers })) checkNames(what, names)
@@ -102,10 +102,10 @@ export function placesOf(topology: Topology): Places {
   }
 }
 
-const here = /* @__PURE__ */ always(0)
+const here = /* @__PURE__ */ constantLatency(0)
 
 function latencyOf(latency: number | Latency): Latency {
-  return checkLatency(typeof latency === 'number' ? always(latency) : latency)
+  return checkLatency(typeof latency === 'number' ? constantLatency(latency) : latency)
 }
 
 function checkNames(what: string, names: readonly string[]): void {

@@ -3,7 +3,7 @@ import { ln } from '../../core/base/math'
 import { type Random, randomFraction, randomFrom } from '../../core/base/random'
 import { drawLatency, type Latency } from '../../quorum/estimates/latency'
 import { quantileOf } from '../../quorum/estimates/wars'
-import type { Places } from './topology'
+import type { Deployment } from './topology'
 
 /** The 50th, 99th and 99.9th percentiles of a time, in milliseconds. */
 export interface QuantilesMs {
@@ -13,7 +13,7 @@ export interface QuantilesMs {
 }
 
 /** A stateful source of samples. */
-export interface Drawer {
+export interface Sampler {
   readonly ms: (latency: Latency) => number
   /** Uniform in [0, most). */
   readonly below: (most: number) => number
@@ -21,7 +21,7 @@ export interface Drawer {
   readonly gapMs: (meanMs: number) => number
 }
 
-export function drawerOf(seed: number): Drawer {
+export function samplerOf(seed: number): Sampler {
   let random: Random = randomFrom(seed)
   const fraction = (): number => {
     const [drawn, next] = randomFraction(random)
@@ -45,7 +45,7 @@ export function quantilesOf(ascending: readonly number[]): QuantilesMs {
 }
 
 /** Returns `count` samples in ascending order. */
-export function tried(count: number, one: (number: number) => number): readonly number[] {
+export function sortedSamples(count: number, one: (number: number) => number): readonly number[] {
   const results = new Float64Array(count)
   for (let i = 0; i < count; i++) results[i] = one(i)
   return Array.from(results.sort())
@@ -64,15 +64,15 @@ function isFixed(latency: Latency): latency is Extract<Latency, { kind: 'uniform
 export type Answers = (from: string, isStored: boolean) => ArrayLike<number>
 
 /** Caches the result if all latencies are constant. */
-export function answersOf({ members, between, disk }: Places, { ms }: Drawer): Answers {
+export function answersOf({ members, between, disk }: Deployment, { ms }: Sampler): Answers {
   const known = new Map<string, ArrayLike<number>>()
   return (from, isStored) => {
     const name = `${isStored} ${from}`
     const before = known.get(name)
     if (before !== undefined) return before
-    const ways = members.map(member => between(from, member))
-    const answers = Float64Array.from(ways, way => ms(way) + ms(way) + (isStored ? ms(disk) : 0)).sort()
-    if ([disk, ...ways].every(isFixed)) known.set(name, answers)
+    const links = members.map(member => between(from, member))
+    const answers = Float64Array.from(links, link => ms(link) + ms(link) + (isStored ? ms(disk) : 0)).sort()
+    if ([disk, ...links].every(isFixed)) known.set(name, answers)
     return answers
   }
 }

@@ -43,7 +43,7 @@ export function causalOrder(registers: Registers): CausalOrder {
 export function raise(row: Int32Array, before: Int32Array, node: RegisterNode): boolean {
   let grown = false
   for (let by = 0; by < row.length; by++) {
-    const count = by === node.by ? Math.max(node.place + 1, before[by] as number) : (before[by] as number)
+    const count = by === node.by ? Math.max(node.index + 1, before[by] as number) : (before[by] as number)
     if (count <= (row[by] as number)) continue
     row[by] = count
     grown = true
@@ -52,13 +52,13 @@ export function raise(row: Int32Array, before: Int32Array, node: RegisterNode): 
 }
 
 export function precedes(order: Rows, a: RegisterNode, b: RegisterNode): boolean {
-  return (order.row(b.at)[a.by] as number) > a.place
+  return (order.row(b.at)[a.by] as number) > a.index
 }
 
 /** Returns the last of one process's `writes` that precedes `node`. O(log n). */
 export function lastBefore(order: Rows, writes: readonly RegisterNode[], node: RegisterNode): RegisterNode | undefined {
   const count = order.row(node.at)[(writes[0] as RegisterNode).by] as number
-  return writes[countWhere(writes, write => write.place < count) - 1]
+  return writes[countWhere(writes, write => write.index < count) - 1]
 }
 
 /** Sorts topologically by causal order and `edges`. Operations on or after a cycle stay `unsorted`. O(n + e). */
@@ -80,7 +80,7 @@ export function sortedBy(
   }
   // The loop also visits the nodes that `release` appends.
   for (const node of sorted) {
-    const next = (chains[node.by] as readonly RegisterNode[])[node.place + 1]
+    const next = (chains[node.by] as readonly RegisterNode[])[node.index + 1]
     if (next !== undefined) release(next)
     node.readers.forEach(release)
     after.get(node)?.forEach(release)
@@ -90,7 +90,7 @@ export function sortedBy(
 
 /** Returns the direct predecessors: the previous operation of the process, and the write that was read. */
 export function causesOf({ chains }: Registers, node: RegisterNode): readonly RegisterNode[] {
-  const last = (chains[node.by] as readonly RegisterNode[])[node.place - 1]
+  const last = (chains[node.by] as readonly RegisterNode[])[node.index - 1]
   const causes = last === undefined ? [] : [last]
   if (typeof node.from === 'object') causes.push(node.from)
   return causes

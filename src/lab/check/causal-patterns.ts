@@ -173,10 +173,10 @@ function pathOf(
     for (const edge of outgoing.get(node) ?? []) reach(edge.to, node, edge)
     const chain = registers.chains[node.by] as readonly RegisterNode[]
     const until = seen[node.by] as number
-    for (let place = node.place + 1; place < until; place++) {
-      reach(chain[place] as RegisterNode, node, 'program order')
+    for (let index = node.index + 1; index < until; index++) {
+      reach(chain[index] as RegisterNode, node, 'program order')
     }
-    seen[node.by] = Math.min(until, node.place + 1)
+    seen[node.by] = Math.min(until, node.index + 1)
   }
   const steps: PathStep[] = []
   let node = end

@@ -18,7 +18,7 @@ export interface RegisterNode {
   readonly at: number
   /** The index of its process in `chains`, followed by its position in that chain. */
   readonly by: number
-  readonly place: number
+  readonly index: number
   readonly writes: boolean
   /** For a read, the write that it returned. `nowhere` means that the value was never written. */
   from: RegisterNode | 'initial' | 'nowhere'
@@ -71,7 +71,7 @@ export function registersOf(history: History, initial: unknown): Registers {
       operation,
       at: nodes.length,
       by,
-      place: chain.length,
+      index: chain.length,
       writes,
       from: 'nowhere',
       readers: [],

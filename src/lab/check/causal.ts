@@ -226,9 +226,9 @@ function forcedOrder(registers: Registers, order: CausalOrder, chain: readonly R
   const propagate = () => {
     for (let node = queue.pop(); node !== undefined; node = queue.pop()) {
       if (node.by === last.by && !node.writes) addForcedEdges(node)
-      const next = (registers.chains[node.by] as readonly RegisterNode[])[node.place + 1]
+      const next = (registers.chains[node.by] as readonly RegisterNode[])[node.index + 1]
       const after = next === undefined ? node.readers : [next, ...node.readers]
-      for (const to of after) if (to === last || to.place < (known[to.by] as number)) put(node, to)
+      for (const to of after) if (to === last || to.index < (known[to.by] as number)) put(node, to)
       for (const to of successors.get(node) ?? []) put(node, to)
     }
   }
@@ -253,7 +253,7 @@ function rowsOver(order: CausalOrder) {
 }
 
 function includes(row: Int32Array, before: Int32Array, node: RegisterNode): boolean {
-  if ((row[node.by] as number) <= node.place) return false
+  if ((row[node.by] as number) <= node.index) return false
   for (let by = 0; by < row.length; by++) if ((row[by] as number) < (before[by] as number)) return false
   return true
 }

@@ -32,7 +32,7 @@ export function setModel(): Model<readonly unknown[]> {
     initial: [],
     step(elements, operation) {
       const answer = isRead(operation) ? resultOf(operation) : answerOf(operation)
-      if (isRead(operation)) return answer === undefined || isSame(elements, answer) ? elements : illegal
+      if (isRead(operation)) return answer === undefined || hasSameElements(elements, answer) ? elements : illegal
       if (operation.name !== 'add' && operation.name !== 'remove')
         return unsupported('set', 'add, remove and read', operation)
       const text = valueText(inputOf(operation))
@@ -134,6 +134,6 @@ function elementsOf(operation: Operation): readonly string[] {
 }
 
 /** Ignores order, but not duplicates. */
-function isSame(elements: readonly unknown[], read: unknown): boolean {
+function hasSameElements(elements: readonly unknown[], read: unknown): boolean {
   return Array.isArray(read) && valueText(ascending(read)) === valueText(elements)
 }

@@ -27,7 +27,7 @@ export function lineOf(content: string, number: number): Line {
   try {
     json = JSON.parse(content)
   } catch {
-    refuse(lackOf(content), content)
+    refuse(expectedSyntax(content), content)
   }
   if (!isPlainObject(json)) refuse('a JSON object', json)
   // Without a prototype, names such as `constructor` are ordinary fields.
@@ -36,14 +36,16 @@ export function lineOf(content: string, number: number): Line {
 }
 
 /** Describes the expected syntax, with a hint for common mistakes. */
-function lackOf(content: string): string {
+function expectedSyntax(content: string): string {
   if (/,\s*[\]}]/.test(content)) return 'a JSON object without a trailing comma'
   if (/[:,[]\s*-?(NaN|Infinity)\b/.test(content)) return 'a JSON object with null instead of NaN and Infinity'
   return 'a JSON object'
 }
 
 /** Puts the fields into their usual order, and drops undefined ones. */
-export function written(operation: { readonly [Field in keyof Operation]?: Operation[Field] | undefined }): Operation {
+export function normalized(
+  operation: { readonly [Field in keyof Operation]?: Operation[Field] | undefined },
+): Operation {
   const fields = Object.fromEntries(operationFields.map(field => [field, operation[field]]))
   // JSON has no infinity, so an operation that never returned has no return.
   if (fields.return === Infinity) fields.return = undefined

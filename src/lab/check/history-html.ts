@@ -42,7 +42,7 @@ export function historyHtml(history: History, verdict: Verdict): string {
     keys: byKey(history).length,
     'steps of the check': steps,
   })
-  const note = noteHtml(`${readingText(verdict)} ${layout.leftOut}`)
+  const note = noteHtml(`${readingText(verdict)} ${layout.note}`)
   const body = `${headerHtml(guarantee, heading, verdictHtml(verdict), facts, note)}\n<main>${historySvg(layout)}</main>`
   return htmlPage({ title: `${guarantee}: ${heading[0]}`, body, style: historyStyle, script: scrollScript })
 }
@@ -113,10 +113,10 @@ export function historySvg(layout: HistoryLayout, links = false): string {
 }
 
 function barSvg(bar: HistoryBar, links: boolean): string {
-  const { operation, lane, x, end, open, illegal, place, point, label } = bar
+  const { operation, lane, x, end, open, illegal, rank, point, label } = bar
   const y = centre(lane) - barHeight / 2
   const kind = `op${illegal > 0 ? ' bad' : ''}${open ? ' open' : ''}${operation.outcome === 'failed' ? ' failed' : ''}`
-  const number = illegal || place
+  const number = illegal || rank
   const disc = tag('g.disc', {}, tag('circle', { cx: x + 13, cy: y + 11, r: 8.5 }), textSvg('', x + 13, y + 15, number))
   const svg = tag(
     `g.${kind}`,

@@ -20,7 +20,7 @@ export interface HistoryBar {
   /** Its number in the violation, from 1, or 0 if it is not part of it. */
   readonly illegal: number
   /** Its number in the valid order, from 1, or 0 if there is none. */
-  readonly place: number
+  readonly rank: number
   /** The x at which it takes effect. Absent if the order does not respect real time. */
   point?: number
 }
@@ -32,7 +32,7 @@ export interface HistoryLayout {
   /** The horizontal extent of the violation. */
   readonly region?: readonly [x: number, end: number]
   /** A note about omitted operations, or an empty string. */
-  readonly leftOut: string
+  readonly note: string
 }
 
 /** More operations would be unreadable. */
@@ -59,7 +59,7 @@ export function historyLayout(history: History, verdict: Verdict): HistoryLayout
       end: 0,
       open: endOf(operation) === Infinity,
       illegal: inViolation(operation),
-      place: inOrder(operation),
+      rank: inOrder(operation),
     }),
   )
   const width = spread(bars)
@@ -67,7 +67,7 @@ export function historyLayout(history: History, verdict: Verdict): HistoryLayout
   const marked = bars.filter(bar => bar.illegal > 0)
   const extent = marked.flatMap(({ x, end, open }) => [x, x + 40, open ? x : end])
   const region = marked.length > 0 && { region: [Math.min(...extent), Math.max(...extent)] as const }
-  return { processes, bars, width, leftOut, ...region }
+  return { processes, bars, width, note: leftOut, ...region }
 }
 
 /** Returns a lookup of each operation's number in a list, from 1. It is 0 for any other operation. */
@@ -133,7 +133,7 @@ function spread(bars: readonly HistoryBar[]): number {
 function addPoints(bars: readonly HistoryBar[]): void {
   const points = new Map<HistoryBar, number>()
   let last = 0
-  for (const bar of bars.filter(({ place }) => place > 0).sort((a, b) => a.place - b.place)) {
+  for (const bar of bars.filter(({ rank }) => rank > 0).sort((a, b) => a.rank - b.rank)) {
     last = Math.max(last + 1, bar.x + 5)
     if (last > bar.end) return
     points.set(bar, last)

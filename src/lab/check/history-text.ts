@@ -4,7 +4,7 @@ import { jsonText } from '../../codec/byte-values'
 import { valuesEqual } from '../../codec/value'
 import { extraFields, isReadName, isWriteName, misnamedField, operationFields } from './completeness'
 import type { History, Operation } from './history'
-import { type Line, lineOf, textOf, timeOf, whiteBoxOf, wordOf, written } from './history-fields'
+import { type Line, lineOf, normalized, textOf, timeOf, whiteBoxOf, wordOf } from './history-fields'
 
 /**
  * Serializes a history as JSON lines for {@link parseHistory}. Bytes are written as `{ $bytes }` objects and stay
@@ -19,7 +19,7 @@ import { type Line, lineOf, textOf, timeOf, whiteBoxOf, wordOf, written } from '
  * ```
  */
 export function historyText(history: History): string {
-  return history.map(operation => `${jsonText(written(withNull(operation)))}\n`).join('')
+  return history.map(operation => `${jsonText(normalized(withNull(operation)))}\n`).join('')
 }
 
 /** JSON has no `undefined`, and a read without an output is rejected. */
@@ -119,8 +119,8 @@ function operationOf(line: Line): Operation {
 }
 
 /** Returns the operation, unless one of the line's other fields seems to hold its input or output. */
-function checkedFields(line: Line, others: object, fields: Parameters<typeof written>[0]): Operation {
-  const operation = written(fields)
+function checkedFields(line: Line, others: object, fields: Parameters<typeof normalized>[0]): Operation {
+  const operation = normalized(fields)
   const misnamed = misnamedField(operation, extraFields(others))
   return misnamed === undefined ? operation : line.refuse(`the field ${misnamed.meant}`, misnamed.got)
 }

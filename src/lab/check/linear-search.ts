@@ -105,7 +105,7 @@ export function searchOn(search: LinearSearch, budget: number): Progress {
   const limit = search.steps + budget
   while (search.steps < limit) {
     if (search.cursor < 0) {
-      placeReads(search)
+      appendReads(search)
       if (search.returned === search.times.returns.length) return 'found'
       search.cursor = isNew(search) ? (search.next[search.times.count] as number) : undo(search)
     } else {
@@ -150,14 +150,14 @@ function ringsOf({ count, returnAt }: Intervals): Pick<LinearSearch, 'next' | 'p
 }
 
 /** Appends every read that matches the state. One pass is enough, because reads do not change it. */
-function placeReads(search: LinearSearch): void {
+function appendReads(search: LinearSearch): void {
   const { times, isRead, next, states } = search
   let i = next[times.count] as number
   while (i !== times.count && (times.callAt[i] as number) < deadline(search)) {
     const after = next[i] as number
     if (isRead[i] === 1) {
       search.steps++
-      if (states.step(search.state, i) === search.state) place(search, i, search.state)
+      if (states.step(search.state, i) === search.state) append(search, i, search.state)
     }
     i = after
   }
@@ -175,7 +175,7 @@ function choose(search: LinearSearch): boolean {
         search.steps++
         const state = states.step(search.state, i)
         if (state >= 0) {
-          place(search, i, state)
+          append(search, i, state)
           return true
         }
       }
@@ -193,7 +193,7 @@ function deadline({ times, returned }: LinearSearch): number {
   return returned < times.returns.length ? (times.returnAt[times.returns[returned] as number] as number) : never
 }
 
-function place(search: LinearSearch, i: number, state: number): void {
+function append(search: LinearSearch, i: number, state: number): void {
   const { times, next, previous, isPlaced, placed } = search
   search.order[placed] = i
   search.stateBefore[placed] = search.state

@@ -83,7 +83,7 @@ export function searchSequentially(search: SequentialSearch, budget: number): Pr
   const limit = search.steps + budget
   while (search.steps < limit) {
     if (search.cursor === fresh) {
-      placeReads(search)
+      appendReads(search)
       if (search.missing === 0) return 'found'
       search.cursor = isNew(search) ? first : undo(search)
     } else {
@@ -111,7 +111,7 @@ function stateAfter({ tables, keyOf, inKey, seen, queues }: SequentialSearch, i:
 }
 
 /** One pass is enough, because reads change no state. */
-function placeReads(search: SequentialSearch): void {
+function appendReads(search: SequentialSearch): void {
   const { queues, isRead } = search
   for (let q = 0; q < queues.length; q++) {
     for (let i = nextOf(search, q); i >= 0 && isRead[i] === 1; i = nextOf(search, q)) {

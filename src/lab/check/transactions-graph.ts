@@ -64,8 +64,8 @@ export function dependencies(
 function listEdges({ edge, hub }: Builder, { part, versions, unseen }: ListOrder, list: number): void {
   const writers = versions.map(({ by }) => by.at)
   const beforeUnseen = unseenEdges({ edge, hub }, unique(unseen.map(({ by }) => by.at)), list)
-  for (const [place, writer] of writers.entries()) {
-    const next = writers[place + 1]
+  for (const [index, writer] of writers.entries()) {
+    const next = writers[index + 1]
     if (next === undefined) beforeUnseen(writer, edgeKind.ww)
     else edge(writer, next, edgeKind.ww, list)
   }
@@ -95,10 +95,10 @@ function unseenEdges({ edge, hub }: Builder, writers: readonly number[], list: n
   }
   const upTo = chain(writers)
   const from = chain([...writers].reverse()).reverse()
-  const placeOf = new Map(writers.map((writer, place) => [writer, place]))
+  const indexOf = new Map(writers.map((writer, index) => [writer, index]))
   return (start: number, kind: number): void => {
-    const place = placeOf.get(start) ?? writers.length
-    const [before, after] = [upTo[place - 1], from[place + 1]]
+    const index = indexOf.get(start) ?? writers.length
+    const [before, after] = [upTo[index - 1], from[index + 1]]
     if (before !== undefined) edge(start, before, kind, list)
     if (after !== undefined) edge(start, after, kind, list)
   }

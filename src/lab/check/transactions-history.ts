@@ -36,7 +36,7 @@ export interface Append {
   /** True for its transaction's last append to this list. No other transaction may read a list that ends earlier. */
   isLast: boolean
   /** Its index in the list, or Infinity if it was never read. */
-  place: number
+  index: number
 }
 
 /** A read by a successful transaction. */
@@ -169,6 +169,6 @@ export function anomalyOf(name: string, involved: readonly Pick<Transaction, 'op
   return anomaly(name, operations, why)
 }
 
-export function placeText(key: string | number, value: unknown): string {
+export function itemText(key: string | number, value: unknown): string {
   return `${show(value)} in ${show(key)}`
 }

@@ -9,10 +9,10 @@ import { valueKey } from './register-history'
 import {
   type Append,
   anomalyOf,
+  itemText,
   type ListPart,
   type ListRead,
   named,
-  placeText,
   type Transaction,
   type Transactions,
 } from './transactions-history'
@@ -48,15 +48,15 @@ export function listOrders({ all, lists }: Transactions): ListOrders {
       continue
     }
     const versions = (longest?.list ?? []).map(value => part.appends.get(valueKey(value)) as Append)
-    for (const [place, append] of versions.entries()) {
-      append.place = place
+    for (const [index, append] of versions.entries()) {
+      append.index = index
       happened[append.by.at] = true
     }
     const odd = oddRead(part, versions, longest)
     if (odd !== undefined) anomalies.push(odd)
     read.push({ part, versions, longest })
   }
-  const isUnseen = ({ place, by }: Append) => place === Infinity && happened[by.at] === true
+  const isUnseen = ({ index, by }: Append) => index === Infinity && happened[by.at] === true
   const orders = read.map(order => ({ ...order, unseen: [...order.part.appends.values()].filter(isUnseen) }))
   return { orders, happened, anomalies }
 }
@@ -72,10 +72,10 @@ function impossibleList(part: ListPart, read: ListRead): Anomaly | undefined {
   const seen = new Set<Append>()
   const counts = new Map<Transaction, number>()
   const reader = read.by
-  for (const [place, value] of read.list.entries()) {
+  for (const [index, value] of read.list.entries()) {
     const append = part.appends.get(valueKey(value))
-    const what = `${placeText(part.key, value)}, which ${named(reader)} read`
-    if (append === undefined) return unwritten(part, read, place)
+    const what = `${itemText(part.key, value)}, which ${named(reader)} read`
+    if (append === undefined) return unwritten(part, read, index)
     const writer = append.by
     if (seen.has(append)) return anomalyOf('duplicate', [writer, reader], `${what}, occurs twice.`)
     const count = counts.get(append.by) ?? 0
@@ -89,14 +89,14 @@ function impossibleList(part: ListPart, read: ListRead): Anomaly | undefined {
   return
 }
 
-function unwritten({ key, appends, failed }: ListPart, { by, list }: ListRead, place: number): Anomaly {
+function unwritten({ key, appends, failed }: ListPart, { by, list }: ListRead, index: number): Anomaly {
   const reader = by
-  const what = placeText(key, list[place])
-  const loser = failed.get(valueKey(list[place]))
+  const what = itemText(key, list[index])
+  const loser = failed.get(valueKey(list[index]))
   if (loser === undefined) {
     return anomalyOf('value out of thin air', [reader], `${named(reader)} read ${what}, which was never appended.`)
   }
-  const later = list.slice(place + 1).find(value => appends.has(valueKey(value)))
+  const later = list.slice(index + 1).find(value => appends.has(valueKey(value)))
   const aborted = `${what}, appended by ${named(loser)}, which failed`
   if (later === undefined) return anomalyOf('G1a', [loser, reader], `${named(reader)} read ${aborted}.`)
   const next = (appends.get(valueKey(later)) as Append).by
@@ -108,7 +108,7 @@ function unwritten({ key, appends, failed }: ListPart, { by, list }: ListRead, p
 function oddRead(part: ListPart, versions: readonly Append[], longest: ListRead | undefined): Anomaly | undefined {
   const values = (longest?.list ?? []).map(valueKey)
   for (const read of part.reads) {
-    const differs = read.list.findIndex((value, place) => valueKey(value) !== values[place])
+    const differs = read.list.findIndex((value, index) => valueKey(value) !== values[index])
     if (differs >= 0) return impossibleList(part, read) ?? incompatible(part, read, longest as ListRead, differs)
     const odd = ownMissing(part, read) ?? intermediate(part, read, versions[read.list.length - 1])
     if (odd !== undefined) return odd
@@ -116,22 +116,22 @@ function oddRead(part: ListPart, versions: readonly Append[], longest: ListRead 
   return
 }
 
-function incompatible({ key, appends }: ListPart, read: ListRead, longest: ListRead, place: number): Anomaly {
+function incompatible({ key, appends }: ListPart, read: ListRead, longest: ListRead, index: number): Anomaly {
   const readers = [read, longest].map(({ by }) => by)
-  const values = [read.list[place], longest.list[place]]
+  const values = [read.list[index], longest.list[index]]
   const writers = values.map(value => (appends.get(valueKey(value)) as Append).by)
   const [a, b] = readers.map(named)
   const [ofA, ofB] = values.map(show)
-  const why = `${a} read ${ofA} as value ${place + 1} of ${show(key)}, and ${b} read ${ofB} there.`
+  const why = `${a} read ${ofA} as value ${index + 1} of ${show(key)}, and ${b} read ${ofB} there.`
   return anomalyOf('incompatible order', [...readers, ...writers], why)
 }
 
 /** A transaction sees what it has appended, and not what it will append. */
 function ownMissing({ key }: ListPart, { by, list, own, ownBefore }: ListRead): Anomaly | undefined {
-  const wrong = own.find(({ nth, place }) => nth < ownBefore !== place < list.length)
+  const wrong = own.find(({ nth, index }) => nth < ownBefore !== index < list.length)
   if (wrong === undefined) return
   const isMissing = wrong.nth < ownBefore
-  const what = `${placeText(key, wrong.value)}, which it had ${isMissing ? 'appended before' : 'not appended yet'}`
+  const what = `${itemText(key, wrong.value)}, which it had ${isMissing ? 'appended before' : 'not appended yet'}`
   const why = `${named(by)} ${isMissing ? 'did not read' : 'read'} ${what}.`
   return anomalyOf('internal inconsistency', [by], why)
 }
@@ -140,6 +140,6 @@ function ownMissing({ key }: ListPart, { by, list, own, ownBefore }: ListRead): 
 function intermediate({ key }: ListPart, { by }: ListRead, last: Append | undefined): Anomaly | undefined {
   if (last === undefined || last.isLast || last.by === by) return
   const [writer, reader] = [named(last.by), named(by)]
-  const why = `${reader} read ${placeText(key, last.value)} as the last value, but ${writer} appended more in the same transaction.`
+  const why = `${reader} read ${itemText(key, last.value)} as the last value, but ${writer} appended more in the same transaction.`
   return anomalyOf('G1b', [last.by, by], why)
 }

@@ -16,9 +16,9 @@ import { dependencies, edgeKind, type KeptOrder } from './transactions-graph'
 import {
   type Append,
   anomalyOf,
+  itemText,
   type ListRead,
   named,
-  placeText,
   type Transaction,
   transactionsOf,
 } from './transactions-history'
@@ -185,9 +185,9 @@ function sortedBy(
   all: readonly Transaction[],
   happened: readonly boolean[],
 ): readonly Operation[] {
-  const placeOf = ({ at }: Transaction) => component[2 * at] as number
-  const those = all.filter(({ at }) => happened[at])
-  return those.sort((a, b) => placeOf(b) - placeOf(a)).map(({ operation }) => operation)
+  const rankOf = ({ at }: Transaction) => component[2 * at] as number
+  const committed = all.filter(({ at }) => happened[at])
+  return committed.sort((a, b) => rankOf(b) - rankOf(a)).map(({ operation }) => operation)
 }
 
 /**
@@ -224,10 +224,10 @@ function reasonOf(
   const lengths = (reader: Transaction) => part.reads.filter(({ by }) => by === reader).map(read => read.list.length)
   if (kind === edgeKind.wr) {
     const last = lengths(b).map(length => versions[length - 1])
-    return [`which read its ${placeText(part.key, last.find(append => append?.by === a)?.value)}`]
+    return [`which read its ${itemText(part.key, last.find(append => append?.by === a)?.value)}`]
   }
   const next = lengths(a).map(length => versions[length] ?? unseen.find(({ by }) => by === b))
-  return [`whose ${placeText(part.key, next.find(append => append?.by === b)?.value)} it did not see`]
+  return [`whose ${itemText(part.key, next.find(append => append?.by === b)?.value)} it did not see`]
 }
 
 /** The two values are adjacent, or the second was never read and so follows all that were. */
@@ -237,11 +237,11 @@ function appendReason(
   b: Transaction,
   inCycle: ReadonlySet<Transaction>,
 ): Reason {
-  const place = versions.findIndex(({ by }, i) => by === a && versions[i + 1]?.by === b)
-  const isRead = place >= 0
-  const first = versions[isRead ? place : versions.length - 1] as Append
-  const second = (isRead ? versions[place + 1] : unseen.find(({ by }) => by === b)) as Append
-  const length = isRead ? place + 2 : versions.length
+  const index = versions.findIndex(({ by }, i) => by === a && versions[i + 1]?.by === b)
+  const isRead = index >= 0
+  const first = versions[isRead ? index : versions.length - 1] as Append
+  const second = (isRead ? versions[index + 1] : unseen.find(({ by }) => by === b)) as Append
+  const length = isRead ? index + 2 : versions.length
   const witness = part.reads.find(({ by, list }) => inCycle.has(by) && list.length >= length) ?? (longest as ListRead)
   const saw = isRead ? 'read them' : `read only the first`
   const why = `which appended ${show(second.value)} to ${show(part.key)} after its ${show(first.value)}, as ${named(witness.by)} ${saw}`

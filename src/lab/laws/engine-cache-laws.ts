@@ -9,8 +9,8 @@ import {
   type EngineWorld,
   engineLaw,
   faultLaw,
+  fromBytes,
   manyBytes,
-  meaningOf,
   oddNames,
   outages,
   sameContent,
@@ -53,7 +53,7 @@ export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [
       await put(world, a, key, bytesOf(1))
       let before: unknown
       const replace = (bytes: Uint8Array | undefined) => {
-        before = bytes && meaningOf(bytes)
+        before = bytes && fromBytes(bytes)
         return bytesOf(2)
       }
       await b.update(key, replace, longMs, world.inTime)
@@ -74,7 +74,7 @@ export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [
     async world => {
       const [clients, key] = [times(3, world.client), world.name('x')]
       const addName = (at: number) => (before: Uint8Array | undefined) => {
-        const names = new Set(before && String(meaningOf(before)).split(' '))
+        const names = new Set(before && String(fromBytes(before)).split(' '))
         return bytesOf([...names.add(`c${at}`)].sort().join(' '))
       }
       await until(world, 'the updates of three clients in one value', async () => {
@@ -103,7 +103,7 @@ export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [
       const [a, b, key] = [world.client(), world.client(), world.name('x')]
       if (a.listen === undefined) return
       const received: string[] = []
-      const unsubscribe = await a.listen([key], (of, value) => received.push(`${of === key} ${meaningOf(value)}`))
+      const unsubscribe = await a.listen([key], (of, value) => received.push(`${of === key} ${fromBytes(value)}`))
       let n = 0
       await until(world, 'a notification of an update', async () => {
         await set(world, b, world.name('y'), bytesOf('other'))

@@ -15,7 +15,7 @@ import {
   engineLaw,
   type FaultPlan,
   faultLaw,
-  meaningOf,
+  fromBytes,
   sleep,
   underFaults,
 } from './engine-world'
@@ -74,7 +74,7 @@ async function race(world: StrongWorld, plan?: FaultPlan): Promise<void> {
       return sleep(5)
     }
     const [entry] = read.value
-    const before = entry?.value === undefined ? null : meaningOf(entry.value)
+    const before = entry?.value === undefined ? null : fromBytes(entry.value)
     recorder.ok(reading, { output: before })
     if (entry === undefined || world.below(3) === 0) return
     // Leave time for other clients and for faults.

@@ -11,8 +11,8 @@ import {
   type EngineWorld,
   engineLaw,
   faultLaw,
+  fromBytes,
   manyBytes,
-  meaningOf,
   oddNames,
   outages,
   sameContent,
@@ -40,7 +40,7 @@ async function follow(
   const received: Received = { messages: [], positions: [], gaps: 0 }
   await engine.follow(stream, after, {
     message(bytes, position) {
-      received.messages.push(meaningOf(bytes))
+      received.messages.push(fromBytes(bytes))
       received.positions.push(position)
     },
     gap: () => void received.gaps++,

@@ -4,12 +4,12 @@ import type { EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../..
 import {
   answerOf,
   bytesOf,
-  complain,
   demand,
   demandFailed,
   type EngineLaw,
   type EngineWorld,
   engineLaw,
+  failLaw,
   faultLaw,
   manyBytes,
   oddNames,
@@ -29,7 +29,7 @@ const triedBytesMax = 4 * 1024 * 1024
 /** Reads one key on a healthy engine. Most laws only need the default key. */
 export async function readOne(world: StrongWorld, engine: StrongEngine, key = world.name('x')): Promise<EngineEntry> {
   const entries = answerOf(await engine.read([key], world.inTime), 'a read')
-  if (entries.length !== 1 || entries[0]?.key !== key) complain(`a read of one key returned ${JSON.stringify(entries)}`)
+  if (entries.length !== 1 || entries[0]?.key !== key) failLaw(`a read of one key returned ${JSON.stringify(entries)}`)
   return entries[0]
 }
 

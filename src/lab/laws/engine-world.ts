@@ -70,7 +70,7 @@ export async function until<T>(
   for (let waitMs = 1; ; waitMs = Math.min(2 * waitMs, 100)) {
     const result = await poll()
     if (result) return result
-    if (systemClock.monotonicMs() > endMs) complain(`${what}: not within ${deadlineMs} ms`)
+    if (systemClock.monotonicMs() > endMs) failLaw(`${what}: not within ${deadlineMs} ms`)
     await sleep(waitMs)
   }
 }
@@ -128,12 +128,12 @@ export const closeAll = (all: readonly { close(): Promise<unknown> }[]): Promise
   Promise.all(all.map(each => each.close()))
 
 /** Fails the current law. */
-export function complain(detail: string): never {
+export function failLaw(detail: string): never {
   throw new InvariantError('law', detail)
 }
 
 export function demand(fact: boolean, problem: string): asserts fact {
-  if (!fact) complain(problem)
+  if (!fact) failLaw(problem)
 }
 
 export function demandFailed({ kind }: EngineOutcome<unknown>, what: string): void {
@@ -142,7 +142,7 @@ export function demandFailed({ kind }: EngineOutcome<unknown>, what: string): vo
 
 /** The value of an outcome that must be `ok`. */
 export function answerOf<T>(outcome: EngineOutcome<T> | Outcome<T>, what: string): T {
-  if (outcome.kind !== 'ok') complain(`${what}: expected ok, got ${outcome.kind}: ${outcome.reason}`)
+  if (outcome.kind !== 'ok') failLaw(`${what}: expected ok, got ${outcome.kind}: ${outcome.reason}`)
   return outcome.value
 }
 
@@ -153,7 +153,7 @@ export function bytesOf(value: number | string): Uint8Array {
 }
 
 /** The inverse of `bytesOf`. */
-export function meaningOf(bytes: Uint8Array): unknown {
+export function fromBytes(bytes: Uint8Array): unknown {
   return byteReader(bytes, 0, bytes.length).value()
 }
 

@@ -1,7 +1,7 @@
 /** Applies the actions of a schedule: client requests and faults. */
 
 import { lostWrites } from '../../core/base/protocol'
-import { addClients, takeTurn } from './client'
+import { addClients, submit } from './client'
 import { restore, rollBack, settleWrites } from './disk'
 import type { FaultKind } from './fault'
 import { randomBits } from './keyed-random'
@@ -10,7 +10,7 @@ import { addNode, localUsOf, setRate, startNode, stopNode, wallMsOf } from './no
 import { enqueue, entryKind, insert } from './queue'
 import { beginRecovery } from './recovery'
 import type { Action } from './schedule'
-import { beginFault, countFault, type NodeCell, runAt, type World } from './world'
+import { beginFault, countFault, runAt, type SimNode, type World } from './world'
 
 type ActionOf<Kind extends Action['kind']> = Action & { readonly kind: Kind }
 type NodeAction = Extract<Action, { readonly node: string }>
@@ -28,7 +28,7 @@ export function begin(world: World): void {
 
 function act(world: World, action: Action, index: number): void {
   if (action.kind === 'request') {
-    takeTurn(world, index)
+    submit(world, index)
     return
   }
   if (world.isCalm) return
@@ -53,7 +53,7 @@ function traceFault(world: World, action: Exclude<Action, { readonly kind: 'requ
 /** An action on a missing node does nothing. */
 function actOnNode(world: World, action: NodeAction): void {
   const node = world.byName.get(action.node)
-  if (node === undefined || node.isGone) return
+  if (node === undefined || node.hasLeft) return
   const { kind } = action
   const lasting = (forUs: number, end: () => void) => beginFault(world, kind, world.now + forUs, [], end)
   switch (kind) {
@@ -96,7 +96,7 @@ function actOnNode(world: World, action: NodeAction): void {
   node.pending.push(kind)
 }
 
-function resume(world: World, node: NodeCell): void {
+function resume(world: World, node: SimNode): void {
   if (!node.isPaused) return
   node.isPaused = false
   if (node.waiting.length > 0) countFault(world, 'pause')
@@ -106,7 +106,7 @@ function resume(world: World, node: NodeCell): void {
   }
 }
 
-function crash(world: World, node: NodeCell, action: Extract<NodeAction, { readonly forUs: number }>): void {
+function crash(world: World, node: SimNode, action: Extract<NodeAction, { readonly forUs: number }>): void {
   const { kind, forUs } = action
   const untilUs = world.now + forUs
   const stop = () => {
@@ -139,7 +139,7 @@ function crash(world: World, node: NodeCell, action: Extract<NodeAction, { reado
     // The clone runs at once. Later the original replaces it, with its own records.
     startNode(world, node)
     runAt(world, untilUs, () => {
-      if (world.isCalm || node.isGone) return
+      if (world.isCalm || node.hasLeft) return
       stop()
       restore(node, original)
       startNode(world, node)
@@ -148,7 +148,7 @@ function crash(world: World, node: NodeCell, action: Extract<NodeAction, { reado
   else startAfter(world, node, forUs)
 }
 
-function startAfter(world: World, node: NodeCell, afterUs: number): void {
+function startAfter(world: World, node: SimNode, afterUs: number): void {
   runAt(world, world.now + afterUs, () => {
     // During recovery, nodes outside the chosen quorum stay down until it has answered.
     if (!world.isCalm || world.core.includes(node.id)) startNode(world, node)
@@ -156,12 +156,12 @@ function startAfter(world: World, node: NodeCell, afterUs: number): void {
 }
 
 /** Removes a member, adds one, or both. Each remaining member is notified after its own delay. */
-function changeMembers(world: World, leaving: NodeCell | undefined, kind: FaultKind, afterUs = 0): void {
+function changeMembers(world: World, leaving: SimNode | undefined, kind: FaultKind, afterUs = 0): void {
   const staying = world.members.filter(id => id !== leaving?.id)
   if (kind === 'leave' && staying.length === 0) return
   if (leaving) {
     stopNode(world, leaving, kind)
-    leaving.isGone = true
+    leaving.hasLeft = true
   }
   countFault(world, kind)
   const joining = kind !== 'leave' && addNode(world, leaving?.journal !== undefined)
@@ -171,7 +171,7 @@ function changeMembers(world: World, leaving: NodeCell | undefined, kind: FaultK
   world.log?.({ kind: 'members', members })
   if (joining) startAfter(world, joining, afterUs)
   for (const id of staying) {
-    const { index } = world.byName.get(id) as NodeCell
+    const { index } = world.byName.get(id) as SimNode
     const wait = randomBits(world.salt, 0xb000 + index, epoch) % 20_000
     enqueue(world.queue, world.now + wait, entryKind.members, index, -1, 0, { members, epoch })
   }
@@ -191,7 +191,7 @@ function swizzle(world: World, { kind, clog, unclog, forUs }: ActionOf<'swizzle-
 }
 
 /** Selects the paths between a node and all other nodes. */
-function pathsAround({ index }: NodeCell): PathFilter {
+function pathsAround({ index }: SimNode): PathFilter {
   return (from, to) => (from === index) !== (to === index)
 }
 

@@ -4,10 +4,10 @@ import type { FaultKind } from './fault'
 import { between, randomBits } from './keyed-random'
 import { enqueue, entryKind } from './queue'
 import { traceText } from './trace-text'
-import { countFault, type NodeCell, runAt, type World, type Write } from './world'
+import { countFault, runAt, type SimNode, type World, type Write } from './world'
 
 /** Starts a write; `persisted` comes when it is done. Writes end in the order in which they began. */
-export function write(world: World, node: NodeCell, token: number, key: string, value: unknown): void {
+export function write(world: World, node: SimNode, token: number, key: string, value: unknown): void {
   const bits = randomBits(world.salt, 0x8000 + node.index, node.writeCount++)
   const at = Math.max(world.now + between(bits, world.schedule.rates.diskUs), node.lastWriteUs)
   node.lastWriteUs = at
@@ -18,30 +18,30 @@ export function write(world: World, node: NodeCell, token: number, key: string, 
     // Crash before the write completes.
     runAt(world, world.now + 1 + (bits % Math.max(1, at - world.now)), armed.crash)
   }
-  enqueue(world.queue, at, entryKind.persisted, node.index, -1, node.life, undefined)
+  enqueue(world.queue, at, entryKind.persisted, node.index, -1, node.instance, undefined)
   world.log?.({ node: node.id, kind: 'persist', token, text: `${key} = ${traceText(value)}` })
 }
 
 /** Completes the oldest write. There is one for each `persisted` entry of the running instance. */
-export function finishWrite(world: World, node: NodeCell): Write {
+export function finishWrite(world: World, node: SimNode): Write {
   const done = node.writes.shift() as Write
   store(world, node, done)
   return done
 }
 
-function store(world: World, node: NodeCell, { key, value }: Write): void {
+function store(world: World, node: SimNode, { key, value }: Write): void {
   put(node, { key, value })
   node.journal?.push({ atUs: world.now, key, value })
 }
 
 /** Undefined deletes the record. */
-function put(node: NodeCell, { key, value }: Pick<Write, 'key' | 'value'>): void {
+function put(node: SimNode, { key, value }: Pick<Write, 'key' | 'value'>): void {
   if (value === undefined) node.records.delete(key)
   else node.records.set(key, value)
 }
 
 /** Decides which pending writes survive a crash. */
-export function settleWrites(world: World, node: NodeCell, kind: FaultKind): void {
+export function settleWrites(world: World, node: SimNode, kind: FaultKind): void {
   let writes = node.writes.splice(0)
   if (writes.length > 0 && (kind === 'lost-write' || kind === 'torn-write')) {
     countFault(world, kind)
@@ -58,7 +58,7 @@ export function settleWrites(world: World, node: NodeCell, kind: FaultKind): voi
 }
 
 /** Restores the records of an earlier time. Returns false if nothing was written since. */
-export function rollBack(node: NodeCell, atUs: number): boolean {
+export function rollBack(node: SimNode, atUs: number): boolean {
   const journal = node.journal ?? []
   const kept = journal.filter(each => each.atUs <= atUs)
   if (kept.length === journal.length) return false
@@ -67,11 +67,11 @@ export function rollBack(node: NodeCell, atUs: number): boolean {
 }
 
 /** Rebuilds the records from a journal. */
-export function restore(node: NodeCell, writes: Journal): void {
+export function restore(node: SimNode, writes: Journal): void {
   node.records = new Map()
   for (const each of writes) put(node, each)
   // A later rollback must not restore the undone writes.
   node.journal?.splice(0, node.journal.length, ...writes)
 }
 
-export type Journal = Readonly<NonNullable<NodeCell['journal']>>
+export type Journal = Readonly<NonNullable<SimNode['journal']>>

@@ -42,7 +42,7 @@ export function scheduleOf(scenario: AnyScenario, seed: number): Schedule {
   const draw = diceOf(seed)
   const allowed = allowedOf(scenario)
   const span = drawSpan(draw, durationMs * 1000)
-  const faults = drawFaults(draw, actionsOf(scenario), nodes, span).map(fault => spared(fault, scenario))
+  const faults = drawFaults(draw, actionsOf(scenario), nodes, span).map(fault => limitDataLoss(fault, scenario))
   // A `replay` fault needs old messages, so 5 % of them are kept.
   const rates = drawRates(draw, allowed, faults.some(({ kind }) => kind === 'replay') ? 3277 : 0)
   const requests = workload === undefined ? [] : drawRequests(draw, workload, allowed, nodes, span)
@@ -51,7 +51,7 @@ export function scheduleOf(scenario: AnyScenario, seed: number): Schedule {
 }
 
 /** Redirects a data loss to one of the first `forgetfulNodes` nodes. */
-function spared(fault: Action, { forgetfulNodes }: AnyScenario): Action {
+function limitDataLoss(fault: Action, { forgetfulNodes }: AnyScenario): Action {
   if (forgetfulNodes === undefined || !('node' in fault) || !dataLossFaults.includes(fault.kind)) return fault
   return { ...fault, node: `n${1 + (Number(fault.node.slice(1)) % forgetfulNodes)}` }
 }

@@ -8,14 +8,14 @@ import { between, randomBits } from './keyed-random'
 import { type Entry, enqueue, entryKind, insert } from './queue'
 import type { Fate, Rates } from './schedule'
 import { traceText } from './trace-text'
-import { beginFault, countFault, countOnce, fail, type NodeCell, type World } from './world'
+import { beginFault, countFault, countOnce, fail, type SimNode, type World } from './world'
 
 /** The latency of messages that `schedule.fates` does not list. */
 const plainDelayUs = 1000
 /** The longest delay, as a multiple of the normal latency. */
 const tailMax = 1024
 
-export function send(world: World, from: NodeCell, to: string, message: unknown): void {
+export function send(world: World, from: SimNode, to: string, message: unknown): void {
   const number = ++world.messages
   const target = world.byName.get(to)
   world.log?.({ node: from.id, kind: 'send', to, message: number, text: traceText(message) })
@@ -39,7 +39,7 @@ export function send(world: World, from: NodeCell, to: string, message: unknown)
     const name = `${from.id}>${to}#${index}`
     const fate = fates === undefined ? drawnFate(world, path, index) : (fates[name] ?? normalFate)
     if (world.drawnFates) world.drawnFates[name] = fate
-    follow(world, path, number, message, fate)
+    applyFate(world, path, number, message, fate)
     return
   }
   const first = randomBits(world.salt, path, index)
@@ -48,7 +48,7 @@ export function send(world: World, from: NodeCell, to: string, message: unknown)
     arrive(world, path, number, message, usual, -1)
     return
   }
-  follow(world, path, number, message, drawnFate(world, path, index))
+  applyFate(world, path, number, message, drawnFate(world, path, index))
 }
 
 const normalFate: Fate = { delaysUs: [plainDelayUs] }
@@ -92,7 +92,7 @@ function drawnFate(world: World, path: number, index: number): Fate {
   }
 }
 
-function follow(world: World, path: number, number: number, message: unknown, fate: Fate): void {
+function applyFate(world: World, path: number, number: number, message: unknown, fate: Fate): void {
   const { delaysUs, flip = -1, replay } = fate
   if (delaysUs.length === 0) {
     countFault(world, 'loss')
@@ -141,7 +141,7 @@ export function passes(world: World, entry: Entry): boolean {
 }
 
 /** Flips one bit of a message. The run fails unless the decoder rejects it. */
-export function refusesDamage(world: World, entry: Entry): void {
+export function deliverCorrupted(world: World, entry: Entry): void {
   const { wire } = world.scenario
   if (wire === undefined) return
   const bytes = wire.encode(entry.body).slice()

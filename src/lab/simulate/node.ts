@@ -6,26 +6,26 @@ import { write } from './disk'
 import { randomBits } from './keyed-random'
 import { send } from './network'
 import { type Entry, enqueue, entryKind, insert } from './queue'
-import { countFault, countOnce, fail, type NodeCell, type World } from './world'
+import { countFault, countOnce, fail, type SimNode, type World } from './world'
 
 type Event = ProtocolEvent<unknown, unknown, unknown>
 type Effect = ProtocolEffect<unknown, unknown, unknown>
 
 /** Adds a node that has not started yet. */
-export function addNode(world: World, journaled: boolean): NodeCell {
+export function addNode(world: World, journaled: boolean): SimNode {
   const index = world.nodes.length
   const id = `n${index + 1}`
   const machine = world.scenario.protocol({ id })
-  const node: NodeCell = {
+  const node: SimNode = {
     id,
     index,
     machine,
     state: machine.initial,
     isUp: false,
-    isGone: false,
+    hasLeft: false,
     isPaused: false,
     waiting: [],
-    life: 0,
+    instance: 0,
     events: 0,
     timers: new Map(),
     records: new Map(),
@@ -50,10 +50,10 @@ export function addNode(world: World, journaled: boolean): NodeCell {
 }
 
 /** Starts a node, for the first time or again. */
-export function startNode(world: World, node: NodeCell): void {
-  if (node.isUp || node.isGone) return
+export function startNode(world: World, node: SimNode): void {
+  if (node.isUp || node.hasLeft) return
   node.isUp = true
-  node.life++
+  node.instance++
   node.state = node.machine.initial
   const damaged = node.damaged.splice(0)
   world.log?.({
@@ -64,7 +64,7 @@ export function startNode(world: World, node: NodeCell): void {
   })
   const { wallMs, monotonicMs, random } = momentOf(world, node)
   const records = new Map(node.records)
-  take(world, node, {
+  stepNode(world, node, {
     kind: 'start',
     members: world.members,
     epoch: world.epoch,
@@ -77,11 +77,11 @@ export function startNode(world: World, node: NodeCell): void {
 }
 
 /** Discards the node's memory, timers and queued events. */
-export function stopNode(world: World, node: NodeCell, text: string): void {
+export function stopNode(world: World, node: SimNode, text: string): void {
   if (!node.isUp) return
   node.isUp = false
   node.isPaused = false
-  node.life++
+  node.instance++
   node.waiting.length = 0
   for (const timer of node.timers.values()) timer.live = false
   node.timers.clear()
@@ -90,14 +90,14 @@ export function stopNode(world: World, node: NodeCell, text: string): void {
 }
 
 /** Both clocks and a random number. */
-export function momentOf(world: World, node: NodeCell): Moment {
+export function momentOf(world: World, node: SimNode): Moment {
   const local = localUsOf(world, node)
   const random = randomBits(world.salt, 0x6000 + node.index, node.events++)
   return { wallMs: wallMsOf(node, local), monotonicMs: Math.floor(local / 1000), random }
 }
 
 /** Runs one step and its effects, then checks the scenario's invariant. */
-export function take(world: World, node: NodeCell, event: Event): void {
+export function stepNode(world: World, node: SimNode, event: Event): void {
   world.steps++
   if (node.pending.length > 0) for (const kind of node.pending.splice(0)) countFault(world, kind)
   let effects: readonly Effect[]
@@ -110,7 +110,7 @@ export function take(world: World, node: NodeCell, event: Event): void {
     fail(world, 'throw', `The machine of ${node.id} threw on an event of kind ${event.kind}: ${why}`)
     return
   }
-  for (let i = 0; i < effects.length; i++) carryOut(world, node, effects[i] as Effect)
+  for (let i = 0; i < effects.length; i++) runEffect(world, node, effects[i] as Effect)
   const { always, settled } = world.scenario
   if (always === undefined && settled === undefined) return
   world.cluster.set(node.id, node.state)
@@ -118,7 +118,7 @@ export function take(world: World, node: NodeCell, event: Event): void {
   if (wrong !== undefined) fail(world, 'always', wrong)
 }
 
-function carryOut(world: World, node: NodeCell, effect: Effect): void {
+function runEffect(world: World, node: SimNode, effect: Effect): void {
   switch (effect.kind) {
     case 'send':
       send(world, node, effect.to, effect.message)
@@ -144,14 +144,14 @@ function carryOut(world: World, node: NodeCell, effect: Effect): void {
 /** The body of a timer's entry in the queue. */
 export type TimerEffect = Extract<ProtocolEffect<never, never, never>, { readonly kind: 'timer' }>
 
-function setTimer(world: World, node: NodeCell, effect: TimerEffect): void {
+function setTimer(world: World, node: SimNode, effect: TimerEffect): void {
   const { timer, afterMs } = effect
   cancelTimer(node, timer)
   const at = world.now + virtualUs(node, Math.max(0, Math.floor(afterMs * 1000)))
-  node.timers.set(timer, enqueue(world.queue, at, entryKind.timer, node.index, -1, node.life, effect))
+  node.timers.set(timer, enqueue(world.queue, at, entryKind.timer, node.index, -1, node.instance, effect))
 }
 
-function cancelTimer(node: NodeCell, timer: string): void {
+function cancelTimer(node: SimNode, timer: string): void {
   const entry = node.timers.get(timer)
   if (entry === undefined) return
   entry.live = false
@@ -162,7 +162,7 @@ function cancelTimer(node: NodeCell, timer: string): void {
 const slowUsMax = 100_000
 
 /** Returns false if the node is down (the entry is lost), paused (it is queued) or slow (it is postponed). */
-export function isReady(world: World, node: NodeCell, entry: Entry): boolean {
+export function isReady(world: World, node: SimNode, entry: Entry): boolean {
   if (!node.isUp) return false
   if (node.isPaused) {
     node.waiting.push(entry)
@@ -182,22 +182,22 @@ export function isReady(world: World, node: NodeCell, entry: Entry): boolean {
 const epochMs = 1_750_000_000_000
 
 /** Reads the node's monotonic clock. */
-export function localUsOf(world: World, node: NodeCell): number {
+export function localUsOf(world: World, node: SimNode): number {
   const passed = world.now + world.daysUs - node.sinceUs
   return node.localUs + passed + (node.ppm === 0 ? 0 : Math.floor((passed * node.ppm) / 1_000_000))
 }
 
-export function wallMsOf(node: NodeCell, localUs: number): number {
+export function wallMsOf(node: SimNode, localUs: number): number {
   return node.frozenMs ?? epochMs + Math.floor(localUs / 1000) + node.wallMs
 }
 
 /** Converts a duration on the node's clock to virtual time. */
-function virtualUs(node: NodeCell, localUs: number): number {
+function virtualUs(node: SimNode, localUs: number): number {
   return node.ppm === 0 ? localUs : Math.max(1, Math.floor((localUs * 1_000_000) / (1_000_000 + node.ppm)))
 }
 
 /** Sets the drift from now on, in parts per million. */
-export function setRate(world: World, node: NodeCell, ppm: number): void {
+export function setRate(world: World, node: SimNode, ppm: number): void {
   node.localUs = localUsOf(world, node)
   node.sinceUs = world.now + world.daysUs
   node.ppm = ppm

@@ -3,11 +3,11 @@
  * nodes are healed and must settle.
  */
 
-import { limitPatience } from './client'
+import { limitTimeouts } from './client'
 import { randomBits, shuffledBy } from './keyed-random'
 import { addCuts, pathsWhere } from './network'
 import { startNode } from './node'
-import { fail, type NodeCell, type World } from './world'
+import { fail, type SimNode, type World } from './world'
 
 /** Stops all faults, and cuts the core off from the other nodes. */
 export function beginRecovery(world: World): void {
@@ -19,7 +19,7 @@ export function beginRecovery(world: World): void {
   world.core = coreOf(world)
   world.log?.({ kind: 'calm' })
   isolateCore(world, 1)
-  limitPatience(world)
+  limitTimeouts(world)
   startCore(world)
 }
 
@@ -38,17 +38,17 @@ function isolateCore(world: World, by: 1 | -1): void {
 }
 
 function startCore(world: World): void {
-  for (const id of world.core) startNode(world, world.byName.get(id) as NodeCell)
+  for (const id of world.core) startNode(world, world.byName.get(id) as SimNode)
 }
 
 /** Advances the recovery after each event. Returns true when the run is over. */
 export function isSettled(world: World, isIdle: boolean): boolean {
   const { settled, settleSteps = 20_000 } = world.scenario
-  const isSpent = isIdle || world.steps - world.calmSteps > settleSteps || world.turns > world.turnsMax
+  const isSpent = isIdle || world.steps - world.calmSteps > settleSteps || world.handled > world.handledMax
   const why = () => (isIdle ? 'no events are left' : `${settleSteps} steps were not enough`)
   if (world.openOperations > 0) {
     if (!isSpent) return false
-    const who = world.isWhole ? 'the nodes' : `the core of ${world.core.join(', ')}`
+    const who = world.isHealed ? 'the nodes' : `the core of ${world.core.join(', ')}`
     fail(
       world,
       'settle',
@@ -56,16 +56,16 @@ export function isSettled(world: World, isIdle: boolean): boolean {
     )
     return true
   }
-  if (!world.isWhole) {
+  if (!world.isHealed) {
     if (settled === undefined) return true
-    world.isWhole = true
+    world.isHealed = true
     isolateCore(world, -1)
     world.core = world.members
     startCore(world)
     return false
   }
   // `settled` costs more than a step, so it does not run after each one.
-  if (!isSpent && world.turns % 16 !== 0) return false
+  if (!isSpent && world.handled % 16 !== 0) return false
   const lacking = settled?.(world.cluster, world.history)
   if (lacking === undefined) return true
   if (!isSpent) return false

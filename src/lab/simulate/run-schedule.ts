@@ -3,15 +3,15 @@
 import { begin } from './action'
 import { closeOpen } from './client'
 import { finishWrite } from './disk'
-import { dropOnArrival, passes, refusesDamage, senderOf } from './network'
-import { isReady, momentOf, type TimerEffect, take } from './node'
+import { deliverCorrupted, dropOnArrival, passes, senderOf } from './network'
+import { isReady, momentOf, stepNode, type TimerEffect } from './node'
 import { dequeue, type Entry, entryKind } from './queue'
 import { isSettled } from './recovery'
 import type { Run, TraceEntry } from './run'
 import type { AnyScenario } from './scenario'
 import type { Fate, Schedule } from './schedule'
 import { traceHash, traceText } from './trace-text'
-import { type Asked, emptyWorld, fail, faultsOf, type NodeCell, type World } from './world'
+import { emptyWorld, fail, faultsOf, type PendingRequest, type SimNode, type World } from './world'
 
 /** Options of {@link runSchedule}. */
 export interface RunOptions {
@@ -75,16 +75,16 @@ function play(world: World): void {
     if (!entry.live) continue
     // Every event gets a distinct time.
     world.now = entry.at > world.now ? entry.at : world.now + 1
-    world.turns++
+    world.handled++
     if (entry.kind === entryKind.task) (entry.body as () => void)()
     else if (entry.kind === entryKind.deliver) deliver(world, entry)
     else dispatch(world, entry)
     if (world.problem !== undefined || (world.isCalm && isSettled(world, false))) break
-    if (world.turns > world.turnsMax) {
+    if (world.handled > world.handledMax) {
       fail(
         world,
         'settle',
-        `The run reached the limit of ${world.turnsMax} events before the faults stopped. Look for a loop of messages or timers.`,
+        `The run reached the limit of ${world.handledMax} events before the faults stopped. Look for a loop of messages or timers.`,
       )
       break
     }
@@ -95,7 +95,7 @@ function play(world: World): void {
 
 function deliver(world: World, entry: Entry): void {
   if (!passes(world, entry)) return
-  if (entry.flip >= 0) refusesDamage(world, entry)
+  if (entry.flip >= 0) deliverCorrupted(world, entry)
   else if (world.nodes[entry.node]!.isUp) dispatch(world, entry)
   else dropOnArrival(world, entry, 'the node is down')
 }
@@ -103,9 +103,9 @@ function deliver(world: World, entry: Entry): void {
 /** Converts a queue entry to a protocol event, and passes it to the node. */
 function dispatch(world: World, entry: Entry): void {
   const { kind, number, body } = entry
-  const node = world.nodes[entry.node] as NodeCell
+  const node = world.nodes[entry.node] as SimNode
   // Timers and disk writes do not survive a restart.
-  const isObsolete = (kind === entryKind.timer || kind === entryKind.persisted) && number !== node.life
+  const isObsolete = (kind === entryKind.timer || kind === entryKind.persisted) && number !== node.instance
   if (isObsolete || !isReady(world, node, entry)) return
   // Each event lists these three, because a spread would slow down every step.
   const { wallMs, monotonicMs, random } = momentOf(world, node)
@@ -113,24 +113,30 @@ function dispatch(world: World, entry: Entry): void {
   if (kind === entryKind.deliver) {
     const from = senderOf(world, entry)
     world.log?.({ step, node: node.id, kind: 'deliver', from, message: number, text: traceText(body) })
-    take(world, node, { kind: 'message', from, message: body, wallMs, monotonicMs, random })
+    stepNode(world, node, { kind: 'message', from, message: body, wallMs, monotonicMs, random })
   } else if (kind === entryKind.timer) {
     const { timer, detail } = body as TimerEffect
     world.log?.({ step, node: node.id, kind: 'timer', timer })
     node.timers.delete(timer)
-    if (detail === undefined) take(world, node, { kind: 'timer', timer, wallMs, monotonicMs, random })
-    else take(world, node, { kind: 'timer', timer, detail, wallMs, monotonicMs, random })
+    if (detail === undefined) stepNode(world, node, { kind: 'timer', timer, wallMs, monotonicMs, random })
+    else stepNode(world, node, { kind: 'timer', timer, detail, wallMs, monotonicMs, random })
   } else if (kind === entryKind.persisted) {
     const { token, key } = finishWrite(world, node)
     world.log?.({ step, node: node.id, kind: 'persisted', token, text: key })
-    take(world, node, { kind: 'persisted', token, wallMs, monotonicMs, random })
+    stepNode(world, node, { kind: 'persisted', token, wallMs, monotonicMs, random })
   } else if (kind === entryKind.request) {
-    const { operation, request, attempt } = body as Asked
+    const { operation, request, attempt } = body as PendingRequest
     world.log?.({ step, node: node.id, kind: 'asked', operation })
     // Once the client has retried, a delayed first attempt counts as a retry too, so at most one is the first.
-    take(world, node, { kind: 'request', operation, request, isRetry: attempt > 1, wallMs, monotonicMs, random })
+    stepNode(world, node, { kind: 'request', operation, request, isRetry: attempt > 1, wallMs, monotonicMs, random })
   } else
-    take(world, node, { kind: 'members', ...(body as Pick<World, 'members' | 'epoch'>), wallMs, monotonicMs, random })
+    stepNode(world, node, {
+      kind: 'members',
+      ...(body as Pick<World, 'members' | 'epoch'>),
+      wallMs,
+      monotonicMs,
+      random,
+    })
 }
 
 /** Checks the clients' history, unless the run has already failed. */

@@ -127,7 +127,7 @@ function historySection({ history, problem }: Run, isTraced: boolean): string {
   if (history.length === 0) return ''
   const layout = historyLayout(history, problem?.verdict ?? undecided('', 0, ''))
   const untraced = isTraced ? '' : noteHtml('This run kept no trace, so its steps cannot be shown.')
-  const intro = tag('div.intro', {}, '<h2>What the clients saw</h2>', untraced, noteHtml(layout.leftOut))
+  const intro = tag('div.intro', {}, '<h2>What the clients saw</h2>', untraced, noteHtml(layout.note))
   return tag('section', {}, intro, historySvg(layout, isTraced))
 }
 

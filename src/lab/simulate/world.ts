@@ -11,7 +11,7 @@ import type { Problem, TraceEntry } from './run'
 import type { AnyScenario } from './scenario'
 import type { Fate, Schedule } from './schedule'
 
-export interface NodeCell {
+export interface SimNode {
   readonly id: string
   readonly index: number
   readonly machine: Machine<
@@ -22,12 +22,12 @@ export interface NodeCell {
   state: unknown
   isUp: boolean
   /** True once it has left the cluster permanently. */
-  isGone: boolean
+  hasLeft: boolean
   isPaused: boolean
   /** The events that arrived during a pause. */
   readonly waiting: Entry[]
   /** Changes at each start and stop, which invalidates earlier timers and disk writes. */
-  life: number
+  instance: number
   /** Counts events, for the random numbers. */
   events: number
   readonly timers: Map<string, Entry>
@@ -79,18 +79,18 @@ export interface ActiveFault {
   tookEffect: boolean
 }
 
-export interface ClientCell {
+export interface SimClient {
   readonly index: number
   /** Its name in the history, which changes after each unknown outcome. */
   process: string
   generation: number
   operations: number
-  asked: Asked | undefined
+  pending: PendingRequest | undefined
   /** The action indexes of its queued requests. */
-  readonly turns: number[]
+  readonly queued: number[]
 }
 
-export interface Asked {
+export interface PendingRequest {
   readonly operation: OperationId
   readonly action: number
   readonly request: unknown
@@ -109,9 +109,9 @@ export interface World {
   readonly schedule: Schedule
   readonly salt: number
   readonly queue: Queue
-  readonly nodes: NodeCell[]
-  readonly byName: Map<string, NodeCell>
-  readonly clients: ClientCell[]
+  readonly nodes: SimNode[]
+  readonly byName: Map<string, SimNode>
+  readonly clients: SimClient[]
   readonly history: Operation[]
   /** The number of nodes, including those that join later. A network path has the index `from * size + to`. */
   readonly size: number
@@ -139,8 +139,8 @@ export interface World {
   messages: number
   rolls: number
   /** The number of queue entries handled. */
-  turns: number
-  readonly turnsMax: number
+  handled: number
+  readonly handledMax: number
   /** The time at which all faults stop, followed by the step count at that time. */
   readonly calmUs: number
   calmSteps: number
@@ -148,7 +148,7 @@ export interface World {
   /** The nodes that must be reachable after the faults stop: first a quorum, then all. */
   core: readonly string[]
   /** True once all nodes are healed. */
-  isWhole: boolean
+  isHealed: boolean
   /** The requests that are neither answered nor abandoned, including future ones. */
   openOperations: number
   problem: Problem | undefined
@@ -186,13 +186,13 @@ export function emptyWorld(scenario: AnyScenario, schedule: Schedule): World {
     steps: 0,
     messages: 0,
     rolls: 0,
-    turns: 0,
-    turnsMax: 200_000 + 20 * (scenario.settleSteps ?? 20_000),
+    handled: 0,
+    handledMax: 200_000 + 20 * (scenario.settleSteps ?? 20_000),
     calmUs: schedule.durationUs,
     calmSteps: 0,
     isCalm: false,
     core: [],
-    isWhole: false,
+    isHealed: false,
     openOperations: 0,
     problem: undefined,
   }

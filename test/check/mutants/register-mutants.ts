@@ -19,7 +19,7 @@ export interface CheckerMutant {
   /** What goes wrong, in one sentence. */
   readonly story: string
   /** What the mutant says of a history, and what is true. */
-  readonly says: (history: History) => unknown
+  readonly check: (history: History) => unknown
   readonly truth: (history: History) => unknown
 }
 
@@ -40,8 +40,8 @@ function byZones(
 const passes = (history: History) => checkRegister(history, options).kind === 'ok'
 const isForward = ({ end, call }: Zone) => end < call
 
-function atomic(name: string, story: string, says: (history: History) => boolean): CheckerMutant {
-  return { name, story, says, truth: isLinearizable }
+function atomic(name: string, story: string, check: (history: History) => boolean): CheckerMutant {
+  return { name, story, check, truth: isLinearizable }
 }
 
 export const registerMutants: readonly CheckerMutant[] = [
@@ -152,46 +152,46 @@ export const registerMutants: readonly CheckerMutant[] = [
   {
     name: 'weak regularity with closed intervals',
     story: 'A write that starts when another ends supersedes it.',
-    says: history => weakBy(history, (end, call) => end <= call),
+    check: history => weakBy(history, (end, call) => end <= call),
     truth: isWeaklyRegular,
   },
   {
     name: 'weak regularity of the last write called',
     story:
       'A read must give the value of the write that was called last before it, though writes at once may be in either order.',
-    says: history => weakBy(history, (end, call) => end < call, true),
+    check: history => weakBy(history, (end, call) => end < call, true),
     truth: isWeaklyRegular,
   },
   {
     name: 'write order left out',
     story: 'Each read is looked at by itself, so that two reads may order two finished writes differently.',
-    says: history => checkRegular(history, 'weak', options).kind === 'ok',
+    check: history => checkRegular(history, 'weak', options).kind === 'ok',
     truth: isWriteOrderRegular,
   },
   {
     name: 'write order as linearizability',
     story: 'That a value was read orders later reads, which regularity does not ask for.',
-    says: passes,
+    check: passes,
     truth: isWriteOrderRegular,
   },
   {
     name: 'lag of single reads',
     story: 'The largest lag of a read by itself counts as the lag of the key, though reads together may need more.',
-    says: history =>
+    check: history =>
       Math.max(0, ...timeStaleness(history, options).keys.flatMap(({ reads }) => reads.map(({ lag }) => lag))),
     truth: leastLag,
   },
   {
     name: 'lag that moves everything',
     story: 'Reads are called and end earlier, so one that was concurrent with its write ends before it.',
-    says: history =>
+    check: history =>
       leastLagBy(history, (read, lag) => ({ ...read, call: read.call - lag, return: endOf(read) - lag })),
     truth: leastLag,
   },
   {
     name: 'expiry from the call',
     story: 'The time of a value runs from the call of its write, though it may take effect as late as the return.',
-    says: history =>
+    check: history =>
       checkWeak(
         history.map(operation =>
           operation.name === 'write' && operation.outcome === 'ok'
@@ -205,7 +205,7 @@ export const registerMutants: readonly CheckerMutant[] = [
   {
     name: 'expiry at the end of the read',
     story: 'A read must end before the value expires, though it may have taken effect earlier.',
-    says: history =>
+    check: history =>
       checkWeak(
         history.map(operation =>
           operation.name === 'read' && operation.outcome === 'ok'

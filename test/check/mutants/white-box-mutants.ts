@@ -10,11 +10,11 @@ import {
 } from 'meldkit/check'
 import { kindOf } from '../support/kind'
 
-interface Mutant<Says> {
+interface Mutant<Check> {
   readonly name: string
   /** What goes wrong, in one sentence. */
   readonly story: string
-  readonly says: Says
+  readonly check: Check
 }
 
 type Convergence = (observations: readonly Observation[]) => boolean
@@ -26,14 +26,14 @@ export const convergenceMutants: readonly Mutant<Convergence>[] = [
   {
     name: 'vectors as they come',
     story: 'Vectors are compared in the order of their keys, so the same dots pass for others.',
-    says: observations =>
+    check: observations =>
       isOk(checkConvergence(observations.map(one => ({ ...one, seen: JSON.stringify(one.seen) })))) &&
       isOk(checkConvergence(observations.map(one => ({ ...one, bytes: '' })))),
   },
   {
     name: 'only in the end',
     story: 'Only what each replica held last is compared.',
-    says: observations =>
+    check: observations =>
       isOk(
         checkConvergence(
           observations.filter(({ replica, at }, i) =>
@@ -45,18 +45,18 @@ export const convergenceMutants: readonly Mutant<Convergence>[] = [
   {
     name: 'replicas apart',
     story: 'Each replica is compared with itself only.',
-    says: observations =>
+    check: observations =>
       observations.every(({ replica }) => isOk(checkConvergence(observations.filter(one => one.replica === replica)))),
   },
   {
     name: 'shrinking allowed',
     story: 'What a replica has seen is not compared with what it had seen before.',
-    says: observations => isOk(checkConvergence(observations.map((one, i) => ({ ...one, replica: String(i) })))),
+    check: observations => isOk(checkConvergence(observations.map((one, i) => ({ ...one, replica: String(i) })))),
   },
   {
     name: 'the last first',
     story: 'Of observations at the same time the last in the list is taken for the first.',
-    says: observations => isOk(checkConvergence([...observations].reverse())),
+    check: observations => isOk(checkConvergence([...observations].reverse())),
   },
 ]
 
@@ -64,7 +64,7 @@ export const durabilityMutants: readonly Mutant<Durability>[] = [
   {
     name: 'unknown as acknowledged',
     story: 'An update of unknown outcome must last as well.',
-    says: (history, seenAtEnd, inReads) =>
+    check: (history, seenAtEnd, inReads) =>
       isOk(
         checkAcknowledged(
           history.map(one => ({ ...one, outcome: 'ok' as const })),
@@ -76,19 +76,19 @@ export const durabilityMutants: readonly Mutant<Durability>[] = [
   {
     name: 'one replica is enough',
     story: 'An update lasts when any replica has it.',
-    says: (history, seenAtEnd, inReads) =>
+    check: (history, seenAtEnd, inReads) =>
       isOk(checkAcknowledged(history, [], { inReads })) &&
       (seenAtEnd.length === 0 || seenAtEnd.some(end => isOk(checkAcknowledged(history, [end])))),
   },
   {
     name: 'reads not asked',
     story: 'Only the end counts, though reads were promised to be fresh.',
-    says: (history, seenAtEnd) => isOk(checkAcknowledged(history, seenAtEnd)),
+    check: (history, seenAtEnd) => isOk(checkAcknowledged(history, seenAtEnd)),
   },
   {
     name: 'keys mixed',
     story: 'A read must have the updates of other keys, too.',
-    says: (history, seenAtEnd, inReads) =>
+    check: (history, seenAtEnd, inReads) =>
       isOk(
         checkAcknowledged(
           history.map(one => ({ ...one, key: '' })),
@@ -100,7 +100,7 @@ export const durabilityMutants: readonly Mutant<Durability>[] = [
   {
     name: 'reads that touch',
     story: 'A read that starts when an update ends must have it.',
-    says: (history, seenAtEnd, inReads) =>
+    check: (history, seenAtEnd, inReads) =>
       isOk(
         checkAcknowledged(
           history.map(one =>

@@ -96,13 +96,13 @@ function parseStoreLog(log: string): History {
  * it.
  */
 function renamedAfterUnknown(history: History): History {
-  const lives = new Map<string, number>()
+  const generations = new Map<string, number>()
   return history
     .toSorted((a, b) => a.call - b.call)
     .map(operation => {
-      const life = lives.get(operation.process) ?? 0
-      if (operation.outcome === 'unknown') lives.set(operation.process, life + 1)
-      return life === 0 ? operation : { ...operation, process: `${operation.process}.${life}` }
+      const generation = generations.get(operation.process) ?? 0
+      if (operation.outcome === 'unknown') generations.set(operation.process, generation + 1)
+      return generation === 0 ? operation : { ...operation, process: `${operation.process}.${generation}` }
     })
 }
 

@@ -44,8 +44,8 @@ function intervals(dice: Dice, { operations, processes, keys }: Shape): Operatio
     const call = clock.at + dice(2)
     const end = call + dice(Math.max(1, times >> 1))
     const outcome = dice(10) < 7 ? 'ok' : dice(2) === 0 ? 'failed' : 'unknown'
-    const life = clock.lives === 0 ? '' : `.${clock.lives}`
-    const common = { process: `${clock.name}${life}`, key: `k${dice(keys)}`, name: '', outcome, call } as const
+    const generation = clock.lives === 0 ? '' : `.${clock.lives}`
+    const common = { process: `${clock.name}${generation}`, key: `k${dice(keys)}`, name: '', outcome, call } as const
     drafts.push(outcome === 'unknown' && dice(2) === 0 ? common : { ...common, return: end })
     clock.at = end + 1
     if (outcome === 'unknown') clock.lives++
