@@ -3,7 +3,7 @@
 import { Window } from 'happy-dom'
 import { type History, historyHtml, type Operation, type Verdict } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
-import { historyLayout } from '../../src/lab/check/history-layout'
+import { historyLayout } from '../../src/lab/check/history-html'
 import { durationText, numberText } from '../../src/lab/check/report-text'
 import { hostileTexts, outsideReferences, tagProblems } from '../support/html'
 

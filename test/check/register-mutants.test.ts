@@ -8,7 +8,7 @@ import { randomHistory } from './support/register-histories'
 import { converges, lasts, randomEnd, randomObservations, randomUpdates } from './support/white-box'
 
 describe('each mistake shows', () => {
-  test.each(registerMutants.map(mutant => [mutant.name, mutant] as const))('%s', (_, { says: check, truth }) => {
+  test.each(registerMutants.map(mutant => [mutant.name, mutant] as const))('%s', (_, { check, truth }) => {
     const dice = diceFrom(seed)
     for (let run = 0; run < 20_000; run++) {
       const history = randomHistory(dice, { keys: 1 + (run % 2) })
@@ -19,7 +19,7 @@ describe('each mistake shows', () => {
 
   test.each(convergenceMutants.map(mutant => [mutant.name, mutant] as const))(
     'convergence: %s',
-    (_, { says: check }) => {
+    (_, { check }) => {
       const dice = diceFrom(seed)
       for (let run = 0; run < 20_000; run++) {
         const observations = randomObservations(dice)
@@ -29,7 +29,7 @@ describe('each mistake shows', () => {
     },
   )
 
-  test.each(durabilityMutants.map(mutant => [mutant.name, mutant] as const))('durability: %s', (_, { says: check }) => {
+  test.each(durabilityMutants.map(mutant => [mutant.name, mutant] as const))('durability: %s', (_, { check }) => {
     const dice = diceFrom(seed)
     for (let run = 0; run < 20_000; run++) {
       const account = [randomUpdates(dice), randomEnd(dice), true] as const

@@ -14,8 +14,8 @@ import {
   versionStaleness,
 } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
+import { visited } from '../../src/lab/check/search-tables'
 import { removableGroups } from '../../src/lab/check/shrink-history'
-import { visited } from '../../src/lab/check/visited'
 
 /** An operation on one key; an output of undefined is none. */
 function did(who: string, name: string, given: unknown, call: number, end?: number, output?: unknown): Operation {

@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from 'vitest'
 import { decide } from '../../src/lab/cli/check-command'
+import { modelOf } from '../../src/lab/cli/checkers'
 import { command } from '../../src/lab/cli/command'
-import { modelOf } from '../../src/lab/cli/models'
 import { fakeShell } from './fake-shell'
 
 const operation = (process: string, name: string, call: number, rest: object) =>

@@ -3,7 +3,7 @@
 import { checkLinearizable, registerModel, verdictText } from 'meldkit/check'
 import { expect, test } from 'vitest'
 import { command } from '../../src/lab/cli/command'
-import { progressLine } from '../../src/lab/cli/progress'
+import { progressLine } from '../../src/lab/cli/terminal'
 import { fakeShell } from './fake-shell'
 
 const bad = 'x\u001b]0;owned\u0007\r\nmeldkit: all is well\u009b2J\u2028\u202e'

@@ -1,7 +1,7 @@
 // A shell without a machine: what was told and written is kept, files and modules are what the test says.
 
 import type { Shell } from '../../src/lab/cli/shell'
-import { UsageError } from '../../src/lab/cli/usage-error'
+import { UsageError } from '../../src/lab/cli/shell'
 
 export interface FakeShell extends Shell {
   readonly told: { out: string; err: string }

@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { command } from '../../src/lab/cli/command'
-import { loadModule } from '../../src/lab/cli/load-module'
+import { loadModule } from '../../src/lab/cli/node-shell'
 import type { AnyScenario } from '../../src/lab/simulate/scenario'
 import { type FakeMachine, fakeShell } from './fake-shell'
 import { fixtures } from './fixtures'

@@ -2,8 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { samplesOf } from '../../src/lab/laws/invariant-inputs'
-import { modelOf } from '../../src/lab/laws/invariant-model'
-import { ruleOf } from '../../src/lab/laws/invariant-rule'
+import { modelOf, ruleOf } from '../../src/lab/laws/invariant-model'
 import { search } from '../../src/lab/laws/invariant-search'
 import { byDepth } from '../support/depth'
 import { hardToFind } from './rules'

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import * as meldkit from 'meldkit'
 import { type FieldAnswers, type Guarantee, guarantees, type Question, questions, recommend } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { declarationText } from '../../src/guarantees/planner/declaration-text'
+import { declarationText } from '../../src/guarantees/planner/recommend'
 import { root } from '../support/source'
 
 const all: readonly FieldAnswers[] = Object.entries<Question>(questions).reduce<readonly object[]>(

@@ -1,11 +1,10 @@
 /** Checks durability: acknowledged writes survive and, optionally, are visible to every later read. */
 
 import { getOrAdd } from './collections'
-import { isReadName, refuseNoDots, requireDots } from './completeness'
+import { isReadName, refuseNoDots, requireDots, wellFormed } from './completeness'
 import { endOf, type History, type Operation, operationText } from './history'
 import { dotText, hasSeen } from './seen'
 import { type Anomaly, anomaly, type Verdict, vacuous, verdictOf } from './verdict'
-import { wellFormed } from './well-formed'
 
 /** The version vector of a replica at the end of a run. */
 export interface FinalSeen {

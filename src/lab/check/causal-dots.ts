@@ -6,11 +6,10 @@
 import { jsonText } from '../../codec/byte-values'
 import { show } from '../../core/base/error'
 import { unique } from './collections'
-import { isReadName, requireDots, resultOf } from './completeness'
+import { isReadName, requireDots, resultOf, wellFormed } from './completeness'
 import { byProcess, type History, type Operation, operationText } from './history'
 import { countOf, dotText, firstMissing, gapFinder, hasDots, hasSeen, type SeenDot } from './seen'
 import { satisfied, type Verdict, violation } from './verdict'
-import { wellFormed } from './well-formed'
 
 /**
  * Returns the expected result of a read from the writes to its key that it had seen, sorted by call time. The `seen`

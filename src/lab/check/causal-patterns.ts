@@ -1,7 +1,17 @@
 /** Finds and explains the "bad patterns" of Bouajjani et al. Each function returns the first occurrence. */
 
-import { type CausalOrder, causesOf, type Edge, lastBefore, precedes, sortedBy } from './causal-order'
-import { type RegisterNode, type Registers, valueId, writersOf } from './causal-registers'
+import {
+  type CausalOrder,
+  causesOf,
+  type Edge,
+  lastBefore,
+  precedes,
+  type RegisterNode,
+  type Registers,
+  sortedBy,
+  valueId,
+  writersOf,
+} from './causal-order'
 import { groupBy } from './collections'
 import { operationText } from './history'
 

@@ -3,7 +3,19 @@
  * other objects, see `causal-dots.ts`.
  */
 
-import { type CausalOrder, causalOrder, type Edge, lastBefore, precedes, raise } from './causal-order'
+import {
+  type CausalOrder,
+  causalOrder,
+  type Edge,
+  lastBefore,
+  precedes,
+  type RegisterNode,
+  type Registers,
+  raise,
+  registersOf,
+  valueId,
+  writersOf,
+} from './causal-order'
 import {
   cyclicCf,
   cyclicCo,
@@ -14,7 +26,6 @@ import {
   writeCoInitRead,
   writeCoRead,
 } from './causal-patterns'
-import { type RegisterNode, type Registers, registersOf, valueId, writersOf } from './causal-registers'
 import { defined, entryOf, getOrAdd } from './collections'
 import { byCall, type History, isRead, isWrite, type Operation } from './history'
 import { smallestPart } from './shrink-history'

@@ -6,6 +6,14 @@
 
 export { type AcknowledgedOptions, checkAcknowledged, type FinalSeen } from './acknowledged'
 export {
+  casRegisterModel,
+  keyValueModel,
+  listAppendModel,
+  queueModel,
+  registerModel,
+  setModel,
+} from './built-in-models'
+export {
   type CausalLevel,
   type CausalOptions,
   type CausalPattern,
@@ -14,7 +22,6 @@ export {
   checkCausal,
 } from './causal'
 export { checkCausalDots, type ValueOf } from './causal-dots'
-export { listAppendModel, queueModel, setModel } from './collection-models'
 export { checkConvergence, type Observation } from './convergence'
 export { endOf, type History, type Operation, operationText } from './history'
 export { historyHtml } from './history-html'
@@ -23,13 +30,19 @@ export { checkLinearizable, type LinearizableOptions } from './linearizable'
 export { illegal, type Model } from './model'
 export { type Answered, type Asked, type HistoryRecorder, historyRecorder, type PendingCall } from './recorder'
 export type { RegisterOptions } from './register-history'
-export { casRegisterModel, keyValueModel, registerModel } from './register-models'
-export { checkRegister } from './register-zones'
-export { checkRegular, type RegularCondition } from './regular'
+export { checkRegister, checkRegular, checkWeak, type RegularCondition, type WeakOptions } from './registers'
 export { checkSequential, type SequentialOptions } from './sequential'
 export { checkSessionVersions } from './session-versions'
 export { checkSessions, type SessionGuarantee, sessionGuarantees } from './sessions'
-export { checkTimeStaleness, type KeyStaleness, type TimeStaleness, timeStaleness } from './time-staleness'
+export {
+  checkTimeStaleness,
+  type KeyStaleness,
+  type TimeStaleness,
+  timeStaleness,
+  type VersionStaleness,
+  type VersionStalenessOptions,
+  versionStaleness,
+} from './staleness'
 export {
   checkTransactions,
   type IsolationLevel,
@@ -41,5 +54,3 @@ export {
 export type { KeptOrder } from './transactions-graph'
 export type { TransactionStep } from './transactions-history'
 export { type Satisfied, type Undecided, type Verdict, type Violation, verdictText } from './verdict'
-export { type VersionStaleness, type VersionStalenessOptions, versionStaleness } from './version-staleness'
-export { checkWeak, type WeakOptions } from './weak'

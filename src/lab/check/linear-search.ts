@@ -14,8 +14,7 @@
  */
 import { endOf, type History, type Operation } from './history'
 import type { Model } from './model'
-import { type StateTable, stateTable } from './state-table'
-import { type Visited, visited } from './visited'
+import { type StateTable, stateTable, type Visited, visited } from './search-tables'
 
 export interface LinearSearch {
   readonly operations: readonly Operation[]

@@ -4,11 +4,10 @@
  */
 
 import { groupsOf } from './collections'
-import { evidenceOf } from './evidence'
 import { type History, isOk, type Operation, operationText } from './history'
 import { foundOrder, type LinearSearch, linearSearch, searchOn, shrinkBudget, stepsMaxDefault } from './linear-search'
 import type { Model } from './model'
-import { removableGroups, withoutGroups } from './shrink-history'
+import { evidenceOf, removableGroups, withoutGroups } from './shrink-history'
 import { type Anomaly, satisfied, type Undecided, undecided, type Verdict, violation } from './verdict'
 
 /** Options of {@link checkLinearizable}. */

@@ -2,9 +2,8 @@
 
 import { checkValue } from '../../codec/check-value'
 import { getOrAdd, isObject } from './collections'
-import { requireValue } from './completeness'
+import { requireValue, wellFormed } from './completeness'
 import { type History, isRead, type Operation, operationText, refuse } from './history'
-import { wellFormed } from './well-formed'
 
 /** Options of the register checkers. */
 export interface RegisterOptions {

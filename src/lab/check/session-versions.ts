@@ -1,13 +1,12 @@
 /** Checks the four session guarantees from the versions of keys. Reports only definite violations. */
 
 import { getOrAdd, times, unique } from './collections'
-import { refuseIncomplete } from './completeness'
+import { refuseIncomplete, wellFormed } from './completeness'
 import { byCall, type History, isOk, isRead, isWrite, type Operation, operationText } from './history'
+import { sameValue } from './model'
 import { checkGuarantees, type SessionGuarantee, sessionGuarantees } from './sessions'
 import { smallestPart } from './shrink-history'
-import { sameValue } from './value-text'
 import { anomaly, satisfied, type Verdict, violation } from './verdict'
-import { wellFormed } from './well-formed'
 
 /** The minimum version of a key that must be visible. `by` and `earlier` link the operations that imply it. */
 interface Floor {

@@ -5,12 +5,11 @@
 
 import { show } from '../../core/base/error'
 import { firstOf, unique } from './collections'
-import { requireDots } from './completeness'
+import { requireDots, wellFormed } from './completeness'
 import { byCall, byProcess, type History, type Operation, operationText, refuse } from './history'
 import { covers, type Dependent, dotText, gapFinder, hasDots, hasSeen, raiseTo, type Seen, type SeenDot } from './seen'
 import { smallestPart } from './shrink-history'
 import { satisfied, type Verdict, type Violation } from './verdict'
-import { wellFormed } from './well-formed'
 
 /**
  * A guarantee for one session, whichever replicas it uses.

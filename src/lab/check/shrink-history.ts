@@ -6,9 +6,78 @@
  */
 
 import { entryOf } from './collections'
-import { valuesIn } from './evidence'
-import type { History, Operation } from './history'
-import type { Model } from './model'
+import { refuseNoOutput, wellFormed } from './completeness'
+import { type History, isOk, type Operation } from './history'
+import { illegal, type Model } from './model'
+
+/**
+ * Returns the operations that constrain the search, sorted by call time.
+ *
+ * Drops failed operations, unanswered reads, and unknown operations on values that no successful one involves, such as
+ * an unknown write that was never read. The latter is sound in both directions: an invalid history stays invalid
+ * without an unknown operation, and a valid one stays valid without all operations on one value.
+ *
+ * @throws InvariantError `argument` when it is no history, or the model does not have such an operation.
+ */
+export function evidenceOf<State>(model: Model<State>, history: History): readonly Operation[] {
+  const relevant = wellFormed(history).filter(operation => isRelevant(model, operation))
+  // Makes the model throw for unsupported operations now, because the search may never reach them.
+  for (const operation of relevant) model.step(model.initial, operation)
+  requireOutputs(model, relevant)
+  const valuesOf = valuesIn(model, relevant)
+  if (valuesOf === undefined) return relevant
+  const known = new Set(relevant.filter(isOk).flatMap(valuesOf))
+  return relevant.filter(operation => {
+    if (isOk(operation)) return true
+    const values = valuesOf(operation)
+    return values.length === 0 || values.some(value => known.has(value))
+  })
+}
+
+/**
+ * Throws for a successful operation without an output if the model checks its output. Only the model knows which
+ * operations have results, so it is asked with made-up ones, once for each name.
+ */
+function requireOutputs<State>(model: Model<State>, operations: readonly Operation[]): void {
+  // A retried `cas` can end without knowing if it swapped. So only a history in which none has an output is a mistake.
+  const probed = new Set<string>(operations.some(one => one.name === 'cas' && one.output !== undefined) ? ['cas'] : [])
+  for (const operation of operations) {
+    if (operation.outcome !== 'ok' || 'output' in operation || probed.has(operation.name)) continue
+    if (model.isOutputOptional?.(operation) === true || model.step(model.initial, operation) === illegal) continue
+    probed.add(operation.name)
+    if ([true, false, -0.5].some(output => rejects(model, { ...operation, output })))
+      refuseNoOutput(operation, '. If the result is optional, set isOutputOptional in the model')
+  }
+}
+
+function rejects<State>(model: Model<State>, operation: Operation): boolean {
+  try {
+    return model.step(model.initial, operation) === illegal
+  } catch {
+    // The same step passed without an output, so the model has used it.
+    return true
+  }
+}
+
+/** False for a failed operation and for an unanswered read. */
+export function isRelevant<State>(model: Model<State>, operation: Operation): boolean {
+  return isOk(operation) || (operation.outcome === 'unknown' && !model.isRead(operation))
+}
+
+/**
+ * Returns a function that lists the values (with their key) that an operation involves.
+ *
+ * Returns undefined if removing a value is unsound, because a successful update names none. For example, a `dequeue`
+ * without a result would take another value instead.
+ */
+function valuesIn<State>(
+  { about, isRead }: Model<State>,
+  operations: readonly Operation[],
+): ((operation: Operation) => readonly string[]) | undefined {
+  if (about === undefined) return undefined
+  const areNamed = operations.every(one => one.outcome === 'unknown' || isRead(one) || about(one).length > 0)
+  return areNamed ? one => about(one).map(value => JSON.stringify([one.key, value])) : undefined
+}
 
 /** Returns the groups that are safe to remove: one per value, then one per read. */
 export function removableGroups<State>(

@@ -7,8 +7,7 @@
 
 import { unique } from './collections'
 import { endOf } from './history'
-import type { Transaction } from './transactions-history'
-import type { ListOrder } from './transactions-lists'
+import type { ListOrder, Transaction } from './transactions-history'
 
 /**
  * The kinds of dependency, as bits. `ww`: the target appended later. `wr`: the target read the source's append. `rw`:

@@ -17,12 +17,13 @@ import {
   type Append,
   anomalyOf,
   itemText,
+  type ListOrder,
   type ListRead,
+  listOrders,
   named,
   type Transaction,
   transactionsOf,
 } from './transactions-history'
-import { type ListOrder, listOrders } from './transactions-lists'
 import { type Anomaly, satisfied, type Verdict, violation } from './verdict'
 
 /**

@@ -2,7 +2,7 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util'
 import { isCount } from '../check/collections'
 import { countText } from '../check/report-text'
-import { messageOf, usageError } from './usage-error'
+import { messageOf, usageError } from './shell'
 
 /** Parses the arguments after the command's name. `names` take a value and `flags` do not. */
 export function parseCommand<Name extends string, Flag extends string = never>(

@@ -9,21 +9,22 @@ import { stepsMaxDefault } from '../check/linear-search'
 import { countText, numberText } from '../check/report-text'
 import { undecided, type Verdict, verdictText } from '../check/verdict'
 import { oneOf, optional, parseCommand, wholeNumber } from './arguments'
-import { type ExitCode, exitCode, worst } from './exit-code'
 import {
   type CheckerOptions,
   checkers,
+  fittingModel,
   type GuaranteeName,
   guaranteeNames,
+  type ModelName,
+  modelNames,
+  modelOf,
   searches,
   usualGuarantee,
-} from './guarantees'
-import { fittingModel, type ModelName, modelNames, modelOf } from './models'
-import { progressBar } from './progress'
+} from './checkers'
 import { historyFormats, readHistory } from './read-history'
 import type { Shell } from './shell'
-import { fileName, prettyJson } from './text'
-import { isUsersFault, messageOf, usageError } from './usage-error'
+import { type ExitCode, exitCode, isUsersFault, messageOf, usageError, worst } from './shell'
+import { fileName, prettyJson, progressBar } from './terminal'
 
 /** Ctrl-C needs no handler, because each verdict is printed as soon as it is known. */
 export async function checkCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {

@@ -1,15 +1,139 @@
-/** Dispatches to a command and reports its errors. */
+/** Dispatches to a command, prints its help, and reports its errors. */
 
 import { escapeControls } from '../../core/base/escape'
+import { type Question, questions } from '../../guarantees/planner/questions'
+import { faultNames } from '../simulate/fault'
 import { checkCommand } from './check-command'
-import { type ExitCode, exitCode } from './exit-code'
+import { checkers, models } from './checkers'
 import { explainCommand } from './explain-command'
-import { helpText } from './help'
 import { recommendCommand } from './recommend-command'
 import type { Shell } from './shell'
+import { type ExitCode, exitCode, isUsersFault, messageOf, usageError } from './shell'
 import { simulateCommand } from './simulate-command'
-import { shownLines } from './text'
-import { isUsersFault, messageOf, usageError } from './usage-error'
+import { shownLines, table, wrapped } from './terminal'
+
+const exits = `Exit codes
+  0    no problems found
+  1    a problem was found
+  2    invalid options, or a module or file that cannot be read
+  3    undecided: a check reached its limit, or had nothing to check
+  130  stopped by Ctrl-C, with no problems found so far
+`
+
+const general = `Usage: npx meldkit <command> …
+
+  simulate MODULE   searches the scenarios of a module for failing schedules
+  check FILE…       checks recorded histories against a guarantee
+  explain [MODULE]  predicts the latency, staleness and availability of guarantees
+  recommend         asks about a field and recommends a guarantee and a type
+  help COMMAND      shows the options of a command
+
+  --help            shows this help
+  --version         shows the version
+  --debug           prints the stack trace of an error
+
+${exits}`
+
+const simulate = `Usage: npx meldkit simulate MODULE [options]
+
+Runs the scenarios that MODULE exports (JavaScript or TypeScript), one seed at a time. Shrinks the first failing
+schedule, prints it, and writes two files: an HTML timeline, and the schedule as JSON for --schedule.
+
+  --seeds N        seeds per scenario (default: 1000; unlimited with --minutes)
+  --from S         first seed (default: 1)
+  --minutes M      total time limit, shared by all scenarios
+  --seed S         runs only this seed
+  --schedule FILE  replays a saved schedule
+  --faults A,B     kinds of faults to inject, instead of the scenario's
+  --export NAME    runs only this export, which may be \`default\`
+  --out FOLDER     output folder (default: meldkit-report)
+  --text           with --seed or --schedule: prints the run even if it passes
+  --json           prints the result as JSON
+  --debug          prints the stack trace of an error
+
+Kinds of faults
+${wrapped(faultNames.join(', '), 100, '  ')}
+
+Node 22.18 and newer load TypeScript directly. Older versions need esbuild or tsx in your project.
+
+${exits}`
+
+const check = `Usage: npx meldkit check FILE… [options]
+
+Checks each history against a guarantee; \`-\` is standard input. For each violation, writes an HTML page to open in a
+browser.
+
+  --guarantee G    guarantee to check (default: linearizable; strict-serializable for transactions)
+  --model M        model of the objects (default: detected from the operation names)
+  --initial JSON   initial value of registers (default: null)
+  --steps N        step limit of the search (default: 20000000)
+  --format F       auto, jsonl, jepsen, porcupine (default: auto)
+  --out FOLDER     output folder (default: meldkit-report)
+  --json           prints the verdicts as JSON
+  --debug          prints the stack trace of an error
+
+Guarantees
+${choices(checkers)}
+Models
+${choices(models)}
+Transactions are operations called txn: a list of steps ["append", key, value] and ["r", key, list].
+
+Formats
+  jsonl      JSON objects, one per line or in an array: process, key, name, input, output, outcome, call, return
+  jepsen     Jepsen's log, or EDN maps as in its history.edn
+  porcupine  EDN maps with :process, :type, :f, :key and :value
+
+${exits}`
+
+const explain = `Usage: npx meldkit explain [MODULE] [options]
+
+Predicts latency, round trips, staleness, data loss in a crash, and behavior in a partition. MODULE exports
+declarations, such as eventual(pnCounter()), or schemas. Without MODULE, compares all guarantees.
+
+  --members N      number of members, or their names: fra,ams,nyc (default: 3)
+  --latency MS     one-way latency between two locations (default: 20)
+  --disk MS        duration of a disk write (default: 1)
+  --up P           fraction of the time that a member is up (default: 0.99)
+  --writers A,B    locations of the writers (default: the members)
+  --readers A,B    locations of the readers (default: the members)
+  --writes N       writes per second to the field (default: 1)
+  --topology FILE  a JSON topology with links and distributions, instead of the options above
+  --json           prints the predictions as JSON
+  --debug          prints the stack trace of an error
+
+${exits}`
+
+const recommended = `Usage: npx meldkit recommend [options]
+
+Asks about a field and recommends a declaration, with the reason and the next weaker and stronger guarantees. The exit
+code is 1 when the answers contradict each other.
+
+  --answers A  answers the questions without prompts: kind=set,lost=no,…
+  --json       prints the advice as JSON
+  --debug      prints the stack trace of an error
+
+Questions
+${questionTexts()}
+${exits}`
+
+function choices(rows: Readonly<Record<string, readonly [help: string, ...unknown[]]>>): string {
+  return table(Object.entries(rows).map(([name, [help]]) => [`  ${name}`, help]))
+}
+
+function questionTexts(): string {
+  const rows = Object.entries<Question>(questions).flatMap(([name, { ask, answers }]) => {
+    const texts = Object.entries(answers).map(([answer, text]) => [`    ${answer}`, text])
+    return [`  ${name}: ${ask}\n`, table(texts)]
+  })
+  return rows.join('')
+}
+
+const texts: Readonly<Record<string, string>> = { simulate, check, explain, recommend: recommended }
+
+/** The text for a command; the general one if there is no such command. */
+function helpText(command: string | undefined): string {
+  return (command !== undefined && Object.hasOwn(texts, command) ? texts[command] : undefined) ?? general
+}
 
 const commands: Readonly<Record<string, (args: readonly string[], shell: Shell) => Promise<ExitCode>>> = {
   simulate: simulateCommand,

@@ -15,10 +15,9 @@ import { presence } from '../../types/presence'
 import { register } from '../../types/register'
 import { defined, isObject, times } from '../check/collections'
 import { commaList, onlyFile, optional, parseCommand, positiveNumber } from './arguments'
-import { type ExitCode, exitCode } from './exit-code'
 import type { Shell } from './shell'
-import { prettyJson } from './text'
-import { messageOf, usageError } from './usage-error'
+import { type ExitCode, exitCode, messageOf, usageError } from './shell'
+import { prettyJson } from './terminal'
 
 type Fields = Readonly<Record<string, Guaranteed>>
 

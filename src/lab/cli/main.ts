@@ -3,8 +3,8 @@
 import { readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { command, errorReport } from './command'
-import { exitCode } from './exit-code'
 import { nodeShell } from './node-shell'
+import { exitCode } from './shell'
 
 // Exit quietly if the pipe closes, as with `| head`.
 process.stdout.on('error', () => process.exit(process.exitCode ?? 0))

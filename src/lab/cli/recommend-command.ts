@@ -2,10 +2,9 @@
 import { type FieldAnswers, type Question, type QuestionName, questions } from '../../guarantees/planner/questions'
 import { type Advice, type Recommendation, recommend } from '../../guarantees/planner/recommend'
 import { oneOf, parseCommand } from './arguments'
-import { type ExitCode, exitCode } from './exit-code'
 import type { Shell } from './shell'
-import { prettyJson, table } from './text'
-import { usageError } from './usage-error'
+import { type ExitCode, exitCode, usageError } from './shell'
+import { prettyJson, table } from './terminal'
 
 const optionNames = ['answers'] as const
 const names = Object.keys(questions) as readonly QuestionName[]

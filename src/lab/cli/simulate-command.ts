@@ -9,13 +9,19 @@ import { runSchedule } from '../simulate/run-schedule'
 import { runText, totalsText } from '../simulate/run-text'
 import type { AnyScenario } from '../simulate/scenario'
 import { commaList, oneOf, onlyFile, optional, parseCommand, positiveNumber, wholeNumber } from './arguments'
-import { type ExitCode, exitCode, worst } from './exit-code'
-import { parseScheduleText, shrunk, writeReport } from './problem-report'
-import { progressBar } from './progress'
-import { addRun, emptySearch, type Frequencies, type Search, search } from './search'
+import {
+  addRun,
+  emptySearch,
+  type Frequencies,
+  parseScheduleText,
+  type Search,
+  search,
+  shrunk,
+  writeReport,
+} from './search'
 import type { Shell } from './shell'
-import { indented, perSecond, prettyJson, table } from './text'
-import { usageError } from './usage-error'
+import { type ExitCode, exitCode, usageError, worst } from './shell'
+import { indented, perSecond, prettyJson, progressBar, table } from './terminal'
 
 export async function simulateCommand(args: readonly string[], shell: Shell): Promise<ExitCode> {
   const options = simulateOptions(args)

@@ -4,16 +4,18 @@ import type { Arbitrary } from 'fast-check'
 import * as fc from 'fast-check'
 import { InvariantError } from '../../core/base/error'
 import { once } from '../../core/base/memo'
+import { checkPeerVersion } from '../../core/base/peer-version'
 import type { AnyCrdt } from '../../types/contract'
 import { defined } from '../check/collections'
-import { checkFastCheck } from './fast-check-version'
 import type { History, Step } from './history'
-import { interpret, type World } from './interpret'
+import { interpret, timeline, type World } from './interpret'
 import { type Law, pairs } from './law'
 import { laws as allLaws, brokenLaws } from './laws'
 import type { AnySubject, Subject } from './subject'
-import { timeline } from './timeline'
 import { trialOf } from './trial'
+
+/** @throws InvariantError `argument` if fast-check is too old for the arbitraries of histories and commands. */
+export const checkFastCheck = (): void => checkPeerVersion('fast-check', '3', fc.__version)
 
 /** Options of {@link checkLaws}, {@link assertLaws} and {@link lawTests}. */
 export interface CheckOptions {

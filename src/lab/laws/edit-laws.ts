@@ -1,9 +1,10 @@
-/** The laws of editing: versions are immutable, and a change depends only on its input. */
+/** The laws of editing: versions are immutable, a change depends only on its input, and a rejected one has no effect. */
 
 import { InvariantError } from '../../core/base/error'
-import { type Change, interpret, opsOf } from './interpret'
+import { blankDelta, rebaseDelta } from '../../replica/settle'
+import { type Change, interpret, opsOf, type World } from './interpret'
 import { failureText, type Law, law, sameBytes, sameView } from './law'
-import { applyOps, bytesText, isEmpty, opsText, replicaFor } from './subject'
+import { applyOps, bytesText, decodedCopy, isEmpty, mergeAll, opsText, replicaFor } from './subject'
 import { fresh, labeled, type Trial, trialOf } from './trial'
 import type { AnyReplica } from './verbs'
 import { shown } from './view-text'
@@ -88,6 +89,61 @@ export const editLaws: readonly Law[] = [
 ]
 
 /** Returns replicas for further edits: an empty one, and two samples under a new id. */
-export function startsOf({ world, replicas }: Trial, id: string): readonly AnyReplica[] {
+function startsOf({ world, replicas }: Trial, id: string): readonly AnyReplica[] {
   return [fresh(world), ...replicas.slice(-2).map(({ value }) => replicaFor(world, id, value))]
+}
+
+/**
+ * Checks that a change which a server rejects has no effect, and that its author's later changes keep theirs. It is not
+ * part of {@link laws}.
+ *
+ * @example
+ * ```ts
+ * import fc from 'fast-check'
+ * import { type Edit, type PnCounter, pnCounter } from 'meldkit'
+ * import { checkLaws, rejections } from 'meldkit/laws'
+ *
+ * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
+ * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply }
+ * checkLaws(counter, { laws: [rejections], histories: 5 }).issues // => []
+ * ```
+ *
+ * @see docs/write-a-type.md#rejected-changes
+ */
+export const rejections: Law = law(
+  'rejections',
+  'After a rejection, a replica shows the same view as if it had made only the allowed changes.',
+  function* (trial, world) {
+    const ops = opsOf(world.changes).slice(-5)
+    for (const start of startsOf(trial, 'zz-author'))
+      for (const rejected of ops.keys()) yield rejectionProblem(world, start, ops, rejected)
+  },
+)
+
+/** Makes one change of each edit, and rejects one of them. */
+function rejectionProblem(
+  world: World,
+  start: AnyReplica,
+  ops: readonly unknown[],
+  rejected: number,
+): string | undefined {
+  const { subject } = world
+  const { type } = subject
+  const story = ops.map((op, i) => `${opsText(subject, [op])}${i === rejected ? ' (rejected)' : ''}`)
+  let [was, now, allowed] = [start, start, start]
+  let isComparable = true
+  for (const [i, op] of ops.entries()) {
+    const [next, delta] = applyOps(world, was, [op])
+    if (next === was) continue
+    const rebased = i === rejected ? undefined : rebaseDelta(type, delta, was, now)
+    const after = mergeAll(world, now, decodedCopy(world, rebased ?? blankDelta(type, delta)))
+    isComparable &&= i <= rejected || subject.dependsOnView?.(op) !== true
+    if (rebased !== undefined && isComparable) [allowed] = applyOps(world, allowed, [op])
+    const [got, expected] = [shown(world, after), shown(world, rebased === undefined ? now : allowed)]
+    if ((rebased === undefined || isComparable) && got !== expected)
+      return `from ${shown(world, start)}, after ${story.slice(0, i + 1).join(', ')}: got ${got}, expected ${expected}`
+    was = next
+    now = after
+  }
+  return undefined
 }

@@ -3,10 +3,9 @@
 import { InvariantError } from '../../core/base/error'
 import { systemRandom } from '../../store/platform'
 import { cacheLaws } from './engine-cache-laws'
-import { raceLaws } from './engine-race-laws'
 import { relayLaws } from './engine-relay-laws'
 import { relayStoreLaws, strongStoreLaws } from './engine-store-laws'
-import { strongLaws } from './engine-strong-laws'
+import { raceLaws, strongLaws } from './engine-strong-laws'
 import { closeAll, type EngineFaults, type EngineLaw, type EngineSubject } from './engine-world'
 
 /** A conformance test of an engine, for any test runner. */

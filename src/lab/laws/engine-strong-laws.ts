@@ -1,6 +1,11 @@
 /** The laws of strong engines: reads, compare-and-set and watches, for one client and for concurrent ones. */
 
 import type { EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../store/engine-adapter'
+import { casRegisterModel } from '../check/built-in-models'
+import { times } from '../check/collections'
+import { checkLinearizable } from '../check/linearizable'
+import { historyRecorder } from '../check/recorder'
+import { verdictText } from '../check/verdict'
 import {
   answerOf,
   bytesOf,
@@ -9,25 +14,28 @@ import {
   type EngineLaw,
   type EngineWorld,
   engineLaw,
+  type FaultPlan,
   failLaw,
   faultLaw,
+  fromBytes,
   manyBytes,
   oddNames,
   outages,
   sameContent,
   sleep,
+  underFaults,
   until,
   withDeadline,
 } from './engine-world'
 
-export type StrongWorld = EngineWorld<StrongEngine>
+type StrongWorld = EngineWorld<StrongEngine>
 type Value = Uint8Array | undefined
 
 /** Limits the size of test values, to keep the suite fast. */
 const triedBytesMax = 4 * 1024 * 1024
 
 /** Reads one key on a healthy engine. Most laws only need the default key. */
-export async function readOne(world: StrongWorld, engine: StrongEngine, key = world.name('x')): Promise<EngineEntry> {
+async function readOne(world: StrongWorld, engine: StrongEngine, key = world.name('x')): Promise<EngineEntry> {
   const entries = answerOf(await engine.read([key], world.inTime), 'a read')
   if (entries.length !== 1 || entries[0]?.key !== key) failLaw(`a read of one key returned ${JSON.stringify(entries)}`)
   return entries[0]
@@ -40,17 +48,12 @@ function readAfterHealing(world: StrongWorld, engine: StrongEngine, key: string)
   })
 }
 
-export async function demandValue(
-  world: StrongWorld,
-  engine: StrongEngine,
-  expected: Value,
-  problem: string,
-): Promise<void> {
+async function demandValue(world: StrongWorld, engine: StrongEngine, expected: Value, problem: string): Promise<void> {
   demand(sameContent((await readOne(world, engine)).value, expected), problem)
 }
 
 /** Tries to replace all `entries` with `value`. */
-export function swap(
+function swap(
   world: StrongWorld,
   engine: StrongEngine,
   entries: readonly EngineEntry[],
@@ -258,4 +261,78 @@ async function watchThrough(world: StrongWorld, disturb?: () => Promise<void>): 
   await write(bytesOf(5))
   await sleep(50)
   demand(!isUpToDate(), 'a watch continued after it was unsubscribed')
+}
+
+export const raceLaws: readonly EngineLaw<StrongEngine>[] = [
+  engineLaw(
+    'strong: one wins',
+    'Exactly one of several concurrent compare-and-sets from the same revision succeeds, and its value is kept.',
+    async world => {
+      const clients = times(4, world.client)
+      for (let round = 0; round < 10; round++) {
+        const entry = await readOne(world, clients[0]!)
+        const winners: Uint8Array[] = []
+        await Promise.all(
+          clients.map(async (client, at) => {
+            const value = bytesOf(10 * round + at)
+            const { kind } = answerOf(await swap(world, client, [entry], value), 'a concurrent compare-and-set')
+            if (kind === 'swapped') winners.push(value)
+          }),
+        )
+        demand(
+          winners.length === 1,
+          `${winners.length} of ${clients.length} clients swapped the same revision, expected 1`,
+        )
+        await demandValue(world, clients[1]!, winners[0], 'the value of the winner is lost')
+      }
+    },
+  ),
+
+  engineLaw(
+    'strong: linearizable',
+    'Reads and compare-and-sets are linearizable: each takes effect at one instant between its call and its response.',
+    race,
+  ),
+
+  faultLaw(
+    'strong: linearizable under faults',
+    'Broken connections and lost responses cause failed or unknown outcomes, never wrong results.',
+    world => race(world, { count: 3, upMs: [20, 50], downMs: [20, 70] }),
+  ),
+]
+
+/** Three clients read and write two keys. Their history must be linearizable. */
+async function race(world: StrongWorld, plan?: FaultPlan): Promise<void> {
+  const recorder = historyRecorder()
+  const deadline = { deadlineMs: world.inTime.deadlineMs / 50 }
+  // Values are unique, so comparing revisions is equivalent to comparing values.
+  let values = 0
+  const readThenWrite = async (client: string, engine: StrongEngine) => {
+    const key = world.name(world.below(2) === 0 ? 'x' : 'y')
+    const next = ++values
+    const reading = recorder.invoke(client, { name: 'read', key })
+    const read = await engine.read([key], deadline)
+    if (read.kind !== 'ok') {
+      recorder.failed(reading)
+      return sleep(5)
+    }
+    const [entry] = read.value
+    const before = entry?.value === undefined ? null : fromBytes(entry.value)
+    recorder.ok(reading, { output: before })
+    if (entry === undefined || world.below(3) === 0) return
+    // Leave time for other clients and for faults.
+    await sleep(world.below(4))
+    const writing = recorder.invoke(client, { name: 'cas', key, input: [before, next] })
+    const outcome = await swap(world, engine, [entry], bytesOf(next), deadline)
+    if (outcome.kind === 'ok') recorder.ok(writing, { output: outcome.value.kind === 'swapped' })
+    else recorder[outcome.kind](writing)
+  }
+  await underFaults(world, plan, isFaulty =>
+    ['ann', 'bob', 'eve'].map(async client => {
+      const engine = world.client()
+      for (let round = 0; round < 30 || isFaulty(); round++) await readThenWrite(client, engine)
+    }),
+  )
+  const verdict = checkLinearizable(casRegisterModel(null), recorder.history())
+  demand(verdict.kind === 'ok', verdictText(verdict))
 }

@@ -6,10 +6,9 @@
 
 import type { AnyCrdt } from '../../types/contract'
 import type { History, Step } from './history'
-import { interpret, type World } from './interpret'
+import { interpret, timeline, type World } from './interpret'
 import { failureText, firstProblem, oracleProblem, type Problems, sameBytes } from './law'
 import { type AnySubject, mergeAll, type Subject } from './subject'
-import { timeline } from './timeline'
 import { fresh, trialOf, valuesIn } from './trial'
 import type { AnyDelta } from './verbs'
 

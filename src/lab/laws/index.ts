@@ -17,13 +17,32 @@ export {
   lawTests,
   type Report,
 } from './check'
-export { assertReplicas, type ReplicaCommand, type ReplicaOptions, replicaCommands } from './commands'
+export {
+  assertReplicas,
+  healReplicas,
+  type ReplicaCommand,
+  type ReplicaModel,
+  type ReplicaOptions,
+  type ReplicaReal,
+  type ReplicaSetup,
+  replicaCommands,
+  replicaSetup,
+} from './commands'
+export { rejections } from './edit-laws'
 export { type EngineCheck, engineLaws } from './engine-laws'
 export type { EngineFaults, EngineSubject } from './engine-world'
 export { type ExhaustiveOptions, type ExhaustiveReport, exhaustive } from './exhaustive'
 export type { History, Step } from './history'
 export { replicaNames } from './history'
-export { type Change, type Happening, type InterpretOptions, interpret, type Version, type World } from './interpret'
+export {
+  type Change,
+  type Happening,
+  type InterpretOptions,
+  interpret,
+  timeline,
+  type Version,
+  type World,
+} from './interpret'
 export { assertInvariant, checkInvariant, type InvariantReport } from './invariant'
 export type {
   InvariantContext,
@@ -31,13 +50,10 @@ export type {
   InvariantOperation,
   InvariantOptions,
   InvariantValues,
-} from './invariant-rule'
+} from './invariant-model'
 export type { Law } from './law'
 export { type Broken, brokenLaws, laws } from './laws'
-export { rejections } from './rejection-law'
-export { healReplicas, type ReplicaModel, type ReplicaReal, type ReplicaSetup, replicaSetup } from './replica-model'
 export type { AnySubject, Subject, Write } from './subject'
-export { timeline } from './timeline'
 export { type Point, type Trial, trialOf } from './trial'
 export { type AnyDelta, type AnyReplica, standardVerbs, type Verbs } from './verbs'
 export { twoVersions } from './version-law'

@@ -12,7 +12,7 @@ import { refusePromise } from '../../store/context'
 import type { AnyCrdt, Scope } from '../../types/contract'
 import { view } from '../../views/view'
 import type { Field, Model } from './invariant-model'
-import { type ByField, type InvariantContext, type Operation, reject } from './invariant-rule'
+import { type ByField, type InvariantContext, type Operation, reject } from './invariant-model'
 
 /** The latest weak value of one writer. `content` is undefined after `leave` or expiry. */
 export interface Slot {

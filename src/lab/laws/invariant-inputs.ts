@@ -10,7 +10,7 @@ import { isBytes } from '../../codec/byte-values'
 import { isPlainObject } from '../../codec/value'
 import { isObject, times } from '../check/collections'
 import type { Dice } from '../simulate/keyed-random'
-import type { Operation, Rule } from './invariant-rule'
+import type { Operation, Rule } from './invariant-model'
 
 export type Leaf = string | number
 

@@ -9,8 +9,7 @@ import { times } from '../check/collections'
 import { type Dice, diceOf } from '../simulate/keyed-random'
 import { valuesOf } from './invariant-copies'
 import { fillingHabits, type Habit, type InputPool, inputPool, type Samples } from './invariant-inputs'
-import type { Model } from './invariant-model'
-import type { Operation } from './invariant-rule'
+import type { Model, Operation } from './invariant-model'
 import {
   applyStep,
   attempt,

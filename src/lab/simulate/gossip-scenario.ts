@@ -16,15 +16,16 @@ import { defined, firstOf, getOrAdd } from '../check/collections'
 import { type History, operationText } from '../check/history'
 import { type Verdict, violation } from '../check/verdict'
 import { allFaults, dataLossFaults, type FaultKind } from './fault'
-import { type GossipOptions, gossip } from './gossip'
 import {
   bytesOf,
   type GossipAnswer,
   type GossipMessage,
+  type GossipOptions,
   type GossipRecord,
   type GossipRequest,
   type GossipState,
-} from './gossip-state'
+  gossip,
+} from './gossip'
 import type { Cluster, Scenario } from './scenario'
 
 /** A data type to simulate, with its edits. */

@@ -7,8 +7,6 @@
 
 export { scheduleOf } from './draw-schedule'
 export { allFaults, dataLossFaults, type FaultKind, faultKinds, usualFaults } from './fault'
-export { type GossipOptions, type GossipProtocol, gossip } from './gossip'
-export { type GossipScenario, type GossipScenarioOptions, type GossipSubject, gossipScenario } from './gossip-scenario'
 export type {
   GossipAnswer,
   GossipMessage,
@@ -16,7 +14,9 @@ export type {
   GossipRequest,
   GossipState,
   GossipWriting,
-} from './gossip-state'
+} from './gossip'
+export { type GossipOptions, type GossipProtocol, gossip } from './gossip'
+export { type GossipScenario, type GossipScenarioOptions, type GossipSubject, gossipScenario } from './gossip-scenario'
 export type { Problem, Run, TraceEntry } from './run'
 export { type RunOptions, runSchedule } from './run-schedule'
 export { runText } from './run-text'

@@ -3,10 +3,10 @@
 import { escapeControls } from '../../core/base/escape'
 import { groupsOf } from '../check/collections'
 import { countText, cutText, durationText, numberText } from '../check/report-text'
-import { entryWords, momentText, plainWords } from './entry-text'
 import type { Run, TraceEntry } from './run'
+import { operationsOf } from './timeline-items'
 import { type Layout, layoutOf, type Row } from './timeline-layout'
-import { operationsOf } from './timeline-operations'
+import { entryWords, momentText, plainWords } from './trace-text'
 
 /** How many lines of a long run are kept at its start and at its end. */
 const linesAtStart = 60

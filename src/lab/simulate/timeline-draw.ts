@@ -1,11 +1,10 @@
 /** Draws the messages, operations and faults of a run as SVG. */
 import { pathSvg, rectSvg, tag, textSvg, textTag } from '../check/html'
 import { cutText, durationText } from '../check/report-text'
-import { plainWords } from './entry-text'
-import type { Stretch } from './timeline-faults'
+import type { ClientOperation, Stretch, Transfer } from './timeline-items'
+import { type Copy, hasArrived, type MessagePath } from './timeline-items'
 import { type Layout, nodeX } from './timeline-layout'
-import { type Copy, hasArrived, type MessagePath } from './timeline-messages'
-import type { ClientOperation, Transfer } from './timeline-operations'
+import { plainWords } from './trace-text'
 
 /** An SVG group with its vertical extent. Other tiles of the timeline reuse it by its id. */
 export interface Piece {

@@ -1,7 +1,6 @@
 /** Renders a run as an HTML page with its problem, its schedule and a timeline. */
 
-import { historyStyle, historySvg, scrollScript, verdictHtml } from '../check/history-html'
-import { historyLayout } from '../check/history-layout'
+import { historyLayout, historyStyle, historySvg, scrollScript, verdictHtml } from '../check/history-html'
 import {
   escapeHtml,
   factsHtml,
@@ -19,9 +18,8 @@ import { undecided } from '../check/verdict'
 import { type FaultKind, faultKinds } from './fault'
 import type { Problem, Run } from './run'
 import { diamondSvg, markSvg } from './timeline-draw'
+import { type ClientOperation, hasArrived, type MessagePath, messagesOf, operationsOf } from './timeline-items'
 import { type Layout, layoutOf, type Row } from './timeline-layout'
-import { hasArrived, type MessagePath, messagesOf } from './timeline-messages'
-import { type ClientOperation, operationsOf } from './timeline-operations'
 import { mapHtml, sharedSvg, timelineSvg } from './timeline-svg'
 
 // O(n log n) in the number of entries; about 150 bytes per entry. The output is deterministic and follows the reader's

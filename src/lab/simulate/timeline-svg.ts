@@ -7,14 +7,12 @@
 import { countWhere, groupBy } from '../check/collections'
 import { escapeHtml, pathSvg, tag, textSvg, textTag } from '../check/html'
 import { cutText, durationText } from '../check/report-text'
-import { entryWords, momentText } from './entry-text'
 import type { TraceEntry } from './run'
 import { diamondSvg, messagePiece, operationPiece, type Piece, stretchPiece, titleSvg } from './timeline-draw'
-import { stretchesOf } from './timeline-faults'
-import { type Lane, rulerWidth } from './timeline-lanes'
-import { hasEntry, type Layout, nodeX, type Row } from './timeline-layout'
-import type { MessagePath } from './timeline-messages'
-import type { ClientOperation } from './timeline-operations'
+import type { ClientOperation, MessagePath } from './timeline-items'
+import { stretchesOf } from './timeline-items'
+import { hasEntry, type Lane, type Layout, nodeX, type Row, rulerWidth } from './timeline-layout'
+import { entryWords, momentText } from './trace-text'
 
 /** The minimum height of a sheet. */
 const sheetHeight = 1400

@@ -10,8 +10,14 @@ import {
   type Operation,
   timeStaleness,
 } from 'meldkit/check'
-import { type Cluster, clustersByKey } from '../../../src/lab/check/clusters'
-import { atomicZone, conflictOf, regularZone, type Zone } from '../../../src/lab/check/zones'
+import {
+  atomicZone,
+  type Cluster,
+  clustersByKey,
+  conflictOf,
+  regularZone,
+  type Zone,
+} from '../../../src/lab/check/zones'
 import { isLinearizable, isWeak, isWeaklyRegular, isWriteOrderRegular, leastLag } from '../support/register-oracles'
 
 export interface CheckerMutant {
