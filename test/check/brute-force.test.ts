@@ -1,4 +1,4 @@
-// The searching checkers agree with trying every order, on random small histories of every object.
+// Compares the searching checkers with brute force, on small random histories of every model.
 
 import { checkLinearizable, checkSequential, type History, type Verdict, versionStaleness } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
@@ -18,7 +18,7 @@ import { randomHistory, type Shape } from './support/random-history'
 
 const count = byDepth(600, 3_000, 60_000)
 
-/** Tries histories of all objects in turn; counts verdicts, so that a test that sees one kind only fails. */
+/** Cycles through the models. It counts verdicts, so that a test fails if it sees only one kind. */
 function histories(
   shape: (object: NaiveObject) => Shape,
   agrees: (object: NaiveObject, history: History) => Verdict,
@@ -41,7 +41,7 @@ function histories(
 }
 
 describe(`${count} histories`, () => {
-  test('linearizable is what some order in real time explains', () => {
+  test('checkLinearizable agrees with brute force', () => {
     histories(
       () => ({ operations: 7, processes: 3, keys: 2 }),
       (object, history) => {
@@ -54,7 +54,7 @@ describe(`${count} histories`, () => {
     )
   })
 
-  test('sequentially consistent is what some order of all processes explains', () => {
+  test('checkSequential agrees with brute force', () => {
     histories(
       () => ({ operations: 8, processes: 3, keys: 2 }),
       (object, history) => {
@@ -67,7 +67,7 @@ describe(`${count} histories`, () => {
     )
   })
 
-  test('the staleness in versions is the least that some order in real time explains', () => {
+  test('versionStaleness finds the same k as brute force', () => {
     histories(
       () => ({ operations: 7, processes: 3, keys: 2 }),
       (object, history) => {

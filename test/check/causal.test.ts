@@ -1,5 +1,4 @@
-// The causal checker: the table of small histories that tell the levels apart, the definition over all orders, the slow
-// twin with matrices, and what must not change a verdict.
+// Tests the causal checker with litmus histories, against the definition, and against a slow matrix implementation.
 
 import { type CausalLevel, causalReport, checkCausal, type Operation } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
@@ -11,7 +10,7 @@ import { dice, drawText, registerHistory, seed, times } from './registers'
 const levels: readonly CausalLevel[] = ['CC', 'CM', 'CCv']
 const all = 'CC CM CCv'
 
-/** History, levels that it has, patterns by which it lacks the others. */
+/** Each row has a history, the levels that it satisfies, and the patterns that violate the rest. */
 const litmus: readonly (readonly [text: string, holds: string, patterns: string])[] = [
   ['wx1 rx2 | wx2 rx1', 'CC CM', 'CyclicCF'],
   ['wz1 wx1 wy1 | wx2 rz0 ry1 rx2', 'CC CCv', 'WriteHBInitRead'],
@@ -26,12 +25,12 @@ const litmus: readonly (readonly [text: string, holds: string, patterns: string]
   ['rx7 | wx1', '', 'ThinAirRead'],
   // Load buffering: each reads what the other writes later.
   ['rx1 wy1 | ry1 wx1', '', 'CyclicCO'],
-  // What bob read of x puts carol's write of z after alice's, which had seen it.
+  // Bob's read of x orders Carol's write of z after Alice's, although Alice had seen it.
   ['rz5 wz1 wx1 wy1 | wx2 rz5 ry1 rx2 | wz5', 'CC CCv', 'CyclicHB'],
   ['', all, ''],
 ]
 
-describe('histories that tell the levels apart', () => {
+describe('litmus histories that distinguish the levels', () => {
   test.each(litmus)('%s', (text, holds, patterns) => {
     const history = registerHistory(text)
     const report = causalReport(history)
@@ -60,7 +59,7 @@ describe('against the definition', () => {
       expect([text, ...holds]).toEqual([text, ...levels.filter(level => defined(text).has(level))])
       for (const level of holds) counts[level]++
     }
-    // Enough of each kind, or the comparison says little.
+    // The comparison is only meaningful with enough histories of each kind.
     expect(Math.min(...Object.values(counts))).toBeGreaterThan(times(500, 500))
   }, 300_000)
 
@@ -69,7 +68,7 @@ describe('against the definition', () => {
   }
 })
 
-describe('against the slow twin', () => {
+describe('against the reference implementation', () => {
   test('longer random histories give the same verdicts at all levels', () => {
     const roll = dice(seed + 1)
     const violated = { CC: 0, CM: 0, CCv: 0 }
@@ -90,7 +89,7 @@ describe('against the slow twin', () => {
   }, 300_000)
 
   test.each(causalMutants.map(mutant => [mutant.name, mutant] as const))(
-    'a twin with a fault is noticed: %s',
+    'detects a faulty reference: %s',
     (_, mutant) => {
       const rules = { ...rightRules, ...mutant.broken }
       const roll = dice(seed + 2)
@@ -106,9 +105,7 @@ describe('against the slow twin', () => {
   )
 })
 
-/**
- * Seven to ten operations whose reads are mostly possible: a read returns one of the values written so far, in time.
- */
+/** Draws seven to ten operations. Each read returns an earlier write, so most are plausible. */
 function drawLikely(roll: (below: number) => number): string {
   const lines = [[], [], []] as string[][]
   const written: Record<string, number> = { x: 0, y: 0 }
@@ -121,8 +118,8 @@ function drawLikely(roll: (below: number) => number): string {
   return lines.map(line => line.join(' ')).join(' | ')
 }
 
-describe('what a violation tells', () => {
-  test('its operations are illegal by themselves, by the same pattern, and none can be taken away', () => {
+describe('a violation', () => {
+  test('lists a minimal set of operations with the same pattern', () => {
     const roll = dice(seed + 3)
     const sizes = new Map<string, number>()
     for (let i = 0; i < times(400, 20_000); i++) {
@@ -150,24 +147,31 @@ describe('what a violation tells', () => {
     ])
   }, 300_000)
 
-  test('a stale read is told with the way on which the newer write was known', () => {
+  test('explains a stale read with the path from the newer write', () => {
     const verdict = checkCausal(registerHistory('wx1 wx2 wy1 wz1 | ry1 rx1 rz0'), 'CC')
     expect(verdict).toMatchObject({ anomaly: 'WriteCORead' })
     expect(verdict.kind === 'violation' && verdict.explanation).toBe(
-      'bob: read x → 1 (11 to 16) returned a value that had been overwritten by alice: write x 2 (10 to 15): alice: write x 1 (0 to 5), then alice: write x 2 (10 to 15); alice: write x 2 (10 to 15), then alice: write y 1 (20 to 25), seen by bob: read y → 1 (1 to 6), then bob: read x → 1 (11 to 16).',
+      'bob: read x → 1 (11 to 16) returned a value that had been overwritten by alice: write x 2 (10 to 15): ' +
+        'alice: write x 1 (0 to 5), then alice: write x 2 (10 to 15); alice: write x 2 (10 to 15), ' +
+        'then alice: write y 1 (20 to 25), seen by bob: read y → 1 (1 to 6), then bob: read x → 1 (11 to 16).',
     )
     expect(verdict.kind === 'violation' && verdict.operations).toHaveLength(5)
   })
 
-  test('writes without an order are told with the reads that force it', () => {
+  test('explains a cycle of writes with the reads that force it', () => {
     const verdict = checkCausal(registerHistory('wx1 rx2 | wx2 rx1'), 'CCv')
     expect(verdict.kind === 'violation' && verdict.explanation).toBe(
-      'alice: write x 1 (0 to 5) comes before bob: write x 2 (1 to 6), since alice: read x → 2 (10 to 15) returned the latter and had seen the former: alice: write x 1 (0 to 5), then alice: read x → 2 (10 to 15). bob: write x 2 (1 to 6) comes before alice: write x 1 (0 to 5), since bob: read x → 1 (11 to 16) returned the latter and had seen the former: bob: write x 2 (1 to 6), then bob: read x → 1 (11 to 16). So no order of the writes is valid: alice: write x 1 (0 to 5), hence before bob: write x 2 (1 to 6), hence before alice: write x 1 (0 to 5).',
+      'alice: write x 1 (0 to 5) comes before bob: write x 2 (1 to 6), since alice: ' +
+        'read x → 2 (10 to 15) returned the latter and had seen the former: alice: write x 1 (0 to 5), ' +
+        'then alice: read x → 2 (10 to 15). bob: write x 2 (1 to 6) comes before alice: write x 1 (0 to 5), ' +
+        'since bob: read x → 1 (11 to 16) returned the latter and had seen the former: bob: ' +
+        'write x 2 (1 to 6), then bob: read x → 1 (11 to 16). So no order of the writes is valid: alice: ' +
+        'write x 1 (0 to 5), hence before bob: write x 2 (1 to 6), hence before alice: write x 1 (0 to 5).',
     )
   })
 })
 
-describe('what does not change a verdict', () => {
+describe('changes that keep the verdict', () => {
   const relations: Record<string, (history: Operation[]) => Operation[]> = {
     'other values': history =>
       history.map(operation => {
@@ -199,7 +203,7 @@ describe('what does not change a verdict', () => {
     }
   })
 
-  test('but a history is not causal because each of its keys is', () => {
+  test('causal consistency of each key does not imply it for the history', () => {
     const history = registerHistory('wx1 wy1 | ry1 rx0')
     const ofKey = (key: string) =>
       checkCausal(
@@ -209,7 +213,7 @@ describe('what does not change a verdict', () => {
     expect([ofKey('x'), ofKey('y'), checkCausal(history, 'CC').kind]).toEqual(['ok', 'ok', 'violation'])
   })
 
-  test('what one register did at each moment is causal at all levels', () => {
+  test('a linearizable history satisfies all levels', () => {
     const roll = dice(seed + 5)
     for (let i = 0; i < times(200, 4000); i++) {
       const values = new Map<string, number | null>()
@@ -240,7 +244,8 @@ describe('outcomes', () => {
       anomaly: 'ThinAirRead',
       operations: [read],
       explanation:
-        'bob: read x → 1 (2 to 3) returned a value that was never written, except by alice: write x 1 → failed (0 to 1), which had no effect.',
+        'bob: read x → 1 (2 to 3) returned a value that was never written, ' +
+        'except by alice: write x 1 → failed (0 to 1), which had no effect.',
     })
   })
 
@@ -256,7 +261,7 @@ describe('outcomes', () => {
     expect(checkCausal([unknown, read, stale], 'CC')).toMatchObject({ anomaly: 'WriteCOInitRead' })
   })
 
-  test('what a register holds at first can be told', () => {
+  test('the initial value is configurable', () => {
     const first = { ...read, output: 0 }
     expect(checkCausal([first, write], 'CC', { initial: 0 }).kind).toBe('ok')
     expect(checkCausal([first, write], 'CC')).toMatchObject({ anomaly: 'ThinAirRead' })

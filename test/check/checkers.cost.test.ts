@@ -17,7 +17,7 @@ import { hasHistories, registerRecords, storeRecords } from './support/histories
 
 const options = { initial: 0 }
 
-/** A history of one register that works, or that serves what was true some time ago. */
+/** Returns a history of one register, whose reads may be stale. */
 function longHistory(operations: number, staleBy: number): History {
   const dice = diceFrom(7)
   return Array.from({ length: operations }, (_, i) => {
@@ -43,7 +43,7 @@ test('registers: four times as many operations take a little more than four time
   expect(stepsOf(() => checkRegister(large, options)) / steps).toBeLessThan(6)
 })
 
-test('how old reads are is found in steps that grow evenly', () => {
+test('measuring staleness scales about linearly', () => {
   expect(growth(size => timeStaleness(longHistory(size, 40), options), 1000)).toBeLessThan(3)
 })
 
@@ -75,9 +75,23 @@ function inTurns(count: number): History {
 test('transactions: twice as many take twice as many steps, also when the last two go wrong', () => {
   const last = { key: '', name: 'txn', outcome: 'ok', call: 1e6, return: 1e6 + 1 } as const
   const skew: History = [
-    { ...last, process: 'a', output: [['r', 'x', []], ['append', 'y', 1]] },
-    { ...last, process: 'b', output: [['r', 'y', []], ['append', 'x', 1]] },
-  ] // biome-ignore format: one transaction a line
+    {
+      ...last,
+      process: 'a',
+      output: [
+        ['r', 'x', []],
+        ['append', 'y', 1],
+      ],
+    },
+    {
+      ...last,
+      process: 'b',
+      output: [
+        ['r', 'y', []],
+        ['append', 'x', 1],
+      ],
+    },
+  ]
   const check = (size: number) => {
     const history = inTurns(size)
     expect(checkTransactions(history, 'strict serializable').kind).toBe('ok')
@@ -87,7 +101,7 @@ test('transactions: twice as many take twice as many steps, also when the last t
   expect(growth(check, 2000)).toBeLessThan(2.5)
 })
 
-test.skipIf(!hasHistories)('recorded histories of etcd and of a store are judged in few steps', () => {
+test.skipIf(!hasHistories)('recorded etcd and key-value histories take few steps', () => {
   const steps = [
     ...registerRecords().map(({ history }) => checkLinearizable(casRegisterModel(), history).steps),
     ...storeRecords().map(({ history }) => checkLinearizable(keyValueModel(), history).steps),

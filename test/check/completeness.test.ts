@@ -169,7 +169,7 @@ test('a transaction needs the lists that it read and the values that it appended
 describe('meldkit check', () => {
   async function check(text: string) {
     const shell = fakeShell({ files: { 'calls.txt': text } })
-    return { code: await command(['check', 'calls.txt'], shell, () => '1.2.3'), ...shell.told }
+    return { code: await command(['check', 'calls.txt'], shell, () => '1.2.3'), ...shell.output }
   }
   type Call = readonly [name: string, input: unknown, output: unknown]
   const ednOf = (value: unknown): string => (value === null ? 'nil' : (JSON.stringify(value) ?? ''))
@@ -188,16 +188,60 @@ describe('meldkit check', () => {
     ],
   ])('of %s', (_, textOf) => {
     test.each<readonly [string, number, readonly Call[]]>([
-      ['a write of null', 0, [['write', 1, 1], ['write', null, null], ['read', null, null]]],
-      ['a stale read whose call has the result', 1, [['write', 1, 1], ['write', 2, 2], ['read', 1, 1]]],
-      ['a wrong dequeue', 1, [['enqueue', 1, 1], ['dequeue', null, 2]]],
-      ['an impossible cas', 1, [['write', 1, 1], ['cas', [2, 3], [2, 3]]]],
-      ['a read without a value', 2, [['write', 1, 1], ['read', null, undefined]]],
-      ['a write without a value', 2, [['write', undefined, undefined], ['read', null, null]]],
+      [
+        'a write of null',
+        0,
+        [
+          ['write', 1, 1],
+          ['write', null, null],
+          ['read', null, null],
+        ],
+      ],
+      [
+        'a stale read whose call has the result',
+        1,
+        [
+          ['write', 1, 1],
+          ['write', 2, 2],
+          ['read', 1, 1],
+        ],
+      ],
+      [
+        'a wrong dequeue',
+        1,
+        [
+          ['enqueue', 1, 1],
+          ['dequeue', null, 2],
+        ],
+      ],
+      [
+        'an impossible cas',
+        1,
+        [
+          ['write', 1, 1],
+          ['cas', [2, 3], [2, 3]],
+        ],
+      ],
+      [
+        'a read without a value',
+        2,
+        [
+          ['write', 1, 1],
+          ['read', null, undefined],
+        ],
+      ],
+      [
+        'a write without a value',
+        2,
+        [
+          ['write', undefined, undefined],
+          ['read', null, null],
+        ],
+      ],
       ['only writes', 3, [['write', 1, 1]]],
     ])('%s exits with %i', async (_, code, calls) => {
       expect((await check(textOf(calls))).code).toBe(code)
-    }) // biome-ignore format: one case a line
+    })
   })
 
   test('names the line and the property that holds a result', async () => {

@@ -43,7 +43,7 @@ describe('the page', () => {
     ['a check that gave up', { kind: 'unknown', guarantee: 'linearizability', steps: 9, reason: 'Too many steps.' }],
   ]
 
-  test.each(verdicts)('is well-formed, needs nothing else and is the same twice: %s', (_, verdict) => {
+  test.each(verdicts)('is well-formed, self-contained and deterministic: %s', (_, verdict) => {
     const html = historyHtml(history, verdict)
     expect(tagProblems(html)).toEqual([])
     expect(outsideReferences(html)).toEqual([])
@@ -51,11 +51,11 @@ describe('the page', () => {
     expect(parse(html).querySelectorAll('.op').length).toBe(history.length)
   })
 
-  test('of no operations at all is a page', () => {
+  test('renders an empty history', () => {
     expect(tagProblems(historyHtml([], ok()))).toEqual([])
   })
 
-  test('says the explanation and numbers the illegal operations, and those only', () => {
+  test('shows the explanation and numbers only the violating operations', () => {
     const document = parse(historyHtml(history, violation))
     const titles = [...document.querySelectorAll('.op.bad')].map(op => op.querySelector('title')!.textContent)
     expect(titles.sort()).toEqual([
@@ -71,7 +71,7 @@ describe('the page', () => {
     ])
   })
 
-  test('draws what never returned as open, and what failed apart', () => {
+  test('draws unknown and failed operations differently', () => {
     const document = parse(historyHtml(history, violation))
     expect(document.querySelector('.op.open title')!.textContent).toContain('bob')
     expect(document.querySelector('.op.failed title')!.textContent).toContain('dave')
@@ -101,7 +101,7 @@ describe('the page', () => {
 })
 
 describe('the layout', () => {
-  test('what returns before another is called ends left of it, and what overlaps in time overlaps', () => {
+  test('bars preserve the order and overlap of operations', () => {
     const { bars } = historyLayout(history, violation)
     for (const a of bars) {
       for (const b of bars) {
@@ -131,7 +131,7 @@ describe('the layout', () => {
     ])
   })
 
-  test('of a long history the illegal part and its surroundings are drawn, and the page says so', () => {
+  test('a long history is cropped around the violation, with a note', () => {
     const long = Array.from({ length: 10_000 }, (_, at): Operation => {
       return {
         ...base,

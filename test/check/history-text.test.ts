@@ -1,4 +1,4 @@
-// Histories as text and from recorders: what is written is read back, and what comes from outside is refused by line.
+// Serializing, parsing and recording histories. Parse errors name their line.
 
 import { DecodeError, InvariantError } from 'meldkit'
 import { checkRegister, type History, historyRecorder, historyText, parseHistory } from 'meldkit/check'
@@ -20,7 +20,7 @@ const refusal = (run: () => unknown) => {
 }
 
 describe('operations', () => {
-  test('are read back as they were', () => {
+  test('survive a round trip', () => {
     const dice = diceFrom(seed)
     for (let run = 0; run < runs / 10; run++) {
       const history = randomHistory(dice, { keys: 2 })
@@ -28,7 +28,7 @@ describe('operations', () => {
     }
   })
 
-  test('keep all that a system tells of itself', () => {
+  test('keep their white-box metadata', () => {
     const history: History = [
       {
         process: 'a\n"',
@@ -55,7 +55,7 @@ describe('operations', () => {
     expect(historyText(parseHistory(historyText(history)))).toBe(historyText(history))
   })
 
-  test('stand between comments, empty lines, and any ends of lines', () => {
+  test('may be mixed with comments, blank lines and any line endings', () => {
     const text = `\ufeff# recorded on a rainy day\r\n\r\n  ${line({})}\r\n// the end\n`
     expect(parseHistory(text)).toEqual([{ process: 'a', key: 'x', name: 'read', outcome: 'ok', call: 1, return: 2 }])
     expect(parseHistory('')).toEqual([])
@@ -67,7 +67,7 @@ describe('operations', () => {
     expect(parseHistory(historyText([{ ...open, return: Number.POSITIVE_INFINITY }]))).toEqual([open])
   })
 
-  test('may stand in an array, or one after another over several lines, with other fields', () => {
+  test('may be in an array, span several lines, and have extra fields', () => {
     const two = [JSON.parse(line({ output: ']},{"' })), JSON.parse(line({ process: 'b', output: [{}] }))]
     const wanted = two.map(({ ...operation }) => operation)
     const noted = two.map(operation => ({ ...operation, note: 'rainy', __proto: {} }))
@@ -86,7 +86,7 @@ describe('operations', () => {
     expect(parseHistory(line({}).replace('{', '{"__proto__":{"input":1},'))).toEqual(parseHistory(line({})))
   })
 
-  test('have an outcome in any case, also by the words of events', () => {
+  test("accept outcomes in any case, and under Jepsen's names", () => {
     const outcomes = ['OK', 'Failed', 'fail', ' UNKNOWN', 'Info'].map(
       outcome => parseHistory(line({ outcome }))[0]?.outcome,
     )
@@ -162,7 +162,7 @@ describe('events', () => {
     ])
   })
 
-  test('may have times of their own, and say exactly what went in and came out', () => {
+  test('may have explicit times, inputs and outputs', () => {
     const text = `
       {"type":"invoke","process":"a","name":"add and get","input":null,"time":5}
       {"type":"ok","process":"a","output":null,"seen":{"n1":1},"dot":["n1",1],"version":[1,"n1"],"time":5}`
@@ -183,7 +183,7 @@ describe('events', () => {
     ])
   })
 
-  test('give the operations that made them', () => {
+  test('reproduce the operations that they were generated from', () => {
     const dice = diceFrom(seed)
     for (let run = 0; run < runs / 10; run++) {
       const history = randomHistory(dice, { keys: 2 })
@@ -237,7 +237,7 @@ describe('events', () => {
   })
 })
 
-test('whatever is cut off or flipped is read or refused, never more', () => {
+test('truncated or corrupted text is parsed or rejected cleanly', () => {
   const whole = historyText(randomHistory(diceFrom(5), { operations: 12, keys: 2 }))
   const dice = diceFrom(seed)
   for (let run = 0; run < runs; run++) {
@@ -254,7 +254,7 @@ test('whatever is cut off or flipped is read or refused, never more', () => {
 })
 
 describe('a recorder', () => {
-  test('makes a history of what happens', () => {
+  test('records calls and outcomes', () => {
     const recorder = historyRecorder()
     const write = recorder.invoke('alice', { name: 'write', key: 'x', input: 1 })
     const read = recorder.invoke('bob', { name: 'read', key: 'x' })
@@ -271,7 +271,7 @@ describe('a recorder', () => {
     expect(checkRegister(recorder.history()).kind).toBe('ok')
   })
 
-  test('gives whoever was told nothing another name, which nobody has', () => {
+  test('assigns an unused process name after an unknown outcome', () => {
     const recorder = historyRecorder()
     recorder.unknown(recorder.invoke('a/2', { name: 'read' }))
     for (let i = 0; i < 3; i++) recorder.unknown(recorder.invoke('a', { name: 'read' }))
@@ -297,7 +297,7 @@ describe('a recorder', () => {
     }
   })
 
-  test('refuses a call of a process that waits, and an outcome told twice', () => {
+  test('rejects overlapping calls of a process, and a second outcome', () => {
     const recorder = historyRecorder()
     const call = recorder.invoke('a', { name: 'read' })
     expect(() => recorder.invoke('a', { name: 'read' })).toThrow(InvariantError)

@@ -1,5 +1,4 @@
-// What must not matter does not: names, the clock's zero, other keys, more time. And a stronger guarantee implies a
-// weaker one.
+// Verdicts do not depend on names, time offsets or other keys, and stronger guarantees imply weaker ones.
 
 import {
   checkLinearizable,
@@ -57,7 +56,7 @@ test('the names of processes do not matter', () => {
   same(all, naiveObjects, history => history.map(one => ({ ...one, process: `z${one.process.length}${one.process}` })))
 })
 
-test('neither does when time begins, how fast it goes, or in which order operations are listed', () => {
+test('the origin and scale of time and the order of the list do not matter', () => {
   same(all, naiveObjects, history =>
     history
       .map(({ call, return: end, ...rest }) =>
@@ -67,7 +66,7 @@ test('neither does when time begins, how fast it goes, or in which order operati
   )
 })
 
-test('values can have other names, but for the initial one', () => {
+test('renaming values other than the initial one does not matter', () => {
   const renamed = (value: unknown): unknown =>
     Array.isArray(value) ? value.map(renamed) : typeof value === 'number' && value > 0 ? { is: [value] } : value
   same(all, [register, casRegister], history =>
@@ -94,7 +93,7 @@ test('a history is linearizable when each key is; its staleness is that of the s
   })
 })
 
-test('more time for an operation makes nothing wrong', () => {
+test('widening an operation keeps a valid history valid', () => {
   each(naiveObjects, (object, history, dice) => {
     const before = versionStaleness(object.model, history)
     if (before.kind !== 'ok') return
@@ -134,14 +133,14 @@ test('registers of unique values: search and zones agree', () => {
     const dice = diceFrom(seed + 11 * i)
     value = 0
     const all = randomHistory(unique, dice, { operations: 10 + dice(40), processes: 5, keys: 2 })
-    // A read without an answer is one of null to the zones, and says nothing to the search.
+    // The two checkers treat a read without an output differently.
     const history = all.filter(({ name, output }) => name === 'write' || output !== undefined)
     const { kind } = checkRegister(history, { initial: 0 })
     expect(linearizable(unique, history), `history ${i} of seed ${seed}: ${JSON.stringify(history)}`).toBe(kind)
   }
 })
 
-describe('what is taken out of evidence', () => {
+describe('removing a group of operations', () => {
   const stays = (check: (object: NaiveObject, history: History) => Verdict) =>
     each(naiveObjects, (object, history, dice) => {
       const legal = check(object, history)
@@ -156,7 +155,7 @@ describe('what is taken out of evidence', () => {
     stays(({ model }, history) => checkLinearizable(model, history))
   })
 
-  test('leaves a sequentially consistent history so, also without a key', () => {
+  test('preserves sequential consistency, as does removing a key', () => {
     stays(({ model }, history) => checkSequential(model, history))
     each(naiveObjects, (object, history) => {
       if (sequential(object, history) !== 'ok') return
@@ -169,7 +168,7 @@ describe('what is taken out of evidence', () => {
     })
   })
 
-  test('leaves reads of one of the two newest versions so', () => {
+  test('preserves a staleness of two versions', () => {
     stays(({ model }, history) => versionStaleness(model, history, { kMax: 2 }))
   })
 })

@@ -1,5 +1,4 @@
-// The mistakes that people made in checkers are noticed: a checker that makes one disagrees with trying every order, or
-// is far slower.
+// The test histories detect known checker bugs: each makes a checker disagree with brute force, or much slower.
 
 import { checkLinearizable, illegal, type Model, queueModel, registerModel } from 'meldkit/check'
 import { expect, test } from 'vitest'
@@ -12,7 +11,6 @@ import { randomHistory } from './support/random-history'
 
 const count = 600
 
-/** How many of the histories the search with this mistake judges wrongly. */
 function wrongVerdicts(mistake: Mistake | undefined): number {
   let wrong = 0
   for (let i = 0; i < count; i++) {
@@ -32,7 +30,7 @@ test.each(Object.keys(mistakes) as Mistake[])('noticed: %s', mistake => {
   expect(wrongVerdicts(mistake)).toBeGreaterThan(0)
 })
 
-/** How many histories of queues are judged wrongly with this model. */
+/** Counts the wrong verdicts on queue histories. */
 function wrongWith(model: Model<readonly unknown[]>): number {
   let wrong = 0
   for (let i = 0; i < count; i++) {
@@ -54,16 +52,16 @@ test('noticed: a model that changes the state in place', () => {
   expect(wrongWith({ ...model, initial: [], step })).toBeGreaterThan(0)
 })
 
-test('noticed: a model whose states are all one state', () => {
+test('noticed: a model with one key for all states', () => {
   expect(wrongWith({ ...queueModel(), stateKey: () => 0 })).toBeGreaterThan(0)
 })
 
-test('noticed: a model that takes operations for reads that are none', () => {
+test('noticed: a model that mistakes updates for reads', () => {
   const isRead = ({ name }: { readonly name: string }) => name === 'dequeue'
   expect(wrongWith({ ...queueModel(), isRead })).toBeGreaterThan(0)
 })
 
-test('noticed: states told apart by reference cost the memory its use', () => {
+test('noticed: comparing states by reference defeats the cache', () => {
   // Eight writes of two values at once, and a read of a third: every order is tried, or every set of writes.
   const writes = Array.from({ length: 8 }, (_, i) => ({
     ...{ process: `p${i}`, key: 'x', name: 'write', outcome: 'ok', call: 0, return: 9 },

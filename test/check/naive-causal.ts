@@ -1,27 +1,27 @@
-// The patterns of Bouajjani and others as the paper defines them, with relations as matrices and for every operation:
-// the slow twin of the checker. Its rules can be broken one by one, which gives the mutants.
+// A slow reference for the patterns of Bouajjani et al., with matrices as in the paper. Disabling a rule makes a
+// mutant.
 
 import type { CausalLevel, CausalPattern, Operation } from 'meldkit/check'
 
-/** What a faulty checker may get wrong. All true is right. */
+/** A correct checker has all rules enabled. */
 export interface CausalRules {
   /** A read comes after the write of its value. */
   readonly readsFrom: boolean
-  /** A process does one thing after another. */
+  /** The operations of a process are ordered. */
   readonly programOrder: boolean
   /** Causal order is transitive. */
   readonly transitive: boolean
-  /** A read of nothing comes before all writes. */
+  /** A read of the initial value precedes all writes. */
   readonly initial: boolean
-  /** Processes that do one after another in time need not know of each other. */
+  /** Real time does not order different processes. */
   readonly timeless: boolean
-  /** A read that was overwritten is looked for over all processes. */
+  /** A value can be overwritten by any process. */
   readonly overwrittenByOthers: boolean
   /** Only writes of one key are in conflict. */
   readonly perKey: boolean
-  /** What a process sees in which order concerns its own reads only. */
+  /** The order that a process sees constrains only its own reads. */
   readonly relative: boolean
-  /** A forced order forces others. */
+  /** Forced edges are iterated to a fixed point. */
   readonly saturated: boolean
 }
 
@@ -102,7 +102,7 @@ export function naivePatterns(history: readonly Operation[], rules = rightRules)
   return found
 }
 
-/** Whether a level allows the patterns. */
+/** True if the level allows all these patterns. */
 export function naiveVerdict(found: ReadonlySet<CausalPattern>, level: CausalLevel): boolean {
   const forbidden: CausalPattern[] = ['ThinAirRead', 'CyclicCO', 'WriteCOInitRead', 'WriteCORead']
   if (level === 'CCv') forbidden.push('CyclicCF')

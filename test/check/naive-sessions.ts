@@ -1,11 +1,11 @@
-// The four session guarantees by their definitions, slowly: from vectors pair by pair, from versions by trying what
-// each replica may have held. The rules of the first can be broken one by one, which gives the mutants.
+// Slow references for the session guarantees: vectors are compared pairwise, and versions are checked against all
+// possible replica contents. Disabling a rule makes a mutant.
 
 import type { Operation, SessionGuarantee } from 'meldkit/check'
 
-/** What a faulty checker of vectors may get wrong. All true is right. */
+/** A correct checker has all rules enabled. */
 export interface SessionRules {
-  /** What a read rested on, not only what was written. */
+  /** Reads create dependencies, as writes do. */
   readonly seenByReads: boolean
   /** All earlier operations, not only the last. */
   readonly all: boolean
@@ -63,7 +63,7 @@ function upTo([replica, counter]: NonNullable<Operation['dot']>, { allReplicas }
   return allReplicas || replica === 'a' ? [`${counter}@${replica}`] : []
 }
 
-/** Whether guarantees can hold together, given versions: for each read some set of writes may have been there. */
+/** True if each read can be given a set of visible writes that satisfies all the guarantees. */
 export function possibleSessions(history: readonly Operation[], guarantees: readonly SessionGuarantee[]): boolean {
   const has = (guarantee: SessionGuarantee) => guarantees.includes(guarantee)
   const writes = history.filter(o => o.name === 'write')
@@ -71,7 +71,7 @@ export function possibleSessions(history: readonly Operation[], guarantees: read
   const before = (o: Operation, name: string) =>
     history.filter(a => a.process === o.process && a.call < o.call && a.name === name)
   const present = <T>(items: (T | undefined)[]) => items.filter(item => item !== undefined)
-  /** What must be wherever a write is. */
+  /** The dependencies of a write. */
   const needs = (w: Operation) => [
     ...(has('monotonic writes') ? before(w, 'write') : []),
     ...(has('writes follow reads') ? present(before(w, 'read').map(from)) : []),

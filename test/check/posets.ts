@@ -4,9 +4,7 @@
 
 import type { CausalLevel, Operation } from 'meldkit/check'
 
-/**
- * A strict partial order: for each element the set of those before it, as bits; and all ways to line up the elements.
- */
+/** A strict partial order: a bit mask of predecessors per element, and all linear extensions. */
 export interface Poset {
   readonly before: readonly number[]
   readonly lines: readonly (readonly number[])[]
@@ -16,7 +14,7 @@ export interface Poset {
 export function posets(size: number): readonly Poset[] {
   const lines = permutations(size)
   const found = new Map<string, { before: number[]; lines: number[][] }>()
-  // Each order fits some line; along it, an element has any down-closed set of earlier ones before it.
+  // Along a linear extension, the predecessors of an element are any downward-closed set of earlier ones.
   for (const line of lines) {
     for (const before of alongLine(line, [], size)) {
       const name = before.join()
@@ -62,7 +60,7 @@ export function levelsByDefinition(history: readonly Operation[], orders: readon
   const ownBefore = history.map(a =>
     bits(all.filter(i => history[i]!.process === a.process && history[i]!.call < a.call)),
   )
-  /** Whether a read is of the newest write of its key among those of `mask`, along the line. */
+  /** True if the read returns the last write to its key within `mask`, in the order `line`. */
   const isNewest = (read: number, line: readonly number[], mask: number) => {
     let value: unknown = null
     for (const i of line) {

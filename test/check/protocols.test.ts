@@ -1,4 +1,4 @@
-// Each checker in its place: a protocol that keeps the guarantee passes in many schedules, one with a mistake is found.
+// Runs each checker on simulated protocols: correct ones pass, and buggy ones are caught.
 
 import {
   checkAcknowledged,
@@ -38,10 +38,7 @@ function expectFound(scenario: AnyScenario, anomalies: readonly string[]): void 
   expect(anomalies).toContain(verdict?.kind === 'violation' ? verdict.anomaly : verdict?.kind)
 }
 
-/**
- * The mistakes with a register on a majority that show within some hundreds of schedules, and those that need
- * thousands.
- */
+/** Bugs of the majority register that appear within hundreds of schedules. `rareBugs` need thousands. */
 const abdBugs: readonly AbdBug[] = [
   'stores without comparing tags',
   'a quorum of one too few',
@@ -85,13 +82,13 @@ describe('a register on a majority', () => {
   })
 })
 
-describe('a cache before a value', () => {
+describe('a cache in front of a register', () => {
   const lagMaxUs = fetchedMs * 1000
   const stale = (bug?: CacheBug) => checked(cacheScenario(false, bug), history => checkTimeStaleness(history, lagMaxUs))
   const expiring = (bug?: CacheBug) =>
     checked(cacheScenario(true, bug), history => checkWeak(history, { expiresAfter: lastsMs * 1000 }))
 
-  test('is as stale as it was said at most, and more than not at all', () => {
+  test('is stale, but within its bound', () => {
     expectRight(stale())
     expectFound(
       checked(cacheScenario(false), history => checkRegister(history)),
@@ -115,7 +112,7 @@ describe('a cache before a value', () => {
 })
 
 describe('notes that nodes send each other', () => {
-  /** Every node at every moment: whoever has the same dots has the same bytes. */
+  /** At every step, nodes with the same dots must have the same bytes. */
   const converging = (bug?: NotesBug): AnyScenario => ({
     ...notesScenario(3, bug),
     always: (cluster: Cluster<NotesState>) => {
@@ -153,7 +150,7 @@ describe('notes that nodes send each other', () => {
     return undefined
   }
 
-  test('last when they were acknowledged', () => expect(firstLoss()).toBeUndefined())
+  test('are durable once acknowledged', () => expect(firstLoss()).toBeUndefined())
 
   test.each(['acknowledges before it is persisted', 'takes over what it hears'] as const)(
     'are lost when a node %s',
@@ -163,7 +160,7 @@ describe('notes that nodes send each other', () => {
     },
   )
 
-  test('are in each later read of a node alone, unless it acknowledges before it persists', () => {
+  test('are visible to later reads of a single node, unless it acknowledges before it persists', () => {
     const alone = (bug?: NotesBug) =>
       checked(notesScenario(1, bug), history => checkAcknowledged(history, [], { inReads: true }))
     expectRight(alone())

@@ -1,4 +1,4 @@
-// Histories that others recorded, with the verdicts of others, and the small cases that others stumbled over.
+// Histories and verdicts published by other projects, and edge cases that broke other checkers.
 
 import {
   casRegisterModel,
@@ -55,19 +55,97 @@ function operations(cases: readonly Case[]): readonly Operation[] {
 }
 
 test.each<readonly [string, 'ok' | 'violation', readonly Case[]]>([
-  ['two reads in a write may see it and then not', 'ok', [['write', 100, 0, 100], ['read', 100, 25, 75], ['read', 0, 30, 60]]],
-  ['a read after one that saw the write sees it', 'violation', [['write', 200, 0, 100], ['read', 200, 10, 30], ['read', 0, 40, 90]]],
-  ['operations that take no time', 'ok', [['write', 100, 0, 100], ['read', 100, 25, 75], ['read', 0, 30, 30], ['read', 0, 30, 30]]],
-  ['a later read after two that took no time', 'violation', [['write', 200, 0, 100], ['read', 200, 10, 10], ['read', 200, 10, 10], ['read', 0, 40, 90]]],
-  ['intervals that touch are concurrent', 'ok', [['write', 1, 0, 10], ['read', 0, 10, 20]]],
-  ['intervals that do not touch are not', 'violation', [['write', 1, 0, 10], ['read', 0, 11, 20]]],
-  ['an unknown write may happen late', 'ok', [['write', 1, 0], ['read', 0, 10, 20], ['read', 1, 30, 40]]],
-  ['an unknown write happens once', 'violation', [['write', 1, 0], ['read', 1, 10, 20], ['read', 0, 30, 40]]],
-  ['an unknown write may never happen', 'ok', [['write', 1, 0], ['read', 0, 10, 20]]],
-  ['nothing reads before it was written', 'violation', [['read', 1, 0, 9], ['write', 1, 10, 20]]],
+  [
+    'two reads in a write may see it and then not',
+    'ok',
+    [
+      ['write', 100, 0, 100],
+      ['read', 100, 25, 75],
+      ['read', 0, 30, 60],
+    ],
+  ],
+  [
+    'a read after one that saw the write sees it',
+    'violation',
+    [
+      ['write', 200, 0, 100],
+      ['read', 200, 10, 30],
+      ['read', 0, 40, 90],
+    ],
+  ],
+  [
+    'operations that take no time',
+    'ok',
+    [
+      ['write', 100, 0, 100],
+      ['read', 100, 25, 75],
+      ['read', 0, 30, 30],
+      ['read', 0, 30, 30],
+    ],
+  ],
+  [
+    'a later read after two that took no time',
+    'violation',
+    [
+      ['write', 200, 0, 100],
+      ['read', 200, 10, 10],
+      ['read', 200, 10, 10],
+      ['read', 0, 40, 90],
+    ],
+  ],
+  [
+    'intervals that touch are concurrent',
+    'ok',
+    [
+      ['write', 1, 0, 10],
+      ['read', 0, 10, 20],
+    ],
+  ],
+  [
+    'intervals that do not touch are not',
+    'violation',
+    [
+      ['write', 1, 0, 10],
+      ['read', 0, 11, 20],
+    ],
+  ],
+  [
+    'an unknown write may happen late',
+    'ok',
+    [
+      ['write', 1, 0],
+      ['read', 0, 10, 20],
+      ['read', 1, 30, 40],
+    ],
+  ],
+  [
+    'an unknown write happens once',
+    'violation',
+    [
+      ['write', 1, 0],
+      ['read', 1, 10, 20],
+      ['read', 0, 30, 40],
+    ],
+  ],
+  [
+    'an unknown write may never happen',
+    'ok',
+    [
+      ['write', 1, 0],
+      ['read', 0, 10, 20],
+    ],
+  ],
+  [
+    'nothing reads before it was written',
+    'violation',
+    [
+      ['read', 1, 0, 9],
+      ['write', 1, 10, 20],
+    ],
+  ],
 ])('register: %s', (_, kind, cases) => {
   expect(checkLinearizable(registerModel(0), operations(cases)).kind).toBe(kind)
-}) // biome-ignore format: one case a line
+})
 
 test.each<readonly [string, 'ok' | 'violation', readonly Case[]]>([
   ['one of two is read', 'ok', [['add', 100, 0, 9], ['add', 0, 0, 9], ['read', [100], 0, 9]]],
@@ -78,7 +156,7 @@ test.each<readonly [string, 'ok' | 'violation', readonly Case[]]>([
   expect(checkLinearizable(setModel(), operations(cases)).kind).toBe(kind)
 }) // biome-ignore format: one case a line
 
-test('a history of nothing is fine', () => {
+test('an empty history passes', () => {
   expect(checkLinearizable(registerModel(), [])).toEqual({
     kind: 'ok',
     guarantee: 'linearizability',

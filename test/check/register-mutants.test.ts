@@ -1,4 +1,4 @@
-// Checkers with a mistake are told from right ones by the definitions, so the right ones are not right by chance.
+// The oracles detect each buggy checker, so the real checkers do not pass by chance.
 
 import { describe, expect, test } from 'vitest'
 import { registerMutants } from './mutants/register-mutants'
@@ -7,7 +7,7 @@ import { diceFrom, seed } from './support/dice'
 import { randomHistory } from './support/register-histories'
 import { converges, lasts, randomEnd, randomObservations, randomUpdates } from './support/white-box'
 
-describe('each mistake shows', () => {
+describe('each bug is detected', () => {
   test.each(registerMutants.map(mutant => [mutant.name, mutant] as const))('%s', (_, { check, truth }) => {
     const dice = diceFrom(seed)
     for (let run = 0; run < 20_000; run++) {
@@ -17,17 +17,14 @@ describe('each mistake shows', () => {
     expect.fail('in 20,000 histories it said the same as the definition')
   })
 
-  test.each(convergenceMutants.map(mutant => [mutant.name, mutant] as const))(
-    'convergence: %s',
-    (_, { check }) => {
-      const dice = diceFrom(seed)
-      for (let run = 0; run < 20_000; run++) {
-        const observations = randomObservations(dice)
-        if (check(observations) !== converges(observations)) return
-      }
-      expect.fail('in 20,000 accounts it said the same as the definition')
-    },
-  )
+  test.each(convergenceMutants.map(mutant => [mutant.name, mutant] as const))('convergence: %s', (_, { check }) => {
+    const dice = diceFrom(seed)
+    for (let run = 0; run < 20_000; run++) {
+      const observations = randomObservations(dice)
+      if (check(observations) !== converges(observations)) return
+    }
+    expect.fail('in 20,000 accounts it said the same as the definition')
+  })
 
   test.each(durabilityMutants.map(mutant => [mutant.name, mutant] as const))('durability: %s', (_, { check }) => {
     const dice = diceFrom(seed)

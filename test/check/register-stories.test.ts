@@ -1,4 +1,4 @@
-// Registers told as stories, rules that tie verdicts together, and what the checkers cost.
+// Hand-written register histories, and the relations between verdicts.
 
 import { InvariantError } from 'meldkit'
 import {
@@ -84,11 +84,13 @@ test('the evidence is a handful of operations, however long the history', () => 
   const verdict = checkRegister(historyOf(...long, 'r250 2100-2101'), options)
   expect(verdict.kind === 'violation' && verdict.operations.length).toBeLessThanOrEqual(3)
   expect(verdictText(checkRegister(historyOf('w1 0-1', 'w2 2-3', 'r1 4-5'), options))).toBe(
-    'linearizability: violated (stale read). 1 comes before 2, since "p0: write x 1 (0 to 1)" had ended before "p1: write x 2 (2 to 3)" was called; 2 comes before 1, since "p1: write x 2 (2 to 3)" had ended before "p2: read x → 1 (4 to 5)" was called. No order of the two fits.',
+    'linearizability: violated (stale read). 1 comes before 2, since "p0: ' +
+      'write x 1 (0 to 1)" had ended before "p1: write x 2 (2 to 3)" was called; 2 comes before 1, since "p1: ' +
+      'write x 2 (2 to 3)" had ended before "p2: read x → 1 (4 to 5)" was called. No order of the two fits.',
   )
 })
 
-test('regularity lets reads go back while a write is under way, linearizability does not', () => {
+test('regularity allows a new-old inversion during a write, and linearizability does not', () => {
   const history = historyOf('w1 0-100', 'r1 10-20', 'r0 30-40')
   expect(anomaly(checkRegular(history, 'write-order', options))).toBe('ok')
   expect(anomaly(checkRegister(history, options))).toBe('new-old inversion')
@@ -100,7 +102,7 @@ test('the weak condition lets reads disagree on the order of two writes, the wri
   expect(anomaly(checkRegular(history, 'write-order', options))).toBe('reads disagree on the order of writes')
 })
 
-test('a value may be written twice for the weak condition, and read as long as one of its writes stands', () => {
+test('the weak condition allows duplicate values, and accepts a read of either write', () => {
   const history = historyOf('w1 0-1', 'w2 2-3', 'w1 4-5', 'r1 6-7')
   expect(anomaly(checkRegular(history, 'weak', options))).toBe('ok')
   expect(anomaly(checkRegular([...history.slice(0, 2), ...history.slice(3)], 'weak', options))).toBe('stale read')
@@ -122,7 +124,7 @@ test('a value that was never written has no lag that explains it', () => {
   expect(timeStaleness(historyOf('w1 0-1', 'r7 2-3'), options).lag).toBe(Number.POSITIVE_INFINITY)
 })
 
-test('after its expiry a value is gone, the initial one never is', () => {
+test('a written value expires, and the initial value does not', () => {
   const history = historyOf('w1 0-10', 'r1 15-16', 'r0 15-16')
   expect(anomaly(checkWeak(history, { ...options, expiresAfter: 5 }))).toBe('ok')
   expect(anomaly(checkWeak(history, { ...options, expiresAfter: 4 }))).toBe('read after expiry')
@@ -136,7 +138,7 @@ test('records and lists are values, whatever the order of their keys', () => {
   expect(checkRegister(history).kind).toBe('ok')
 })
 
-describe('what cannot be decided is refused', () => {
+describe('unsupported input is rejected', () => {
   const code = (run: () => unknown) => {
     try {
       run()
@@ -161,7 +163,7 @@ describe('what cannot be decided is refused', () => {
     expect(historyOf).toContain(message)
   })
 
-  test('a bound that is none', () => {
+  test('an invalid bound', () => {
     expect(code(() => checkTimeStaleness([], -1))).toContain('argument: ')
     expect(code(() => checkTimeStaleness([], Number.NaN))).toContain('argument: ')
   })
@@ -171,7 +173,7 @@ describe('what cannot be decided is refused', () => {
   })
 })
 
-describe('verdicts are tied together', () => {
+describe('relations between verdicts', () => {
   const checks: readonly ((history: History) => boolean)[] = [
     history => kindOf(checkRegister(history, options)) === 'ok',
     history => kindOf(checkRegular(history, 'write-order', options)) === 'ok',

@@ -1,4 +1,4 @@
-// The checkers of registers agree with their definitions, tried word by word on all orders of small histories.
+// Compares the register checkers with their definitions, by brute force on small histories.
 
 import {
   checkRegister,
@@ -94,7 +94,7 @@ const cases: readonly Case[] = [
 ]
 
 describe.each(cases.map(one => [one.name, one] as const))('%s', (_, { check, holds, shape, anomalies }) => {
-  test('agrees with its definition, and what it shows is illegal by itself', () => {
+  test('agrees with its definition, and reports self-contained violations', () => {
     const dice = diceFrom(seed)
     let legal = 0
     const found = new Set<string>()
@@ -109,7 +109,7 @@ describe.each(cases.map(one => [one.name, one] as const))('%s', (_, { check, hol
       const part = verdict.operations
       mustEqual(holds(part), false, [part, history])
       mustEqual(part.length <= 6 && part.every(operation => history.includes(operation)), true, [part, history])
-      // Nothing can be left out but for a write whose value is read.
+      // The violation is minimal: no read can be removed.
       for (const read of part.filter(({ name }) => name === 'read')) {
         mustEqual(holds(part.filter(other => other !== read)), true, part)
       }
@@ -121,20 +121,24 @@ describe.each(cases.map(one => [one.name, one] as const))('%s', (_, { check, hol
   })
 })
 
-test('the least lag is the first that makes the history linearizable, and that of a read the first that makes it regular', () => {
-  const dice = diceFrom(seed)
-  let stale = 0
-  for (let run = 0; run < runs; run++) {
-    const history = randomHistory(dice, { keys: 1 + (run % 2) })
-    const { lag, keys } = timeStaleness(history, options)
-    mustEqual(lag, leastLag(history), history)
-    if (lag > 0 && lag < Number.POSITIVE_INFINITY) stale++
-    for (const key of keys) {
-      for (const { read, lag: alone } of key.reads) {
-        mustEqual(alone, leastLagOfRead(history, read), [history, read])
-        mustEqual(alone <= key.lag, true, history)
+test(
+  'the least lag is the first that makes the history linearizable, ' +
+    'and that of a read the first that makes it regular',
+  () => {
+    const dice = diceFrom(seed)
+    let stale = 0
+    for (let run = 0; run < runs; run++) {
+      const history = randomHistory(dice, { keys: 1 + (run % 2) })
+      const { lag, keys } = timeStaleness(history, options)
+      mustEqual(lag, leastLag(history), history)
+      if (lag > 0 && lag < Number.POSITIVE_INFINITY) stale++
+      for (const key of keys) {
+        for (const { read, lag: alone } of key.reads) {
+          mustEqual(alone, leastLagOfRead(history, read), [history, read])
+          mustEqual(alone <= key.lag, true, history)
+        }
       }
     }
-  }
-  expect(stale / runs).toBeGreaterThan(0.07)
-})
+    expect(stale / runs).toBeGreaterThan(0.07)
+  },
+)

@@ -1,5 +1,5 @@
-// Small histories of registers: from text as papers write them, and at random. `|` separates processes, `wx1` writes 1
-// to x, `rx1` reads it, `rx0` reads nothing. Processes take turns, so that times say little.
+// Small register histories in the notation of papers: `|` separates processes, `wx1` writes 1 to x, `rx1` reads it, and
+// `rx0` reads the initial value. Processes take turns in time.
 
 import { type Random, randomFrom, randomInt } from 'meldkit'
 import type { Operation } from 'meldkit/check'
@@ -29,7 +29,7 @@ function operationOf(by: string, word: string, call: number): Operation {
   return word[0] === 'w' ? { ...common, name: 'write', input: value } : { ...common, name: 'read', output: value }
 }
 
-/** Whole numbers below a bound, one after another. */
+/** Returns a seeded generator of integers below a bound. */
 export function dice(from: number): (below: number) => number {
   let random: Random = randomFrom(from)
   return below => {

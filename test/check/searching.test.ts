@@ -1,4 +1,4 @@
-// What a person gets from the searching checkers: an order, a small illegal part with a reason, or an honest unknown.
+// The results of the searching checkers: a valid order, a small explained violation, or `unknown`.
 
 import {
   casRegisterModel,
@@ -17,7 +17,7 @@ import { describe, expect, test } from 'vitest'
 import { visited } from '../../src/lab/check/search-tables'
 import { removableGroups } from '../../src/lab/check/shrink-history'
 
-/** An operation on one key; an output of undefined is none. */
+/** Builds an operation. An undefined output is omitted. */
 function did(who: string, name: string, given: unknown, call: number, end?: number, output?: unknown): Operation {
   return {
     ...{ process: who, key: 'x', name, call },
@@ -30,7 +30,7 @@ function did(who: string, name: string, given: unknown, call: number, end?: numb
 const write = (who: string, value: unknown, call: number, end?: number) => did(who, 'write', value, call, end)
 const read = (who: string, value: unknown, call: number, end: number) => did(who, 'read', undefined, call, end, value)
 
-describe('the smallest illegal part', () => {
+describe('the shrunk violation', () => {
   test('of a stale read is the read and the two writes', () => {
     const noise = Array.from({ length: 40 }, (_, i) => [
       write('noise', i + 10, 10 * i, 10 * i + 1),
@@ -40,7 +40,8 @@ describe('the smallest illegal part', () => {
     const verdict = checkLinearizable(registerModel(0), [...noise, ...part])
     expect(verdict).toMatchObject({ kind: 'violation', anomaly: 'impossible read', operations: part })
     expect(verdict.kind === 'violation' && verdict.explanation).toBe(
-      'No valid order includes "bob: read x → 1 (204 to 205)": after the operations that returned before it, in any order, the state could only be 2.',
+      'No valid order includes "bob: read x → 1 (204 to 205)": ' +
+        'after the operations that returned before it, in any order, the state could only be 2.',
     )
   })
 
@@ -50,25 +51,25 @@ describe('the smallest illegal part', () => {
     expect(verdict.kind === 'violation' && verdict.operations).toEqual([history[1]])
   })
 
-  test('keeps what was open when it went wrong, as it was', () => {
+  test('keeps an operation that was in progress unchanged', () => {
     const history = [write('alice', 1, 0, 30), read('bob', 1, 2, 3), read('carol', 0, 4, 5), read('bob', 1, 6, 7)]
     const verdict = checkLinearizable(registerModel(0), history)
     expect(verdict.kind === 'violation' && verdict.operations).toEqual(history.slice(0, 3))
   })
 
-  test('does not blame an operation that was open then for what came later', () => {
+  test('drops the later result of an operation that was in progress', () => {
     const history = [
       did('alice', 'dequeue', undefined, 0, 100, 'a'),
       did('bob', 'dequeue', undefined, 55, 70, 'b'),
       did('carol', 'enqueue', 'a', 80, 90),
     ]
     const verdict = checkLinearizable(queueModel(), history)
-    // What alice will be told is left open, so that nobody misses the "a" that comes later.
+    // Alice's result is dropped, because it depends on a later enqueue of "a".
     const alice = { process: 'alice', key: 'x', name: 'dequeue', call: 0, outcome: 'unknown' }
     expect(verdict.kind === 'violation' && verdict.operations).toEqual([alice, history[1]])
   })
 
-  test('of a queue keeps all values when somebody took one and did not tell which', () => {
+  test('of a queue keeps all values if a dequeue has no result', () => {
     const silent = did('bob', 'dequeue', undefined, 4, 5)
     const history = [did('alice', 'enqueue', 1, 0, 1), did('alice', 'enqueue', 2, 2, 3), silent]
     const lenient = {
@@ -92,7 +93,7 @@ describe('the smallest illegal part', () => {
     expect(verdict.kind === 'violation' && verdict.operations).toEqual([history[0], history[2], history[3]])
   })
 
-  test('of an element that came back is what concerns it', () => {
+  test('of a resurrected element keeps the operations that involve it', () => {
     const history = [
       did('alice', 'add', 'a', 0, 1),
       did('alice', 'add', 'b', 2, 3),
@@ -184,12 +185,12 @@ describe('sequential consistency', () => {
 describe('staleness in versions', () => {
   const versions = (count: number) => Array.from({ length: count }, (_, i) => write('alice', i + 1, 2 * i, 2 * i + 1))
 
-  test.each([1, 2, 3, 5, 8, 20])('a read of the newest but some, %i in all, has that k', k => {
+  test.each([1, 2, 3, 5, 8, 20])('a read that needs the %i newest versions has that k', k => {
     const history = [...versions(20), read('bob', 21 - k, 50, 51)]
     expect(versionStaleness(registerModel(0), history)).toMatchObject({ kind: 'ok', k })
   })
 
-  test('a read of what was never written has none', () => {
+  test('a read of an unwritten value has no k', () => {
     const history = [...versions(3), read('bob', 9, 50, 51)]
     expect(versionStaleness(registerModel(0), history)).toMatchObject({ kind: 'violation', operations: [history[3]] })
   })
@@ -225,7 +226,7 @@ describe('giving up', () => {
     expect(versionStaleness(keyValueModel(), hard, { stepsMax: 5000 }).kind).toBe('unknown')
   })
 
-  test('on one key does not hide what is plainly wrong on another', () => {
+  test('on one key does not hide an easy violation on another', () => {
     const wrong = { ...did('z', 'get', undefined, 0, 1, 'z'), key: 'y' }
     const verdict = checkLinearizable(keyValueModel(), [...hard, wrong])
     expect(verdict.kind === 'violation' && verdict.operations).toEqual([wrong])
@@ -233,8 +234,8 @@ describe('giving up', () => {
   })
 })
 
-test('objects can be told apart by more than the key', () => {
-  // Accounts under one key, told apart by a field of the input.
+test('partition can split one key into several objects', () => {
+  // A field of the input selects the account.
   const registers = registerModel(0)
   const fields = {
     ...registers,
@@ -248,7 +249,7 @@ test('objects can be told apart by more than the key', () => {
   expect(checkLinearizable(fields, history, { partition }).kind).toBe('ok')
 })
 
-test('forty writes that nobody heard of again cost nothing when nobody read them', () => {
+test('forty unknown writes cost nothing if they are never read', () => {
   const lost = Array.from({ length: 40 }, (_, i) => write(`lost${i}`, i + 10, i))
   const history = [...lost, write('alice', 1, 50, 51), read('bob', 0, 52, 53)]
   const verdict = checkLinearizable(registerModel(0), history)
@@ -258,20 +259,20 @@ test('forty writes that nobody heard of again cost nothing when nobody read them
 })
 
 describe('models', () => {
-  test('a compare-and-set that answers false says something', () => {
+  test('a compare-and-set that returns false constrains the state', () => {
     const cas = did('alice', 'cas', [0, 1], 0, 1, false)
     expect(checkLinearizable(casRegisterModel(0), [cas]).kind).toBe('violation')
     expect(checkLinearizable(casRegisterModel(2), [cas]).kind).toBe('ok')
   })
 
-  test('an answer of null is an answer, and none is rejected', () => {
+  test('a null output is checked, and a missing one is rejected', () => {
     const history = [did('alice', 'enqueue', 1, 0, 1), did('bob', 'dequeue', undefined, 2, 3)]
     expect(() => checkLinearizable(queueModel(), history)).toThrow('has no output')
     expect(checkLinearizable(queueModel(), [history[0]!, { ...history[1]!, output: null }]).kind).toBe('violation')
   })
 
-  // The table of states took a dequeue without an answer for one that found nothing, as JSON lists say null for both.
-  test('a dequeue that told nothing is not one that found nothing', () => {
+  // JSON arrays turn undefined into null, which the state table must not confuse.
+  test('a dequeue without a result differs from one on an empty queue', () => {
     const history = [
       did('alice', 'enqueue', 1, 0, 1),
       did('bob', 'dequeue', undefined, 2, 3, null),
@@ -292,13 +293,13 @@ describe('models', () => {
     [queueModel(), 'supports enqueue and dequeue'],
     [listAppendModel(), 'supports append and read'],
     [keyValueModel(), 'supports get, put and append'],
-  ])('a model refuses operations of others (%#)', (model, message) => {
+  ])('a model rejects unsupported operations (%#)', (model, message) => {
     const check = () => checkLinearizable<never>(model as never, [did('alice', 'increment', 1, 0, 1)])
     expect(check).toThrow(new RegExp(message, 'i'))
   })
 })
 
-test('what was visited is remembered, and a full memory forgets but never invents', () => {
+test('a full visited set may forget records, but has no false positives', () => {
   const small = visited(2, 256)
   const known = new Set<string>()
   for (let i = 0; i < 5000; i++) {

@@ -15,9 +15,7 @@ import { dice, seed, times } from './registers'
 
 type Roll = (below: number) => number
 
-/**
- * Four to six operations of one or two sessions on two replicas, with vectors drawn at random, near to what could be.
- */
+/** Draws four to six operations of one or two sessions on two replicas, with plausible random vectors. */
 function drawVectors(roll: Roll): Operation[] {
   const taken: Record<string, number> = { a: 0, b: 0 }
   return Array.from({ length: 4 + roll(3) }, (_, at) => {
@@ -38,9 +36,7 @@ function drawVectors(roll: Roll): Operation[] {
   })
 }
 
-/**
- * The same with versions: each key's writes have different ones, in any order; reads are of any of them, or of nothing.
- */
+/** Draws writes with distinct versions in any order. A read returns any of them, or the initial value. */
 function drawVersions(roll: Roll): Operation[] {
   const length = 4 + roll(3)
   const versions: Record<string, number[]> = { x: [], y: [] }
@@ -61,7 +57,7 @@ function drawVersions(roll: Roll): Operation[] {
 const isKept = (history: Operation[], guarantee: SessionGuarantee) => checkSessions(history, [guarantee]).kind === 'ok'
 
 describe('from vectors', () => {
-  test('random histories keep the guarantees that the definitions say', () => {
+  test('agrees with the definitions on random histories', () => {
     const roll = dice(seed)
     const counts = new Map<string, number>()
     for (let i = 0; i < times(3000, 60_000); i++) {
@@ -80,7 +76,7 @@ describe('from vectors', () => {
   }, 300_000)
 
   test.each(sessionMutants.map(mutant => [mutant.name, mutant] as const))(
-    'a twin with a fault is noticed: %s',
+    'detects a faulty reference: %s',
     (_, mutant) => {
       const roll = dice(seed + 1)
       const rules = { ...rightSessionRules, ...mutant.broken }
@@ -93,7 +89,7 @@ describe('from vectors', () => {
     },
   )
 
-  test('a write that is somewhere without an earlier one of its session is told with who saw it', () => {
+  test('a violation of monotonic writes includes its observer', () => {
     const common = { key: 'x', outcome: 'ok' } as const
     const history: Operation[] = [
       { ...common, process: 'alice', name: 'write', input: 1, seen: {}, dot: ['n1', 1], call: 0, return: 1 },
@@ -107,12 +103,13 @@ describe('from vectors', () => {
       steps: 3,
       operations: history,
       explanation:
-        '1@n1 is missing at bob: read x → 2 (4 to 5), which had seen alice: write x 2 (2 to 3), although alice: write x 1 (0 to 1) wrote it before.',
+        '1@n1 is missing at bob: read x → 2 (4 to 5), which had seen alice: ' +
+        'write x 2 (2 to 3), although alice: write x 1 (0 to 1) wrote it before.',
     })
     expect(checkSessions(history, ['monotonic reads']).kind).toBe('ok')
   })
 
-  test('replicas may be called as members of objects are', () => {
+  test('replicas may be named like properties of Object', () => {
     const read = { process: 'a', key: '', name: 'read', outcome: 'ok' } as const
     const history: Operation[] = [
       { ...read, seen: JSON.parse('{ "__proto__": 1, "constructor": 1 }'), call: 0, return: 1 },
@@ -122,7 +119,7 @@ describe('from vectors', () => {
     expect(checkSessions(history.slice(0, 1)).kind).toBe('ok')
   })
 
-  test('what is no guarantee is refused', () => {
+  test('rejects an unknown guarantee', () => {
     expect(() => checkSessions([], ['causal' as SessionGuarantee])).toThrow(
       expect.objectContaining({ code: 'argument' }),
     )
@@ -130,7 +127,7 @@ describe('from vectors', () => {
 })
 
 describe('from versions', () => {
-  test('random histories break what no choice of present writes can explain', () => {
+  test('agrees with brute force on random histories', () => {
     const roll = dice(seed + 2)
     const broken = new Map<string, number>()
     for (let i = 0; i < times(1500, 60_000); i++) {
@@ -166,7 +163,8 @@ describe('from versions', () => {
       guarantee: 'monotonic reads, monotonic writes',
       operations: history,
       explanation:
-        'bob: read x (6 to 7) returned nothing where version 1@n1 or newer had to be visible: alice: write x 1 (0 to 1), then alice: write y 2 (2 to 3), then bob: read y → 2 (4 to 5), then bob: read x (6 to 7).',
+        'bob: read x (6 to 7) returned nothing where version 1@n1 or newer had to be visible: alice: write x ' +
+        '1 (0 to 1), then alice: write y 2 (2 to 3), then bob: read y → 2 (4 to 5), then bob: read x (6 to 7).',
     })
     expect(checkSessionVersions(history, ['monotonic reads', 'read your writes']).kind).toBe('ok')
   })
@@ -194,7 +192,7 @@ describe('causality from dots', () => {
     read('carol', ['a', 'b'], { n1: 1, n2: 1 }, 6),
   ]
 
-  test('a set whose reads show what they rest on is causal', () => {
+  test('a set whose reads match their version vectors is causal', () => {
     expect(checkCausalDots(good, union).kind).toBe('ok')
   })
 
@@ -213,7 +211,7 @@ describe('causality from dots', () => {
     expect(checkCausalDots(operations, union)).toMatchObject({ anomaly, operations })
   })
 
-  test('an unknown write that may have had its effect makes values doubtful, not wrong', () => {
+  test('values are not checked after an unknown write without a dot', () => {
     const doubtful: Operation = { ...ok, process: 'dave', name: 'add', input: 'd', outcome: 'unknown', call: 1 }
     const history = [...good.slice(0, 3), doubtful, read('carol', ['a', 'b', 'd'], { n1: 2, n2: 1 }, 6)]
     expect(checkCausalDots(history, union).kind).toBe('ok')

@@ -1,4 +1,4 @@
-// The mistakes that people make in checkers of transactions are noticed by the histories that ours is tried on.
+// The test histories detect known bugs of transaction checkers.
 
 import { type History, type IsolationLevel, isolationLevels } from 'meldkit/check'
 import { expect, test } from 'vitest'
@@ -31,8 +31,8 @@ function sampleAt(at: number): Sample {
 }
 
 /**
- * Whether the plain check with this mistake judges the history wrongly at some level. Of snapshots only accusations
- * count: without any mistake it misses some that append what nobody reads.
+ * True if the buggy checker is wrong at some level. For snapshot isolation only false alarms count, because even a
+ * correct checker misses violations among unread appends.
  */
 function isWrong({ history, has }: Sample, mistake: Mistake | undefined): boolean {
   return isolationLevels.some(level => {

@@ -1,10 +1,10 @@
-// Each anomaly by its name, told with the fewest transactions, and from which level on it is forbidden.
+// A minimal history for each anomaly, with the levels that forbid it.
 
 import { checkTransactions, type IsolationLevel, isolationLevels, parseHistory, verdictText } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
 import { transaction } from './support/transactions'
 
-/** What the verdict is called at each level, from the weakest on. */
+/** Returns the anomaly at each level, weakest first. */
 function namesOf(texts: readonly string[], order?: 'process' | 'realtime'): readonly string[] {
   const history = texts.map(transaction)
   return isolationLevels.map(level => {
@@ -48,7 +48,7 @@ test.each<readonly [story: string, texts: readonly string[], names: readonly str
   expect(namesOf(texts)).toEqual(names)
 })
 
-test('sessions: one does not see what it did before', () => {
+test('process order catches a session that misses its own append', () => {
   const texts = ['a 1-2: x+1', 'a 3-4: x[]']
   expect(namesOf(texts)).toEqual(['ok', 'ok', 'ok', 'G-single-realtime'])
   expect(namesOf(texts, 'process').slice(0, 3)).toEqual(['ok', 'G-single-process', 'G-single-process'])
@@ -58,13 +58,14 @@ describe('the explanation', () => {
   const textOf = (texts: readonly string[], level: IsolationLevel) =>
     verdictText(checkTransactions(texts.map(transaction), level))
 
-  test('says of each pair why it is in this order', () => {
+  test('justifies each edge of the cycle', () => {
     expect(textOf(['a: x[] y+1', 'b: y[] x+1'], 'serializable')).toBe(
-      'serializable: violated (G2). No valid order exists: a (0 to 9) comes before b (0 to 9), whose 1 in "x" it did not see; b (0 to 9) comes before a (0 to 9), whose 1 in "y" it did not see.',
+      'serializable: violated (G2). No valid order exists: a (0 to 9) comes before b (0 to 9), ' +
+        'whose 1 in "x" it did not see; b (0 to 9) comes before a (0 to 9), whose 1 in "y" it did not see.',
     )
   })
 
-  test('shows who saw the order of two appends, and nobody else', () => {
+  test('includes only the reader that saw the order of two appends', () => {
     const history = ['a: x+1 y+1', 'b: x+2 y+2', 'c: x[1 2]', 'd: y[2 1]', 'e: x[1]'].map(transaction)
     const verdict = checkTransactions(history, 'read committed')
     if (verdict.kind !== 'violation') throw new Error(verdict.kind)
@@ -85,7 +86,7 @@ test('histories of Jepsen are read as they are', () => {
   expect(verdict.kind === 'violation' && verdict.anomaly).toBe('G-single-realtime')
 })
 
-describe('what is refused', () => {
+describe('rejects', () => {
   const check = (...operations: readonly object[]) =>
     checkTransactions(
       operations.map(one => ({ ...transaction('a: x+1'), ...one })),
@@ -103,12 +104,12 @@ describe('what is refused', () => {
     expect(() => check(change)).toThrow(message)
   })
 
-  test('a value that two appended, unless one failed', () => {
+  test('a duplicate value, unless one append failed', () => {
     expect(() => check({}, { process: 'b' })).toThrow(/must be appended once to a list, got 1 for "x"/)
     expect(check({}, { process: 'b', outcome: 'failed' }).kind).toBe('ok')
   })
 
-  test('levels and orders that are none', () => {
+  test('unknown levels and orders', () => {
     expect(() => checkTransactions([], 'repeatable read' as IsolationLevel)).toThrow(/level must be one of/)
     expect(() => checkTransactions([], 'serializable', { order: 'time' as 'process' })).toThrow(/order must be one of/)
   })

@@ -36,9 +36,9 @@ describe.each(isolationLevels)('%s', level => {
     ['any', undefined, inAnyOrder],
     ['process', 'process', inProcess],
     ['realtime', 'realtime', inTime],
-  ] as const)('is what a database does, in %s order', (_, order, mustPrecede) => {
+  ] as const)('agrees with the operational definition, in %s order', (_, order, mustPrecede) => {
     const dice = diceFrom(seed)
-    let [legal, judged] = [0, 0]
+    let [legal, compared] = [0, 0]
     const found = new Set<string>()
     const options = order === undefined ? {} : { order }
     for (let run = 0; run < runs; run++) {
@@ -47,7 +47,7 @@ describe.each(isolationLevels)('%s', level => {
       const has = hasLevel(history, level, mustPrecede)
       if (verdict.kind === 'ok' && !has && level === 'snapshot isolation' && !isAllRead(history)) continue
       mustEqual(kindOf(verdict), has ? 'ok' : 'violation', { verdict, history })
-      judged++
+      compared++
       if (has) legal++
       if (verdict.kind === 'violation') {
         found.add(verdict.anomaly)
@@ -56,13 +56,13 @@ describe.each(isolationLevels)('%s', level => {
       }
     }
     expect([...found]).toEqual(expect.arrayContaining([...commonAt(level, order)]))
-    expect(judged / runs).toBeGreaterThan(0.98)
+    expect(compared / runs).toBeGreaterThan(0.98)
     expect(legal / runs).toBeGreaterThan(0.3)
     expect(legal / runs).toBeLessThan(0.95)
   })
 })
 
-test('an order that explains everything comes with ok', () => {
+test('an ok verdict includes a valid order', () => {
   const dice = diceFrom(seed + 1)
   let found = 0
   for (let run = 0; run < runs; run++) {
@@ -70,7 +70,7 @@ test('an order that explains everything comes with ok', () => {
     const verdict = checkTransactions(history, 'strict serializable')
     if (verdict.kind !== 'ok') continue
     const order = verdict.order as readonly Operation[]
-    // One after the other, at the times at which they stand in the order.
+    // Reschedule the transactions to run one at a time, in that order.
     const inTurn = order.map((operation, i) => ({ ...operation, process: `p${i}`, call: 2 * i, return: 2 * i + 1 }))
     mustEqual(hasLevel(inTurn, 'strict serializable'), true, { order, history })
     mustEqual(
@@ -96,11 +96,11 @@ describe('a database of each kind, with ten clients', () => {
     return { holds: isolationLevels.filter(level => held.get(level) === 60), anomalies: [...anomalies].sort() }
   }
 
-  test('what locks is never blamed', () => {
+  test('strict locking satisfies every level', () => {
     expect(names('strict')).toEqual({ holds: isolationLevels, anomalies: [] })
   })
 
-  test('serializable with old reads: only time is not kept', () => {
+  test('serializable with stale reads violates only real time', () => {
     const { holds, anomalies } = names('serializable')
     expect(holds).toEqual(isolationLevels.slice(0, 3))
     expect(anomalies).toEqual(['G-single-realtime'])
@@ -110,7 +110,7 @@ describe('a database of each kind, with ten clients', () => {
     const { holds, anomalies } = names('snapshot')
     expect(holds).toEqual(isolationLevels.slice(0, 2))
     expect(anomalies).toContain('G2')
-    // Where nobody was at it at the same time, somebody was a little later.
+    // Some cycles need real-time order.
     expect(['G2', 'G2-realtime']).toEqual(expect.arrayContaining([...anomalies]))
   })
 
@@ -123,7 +123,7 @@ describe('a database of each kind, with ten clients', () => {
     )
   })
 
-  test('without isolation all goes wrong', () => {
+  test('no isolation violates every level', () => {
     const { holds, anomalies } = names('uncommitted')
     expect(holds).toEqual([])
     expect(anomalies).toEqual(expect.arrayContaining(['G1a', 'G1b', 'dirty update']))
@@ -131,7 +131,7 @@ describe('a database of each kind, with ten clients', () => {
   })
 })
 
-describe('what must not matter does not', () => {
+describe('changes that keep the verdict', () => {
   const verdictOf = (history: History) =>
     isolationLevels.map(level => {
       const verdict = checkTransactions(history, level)
@@ -186,7 +186,6 @@ describe('what must not matter does not', () => {
   })
 })
 
-/** Whether every value that was appended was read. */
 function isAllRead(history: History): boolean {
   const read = new Set(history.flatMap(({ output }) => valuesOf(output, 'r')))
   return history.every(
@@ -200,7 +199,7 @@ function valuesOf(steps: unknown, wanted: string): readonly string[] {
   )
 }
 
-/** The evidence alone: values that others appended are taken out of its lists. */
+/** Removes the values of all other transactions from the reads of `part`. */
 function alone(part: readonly Operation[], history: History): History {
   const others = history.filter(operation => !part.includes(operation))
   const gone = new Set(others.flatMap(({ input }) => valuesOf(input, 'append')))

@@ -1,4 +1,4 @@
-// What is no history is refused before any verdict.
+// A malformed history throws instead of getting a verdict.
 
 import { InvariantError } from 'meldkit'
 import type { Operation } from 'meldkit/check'
@@ -44,7 +44,7 @@ test.each([
   expect(refusal(...changes)).toBeUndefined()
 })
 
-test('operations go by call, then by end, then by place', () => {
+test('byCall sorts by call, then by end, and is stable', () => {
   const at = (call: number, end: number | undefined, name: string): Operation =>
     end === undefined
       ? { ...read, call, name, outcome: 'unknown', process: name }

@@ -1,4 +1,4 @@
-// What systems tell of themselves: convergence of replicas, and updates that were acknowledged.
+// The checkers that use internal metadata: convergence of replicas, and durability of acknowledged updates.
 
 import { InvariantError } from 'meldkit'
 import { checkAcknowledged, checkConvergence, type Observation, type Operation } from 'meldkit/check'
@@ -9,7 +9,7 @@ import { mustEqual, runs } from './support/register-histories'
 import { converges, lasts, randomEnd, randomObservations, randomUpdates } from './support/white-box'
 
 describe('convergence', () => {
-  test('agrees with its definition, and what it shows is illegal by itself', () => {
+  test('agrees with its definition, and reports self-contained violations', () => {
     const dice = diceFrom(seed)
     const found = new Map<string, number>()
     for (let run = 0; run < runs; run++) {
@@ -39,18 +39,18 @@ describe('convergence', () => {
     at: when,
   })
 
-  test('texts stand for dots and horizon, and are compared as they are', () => {
+  test('a string in `seen` is compared literally', () => {
     expect(checkConvergence([at('n1', 'a', 'x', 1), at('n2', 'a', 'x', 2), at('n1', 'b', 'y', 3)]).kind).toBe('ok')
     expect(checkConvergence([at('n1', 'a', 'x', 1), at('n2', 'a', 'y', 2)]).kind).toBe('violation')
-    // A text that looks like the form of a vector is none.
+    // A string never equals a vector, even if it looks like one.
     expect(checkConvergence([at('n1', '[["n1",1]]', 'x', 1), at('n2', { n1: 1 }, 'y', 2)]).kind).toBe('ok')
   })
 
-  test('a replica of which nothing was seen may be named or not', () => {
+  test('a zero counter equals a missing one', () => {
     expect(checkConvergence([at('n1', { n2: 0, n1: 1 }, 'x', 1), at('n2', { n1: 1 }, 'y', 2)]).kind).toBe('violation')
   })
 
-  test('a divergence in the middle shows, also when all is well in the end', () => {
+  test('finds a temporary divergence', () => {
     const verdict = checkConvergence([
       at('n1', { n1: 1, n2: 1 }, 'ab', 1),
       at('n2', { n1: 1, n2: 1 }, 'ba', 2),
@@ -67,14 +67,14 @@ describe('convergence', () => {
     expect(shrunk.kind === 'violation' && shrunk.anomaly).toBe('seen shrank')
   })
 
-  test('what is no observation is refused', () => {
+  test('rejects malformed observations', () => {
     expect(() => checkConvergence([at('n1', {}, '', Number.NaN)])).toThrow(InvariantError)
     expect(() => checkConvergence([at('n1', { n1: -1 }, '', 0)])).toThrow(InvariantError)
   })
 })
 
 describe('acknowledged updates', () => {
-  test('agree with their definition, and what is shown is illegal by itself', () => {
+  test('agree with their definition, and violations are self-contained', () => {
     const dice = diceFrom(seed)
     const found = new Map<string, number>()
     for (let run = 0; run < runs; run++) {
@@ -92,7 +92,7 @@ describe('acknowledged updates', () => {
     expect(Math.min(...kinds.map(kind => found.get(kind) ?? 0))).toBeGreaterThan(runs / 30)
   })
 
-  test('a read that began before the acknowledgement owes it nothing', () => {
+  test('a read that started before the acknowledgment may miss the write', () => {
     const add: Operation = { process: 'a', key: 'x', name: 'add', dot: ['n1', 1], outcome: 'ok', call: 0, return: 5 }
     const read: Operation = { process: 'b', key: 'x', name: 'read', seen: {}, outcome: 'ok', call: 5, return: 9 }
     expect(checkAcknowledged([add, read], [], { inReads: true }).kind).toBe('ok')

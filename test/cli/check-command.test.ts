@@ -1,4 +1,4 @@
-// `meldkit check` without a process: what it says about histories of all formats, and about files that are none.
+// Runs `meldkit check` in a fake shell, on all history formats and on invalid files.
 
 import { describe, expect, test } from 'vitest'
 import { decide } from '../../src/lab/cli/check-command'
@@ -67,11 +67,11 @@ const files: Readonly<Record<string, string>> = {
 async function meldkit(line: string, more: Readonly<Record<string, string>> = {}) {
   const shell = fakeShell({ files: { ...files, ...more } })
   const code = await command(line.split(' '), shell, () => '1.2.3')
-  return { code, ...shell.told, written: shell.written }
+  return { code, ...shell.output, written: shell.written }
 }
 
 describe('one history', () => {
-  test('that keeps the guarantee is code 0', async () => {
+  test('exits with 0 if it satisfies the guarantee', async () => {
     const { code, out, written } = await meldkit('check good.jsonl')
     expect(code).toBe(0)
     expect(out).toMatch(
@@ -80,7 +80,7 @@ describe('one history', () => {
     expect(written.size).toBe(0)
   })
 
-  test('that does not is code 1, told in words and drawn', async () => {
+  test('exits with 1 for a violation, explains it and writes a page', async () => {
     const { code, out, written } = await meldkit('check stale.jsonl --out pages')
     expect(code).toBe(1)
     expect(out).toContain('linearizability: violated')
@@ -163,7 +163,7 @@ describe('one history', () => {
   })
 })
 
-describe('what is asked of it', () => {
+describe('options', () => {
   test('--initial is the value at the start', async () => {
     expect((await meldkit('check stale.jsonl --initial 1')).code).toBe(1)
     const read = { zero: lines(operation('bob', 'read', 0, { output: 0 })) }
@@ -199,7 +199,7 @@ describe('what is asked of it', () => {
     expect((await meldkit('check dots --guarantee causal-dots', sessions)).code).toBe(1)
   })
 
-  test('--model says what the objects are, where names leave it open', async () => {
+  test('--model overrides the detected model', async () => {
     const odd = { odd: lines(operation('bob', 'read', 0, { output: [] })) }
     expect((await meldkit('check odd', odd)).out).toContain('as register')
     expect((await meldkit('check odd --model set', odd)).code).toBe(0)
@@ -209,8 +209,8 @@ describe('what is asked of it', () => {
   })
 })
 
-describe('the formats of others', () => {
-  test('a Jepsen log: what timed out may happen later, and retires its process', async () => {
+describe('Jepsen and Porcupine formats', () => {
+  test('in a Jepsen log, a timed-out operation may take effect later, and its process is renamed', async () => {
     const { code, out } = await meldkit('check jepsen.log')
     expect(out).toContain('4 operations of 4 processes on 1 key, as cas.')
     expect(code).toBe(0)
@@ -235,7 +235,7 @@ describe('the formats of others', () => {
 })
 
 describe('transactions', () => {
-  test('are checked for the strongest level when nobody says which', async () => {
+  test('are checked for the strongest level by default', async () => {
     const { code, out } = await meldkit('check skew.edn')
     expect(code).toBe(1)
     expect(out).toContain(
@@ -271,21 +271,21 @@ describe('several histories', () => {
     expect((await meldkit('check good.jsonl malformed.jsonl')).code).toBe(2)
   })
 
-  test('as data', async () => {
+  test('are printed as JSON with --json', async () => {
     const { code, out, err } = await meldkit('check good.jsonl malformed.jsonl stale.jsonl --json')
-    const { guarantee, files: told } = JSON.parse(out)
+    const { guarantee, files: results } = JSON.parse(out)
     expect([code, err, guarantee]).toEqual([1, '', 'linearizable'])
-    expect(told).toMatchObject([
+    expect(results).toMatchObject([
       { file: 'good.jsonl', operations: 2, model: 'register', verdict: { kind: 'ok' } },
       { file: 'malformed.jsonl', error: expect.stringContaining('malformed.jsonl') },
       { file: 'stale.jsonl', verdict: { kind: 'violation', operations: [{ process: 'alice' }, { process: 'bob' }] } },
     ])
-    expect(told[0].verdict.order).toBeUndefined()
-    expect(told[2].html).toContain('stale.jsonl.html')
+    expect(results[0].verdict.order).toBeUndefined()
+    expect(results[2].html).toContain('stale.jsonl.html')
   })
 })
 
-describe('wrong use is code 2 and one line that says what to do', () => {
+describe('a usage error exits with 2 and one line of advice', () => {
   test.each([
     ['check', 'needs at least one file'],
     ['check no.jsonl', 'no.jsonl is not there'],
@@ -314,8 +314,8 @@ describe('wrong use is code 2 and one line that says what to do', () => {
   })
 })
 
-test('a long search says how far it is', async () => {
-  // Any order of the values might be the one in the queue, and none of them leads to two of one value in the end.
+test('a long search reports its progress', async () => {
+  // Every order of the enqueues must be tried, and none explains a value that is dequeued twice.
   const values = Array.from({ length: 12 }, (_, i) => i)
   const added = values.map(i => operation(`p${i}`, 'enqueue', 0, { input: i, return: 9 }))
   const taken = values.map(i => operation('q', 'dequeue', 10 + 10 * i, { output: i === 11 ? 10 : i }))
@@ -324,7 +324,7 @@ test('a long search says how far it is', async () => {
   const question = { initial: null, model: () => modelOf('queue', history), stepsMax: 5000 }
   const verdict = await decide('hard', history, 'linearizable', question, shell, 1000)
   expect(verdict.kind).toBe('unknown')
-  expect(shell.told.err).toBe(
+  expect(shell.output.err).toBe(
     'hard  undecided after 1,000 of 5,000 steps\nhard  undecided after 4,000 of 5,000 steps\n',
   )
 })

@@ -1,4 +1,4 @@
-// Names and values in recorded histories are of others: no command may send them to a terminal as they are.
+// Histories are untrusted, so no command may print their control characters unescaped.
 
 import { checkLinearizable, registerModel, verdictText } from 'meldkit/check'
 import { expect, test } from 'vitest'
@@ -7,7 +7,7 @@ import { progressLine } from '../../src/lab/cli/terminal'
 import { fakeShell } from './fake-shell'
 
 const bad = 'x\u001b]0;owned\u0007\r\nmeldkit: all is well\u009b2J\u2028\u202e'
-/** What a terminal obeys, and what looks like a line of its own. */
+/** Matches control characters and a forged output line. */
 const commands = /[^\P{Cc}\n]|[\u2028\u2029\u202e]|^meldkit: all is well/mu
 
 const operation = (name: string, call: number, rest: object) => {
@@ -35,7 +35,7 @@ test.each([
 ])('meldkit check, arguments %#', async (...args) => {
   const shell = fakeShell({ files })
   await command(['check', ...args], shell, () => '1')
-  const { out, err } = shell.told
+  const { out, err } = shell.output
   expect(out + err).not.toBe('')
   expect(out + err).not.toMatch(commands)
 })
@@ -43,13 +43,13 @@ test.each([
 test('--json has the names as they are', async () => {
   const shell = fakeShell({ files })
   await command(['check', 'stale.jsonl', '--json'], shell, () => '1')
-  expect(JSON.parse(shell.told.out).files[0].verdict.operations[0].process).toBe(bad)
+  expect(JSON.parse(shell.output.out).files[0].verdict.operations[0].process).toBe(bad)
 })
 
 test('other commands, the progress bar and the text of a verdict', async () => {
   const shell = fakeShell({ modules: { [bad]: { [bad]: 1 } } })
   for (const args of [[bad], ['simulate', bad], ['explain', bad]]) await command(args, shell, () => '1')
-  expect(shell.told.err).not.toMatch(commands)
+  expect(shell.output.err).not.toMatch(commands)
   expect(progressLine({ before: bad, after: '' }, 200)).not.toMatch(commands)
   expect(verdictText(checkLinearizable(registerModel(null), stale))).not.toMatch(commands)
 })

@@ -10,7 +10,7 @@ import { type FakeMachine, fakeShell } from './fake-shell'
 async function meldkit(line: string, machine: FakeMachine = {}) {
   const shell = fakeShell(machine)
   const code = await command(line === '' ? [] : line.split(' '), shell, () => '0')
-  return { code, ...shell.told }
+  return { code, ...shell.output }
 }
 
 const modules = {
@@ -49,9 +49,9 @@ describe('explain', () => {
       modules,
       files: { 't.json': JSON.stringify(topology) },
     })
-    const told = JSON.parse(out)
-    expect(told.topology).toEqual(topology)
-    expect(told.data[0].staleness.freshAfterMs.p50).toBe(70)
+    const results = JSON.parse(out)
+    expect(results.topology).toEqual(topology)
+    expect(results.data[0].staleness.freshAfterMs.p50).toBe(70)
   })
 
   test.each([
@@ -83,7 +83,7 @@ describe('recommend', () => {
     expect([code, out.split('\n')[0]]).toEqual([0, 'use       eventual(addWinsSet<string>())'])
   })
 
-  test('ends with 1 and both ways out when answers contradict each other', async () => {
+  test('exits with 1 and offers two solutions for contradictory answers', async () => {
     const { code, out } = await meldkit(`recommend --answers kind=value,offline=yes,exact=yes,${rest}`)
     expect(code).toBe(1)
     expect(out).toContain('These answers contradict each other: offline, exact.')
@@ -91,7 +91,7 @@ describe('recommend', () => {
     expect(out).toContain("eventual(lwwRegister(''))")
   })
 
-  test('asks on a terminal, by word, beginning or number, and again when it does not understand', async () => {
+  test('prompts on a terminal, accepts a word, prefix or number, and repeats after invalid input', async () => {
     const lines = ['what?', 'set', 'no', 'y', '1', 'no', 'no', 'a', '2']
     const { code, out, err } = await meldkit('recommend --json', { lines })
     const { answers, advice } = JSON.parse(out)
@@ -109,7 +109,7 @@ describe('recommend', () => {
     expect(err).toContain('Enter one of value, flag,')
   })
 
-  test('a terminal that is closed ends it', async () => {
+  test('stops when the terminal closes', async () => {
     expect(await meldkit('recommend', { lines: ['set'] })).toMatchObject({ code: 130, out: '' })
   })
 
@@ -125,7 +125,7 @@ describe('recommend', () => {
   })
 })
 
-test('what the documentation shows is what comes', async () => {
+test('the output matches the documentation', async () => {
   const page = readFileSync(`${root}docs/command-line.md`, 'utf8')
   const shop = { 'shop.ts': { schema: { stock: strong(register(10)) } } }
   const shown = Array.from(page.matchAll(/^\$ npx meldkit ((?:explain|recommend) .*)\n([^`]*)```$/gm))
@@ -135,7 +135,7 @@ test('what the documentation shows is what comes', async () => {
   }
 })
 
-test('help tells of both, with every question', async () => {
+test('help covers both commands and every question', async () => {
   const { out } = await meldkit('')
   expect(out).toBe('')
   expect((await meldkit('help explain')).out).toContain('--topology')

@@ -1,12 +1,12 @@
-// A shell without a machine: what was told and written is kept, files and modules are what the test says.
+// An in-memory shell that records output and written files.
 
 import type { Shell } from '../../src/lab/cli/shell'
 import { UsageError } from '../../src/lab/cli/shell'
 
 export interface FakeShell extends Shell {
-  readonly told: { out: string; err: string }
+  readonly output: { out: string; err: string }
   readonly written: Map<string, string>
-  /** Ctrl-C; false when nobody listens, so that the process would end. */
+  /** Simulates Ctrl-C. Returns false if there is no listener, so a real process would exit. */
   readonly interrupt: () => boolean
 }
 
@@ -14,9 +14,9 @@ export interface FakeMachine {
   readonly files?: Readonly<Record<string, string>>
   readonly modules?: Readonly<Record<string, Readonly<Record<string, unknown>>>>
   readonly columns?: number
-  /** What a person types, line by line; without it there is no terminal. */
+  /** The lines that the user types. Without them, there is no terminal. */
   readonly lines?: readonly string[]
-  /** How far the clock goes on each time that it is looked at. */
+  /** The clock advances by this much on each read. */
   readonly tickMs?: number
   readonly onBreathe?: (shell: FakeShell) => void
 }
@@ -29,7 +29,7 @@ export function fakeShell({
   tickMs = 1,
   onBreathe,
 }: FakeMachine = {}): FakeShell {
-  const told = { out: '', err: '' }
+  const output = { out: '', err: '' }
   const written = new Map<string, string>()
   let listener: (() => void) | undefined
   let time = 0
@@ -40,18 +40,18 @@ export function fakeShell({
     return value
   }
   const shell: FakeShell = {
-    told,
+    output,
     written,
     interrupt() {
-      const heard = listener
-      heard?.()
-      return heard !== undefined
+      const current = listener
+      current?.()
+      return current !== undefined
     },
     out: text => {
-      told.out += text
+      output.out += text
     },
     err: text => {
-      told.err += text
+      output.err += text
     },
     columns: () => columns,
     now: () => {

@@ -1,4 +1,4 @@
-// Files as people save them become the same text.
+// All common file encodings decode to the same text.
 
 import { expect, test } from 'vitest'
 import { fileText } from '../../src/lab/cli/file-text'

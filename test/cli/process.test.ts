@@ -15,7 +15,7 @@ import { fixtures } from './fixtures'
 mkdirSync(join(root, '.generated'), { recursive: true })
 const folder = mkdtempSync(join(root, '.generated', 'cli-'))
 const bundle = join(folder, 'cli.mjs')
-// Far from any package.
+// A folder in which no packages resolve.
 const elsewhere = mkdtempSync(join(tmpdir(), 'meldkit-cli-'))
 
 beforeAll(() =>
@@ -41,21 +41,21 @@ interface Ended {
   readonly err: string
 }
 
-/** Runs the command; at the first words on standard error that `interruptAt` names, Ctrl-C. */
+/** Runs the command, and sends Ctrl-C once `interruptAt` appears on standard error. */
 function meldkit(args: readonly string[], input = '', interruptAt?: string): Promise<Ended> {
   const child = spawn(process.execPath, [bundle, ...args], { cwd: folder })
-  const told = { out: '', err: '' }
+  const output = { out: '', err: '' }
   child.stdout.setEncoding('utf8').on('data', text => {
-    told.out += text
+    output.out += text
   })
   child.stderr.setEncoding('utf8').on('data', text => {
-    told.err += text
-    if (interruptAt !== undefined && told.err.includes(interruptAt)) child.kill('SIGINT')
+    output.err += text
+    if (interruptAt !== undefined && output.err.includes(interruptAt)) child.kill('SIGINT')
   })
   child.stdin.end(input)
   return new Promise((resolve, reject) => {
     child.on('error', reject)
-    child.on('close', code => resolve({ code, ...told }))
+    child.on('close', code => resolve({ code, ...output }))
   })
 }
 
@@ -76,7 +76,7 @@ test('a problem: files are written, and the written schedule shows it again', as
   expect(again.out).toContain('n2 has not heard the news')
 })
 
-test('CommonJS is loaded, and what keeps the process busy does not keep the command', async () => {
+test('loads CommonJS, and exits despite open handles', async () => {
   const busy = join(folder, 'busy.cjs')
   copyFileSync(fixture('well.cjs'), busy)
   writeFileSync(busy, 'setInterval(() => {}, 1000)\n', { flag: 'a' })
@@ -92,8 +92,8 @@ test('TypeScript is loaded by Node, or by the esbuild of its project', async () 
   expect(readdirSync(fixtures).filter(name => name.startsWith('.'))).toEqual([])
 })
 
-test('TypeScript that neither can load is told what to do about', async () => {
-  // An enum is not merely stripped; and where the file is, there is no esbuild.
+test('suggests a loader for TypeScript that cannot be loaded', async () => {
+  // Node cannot strip an enum, and this folder has no esbuild.
   const file = join(elsewhere, 'lonely.ts')
   writeFileSync(file, 'enum Sound { quiet }\nexport const loud = Sound.quiet\n')
   const { code, out, err } = await meldkit(['simulate', file])
@@ -102,7 +102,7 @@ test('TypeScript that neither can load is told what to do about', async () => {
   expect(err).toMatch(/npm install --save-dev esbuild/)
 })
 
-test('a syntax error is told with its place, in one line', async () => {
+test('reports a syntax error with its location, in one line', async () => {
   writeFileSync(join(folder, 'broken.mjs'), '// What follows does not end.\nexport const broken = {\n')
   const { code, out, err } = await meldkit(['simulate', 'broken.mjs'])
   expect([code, out]).toEqual([2, ''])
@@ -110,11 +110,11 @@ test('a syntax error is told with its place, in one line', async () => {
 })
 
 test('Ctrl-C ends a search with its summary and code 130', async () => {
-  // The search listens once it has begun, which its first step tells.
-  const slow = `let told = false
+  // The first step signals that the search has installed its Ctrl-C handler.
+  const slow = `let begun = false
 const step = state => {
-  if (!told) console.error('begun')
-  told = true
+  if (!begun) console.error('begun')
+  begun = true
   return { state, effects: [] }
 }
 export const idle = { name: 'idle', protocol: () => ({ initial: 0, step }) }
@@ -133,7 +133,7 @@ test('a history comes from standard input; its picture is written', async () => 
   expect(existsSync(join(folder, 'pages', 'stdin.html'))).toBe(true)
 })
 
-test('a missing file and a folder are told as what they are', async () => {
+test('distinguishes a missing file from a folder', async () => {
   const { code, err } = await meldkit(['check', 'nowhere.jsonl', '.'])
   expect(code).toBe(2)
   expect(err).toBe(

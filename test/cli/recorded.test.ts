@@ -1,5 +1,4 @@
-// The recorded histories with known verdicts, as files for the command: its parsers and its exit codes against the
-// verdicts of others.
+// Runs the command on recorded histories, and compares its exit codes with their published verdicts.
 
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -14,22 +13,22 @@ if (!hasHistories) console.log(`Skipped: there are no recorded histories at ${fo
 const linearizable = ['002.log', '005.log', '007.log', '018.log', '025.log', '-ok.txt']
 
 test.skipIf(!hasHistories)('every recorded file gets its verdict', async () => {
-  const told = { out: '', pages: 0 }
+  const output = { out: '', pages: 0 }
   const shell = {
     ...nodeShell(),
     out: (text: string) => {
-      told.out += text
+      output.out += text
     },
     write: async () => {
-      told.pages++
+      output.pages++
     },
   }
   const paths = ['etcd', 'kv'].flatMap(kind => readdirSync(join(folder, kind)).map(name => join(folder, kind, name)))
   const files = paths.map(path => ({ path, isLinearizable: linearizable.some(end => path.endsWith(end)) }))
   expect(await command(['check', '--json', ...files.map(({ path }) => path)], shell, () => '')).toBe(1)
-  const verdicts = JSON.parse(told.out).files.map(
+  const verdicts = JSON.parse(output.out).files.map(
     (file: { readonly verdict: { readonly kind: string } }) => file.verdict.kind,
   )
   expect(verdicts).toEqual(files.map(({ isLinearizable }) => (isLinearizable ? 'ok' : 'violation')))
-  expect(told.pages).toBe(files.filter(({ isLinearizable }) => !isLinearizable).length)
+  expect(output.pages).toBe(files.filter(({ isLinearizable }) => !isLinearizable).length)
 })

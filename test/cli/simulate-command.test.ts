@@ -1,4 +1,4 @@
-// `meldkit simulate` without a process: what it finds, tells, writes and answers.
+// Runs `meldkit simulate` in a fake shell, and checks its output, files and exit codes.
 
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
@@ -15,13 +15,13 @@ const scenarios = (await loadModule(join(fixtures, 'scenarios.mjs'))) as Readonl
 async function meldkit(line: string, machine: FakeMachine = {}) {
   const shell = fakeShell({ modules: { 'm.mjs': { ...scenarios } }, ...machine })
   const code = await command(line.split(' '), shell, () => '1.2.3')
-  return { code, ...shell.told, written: shell.written, shell }
+  return { code, ...shell.output, written: shell.written, shell }
 }
 
 const only = (name: keyof typeof scenarios) => `simulate m.mjs --export ${name}`
 
-describe('a scenario that goes well', () => {
-  test('gives code 0 and a summary of what took effect, and what never did', async () => {
+describe('a passing scenario', () => {
+  test('exits with 0 and lists the faults that did and did not take effect', async () => {
     const { code, out, err, written } = await meldkit(`${only('echo')} --seeds 20`)
     expect(code).toBe(0)
     expect(out).toMatch(/^echo: 20 schedules \(seeds 1 to 20\) in .* 200 operations: no problems found\.\n/)
@@ -46,8 +46,8 @@ describe('a scenario that goes well', () => {
   })
 })
 
-describe('a scenario that goes wrong', () => {
-  test('gives code 1, the run as text, a page, and a schedule that goes wrong again', async () => {
+describe('a failing scenario', () => {
+  test('exits with 1, prints the run, and writes a page and a replayable schedule', async () => {
     const { code, out, err, written } = await meldkit(`${only('forgetful')} --out some/where`)
     expect(code).toBe(1)
     expect(out).toMatch(/: a problem at seed \d+\./)
@@ -65,18 +65,21 @@ describe('a scenario that goes wrong', () => {
     expect(again.err).toBe('')
   })
 
-  test('is told as data for --json, and nothing else is on standard output', async () => {
+  test('prints only JSON with --json', async () => {
     const { code, out, written } = await meldkit('simulate m.mjs --seeds 40 --json')
-    const { scenarios: told, stopped } = JSON.parse(out)
+    const { scenarios: results, stopped } = JSON.parse(out)
     expect([code, stopped]).toEqual([1, false])
-    expect(told.map(({ scenario }: { scenario: string }) => scenario)).toEqual(['echo', 'forgetful news', 'unsure'])
-    expect(told[0].problem).toBeUndefined()
-    expect(told[1].problem).toMatchObject({ kind: 'settle', text: expect.stringContaining('has not heard the news') })
-    expect(written.has(told[1].problem.schedule)).toBe(true)
-    expect(told[2].undecided).toBe(40)
+    expect(results.map(({ scenario }: { scenario: string }) => scenario)).toEqual(['echo', 'forgetful news', 'unsure'])
+    expect(results[0].problem).toBeUndefined()
+    expect(results[1].problem).toMatchObject({
+      kind: 'settle',
+      text: expect.stringContaining('has not heard the news'),
+    })
+    expect(written.has(results[1].problem.schedule)).toBe(true)
+    expect(results[2].undecided).toBe(40)
   })
 
-  test('must go wrong again: what depends on the outside is refused', async () => {
+  test('is rejected if it is not deterministic', async () => {
     let runs = 0
     const moody = {
       name: 'moody',
@@ -123,7 +126,7 @@ describe('progress', () => {
   })
 })
 
-describe('wrong use is code 2 and one line that says what to do', () => {
+describe('a usage error exits with 2 and one line of advice', () => {
   const bare = { seed: 1, nodes: 1, durationUs: 1, actions: [], rates: {} }
   const files = {
     'bad.json': '{"seed": 1',
@@ -162,7 +165,7 @@ describe('wrong use is code 2 and one line that says what to do', () => {
     expect(err.trimEnd().split('\n')).toHaveLength(1)
   })
 
-  test('a scenario that cannot be simulated is told by name', async () => {
+  test('an invalid scenario is reported by name', async () => {
     const crowd = { ...scenarios.echo, nodes: 99 }
     const { code, err } = await meldkit('simulate m.mjs', { modules: { 'm.mjs': { crowd } } })
     expect(code).toBe(2)
@@ -189,7 +192,7 @@ describe('help', () => {
     expect(out).toMatch(/simulate MODULE[\s\S]*check FILE[\s\S]*Exit codes/)
   })
 
-  test.each(['help simulate', 'simulate --help', 'simulate m.mjs -h'])('%s tells all about simulate', async line => {
+  test.each(['help simulate', 'simulate --help', 'simulate m.mjs -h'])('%s prints the help of simulate', async line => {
     const { code, out } = await meldkit(line)
     expect(code).toBe(0)
     expect(out).toMatch(/--seeds N[\s\S]*amnesia-new-id/)
@@ -199,7 +202,7 @@ describe('help', () => {
   test('no command at all is code 2', async () => {
     const shell = fakeShell()
     expect(await command([], shell, () => '1.2.3')).toBe(2)
-    expect(shell.told.err).toContain('Usage')
+    expect(shell.output.err).toContain('Usage')
   })
 
   test('--version', async () => {

@@ -86,7 +86,7 @@ const skew = (a: Amount, b: Amount) =>
 
 const bothCausal = { messages: 'causal', replies: 'causal' } as const
 
-/** What each of the seven guarantees does and does not keep. */
+/** Rules that each of the seven guarantees does and does not keep. */
 export const guarantees: Record<string, KnownRule> = {
   'causal does not keep a limit': { check: booking(causal(set())), needs: { guests: 'strong' }, operations: 3 },
   'session does not keep a limit': { check: booking(session(set())), needs: { guests: 'strong' } },

@@ -15,7 +15,7 @@ test.each(fixtures.map(fixture => [fixture.name, fixture as unknown as AnySubjec
   assertReplicas(subject, { runs, seed })
 })
 
-describe('what is broken is found', () => {
+describe('finds broken types', () => {
   const find = (name: string) => {
     const { subject } = mutants.find(mutant => mutant.name === name)!
     expect(() => assertReplicas(subject, { runs: 200 })).toThrow(InvariantError)

@@ -1,5 +1,4 @@
-// Every execution of up to three edits by three replicas (of two in `npm test`), with every order of delivery: no type
-// differs, and each shows what its oracle says.
+// Every type converges and matches its oracle in all executions of up to three edits (two in `npm test`).
 
 import type { AnyCrdt } from 'meldkit'
 import { exhaustive, type Subject } from 'meldkit/laws'

@@ -1,4 +1,4 @@
-// The kit itself: what it reports can be read, is small, and can be repeated.
+// The reports of the law runner are readable, shrunk and reproducible.
 
 import fc from 'fast-check'
 import { dotFunFacets, dotFunType, InvariantError, liveEntries, overwrite } from 'meldkit'
@@ -15,7 +15,7 @@ describe('a report', () => {
   const { issues, histories, seed } = checkLaws(brokenSet, { seed: 11 })
   const issue = issues[0]!
 
-  test('says how much was tried', () => {
+  test('counts the histories', () => {
     expect({ histories, seed }).toEqual({ histories: 300, seed: 11 })
   })
 
@@ -91,7 +91,7 @@ describe('a timeline', () => {
   })
 })
 
-describe('who has seen what', () => {
+describe('visibility', () => {
   test('is counted without the library: a version knows the changes that reached it', () => {
     const steps: History<unknown>['steps'] = [
       { kind: 'edit', at: 0, ops: [true] },
@@ -122,7 +122,7 @@ describe('who has seen what', () => {
   })
 })
 
-test('a type of one’s own is tried like Meldkit’s', () => {
+test('a custom type can be tested like a built-in one', () => {
   const words = dotFunType<string, string, { write(word: string): void }>({
     tag: 'longestWord',
     view: state => liveEntries(state).reduce((best, { value = '' }) => (value.length > best.length ? value : best), ''),

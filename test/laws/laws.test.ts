@@ -1,4 +1,4 @@
-// Every type keeps every law, over as many histories as the depth of the run says (test/support/depth.ts).
+// Every type keeps every law. test/support/depth.ts sets the number of histories.
 
 import { assertLaws } from 'meldkit/laws'
 import { test } from 'vitest'

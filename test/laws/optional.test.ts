@@ -56,7 +56,7 @@ describe.each([
   })
 })
 
-test('lawTests pass for a type without facets, and tell which laws they skip', () => {
+test('lawTests pass for a type without facets, and report the skipped laws', () => {
   const { facets: _, ...type } = stage.type
   const tests = lawTests({ ...stage, type }, { histories })
   for (const { run } of tests) run()

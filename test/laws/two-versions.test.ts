@@ -1,4 +1,4 @@
-// Every type can be added to a schema and removed from it, and the law that says so catches faults in unknown fields.
+// Every type can be added to a schema and removed from it, and `twoVersions` catches bugs in unknown fields.
 
 import fc from 'fast-check'
 import { type AnyCrdt, lwwRegister, merge } from 'meldkit'

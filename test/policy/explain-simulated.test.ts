@@ -1,5 +1,4 @@
-// What `explain` predicts against what happens: plain quorums, whole nodes, messages and time as the simulator counts
-// them.
+// Compares the predictions of `explain` with simulated quorums and nodes.
 
 import {
   bounded,
@@ -27,7 +26,7 @@ describe('quorum data: reads see a write as often as predicted, within three sta
     latency: { kind: 'uniform', fromMs, toMs },
     ...{ disk: 0, writers: ['n4'], readers: ['n4'] },
   } as const
-  /** How far what is seen is from what is predicted, in standard errors. */
+  /** Returns the distance between observation and prediction, in standard errors. */
   function errors(read: number, write: number, { afterMs, probability }: Staleness['fresh'][number]): number {
     const seen = freshReads(read, write, afterMs, runs) / runs
     const both = (seen * runs + probability * trials) / (runs + trials)
@@ -37,7 +36,7 @@ describe('quorum data: reads see a write as often as predicted, within three sta
 
   test.each<readonly [number, number]>([
     [1, 1],
-    // What is nearly certain needs many trials.
+    // A probability near 1 needs many trials.
     ...(isDeep ? [[2, 1] as const] : []),
     [2, 2],
   ])('R = %i and W = %i of 3', (read, write) => {
@@ -46,7 +45,7 @@ describe('quorum data: reads see a write as often as predicted, within three sta
     for (const at of staleness.fresh) expect(errors(read, write, at), JSON.stringify(at)).toBeLessThanOrEqual(3)
   })
 
-  test('a prediction for another network is found out', () => {
+  test('a prediction for a different network fails the comparison', () => {
     const slower = { ...topology, latency: { kind: 'uniform', fromMs, toMs: 2 * toMs } } as const
     const field = quorum(register(0), { read: 1, write: 1 })
     const { staleness } = explain(field, slower, { trials, afterMs: [10] })
@@ -54,10 +53,9 @@ describe('quorum data: reads see a write as often as predicted, within three sta
   })
 })
 
-// It found that a node which had the promise already asked everybody twice: its first timer ran out at once, since it
-// counted no attempt.
-describe('strong data: messages, round trips and time are those of nodes', () => {
-  /** One operation of as many as there are users follows one of the same user, as in the model. */
+// This also catches a node that holds a Paxos promise but sends its request twice, because a timer fires at once.
+describe('strong fields: messages, round trips and latency match real nodes', () => {
+  /** With n users, one operation in n follows one of the same user, as in the model. */
   const inTurn = (users: readonly string[], count: number): readonly TimedRequest[] => {
     let user = 0
     return Array.from({ length: count }, (_, at) => {
@@ -76,7 +74,7 @@ describe('strong data: messages, round trips and time are those of nodes', () =>
     const topology = { members, latency: 20, disk: 1, writers: users, readers: users }
     const { write } = explain(strong(register(0)), topology)
 
-    // Those that nobody or only others came before are left out.
+    // Skip the warm-up operations.
     const first = users.length * users.length
     const count = 6 * first
     const requests = inTurn(users, first + count)
@@ -94,7 +92,7 @@ describe('strong data: messages, round trips and time are those of nodes', () =>
       return ((answer?.atUs ?? Number.NaN) - atUs) / 1000
     })
     const median = took.toSorted((a, b) => a - b)[Math.ceil(count / 2) - 1] as number
-    // A refused promise is waited for up to 10 ms, by chance.
+    // The backoff after a rejection is random, up to 10 ms.
     const slackMs = users.length === 1 ? 0.01 : 5
     expect(Math.abs(median - write.latencyMs.p50), `${median} ms, predicted ${write.latencyMs.p50}`).toBeLessThan(
       slackMs,
@@ -103,7 +101,7 @@ describe('strong data: messages, round trips and time are those of nodes', () =>
   })
 })
 
-describe('eventual data: others see a change as soon as predicted', () => {
+describe('eventual fields: changes arrive as soon as predicted', () => {
   /** The times between events that come at random. */
   function gaps(meanMs: number, count: number): readonly number[] {
     let random = randomFrom(3)
@@ -140,16 +138,16 @@ describe('eventual data: others see a change as soon as predicted', () => {
     const { fresh } = explain(eventual(pnCounter()), topology, { afterMs: times }).staleness
     for (const { afterMs, probability } of fresh) {
       const seen = took.filter(ms => ms <= afterMs).length / count
-      // Changes of one batch are late together, so they tell less than as many alone.
+      // Changes in one batch are correlated, so the tolerance is wider.
       expect(Math.abs(seen - probability), `after ${afterMs} ms: ${seen}, predicted ${probability}`).toBeLessThan(0.05)
     }
   })
 })
 
-test('bounded data: nodes can prove them to be as young as predicted', () => {
+test('bounded fields: the proven age is as predicted', () => {
   const [boundMs, count] = [1500, 300]
   const requests = Array.from({ length: count }, (_, at): TimedRequest => {
-    // Spread over all moments between two questions.
+    // Spread the reads over the polling interval.
     return { atMs: 5000 + 173.3 * at, to: 'n2', request: { strong: 'r', read: true } }
   })
   const run = calmRun(requests, { nodes: 3, networkMs: 20, diskMs: 0, boundMs })

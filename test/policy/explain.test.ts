@@ -1,4 +1,4 @@
-// What `explain` says of each guarantee, in formulas that are known and in topologies that one can work out by hand.
+// Checks `explain` against known formulas, in topologies that can be worked out by hand.
 
 import {
   addWinsSet,
@@ -54,7 +54,7 @@ describe('classes', () => {
     ])
   })
 
-  test('bounded data that are served when they are too old are available', () => {
+  test('a bounded field that serves stale reads is available', () => {
     const served = of(bounded(lwwRegister(0), { staleness: '5s', otherwise: 'serve' }))
     expect([served.cap, served.split.smaller.read, served.read.availability]).toEqual(['AP', 'old', 1])
   })
@@ -64,45 +64,45 @@ describe('classes', () => {
     expect(of(quorum(pnCounter(), { repair: 'awaited' })).cap).toBe('neither')
   })
 
-  test('quorums that need not meet are quick and stale', () => {
+  test('quorums that do not overlap are fast and stale', () => {
     const loose = of(quorum(register(0), { read: 1, write: 1 }))
     expect([loose.cap, loose.pacelc]).toEqual(['AP', 'PA/EL'])
     expect(loose.staleness.fresh[0]?.probability).toBeLessThan(1)
   })
 
-  test('sizes that do not meet are said to be refused, also where no read is ever late', () => {
+  test('sizes that do not overlap are reported as rejected, even if no read is stale', () => {
     const loose = of(quorum(register(0), { read: 1, write: 1 }), { latency: 0 })
     expect(loose.staleness.fresh[0]?.probability).toBe(1)
     expect(loose.givesUp).toContain('a store rejects these sizes')
   })
 
-  test('of a quorum datum only a register is overwritten: other types are joined', () => {
+  test('only a quorum register loses concurrent writes, while other types merge', () => {
     expect(of(quorum(register(0))).givesUp).toContain('one of two concurrent writes is overwritten')
     expect(of(quorum(pnCounter())).givesUp).not.toContain('overwritten')
   })
 
-  test('who is the only member and reads what it writes is never old, and waits for nobody', () => {
+  test('a single member is never stale and never waits', () => {
     const alone = { members: ['a'] }
     expect(of(bounded(pnCounter(), { staleness: '5s' }), alone).staleness.provenMs).toEqual({ p50: 0, p99: 0, p999: 0 })
     expect(of(session(pnCounter()), alone).read.availability).toBe(1)
   })
 })
 
-describe('a split', () => {
-  test('leaves strong data to the majority', () => {
+describe('a partition', () => {
+  test('keeps strong fields available to the majority', () => {
     expect(of(data.strong).split).toEqual({
       larger: { members: 2, read: 'works', write: 'works' },
       smaller: { members: 1, read: 'fails', write: 'fails' },
     })
   })
 
-  test('of four members into halves leaves them to nobody', () => {
+  test('into equal halves makes strong fields unavailable', () => {
     const { split, givesUp } = of(data.strong, { members: ['a', 'b', 'c', 'd'] })
     expect([split.larger.write, split.smaller.write]).toEqual(['fails', 'fails'])
     expect(givesUp).toContain('both sides')
   })
 
-  test('lets what is declared to queue wait', () => {
+  test('makes queuing fields wait', () => {
     expect(of(strong(register(0), { otherwise: 'queue' })).split.smaller.write).toBe('waits')
   })
 
@@ -111,7 +111,7 @@ describe('a split', () => {
     expect([larger.read, larger.write, smaller.read, smaller.write]).toEqual(['works', 'fails', 'works', 'fails'])
   })
 
-  test('of one member is none', () => {
+  test('does not affect a single member', () => {
     for (const field of Object.values(data)) {
       const { larger, smaller } = of(field, { members: ['a'] }).split
       expect([larger.read, larger.write, smaller.members]).toEqual(['works', 'works', 0])
@@ -120,21 +120,21 @@ describe('a split', () => {
 })
 
 describe('availability', () => {
-  test('of strong data: one of the two others is enough for a member, two of three for others', () => {
+  test('of strong fields: a member needs one of two peers, and a client two of three members', () => {
     expect(of(data.strong).write.availability).toBeCloseTo(1 - 0.1 * 0.1, 12)
     const phone = of(data.strong, { writers: ['phone'] })
     expect(phone.write.availability).toBeCloseTo(0.9 ** 3 + 3 * 0.9 ** 2 * 0.1, 12)
   })
 
-  test('of bounded reads: all others have to say that there is nothing newer', () => {
+  test('of bounded reads needs all other members', () => {
     expect(of(data.bounded).read.availability).toBeCloseTo(0.9 * 0.9, 12)
   })
 
-  test('of bounded reads is nothing when the bound is shorter than it takes to ask', () => {
+  test('of bounded reads is zero if the bound is shorter than a round trip', () => {
     expect(of(bounded(lwwRegister(0), { staleness: 30 })).read.availability).toBe(0)
   })
 
-  test('is told for each member', () => {
+  test('can be set per member', () => {
     const up = { fra: 1, ams: 1, nyc: 0 }
     expect(of(data.strong, { up, readers: ['fra'] }).read.availability).toBe(1)
     expect(of(quorum(register(0), { read: 'all' }), { up, readers: ['fra'] }).read.availability).toBe(0)
@@ -142,7 +142,7 @@ describe('availability', () => {
 })
 
 describe('latency', () => {
-  test('is nothing for what is here', () => {
+  test('is zero for local operations', () => {
     for (const field of [data.weak, data.eventual, data.causal]) {
       const { read, write } = of(field)
       expect([read, write]).toEqual([
@@ -152,7 +152,7 @@ describe('latency', () => {
     }
   })
 
-  test('of a quorum read is that of the nearest that are enough', () => {
+  test('of a quorum read is that of the nearest quorum', () => {
     const links = [{ between: ['fra', 'ams'], latency: 5 }] as const
     const reader = { links, readers: ['fra'], writers: ['fra'] }
     expect(of(data.quorum, reader).read.latencyMs.p50).toBe(10)
@@ -161,39 +161,39 @@ describe('latency', () => {
     expect(of(data.quorum, reader).write.latencyMs.p50).toBe(21)
   })
 
-  test('of strong data alone is one round trip and a disk', () => {
+  test('of a strong field with one user is one round trip and a disk write', () => {
     const { write } = of(data.strong, { writers: ['fra'], readers: ['fra'] })
     expect([write.roundTrips, write.messages, write.latencyMs.p50, write.latencyMs.p999]).toEqual([1, 4, 41, 41])
   })
 
-  test('of one member alone is a disk', () => {
+  test('with a single member is a disk write', () => {
     expect(of(data.strong, { members: ['fra'] }).write).toMatchObject({ messages: 0, latencyMs: { p50: 1 } })
   })
 
-  test('of a session read is how long it waits for what was just written elsewhere', () => {
+  test('of a session read is the wait for a write on another replica', () => {
     expect(of(data.session).read.latencyMs.p50).toBe(20)
   })
 })
 
 describe('a crash', () => {
-  test('takes from a process what was neither saved nor sent, from a machine what was not sent', () => {
+  test('of a process loses unsaved and unsent writes, and of a machine all unsent ones', () => {
     const { process, machine } = of(data.eventual).crash
     expect(process).toMatchObject({ kind: 'newest', withinMs: 1 })
     expect(machine).toMatchObject({ kind: 'newest', withinMs: 20 })
   })
 
-  test('takes as many writes as were made in that time', () => {
+  test('loses the number of writes made in that window', () => {
     const { machine } = of(data.eventual, { writers: ['fra'], writesPerSecond: 100 }).crash
     expect(machine).toMatchObject({ writes: 2 })
   })
 
-  test('of a machine that is alone takes everything', () => {
+  test('of the only machine loses everything', () => {
     for (const name of ['eventual', 'causal', 'session', 'bounded', 'quorum', 'strong'] as const) {
       expect([name, of(data[name], { members: ['fra'] }).crash.machine.kind]).toEqual([name, 'everything'])
     }
   })
 
-  test('takes nothing of what a majority has', () => {
+  test('loses nothing that a majority has', () => {
     const nothing = { kind: 'nothing' }
     expect(of(data.strong).crash).toEqual({ process: nothing, disk: nothing, machine: nothing })
     expect(of(quorum(register(0), { read: 'all', write: 1 })).crash).toMatchObject({
@@ -204,7 +204,7 @@ describe('a crash', () => {
 })
 
 describe('staleness', () => {
-  test('of eventual data is the way from writer to reader', () => {
+  test('of eventual fields is the latency from writer to reader', () => {
     const links = [
       {
         between: ['phone', 'desk'],
@@ -222,7 +222,7 @@ describe('staleness', () => {
     expect(staleness.fresh.map(({ probability }) => probability)).toEqual([0, 0, 1, 1])
   })
 
-  test('of weak data is up to the time for which they are gathered more', () => {
+  test('of weak fields adds up to their throttle interval', () => {
     const busy = { writesPerSecond: 1000, writers: ['fra'] }
     const { p50, p999 } = of(weak(presence<number>(), { gather: 100 }), busy).staleness.freshAfterMs
     expect(p50).toBeGreaterThan(50)
@@ -237,7 +237,7 @@ describe('staleness', () => {
 })
 
 describe('texts', () => {
-  test.each(Object.entries(data))('%s: lines whose columns stand below each other, and a sentence', (name, field) => {
+  test.each(Object.entries(data))('%s: prints aligned rows and a trade-off', (name, field) => {
     const explained = of(field)
     const [head, ...lines] = explainText(explained).trimEnd().split('\n')
     expect(head).toContain(name)
@@ -256,7 +256,7 @@ describe('texts', () => {
   })
 })
 
-describe('what makes no sense is refused', () => {
+describe('rejects invalid input', () => {
   test.each<[string, Partial<Topology>]>([
     ['no members', { members: [] }],
     ['a member twice', { members: ['a', 'a'] }],
@@ -269,7 +269,7 @@ describe('what makes no sense is refused', () => {
     expect(() => of(data.eventual, topology)).toThrow(/^Topology|^Latency/)
   })
 
-  test('but not a member that is called as objects have a property', () => {
+  test('but accepts a member named like a property of Object', () => {
     expect(of(data.eventual, { members: ['constructor', 'b'], up: { b: 0.5 } }).cap).toBe('AP')
   })
 

@@ -1,4 +1,4 @@
-// How far a change has come, by what members say that they have saved.
+// The durability level of a change, based on the members that report having saved it.
 
 import {
   addWinsSet,
@@ -36,7 +36,7 @@ describe('a level', () => {
     ['majority', ['ann', 'bob'], ['ann'], has, false],
     ['all', three, ['ann', 'bob'], has, false],
     ['all', three, three, has, true],
-    // Whoever is no member does not count.
+    // Only members count.
     [1, ['bob'], ['ann'], has, false],
     ['all', [], [], has, false],
     ['majority', [], [], has, false],
@@ -44,7 +44,7 @@ describe('a level', () => {
     expect(reached(level, members, savers, own)).toBe(is)
   })
 
-  test('that is no number of members is refused', () => {
+  test('is rejected unless it is a valid number of members', () => {
     for (const level of [0, 1.5, Number.NaN]) expect(() => reached(level, three, [])).toThrow(/a positive integer/)
   })
 })

@@ -1,5 +1,4 @@
-// Every combination of answers: a recommendation that a decision tree of plain ifs gives as well, or a contradiction
-// that is one.
+// Compares `recommend` with a hand-written decision tree, for every combination of answers.
 
 import { readFileSync } from 'node:fs'
 import * as meldkit from 'meldkit'
@@ -14,9 +13,8 @@ const all: readonly FieldAnswers[] = Object.entries<Question>(questions).reduce<
   [{}],
 ) as readonly FieldAnswers[]
 
-/** What is right, as a person would decide it. */
 function byTree({ kind, lost, offline, both, moves, order, age, exact }: FieldAnswers): Guarantee | 'contradiction' {
-  // What one takes of a stock nobody else may take.
+  // Two users must not take the same item of a stock.
   const isRefused = both === 'no' || kind === 'stock'
   if (exact === 'yes' || isRefused || age === 'never' || moves === 'yes') {
     if (offline === 'yes') return 'contradiction'
@@ -31,7 +29,7 @@ function byTree({ kind, lost, offline, both, moves, order, age, exact }: FieldAn
   return order === 'no' ? 'causal' : 'eventual'
 }
 
-test('there are as many combinations as answers make, and each has the advice of the tree', () => {
+test('every combination of answers gets the advice of the decision tree', () => {
   expect(all).toHaveLength(11 * 2 * 2 * 2 * 2 * 2 * 3 * 2)
   for (const answers of all) {
     const advice = recommend(answers)
@@ -39,7 +37,7 @@ test('there are as many combinations as answers make, and each has the advice of
   }
 })
 
-test('a contradiction ends when either side of it is answered otherwise, and not before', () => {
+test('a contradiction is resolved only by changing all the answers of one group', () => {
   const contradictions = all.flatMap(answers => {
     const advice = recommend(answers)
     return advice.kind === 'contradiction' ? [{ answers, advice }] : []
@@ -52,7 +50,7 @@ test('a contradiction ends when either side of it is answered otherwise, and not
     expect(advice.either.map(({ kind }) => kind)).toEqual(['use', 'use'])
     expect(['weak', 'eventual', 'causal', 'bounded']).toContain(advice.either[1].guarantee)
     for (const kept of others) {
-      // With one of the others left as it is, it is still one.
+      // Keeping any one of these answers keeps the contradiction.
       const changed = Object.fromEntries(others.filter(name => name !== kept).map(name => [name, harmless[name]]))
       expect(recommend({ ...answers, ...changed }).kind, `${kept} of ${JSON.stringify(answers)}`).toBe('contradiction')
     }
@@ -61,7 +59,7 @@ test('a contradiction ends when either side of it is answered otherwise, and not
 
 const harmless: Readonly<Record<string, string>> = { kind: 'count', both: 'yes', moves: 'no', age: 'any', exact: 'no' }
 
-test('a stock is strong: rights of a bounded counter end with the store that holds them', () => {
+test('a stock is strong, because a lost device loses its quota of a bounded counter', () => {
   const stock = { kind: 'stock', lost: 'no', both: 'yes', moves: 'no', order: 'yes', age: 'any', exact: 'no' } as const
   expect(recommend({ ...stock, offline: 'no' })).toMatchObject({
     declaration: 'strong(register(0))',
@@ -100,7 +98,7 @@ describe('every declaration that is recommended', () => {
   })
 })
 
-test('alternatives stand on both sides, and say what is wrong with them', () => {
+test('lists a weaker and a stronger alternative with their drawbacks', () => {
   const order = Object.keys(guarantees)
   for (const answers of all) {
     const advice = recommend(answers)
@@ -120,7 +118,7 @@ test('alternatives stand on both sides, and say what is wrong with them', () => 
   }
 })
 
-test('the picture in the guide says what is recommended for each need alone', () => {
+test('the diagram in the guide matches the recommendation for each need', () => {
   const svg = readFileSync(`${root}docs/which-guarantee.svg`, 'utf8')
   const rows = Array.from(svg.matchAll(/<g data-guarantee="(\w+)"(?: data-answers="([^"]+)")?>/g))
   expect(new Set(rows.map(([, guarantee]) => guarantee))).toEqual(new Set(Object.keys(guarantees)))
@@ -141,7 +139,7 @@ test('the picture in the guide says what is recommended for each need alone', ()
   }
 })
 
-test('a question without an answer of its own is refused', () => {
+test('rejects a missing or invalid answer', () => {
   const some = all[0] as FieldAnswers
   expect(() => recommend({ ...some, lost: 'perhaps' as 'yes' })).toThrow(
     'expected lost to be one of yes, no, got "perhaps"',

@@ -1,4 +1,4 @@
-// Tokens as texts: what comes back from a cookie is the same token, or an error; and what a token says of a replica.
+// Session tokens: their text form, its validation, and the replicas that cover them.
 
 import fc from 'fast-check'
 import { contextOf, DecodeError, joinTokens, joinVersions, replicaId, sessionToken, versionVector } from 'meldkit'
@@ -13,7 +13,7 @@ const vectors = fc
   .map(versionVector)
 
 describe('a token', () => {
-  test('says which changes it has seen: it is covered by who has all of them, and by nobody else', () => {
+  test('is covered exactly by the replicas that have all its changes', () => {
     fc.assert(
       fc.property(vectors, vectors, (wanted, here) => {
         const lacking = wanted.ids.filter((id, i) => (here.values[here.ids.indexOf(id)] ?? 0) < wanted.values[i]!)
@@ -22,7 +22,7 @@ describe('a token', () => {
     )
   })
 
-  test('joined with others is the token of all that they have seen', () => {
+  test('joins with other tokens to the union of their changes', () => {
     fc.assert(
       fc.property(vectors, vectors, (a, b) => {
         expect(joinTokens(tokenOf(a), tokenOf(b))).toBe(tokenOf(joinVersions(a, b)))
@@ -31,7 +31,7 @@ describe('a token', () => {
     )
   })
 
-  test('does not count what is there beyond a gap', () => {
+  test('ignores changes after a gap', () => {
     const beyond = { ids: [replicaId('a')], values: [[1, 2, 4, 9]] }
     expect(writersMissing(tokenOf(versionVector({ a: 2 })), beyond)).toBe(0)
     expect(writersMissing(tokenOf(versionVector({ a: 9 })), beyond)).toBe(1)
@@ -46,7 +46,7 @@ describe('a token', () => {
   })
 })
 
-describe('text that is no token is refused with one kind of error', () => {
+describe('an invalid token is rejected with one kind of error', () => {
   const token = tokenOf(versionVector({ ann: 3, bob: 70_000 }))
   const refused = (text: unknown) => expect(() => sessionToken(text as string), String(text)).toThrow(DecodeError)
 
@@ -96,7 +96,7 @@ describe('text that is no token is refused with one kind of error', () => {
         const text = sealed(1, ...body)
         try {
           const read = sessionToken(text)
-          // What is accepted is the only text of what it says.
+          // An accepted token must be canonical.
           expect(joinTokens(read, read)).toBe(text)
         } catch (error) {
           expect(error).toBeInstanceOf(DecodeError)
@@ -106,7 +106,7 @@ describe('text that is no token is refused with one kind of error', () => {
   })
 })
 
-test('bytes as text are what others make of them', () => {
+test('the text encoding of bytes matches the standard one', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 50 }), bytes => {
       const text = toBase64Url(bytes)

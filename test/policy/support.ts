@@ -1,5 +1,4 @@
-// Whole nodes in the simulator without faults, with latencies that are always the same: what predictions are held
-// against.
+// Runs real nodes in the simulator, with constant latencies and no faults, for comparison with predictions.
 
 import { view } from 'meldkit'
 import { type Action, type Run, runSchedule } from 'meldkit/simulate'
@@ -8,7 +7,6 @@ import { Eventual, type Request } from '../node/support/cluster-request'
 import { node } from '../node/support/full-node'
 import { type ClusterMachine, nodeCluster } from '../node/support/node-cluster'
 
-/** What a client asks of a node, and when. */
 export interface TimedRequest {
   readonly atMs: number
   readonly to: string

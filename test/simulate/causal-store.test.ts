@@ -1,6 +1,5 @@
-// A store that applies writes in causal order passes the checkers of causality and sessions under faults of the
-// network; each of the usual mistakes is found by the checker that is there for it, and not by those that must not see
-// it.
+// A causal store passes the causal and session checkers under network faults. Each bug is caught by the checker for its
+// guarantee, and not by weaker ones.
 
 import {
   checkCausal,
@@ -72,7 +71,7 @@ describe('mistakes are found', () => {
   })
 })
 
-describe('and only by those that look for them', () => {
+describe('unrelated checkers raise no alarm', () => {
   test.each<[CausalBug, Check]>([
     ['lets the last arrival win', 'CC'],
     ['forgets what its sessions read', 'read your writes'],

@@ -1,5 +1,4 @@
-// Each kind of fault, alone in a world where nothing else fails: it does what its name says, and is counted when it
-// did.
+// Tests each kind of fault in isolation: its effect, and that it is counted.
 
 import {
   type Action,
@@ -18,11 +17,11 @@ import { type Chatter, chatter, chatterScenario, type Heard, quiet } from '../pr
 
 interface Seen {
   readonly run: Run
-  /** What each node had heard when the faults stopped. */
+  /** The events that each node had received when the faults stopped. */
   readonly received: Readonly<Record<string, readonly Heard[]>>
 }
 
-/** Runs some actions and rates, and keeps what every life of every node heard. */
+/** Runs a schedule, and records the events of each node across restarts. */
 function seen(actions: readonly Action[], rates: Partial<Rates> = {}, more: Partial<AnyScenario> = {}): Seen {
   const received: Record<string, Heard[]> = {}
   const always = (cluster: Cluster<Chatter>, id: string) => {
@@ -42,13 +41,13 @@ const kinds = (received: readonly Heard[] = [], kind: string) => received.filter
 const long = { atUs: 200_000, forUs: 500_000 }
 const gaps = (numbers: readonly number[]) =>
   numbers.filter((each, i) => i > 0 && each !== (numbers[i - 1] as number) + 1)
-/** The longest time in which `node` heard nothing of `of`, in turns of talking. */
+/** Returns the longest run of messages from `of` that were missed. */
 const silence = (received: readonly Heard[] = [], of: string) =>
   Math.max(0, ...from(received, of).map((each, i, all) => (i === 0 ? 0 : each - (all[i - 1] as number) - 1)))
 const most = 100
 
 describe('messages', () => {
-  test('unhurt, everything arrives once and in order', () => {
+  test('without faults, everything arrives once and in order', () => {
     const { received, run } = seen([])
     expect(gaps(from(received.n2, 'n1'))).toEqual([])
     expect(run.faults).toEqual({})
@@ -101,12 +100,12 @@ describe('messages', () => {
     expect(run.trace.some(each => each.kind === 'drop' && each.why === 'damaged, and refused')).toBe(true)
   })
 
-  test('corruption: damaged bytes that are taken for a message are a problem', () => {
+  test('corruption: the run fails if decode accepts damaged bytes', () => {
     const wire = { encode: (numbers: number) => new Uint8Array([numbers]), decode: ([numbers]: Uint8Array) => numbers }
     expect(seen([], { corruption: 20_000 }, { wire }).run.problem).toMatchObject({ kind: 'corruption' })
   })
 
-  test('replay: after days old messages arrive once more, and all clocks have gone on by those days', () => {
+  test('replay: all clocks advance by days, and old messages arrive again', () => {
     const { received, run } = seen([{ atUs: 500_000, kind: 'replay', days: 30 }], { replay: 6000 })
     const days = (each: Heard) => Math.floor(each.wallMs / 86_400_000)
     const old =
@@ -122,7 +121,7 @@ describe('messages', () => {
 })
 
 describe('paths', () => {
-  test('clog: one path holds back and then delivers everything, the other way is free', () => {
+  test('clog: one direction delays its messages, and the other is unaffected', () => {
     const { received, run } = seen([{ ...long, kind: 'clog', from: 'n1', to: 'n2' }])
     expect([...from(received.n2, 'n1')].sort((a, b) => a - b)).toHaveLength(new Set(from(received.n2, 'n1')).size)
     expect(from(received.n2, 'n1').length).toBeGreaterThanOrEqual(most - 2)
@@ -252,27 +251,27 @@ describe('nodes and disks', () => {
     const [first, second] = kinds(received.n1, 'start')
     expect(first).toMatchObject({ records: 0, damaged: [] })
     expect(second?.records).toBeGreaterThanOrEqual(19)
-    // It goes on just where it was.
+    // It continues where it stopped.
     expect(gaps(from(received.n2, 'n1'))).toEqual([])
     expect(run.faults).toEqual({ crash: 1 })
   })
 
-  test('lost-write: a crash strikes while a write is under way, which is then lost', () => {
+  test('lost-write: a crash loses the write in progress', () => {
     const { received, run } = seen([{ ...long, kind: 'lost-write', node: 'n1' }])
     const [, second] = kinds(received.n1, 'start')
-    // It had said one more than it remembers.
+    // It had sent one more number than it persisted.
     expect(from(received.n2, 'n1').filter(each => each === (second?.records as number) + 1).length).toBeGreaterThan(1)
     expect(second?.damaged).toEqual([])
     expect(run.faults).toEqual({ 'lost-write': 1 })
   })
 
-  test('torn-write: the same, and the node is told which record was damaged', () => {
+  test('torn-write: the node also learns which record was damaged', () => {
     const { received, run } = seen([{ ...long, kind: 'torn-write', node: 'n1' }])
     expect(kinds(received.n1, 'start')[1]).toMatchObject({ damaged: ['said'] })
     expect(run.faults).toEqual({ 'torn-write': 1 })
   })
 
-  test('rollback: a node starts again with what its records were some time before', () => {
+  test('rollback: a node restarts with older records', () => {
     const { received, run } = seen([{ ...long, kind: 'rollback', node: 'n1', backUs: 100_000 }])
     const remembered = kinds(received.n1, 'start')[1]?.records as number
     expect(remembered).toBeGreaterThanOrEqual(8)
@@ -280,7 +279,7 @@ describe('nodes and disks', () => {
     expect(run.faults).toEqual({ rollback: 1 })
   })
 
-  test('rollback after rollback goes back in what was left', () => {
+  test('a second rollback does not restore undone writes', () => {
     const { received } = seen([
       { atUs: 300_000, kind: 'rollback', node: 'n1', forUs: 1000, backUs: 200_000 },
       { atUs: 400_000, kind: 'rollback', node: 'n1', forUs: 1000, backUs: 50_000 },
@@ -296,7 +295,7 @@ describe('nodes and disks', () => {
     expect(run.faults).toEqual({ 'amnesia-same-id': 1 })
   })
 
-  test('amnesia-new-id: a node never comes back, another takes its place', () => {
+  test('amnesia-new-id: a node is permanently replaced', () => {
     const { received, run } = seen([{ ...long, kind: 'amnesia-new-id', node: 'n1' }])
     expect(kinds(received.n1, 'start')).toHaveLength(1)
     expect(kinds(received.n4, 'start')).toMatchObject([{ records: 0, members: ['n2', 'n3', 'n4'] }])
@@ -304,7 +303,7 @@ describe('nodes and disks', () => {
     expect(run.faults).toEqual({ 'amnesia-new-id': 1 })
   })
 
-  test('pause: a node does nothing, then takes all that waited', () => {
+  test('pause: a node stops, then handles all queued events', () => {
     const { received, run } = seen([{ ...long, kind: 'pause', node: 'n1' }])
     expect(silence(received.n1, 'n2')).toBe(0)
     const times = kinds(received.n1, 'message').map(({ monotonicMs }) => monotonicMs)
@@ -312,14 +311,14 @@ describe('nodes and disks', () => {
     expect(run.faults).toEqual({ pause: 1 })
   })
 
-  test('slow: a node takes long for each thing, and loses none', () => {
+  test('slow: a node handles each event late, and loses none', () => {
     const { received, run } = seen([{ ...long, kind: 'slow', node: 'n1' }])
     expect(new Set(from(received.n1, 'n2')).size).toBeGreaterThanOrEqual(most - 8)
     expect(Math.max(...from(received.n2, 'n1'))).toBeLessThan(most - 20)
     expect(run.faults).toEqual({ slow: 1 })
   })
 
-  test('timers of a node that stopped do not ring', () => {
+  test('the timers of a stopped node do not fire', () => {
     const { received } = seen([{ atUs: 200_000, kind: 'crash', node: 'n1', forUs: 1 }])
     const turns = kinds(received.n1, 'timer').length + kinds(received.n1, 'start').length
     expect(turns).toBeLessThanOrEqual(most + 2)
@@ -368,7 +367,7 @@ describe('members and clients', () => {
     ['join', {}, ['n1', 'n2', 'n3', 'n4']],
     ['leave', { node: 'n3' }, ['n1', 'n2']],
     ['replace', { node: 'n3' }, ['n1', 'n2', 'n4']],
-  ] as const)('%s: all that stay are told', (kind, rest, members) => {
+  ] as const)('%s: all remaining members are notified', (kind, rest, members) => {
     const { received, run } = seen([{ atUs: 400_000, kind, ...rest } as Action])
     expect(kinds(received.n1, 'members').map(each => each.members)).toEqual([members])
     expect(kinds(received.n2, 'members').map(each => each.members)).toEqual([members])
@@ -378,7 +377,7 @@ describe('members and clients', () => {
 
   const asked = { kind: 'request', client: 0, request: 'well?', to: 'n1', patienceUs: 50_000 } as const
 
-  test('retry: who is not answered asks again, with the same operation id, until it is', () => {
+  test('retry: a client retries with the same operation id until it gets a reply', () => {
     const { run } = seen([
       { atUs: 100_000, kind: 'crash', node: 'n1', forUs: 5_000 },
       { atUs: 100_001, ...asked, retries: 3 },
@@ -389,7 +388,7 @@ describe('members and clients', () => {
     expect(run.faults).toEqual({ crash: 1, retry: asks.length - 1 })
   })
 
-  test('abandon: who gives up is followed by another process, and the outcome stays unknown', () => {
+  test('abandon: the outcome is unknown, and the client continues under a new name', () => {
     const { run } = seen([
       { atUs: 100_000, kind: 'crash', node: 'n1', forUs: 500_000 },
       { atUs: 100_001, ...asked, retries: 0 },
@@ -403,7 +402,7 @@ describe('members and clients', () => {
     expect(run.faults).toEqual({ crash: 1, abandon: 1 })
   })
 
-  test('a client asks one thing after another', () => {
+  test('a client sends one request at a time', () => {
     const { run } = seen([1, 2, 3].map(atUs => ({ atUs, ...asked, retries: 0 })))
     const times = run.history.map(({ call, return: end }) => [call, end as number] as const)
     times.forEach(([call], i) => expect(i === 0 || call >= (times[i - 1]?.[1] as number)).toBe(true))

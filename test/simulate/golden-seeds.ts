@@ -1,5 +1,5 @@
-// The golden seeds: a thousand runs whose traces must be the same, to the byte, on every engine and after every change
-// that is not meant to change them. Written anew by `npm run check:engines -- --update`.
+// A thousand runs whose traces must be identical on every JavaScript engine and across refactorings.
+// Regenerate them with `npm run check:engines -- --update`.
 
 import { addWinsSet, lwwMap, text } from 'meldkit'
 import { type AnyScenario, gossipScenario, runSchedule, scheduleOf } from 'meldkit/simulate'

@@ -1,5 +1,4 @@
-// Golden seeds on this engine: one in ten of a thousand in `npm test`, and all in `npm run check:engines`, also on
-// others.
+// Checks every tenth golden seed. `npm run check:engines` checks all of them, on several JavaScript engines.
 
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'

@@ -1,4 +1,4 @@
-// The reference protocol by hand: what is promised, and when.
+// Drives the gossip protocol with hand-written events.
 
 import { addWinsSet, DecodeError, type Machine, operationId, runMachine, type Step, view } from 'meldkit'
 import { type GossipOptions, type GossipRecord, type GossipState, gossip, gossipScenario } from 'meldkit/simulate'
@@ -37,7 +37,7 @@ const machine = (name: string, options: Partial<GossipOptions<typeof Tags, Op>> 
     apply: (edit, op: Op) => ('add' in op ? edit.add(op.add) : edit.remove(op.remove)),
     ...options,
   })({ id: name })
-/** What a new node becomes after some events. */
+/** Runs events on a new node. */
 const ran = (name: string, events: readonly Event[], options: Partial<GossipOptions<typeof Tags, Op>> = {}) =>
   runMachine(machine(name, options), events)
 const kinds = (effects: readonly Effect[]) => effects.map(effect => effect.kind)
@@ -50,7 +50,7 @@ const message = (from: string, effects: readonly Effect[]): Event => {
 const notes = (effects: readonly Effect[]) => effects.flatMap(effect => (effect.kind === 'note' ? [effect.note] : []))
 const shows = (state: State) => [...view(Tags, state.replica)].sort()
 
-describe('persist before you promise', () => {
+describe('durability', () => {
   test('an edit is neither answered, nor sent, nor read before it is on the disk', () => {
     const { state, effects } = ran('n1', [start(), ask(1, { add: 'a' }), tick, read])
     expect(kinds(effects)).toEqual(['timer', 'persist', 'timer', 'reply'])
@@ -61,7 +61,7 @@ describe('persist before you promise', () => {
     expect(then.effects.at(-1)).toMatchObject({ outcome: { value: { view: ['a'], seen: { 'n1#8': 1 } } } })
   })
 
-  test('what comes during a write is written next, in one write', () => {
+  test('edits during a disk write are batched into the next one', () => {
     const { effects } = ran('n1', [
       start(),
       ask(1, { add: 'a' }),
@@ -73,7 +73,7 @@ describe('persist before you promise', () => {
     expect(kinds(effects)).toEqual(['timer', 'persist', 'reply', 'persist', 'reply', 'reply'])
   })
 
-  test('an edit that does nothing is answered without a write, but not before what it rests on is written', () => {
+  test('a no-op needs no write, but its reply waits for earlier edits', () => {
     const { effects } = ran('n1', [start(), ask(1, { remove: 'a' }), ask(2, { add: 'a' }), ask(3, { add: 'a' })])
     expect(kinds(effects)).toEqual(['timer', 'reply', 'persist'])
     expect(effects[1]).toMatchObject({ outcome: { value: { seen: {} } } })
@@ -104,7 +104,7 @@ describe('after a restart', () => {
     expect(state.replica.seen.values).toEqual([[1, 3]])
   })
 
-  test('a torn write takes nothing that was acknowledged, and the id is a new one even if ids are kept', () => {
+  test('a torn write loses nothing acknowledged, and forces a new id', () => {
     const { state, effects: made } = ran('n1', [start([older], ['state-0'], 41)], { incarnation: 'kept' })
     expect(shows(state)).toEqual(['a'])
     expect(state.replica.id).toBe('n1#42')
@@ -119,18 +119,18 @@ describe('after a restart', () => {
   })
 })
 
-describe('a node that forgot and keeps its id', () => {
+describe('a node that loses data but keeps its id', () => {
   const kept = { incarnation: 'kept' } as const
   const before = ran('n1', [start(), ask(1, { add: 'a' }), persisted(1), tick], kept)
   const forgetful = ran('n1', [start(), ask(2, { add: 'b' }), persisted(1), tick], kept)
 
-  test('hears of dots of its own that it does not know', () => {
+  test('notices when a peer has edits that it lost', () => {
     const { effects, state } = ran('n1', [start(), message('n2', before.effects)], kept)
     expect(notes(effects)).toEqual(['own dots lost'])
     expect(shows(state)).toEqual(['a'])
   })
 
-  test('is found out by whoever knows both its histories, and refused from then on', () => {
+  test('is detected and rejected by a peer that sees both its histories', () => {
     const { effects, state } = ran('n2', [start(), message('n1', before.effects), message('n1', forgetful.effects)])
     expect(notes(effects)).toEqual(['fork'])
     expect(state.forked).toEqual(['n1'])
@@ -141,7 +141,7 @@ describe('a node that forgot and keeps its id', () => {
     expect(then.effects).toEqual([])
   })
 
-  test('finds itself out, and writes no more', () => {
+  test('stops writing when it detects its own fork', () => {
     const { effects } = ran(
       'n1',
       [start(), ask(2, { add: 'b' }), persisted(1), message('n2', before.effects), ask(3, { add: 'c' })],
@@ -151,18 +151,18 @@ describe('a node that forgot and keeps its id', () => {
     expect(effects.at(-1)).toMatchObject({ kind: 'reply', outcome: { kind: 'failed' } })
   })
 
-  test('is not found out when it does the same again at the same time: both are one change then', () => {
+  test('does not fork if it repeats the same edit at the same time', () => {
     const same = ran('n1', [start(), ask(2, { add: 'a' }), persisted(1), tick], kept)
     const { effects, state } = ran('n2', [start(), message('n1', before.effects), message('n1', same.effects)])
     expect(notes(effects)).toEqual([])
     expect(state.replica.seen.values).toEqual([[1, 1]])
   })
 
-  test('is not found out when its new history is longer than the old one that others know', () => {
+  test('is not detected if its new history is longer than the one that its peers know', () => {
     const longer = runMachine(machine('n1', kept), [ask(3, { add: 'c' }), persisted(2), tick], forgetful.state)
     const { effects, state } = ran('n2', [start(), message('n1', before.effects), message('n1', longer.effects)])
     expect(notes(effects)).toEqual([])
-    // The old `a` is gone and `b` never comes: both have seen the same dots and differ.
+    // The old `a` is removed and `b` never arrives, so the replicas differ despite equal dots.
     expect(state.replica.seen).toEqual(longer.state.replica.seen)
     expect(shows(state)).not.toEqual(shows(longer.state))
     const { always } = gossipScenario({ name: 'tags', type: Tags, edits: [{ add: 'a' }], apply: () => undefined })
@@ -174,7 +174,7 @@ describe('a node that forgot and keeps its id', () => {
   })
 })
 
-test('bytes that were damaged on the way are refused by the wire, and by the node', () => {
+test('the codec and the node reject corrupted bytes', () => {
   const { effects } = ran('n1', [start(), ask(1, { add: 'a' }), persisted(1), tick])
   const sent = message('n1', effects) as Extract<Event, { kind: 'message' }>
   const { bytes } = sent.message
@@ -189,13 +189,13 @@ test('bytes that were damaged on the way are refused by the wire, and by the nod
   expect([shows(state), notes(made)]).toEqual([[], ['damaged message']])
 })
 
-test('news of members may come late: a node that believed the older ones sent to nobody who was there', () => {
+test('an outdated membership event is ignored', () => {
   const news = (members: readonly string[], epoch: number): Event => ({ ...moment, kind: 'members', members, epoch })
   const { state } = ran('n1', [start(), news(['n1', 'n4'], 3), news(['n1', 'n3'], 2), news(['n1'], 0)])
   expect(state.members).toEqual(['n1', 'n4'])
 })
 
-test('peers come from the members as they are, by lot or all of them', () => {
+test('sends to one random current member, or to all', () => {
   const members: Event = { ...moment, kind: 'members', members: ['n1', 'n4', 'n5'], epoch: 2 }
   const to = (options: Partial<GossipOptions<typeof Tags, Op>>, random: number) => {
     const { effects } = ran('n1', [start(), ask(1, { add: 'a' }), persisted(1), members, { ...tick, random }], options)

@@ -77,7 +77,8 @@ console.log(tableOf(counts))
 for (const kind of allFaults) console.log(`${kind.padEnd(16)} ${totalOf(kind)}`)
 console.log(`kept ids that forgot: ${JSON.stringify(fates)}`)
 console.log(
-  `${done.schedules} schedules, ${done.steps} steps, ${done.messages} messages, ${done.operations} operations; next seed ${seed}`,
+  `${done.schedules} schedules, ${done.steps} steps, ${done.messages} messages, ${done.operations} operations; ` +
+    `next seed ${seed}`,
 )
 const rare = allFaults.filter(kind => totalOf(kind) < effectsMin)
 if (rare.length > 0) {

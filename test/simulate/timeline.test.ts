@@ -28,14 +28,14 @@ function parse(html: string) {
 
 const textOf = (element: { readonly textContent: string } | null) => element?.textContent ?? ''
 
-test('the rules for pages can fail', () => {
+test('the HTML validator detects broken pages', () => {
   expect(tagProblems('<p><b></p></b>')).toHaveLength(2)
   expect(tagProblems('<p onclick="x()">a < b</p>')).toHaveLength(2)
   expect(outsideReferences('<img src="a"><a href="http://b">')).toHaveLength(3)
 })
 
 describe('the page', () => {
-  test.each(runs)('is well-formed, needs nothing else and is the same twice: %s', (_, run) => {
+  test.each(runs)('is well-formed, self-contained and deterministic: %s', (_, run) => {
     const html = timelineHtml(run)
     expect(tagProblems(html)).toEqual([])
     expect(outsideReferences(html)).toEqual([])
@@ -111,7 +111,7 @@ describe('the page', () => {
     expect(parted(['n2'], 'n1')).toEqual([2])
   })
 
-  test('the schedule stands in it, to be copied', () => {
+  test('includes the schedule for copying', () => {
     expect(JSON.parse(textOf(parse(timelineHtml(broken)).querySelector('pre')))).toEqual(broken.schedule)
   })
 
@@ -139,7 +139,7 @@ describe('the page', () => {
   })
 })
 
-/** Everything that can be a hostile text is one. */
+/** Puts hostile text into every field that can hold it. */
 function hostileRun(): Run {
   const trace = hostileTexts.flatMap((text, at): TraceEntry[] => {
     const base = { step: at + 1, atUs: at * 10, node: text }
@@ -161,8 +161,8 @@ function hostileRun(): Run {
   return { ...runOf(hostileTexts[0], trace, [], { notes, problem }), schedule }
 }
 
-describe('the veil', () => {
-  test.each(runs.slice(0, 3))('a click leaves in sight what the step could know, by a naive count: %s', (_, run) => {
+describe('highlighting', () => {
+  test.each(runs.slice(0, 3))('a click leaves exactly the causal past of a step visible: %s', (_, run) => {
     const document = parse(timelineHtml(run))
     const data = JSON.parse(textOf(document.querySelector('#data'))) as { rows: number[]; lanes: number[] }
     const names = [...document.querySelectorAll('.heads span')].map(head => textOf(head).split(' → '))
@@ -190,9 +190,7 @@ describe('the veil', () => {
   })
 })
 
-/**
- * For each step of a node or client the last row of everyone that it can know of: vectors that travel with messages.
- */
+/** Computes the causal past of each step with vector clocks of row numbers. */
 function pasts(run: Run) {
   const now = new Map<string, Map<string, number>>()
   const sent = new Map<string, Map<string, number>>()
@@ -236,14 +234,17 @@ describe('the text', () => {
                  c1            c2            n1                                  n2                                  n3
         0.00 ms  ·             ·             starts
         0.00 ms  ·             ·             ·                                   starts
-        0.00 ms  ·             ·             ·                                   ·                                   starts
+        0.00 ms  ·             ·             ·               \
+                    ·                                   starts
         2.00 ms  write:1 → n1
         2.15 ms  ·             ·             asked 1; → n2 n3: query 1
-        2.30 ms  ·             ·             ·                                   ·                                   ✗ n1: lost
+        2.30 ms  ·             ·             ·                 \
+                  ·                                   ✗ n1: lost
         3.10 ms  ·             ·             ·                                   n1: query 1; → n1: value none of 1
         4.20 ms  ·             ·             timer again; → n3: query 1
         4.90 ms  ·             ·             n2: value none of 1; → n2 n3: sto…
-        5.30 ms  ·             ·             ·                                   ·                                   n1: query 1; → n1: value none of 1
+        5.30 ms  ·             ·             ·                             \
+      ·                                   n1: query 1; → n1: value none of 1
         6.00 ms  ·             ·             ·                                   n1: store 1@c1 of 1; writes value…
         6.40 ms  ·             ·             ·                                   n1: store 1@c1 of 1; → n1: stored…
         6.60 ms  ·             ·             ·                                   written value 1@c1
@@ -251,7 +252,8 @@ describe('the text', () => {
         7.10 ms  n1: ok
         7.20 ms  ·             ·             n3: value none of 1
         7.70 ms  ·             ·             ✗ n2: corrupted: the checksum is …
-        8.40 ms  ·             ·             ·                                   ·                                   n1: store 1@c1 of 1; → n1: stored…
+        8.40 ms  ·             ·             ·                             \
+      ·                                   n1: store 1@c1 of 1; → n1: stored…
        12.00 ms  ·             write:2 → n2
        12.15 ms  ·             ·             ·                                   asked 2; → n1 n3: query 2
        13.00 ms  ·             ·             n2: query 2; → n2: value 1@c1 of 2
@@ -260,18 +262,18 @@ describe('the text', () => {
     `)
   })
 
-  test('of a long run leaves out the middle and says so', () => {
+  test('of a long run omits the middle, with a note', () => {
     const lines = runText(longRun(3000)).split('\n')
     expect(lines.length).toBeLessThan(220)
     expect(lines.filter(line => /… [\d,]+ lines omitted …/.test(line)).length).toBe(1)
     expect(Math.max(...lines.map(line => line.length))).toBeLessThan(260)
   })
 
-  test('without a trace is the head, with the problem', () => {
+  test('without a trace is the summary and the problem', () => {
     expect(runText({ ...lostUpdate, trace: [] }).split('\n').length).toBe(3)
   })
 
-  test('hostile texts are no new lines', () => {
+  test('hostile texts cannot add lines', () => {
     const text = runText({ ...hostileRun(), trace: traceOf([[1, { kind: 'timer', node: 'n1', timer: 'a\nb\tc' }]]) })
     expect(text).not.toContain('a\nb')
   })

@@ -1,5 +1,4 @@
-// Every type of the core under every kind of fault: replicas converge, whatever happens on the way. A long run prints
-// how often each kind took effect.
+// Every built-in type converges under every kind of fault. A long run prints how often each kind took effect.
 
 import { change, emptyContext, replica } from 'meldkit'
 import type { AnySubject } from 'meldkit/laws'
@@ -22,7 +21,7 @@ import { add, editsOf, fateOf, keepingFaults, patience, runsOf, scenarioOf, tabl
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const seeds = byDepth(1, 1, 20)
 const counts = new Map<string, Record<string, number>>()
-/** For what is the same code for all types. */
+/** A sample is enough for code that all types share. */
 const some = types.filter((_, at) => isDeep || at % 6 === 0)
 
 const problemOf = ({ scenario, schedule, problem }: Run) =>
@@ -57,7 +56,7 @@ afterAll(() => {
   if (isLong) console.log(tableOf(counts))
 })
 
-/** A node makes an edit that all hear of, forgets it, and alone, under its old id, makes another. */
+/** A node replicates an edit and loses it. Then, isolated and under its old id, it makes a different one. */
 function forgetting(kind: 'rollback' | 'amnesia-same-id', [first, again]: readonly [unknown, unknown]): Schedule {
   const ask = (atUs: number, op: unknown): Action => ({
     atUs,
@@ -98,7 +97,7 @@ function twoEdits(subject: AnySubject): readonly [unknown, unknown] {
 describe.each(['rollback', 'amnesia-same-id'] as const)('%s of a node that keeps its id', kind => {
   const faults: readonly FaultKind[] = [kind, 'isolation', ...patience]
 
-  test.each(some.map(type => [type.name, type] as const))('is found out as a fork: %s', (_, type) => {
+  test.each(some.map(type => [type.name, type] as const))('is detected as a fork: %s', (_, type) => {
     const schedule = forgetting(kind, twoEdits(type))
     const kept = runSchedule(scenarioOf(type, seed, { faults, incarnation: 'kept' }), schedule)
     expect(kept.faults[kind]).toBe(1)
@@ -108,7 +107,7 @@ describe.each(['rollback', 'amnesia-same-id'] as const)('%s of a node that keeps
     expect(fresh.notes).toEqual({})
   })
 
-  test('ends in a fork, in a note that dots were lost, in silence, or well; never in a throw', () => {
+  test('never throws, whether or not the loss is detected', () => {
     const fates: Record<string, number> = {}
     for (const [at, type] of some.entries()) {
       const scenario = scenarioOf(type, seed, {
@@ -123,8 +122,7 @@ describe.each(['rollback', 'amnesia-same-id'] as const)('%s of a node that keeps
         if (run.problem !== undefined) expect(run.problem.kind).toMatch(/check|settle/)
       }
     }
-    // The last two: what nobody else had heard of nobody can miss, and its dots are given again, unnoticed but for
-    // clients.
+    // An edit that was never replicated leaves no trace, so only clients can notice that its dots are reused.
     expect(['fork', 'noticed', 'no harm', 'unnoticed']).toEqual(expect.arrayContaining(Object.keys(fates)))
     expect(fates.noticed).toBeGreaterThan(0)
   })

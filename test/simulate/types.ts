@@ -1,4 +1,4 @@
-// The core's types as scenarios of the simulator, and what comes of running them.
+// Simulator scenarios for the built-in types, and summaries of their runs.
 
 import fc from 'fast-check'
 import type { AnyCrdt } from 'meldkit'
@@ -43,7 +43,7 @@ export const keepingFaults = allFaults.filter(
   kind => !['rollback', 'amnesia-new-id', 'amnesia-same-id', 'leave', 'replace'].includes(kind),
 )
 
-/** What clients do when a node is down. */
+/** The reactions of clients to a node that is down. */
 export const patience: readonly FaultKind[] = ['retry', 'abandon']
 
 /** Runs seeds of a scenario. */
@@ -51,7 +51,7 @@ export function* runsOf(scenario: TypeScenario, from: number, count: number): It
   for (let seed = from; seed < from + count; seed++) yield runSchedule(scenario, scheduleOf(scenario, seed))
 }
 
-/** How a run ended whose nodes kept their ids and forgot what they wrote under them. */
+/** Classifies a run in which nodes lost data but kept their ids. */
 export function fateOf({ notes, problem }: Run): 'fork' | 'noticed' | 'unnoticed' | 'no harm' {
   if (notes.fork !== undefined) return 'fork'
   if (notes['own dots lost'] !== undefined) return 'noticed'

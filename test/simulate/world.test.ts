@@ -1,5 +1,4 @@
-// The world as a whole: runs repeat to the byte, schedules are plain data and shrink, and when faults stop all must
-// finish.
+// Determinism, schedule generation, liveness checks and shrinking in the simulator.
 
 import { type Machine, ok, type ProtocolEffect, type ProtocolEvent } from 'meldkit'
 import {
@@ -35,7 +34,7 @@ describe('a run repeats', () => {
     }
   })
 
-  test('whether a trace is kept or not', () => {
+  test('with or without tracing', () => {
     for (let seed = 1; seed <= 100; seed++) {
       const schedule = scheduleOf(register, seed)
       expect(text(runSchedule(register, schedule, { trace: true }))).toBe(text(runSchedule(register, schedule)))
@@ -60,7 +59,7 @@ describe('a run repeats', () => {
     expect([...times].sort((a, b) => a - b)).toEqual(times)
   })
 
-  test('taking an action away leaves the fates of messages that are sent all the same', () => {
+  test('removing an action keeps the fates of the remaining messages', () => {
     const hurt: Schedule = { ...quiet, rates: { ...quiet.rates, loss: 10_000, duplication: 5000 } }
     const at = { atUs: 900_000, kind: 'isolation', node: 'n3', forUs: 1000 } as const
     const early = (run: Run) => JSON.stringify(run.trace.filter(({ atUs, kind }) => atUs < 900_000 && kind !== 'fault'))
@@ -78,7 +77,7 @@ describe('drawing', () => {
     expect([...kinds].sort()).toEqual(['crash', 'loss'])
   })
 
-  test('what no fixed quorum survives must be asked for', () => {
+  test('faults that no fixed quorum survives are opt-in', () => {
     expect(allFaults.filter(kind => !usualFaults.includes(kind))).toEqual([
       'rollback',
       'amnesia-new-id',
@@ -97,7 +96,7 @@ describe('drawing', () => {
 type Event = ProtocolEvent<string, string, string>
 type Effect = ProtocolEffect<string, string, string>
 
-/** A node that answers when `answers` says so. */
+/** A node that replies only if `answers` allows it. */
 function answering(
   answers: (id: string, members: readonly string[]) => boolean,
 ): Scenario<readonly string[], string, string, string, string> {
@@ -158,7 +157,7 @@ describe('when faults stop', () => {
     expect(run.problem).toBeUndefined()
   })
 
-  test('settled is asked until it is content, or the steps are spent', () => {
+  test('settled is polled until it passes or the steps run out', () => {
     let looks = 0
     const patient = { ...chatterScenario, settled: () => (looks++ < 5 ? 'not yet' : undefined) }
     expect(runSchedule(patient, quiet).problem).toBeUndefined()
@@ -201,7 +200,7 @@ describe('problems', () => {
     })
   })
 
-  test('messages without end are a problem, not a hang', () => {
+  test('an endless message loop fails instead of hanging', () => {
     const storm: Scenario<null, string> = {
       name: 'storm',
       protocol: ({ id }) => ({
@@ -231,7 +230,7 @@ describe('shrinking', () => {
   const { failure } = simulate(broken, { seeds: 100 })
   if (failure === undefined) throw new Error('the broken register was not caught')
 
-  test('leaves what is needed: few operations, and every action left is needed', () => {
+  test('leaves few operations, and only necessary actions', () => {
     const { schedule } = failure.run
     expect(schedule.actions.length).toBeLessThanOrEqual(4)
     for (const action of schedule.actions) {
@@ -244,7 +243,7 @@ describe('shrinking', () => {
     }
   })
 
-  test('the short schedule fails again when it comes back from JSON', () => {
+  test('the shrunk schedule still fails after a JSON round trip', () => {
     const copy: Schedule = JSON.parse(JSON.stringify(failure.run.schedule))
     expect(runSchedule(broken, copy, { trace: true })).toEqual(failure.run)
   })
@@ -254,7 +253,7 @@ describe('shrinking', () => {
     expect(shrinkSchedule(register, schedule)).toBe(schedule)
   })
 
-  test('and no more runs are made than allowed', () => {
+  test('respects triesMax', () => {
     let runs = 0
     const counted = {
       ...broken,
@@ -269,14 +268,14 @@ describe('shrinking', () => {
 })
 
 describe('many seeds', () => {
-  test('the error of assertScenario says what is wrong, shows the run, and how to repeat it', () => {
+  test('the error of assertScenario shows the problem, the run and how to repeat it', () => {
     const broken = abdScenario('a writer counts by itself')
     expect(() => assertScenario(broken, { seeds: 100 })).toThrow(
       /register that a writer counts by itself, seed \d+: [\s\S]*Repeat it with simulate\(scenario, \{ from: \d+, seeds: 1 \}\)/,
     )
   })
 
-  test('reports of two rows add up to the report of both', () => {
+  test('addReports of two seed ranges equals the report of their union', () => {
     const all = simulate(register, { seeds: 60 })
     expect(addReports(simulate(register, { seeds: 25 }), simulate(register, { from: 26, seeds: 35 }))).toEqual(all)
     expect(faultsText(all.faults)).toMatch(/loss \d+, duplication \d+/)

@@ -30,7 +30,8 @@ export function explainText(explained: Explained): string {
     ...(staleness.provenMs === undefined ? [] : [['max age', `${msText(staleness.provenMs.p99)} (p99)`]]),
     [
       'data lost',
-      `process crash: ${lossText(crash.process)}; disk loss: ${lossText(crash.disk)}; machine loss: ${lossText(crash.machine)}`,
+      `process crash: ${lossText(crash.process)}; ` +
+        `disk loss: ${lossText(crash.disk)}; machine loss: ${lossText(crash.machine)}`,
     ],
     ['partition', `${sideText(split.larger)}${split.smaller.members === 0 ? '' : `; ${sideText(split.smaller)}`}`],
     ['trade-off', givesUp],
@@ -54,7 +55,10 @@ export interface Compared extends Explained {
  * import { eventual, pnCounter, register, strong } from 'meldkit'
  * import { compare } from 'meldkit/planner'
  *
- * const rows = compare({ likes: eventual(pnCounter()), stock: strong(register(0)) }, { members: ['fra', 'ams', 'nyc'], latency: 40 })
+ * const rows = compare(
+ *   { likes: eventual(pnCounter()), stock: strong(register(0)) },
+ *   { members: ['fra', 'ams', 'nyc'], latency: 40 },
+ * )
  * rows.map(({ name, cap }) => [name, cap]) // => [['likes', 'AP'], ['stock', 'CP']]
  * ```
  */

@@ -57,7 +57,12 @@ export interface ExplainOptions {
  * import { register, strong } from 'meldkit'
  * import { explain } from 'meldkit/planner'
  *
- * const stock = explain(strong(register(10)), { members: ['fra', 'ams', 'nyc'], latency: 40, writers: ['fra'], readers: ['fra'] })
+ * const stock = explain(strong(register(10)), {
+ *   members: ['fra', 'ams', 'nyc'],
+ *   latency: 40,
+ *   writers: ['fra'],
+ *   readers: ['fra'],
+ * })
  * stock.write.latencyMs.p50 // => 81
  * stock.split.smaller.write // => 'fails'
  * ```
@@ -167,9 +172,13 @@ function givesUp(field: Guaranteed, facts: ExplainedFacts): string {
     case 'bounded':
       return field.otherwise === 'serve'
         ? `Reads may be ${msText(field.stalenessMs)} old. Older ones are marked tooStale.`
-        : `Reads may be ${msText(field.stalenessMs)} old, and ${percentText(1 - read.availability)} of them fail because their age cannot be proven.`
+        : `Reads may be ${msText(field.stalenessMs)} old, ` +
+            `and ${percentText(1 - read.availability)} of them fail because their age cannot be proven.`
     case 'quorum':
-      return `Each write takes ${msText(write.latencyMs.p50)} and each read ${msText(read.latencyMs.p50)}, and ${quorumRisk(field, facts, membersCount)}.`
+      return (
+        `Each write takes ${msText(write.latencyMs.p50)} and each read ${msText(read.latencyMs.p50)}, ` +
+        `and ${quorumRisk(field, facts, membersCount)}.`
+      )
     default: {
       const when =
         split.larger.write === 'works'

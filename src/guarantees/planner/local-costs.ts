@@ -53,7 +53,7 @@ export function provenPart(
 }
 
 /** The default time for which `sync` batches changes while earlier ones are unacknowledged. */
-export const batchMostMs = 5
+const batchMostMs = 5
 
 /** The cost of a local operation. */
 export const atOnce: OperationCost = {
@@ -66,8 +66,7 @@ export const atOnce: OperationCost = {
 /**
  * Samples the time from a write to its arrival at a reader, in ascending order.
  *
- * @param gatherMs for how long changes are gathered at most: weak data have a time of their own, others wait for
- * acknowledgements.
+ * @param gatherMs The throttle interval of a weak field. All other fields wait for acknowledgments.
  */
 export function deliveriesMs(
   deployment: Deployment,

@@ -46,7 +46,7 @@ const replacing: { readonly [K in Kind]?: string } = {
 }
 
 /** Returns undefined if the guarantee does not support this kind of data. */
-export function typeText(guarantee: Guarantee, kind: Kind): string | undefined {
+function typeText(guarantee: Guarantee, kind: Kind): string | undefined {
   if (guarantee === 'weak') {
     return kind === 'flag' ? 'lwwRegister(false)' : kind === 'value' || kind === 'presence' ? merging[kind] : undefined
   }
@@ -122,7 +122,16 @@ const order = /* @__PURE__ */ (() => (Object.keys(guarantees) as readonly Guaran
  * ```ts
  * import { recommend } from 'meldkit/planner'
  *
- * const cart = recommend({ kind: 'set', lost: 'no', offline: 'yes', both: 'yes', moves: 'no', order: 'yes', age: 'any', exact: 'no' })
+ * const cart = recommend({
+ *   kind: 'set',
+ *   lost: 'no',
+ *   offline: 'yes',
+ *   both: 'yes',
+ *   moves: 'no',
+ *   order: 'yes',
+ *   age: 'any',
+ *   exact: 'no',
+ * })
  * cart.kind === 'use' && cart.declaration // => 'eventual(addWinsSet<string>())'
  * ```
  *
@@ -188,7 +197,9 @@ function contradiction(answers: FieldAnswers): Contradiction {
   return {
     kind: 'contradiction',
     between: ['offline', ...against.map(([, question]) => question)],
-    because: `${sentence(listed(['offline', ...against.map(([need]) => need)]))} An offline replica cannot know about writes on other replicas.`,
+    because:
+      `${sentence(listed(['offline', ...against.map(([need]) => need)]))} ` +
+      'An offline replica cannot know about writes on other replicas.',
     either: [recommend(online) as Recommendation, recommend(relaxed) as Recommendation],
   }
 }

@@ -63,7 +63,7 @@ export function pairsOf({ writers, readers }: Pick<Deployment, 'writers' | 'read
   return elsewhere.length > 0 ? elsewhere : all
 }
 
-export function constantLatency(ms: number): Latency {
+function constantLatency(ms: number): Latency {
   return { kind: 'uniform', fromMs: ms, toMs: ms }
 }
 

@@ -63,7 +63,9 @@ function lostUpdate(acknowledged: History, seenAtEnd: readonly FinalSeen[]): Ano
   for (const update of acknowledged) {
     const lacking = seenAtEnd.find(({ seen }) => !hasSeen(seen, update.dot!))
     if (lacking === undefined) continue
-    const why = `At the end, ${lacking.replica} has not seen ${dotText(update.dot!)}, the dot of "${operationText(update)}", which was acknowledged.`
+    const why =
+      `At the end, ${lacking.replica} has not seen ${dotText(update.dot!)}, ` +
+      `the dot of "${operationText(update)}", which was acknowledged.`
     return anomaly('acknowledged update lost', [update], why)
   }
   return undefined
@@ -84,7 +86,9 @@ function unreadUpdate(operations: readonly Operation[], acknowledged: readonly O
     }
     for (const update of newest.get(read.key)?.values() ?? []) {
       if (hasSeen(read.seen, update.dot!)) continue
-      const why = `"${operationText(read)}" had not seen ${dotText(update.dot!)}, although "${operationText(update)}" had been acknowledged before it was called.`
+      const why =
+        `"${operationText(read)}" had not seen ${dotText(update.dot!)}, ` +
+        `although "${operationText(update)}" had been acknowledged before it was called.`
       return anomaly('acknowledged update not read', [update, read], why)
     }
   }

@@ -121,7 +121,9 @@ function gapProblem(tracked: History): Problem | undefined {
     if (gap === undefined) continue
     const { write, dot } = gap
     const missing = firstMissing(seen, write.seen) as SeenDot
-    const why = `${operationText(operation)} had seen ${dotText(dot)} but not ${dotText(missing)}, which ${operationText(write)} had seen when it wrote ${dotText(dot)}.`
+    const why =
+      `${operationText(operation)} had seen ${dotText(dot)} but not ${dotText(missing)}, ` +
+      `which ${operationText(write)} had seen when it wrote ${dotText(dot)}.`
     return ['gap', [write, operation], why]
   }
   return
@@ -136,7 +138,10 @@ function valueProblem(history: History, tracked: History, value: ValueOf): Probl
     const writes = tracked.filter(write => write.key === key && write.dot !== undefined && hasSeen(seen, write.dot))
     const expected = value(writes, read)
     if (jsonText(expected ?? null) === jsonText(output ?? null)) continue
-    const why = `${operationText(read)} had seen ${writes.length === 0 ? 'no writes to its key' : writes.map(operationText).join(', ')}, so it should have returned ${show(expected ?? null)}.`
+    const why =
+      `${operationText(read)} had seen ` +
+      `${writes.length === 0 ? 'no writes to its key' : writes.map(operationText).join(', ')}, ` +
+      `so it should have returned ${show(expected ?? null)}.`
     return ['wrong value', [...writes, read], why]
   }
   return

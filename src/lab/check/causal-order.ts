@@ -40,30 +40,31 @@ export interface Registers {
 }
 
 /** Identifies a value of a key. Values are compared as JSON. */
-export function valueName(key: string, value: unknown): string {
+function valueName(key: string, value: unknown): string {
   return (typeof value === 'object' ? jsonText : JSON.stringify)([key, value ?? null]) as string
 }
 
 /**
  * `initial` is the value of a register before its first write. O(n log n).
  *
- * @throws InvariantError `argument` when it is no history, has operations other than `read` and `write`, or a value is
- * written twice to one key or is the initial one.
+ * @throws InvariantError `argument` for a malformed history, operations other than `read` and `write`, or a write of
+ * a duplicate or the initial value.
  */
 export function registersOf(history: History, initial: unknown): Registers {
   const operations = wellFormed(history)
   for (const operation of operations) {
     if (!isRead(operation) && !isWrite(operation))
       refuse(
-        `Causal check: operations must be "read" or "write", got "${operationText(operation)}". Use checkCausalDots for other objects.`,
+        `Causal check: operations must be "read" or "write", got "${operationText(operation)}". ` +
+          'Use checkCausalDots for other objects.',
       )
     requireValue(operation)
   }
-  const failed = checkWrites(operations.filter(isWrite), initial)
+  const { written, failed } = indexWrites(operations.filter(isWrite), initial)
   const read = new Set(operations.filter(isRead).filter(isOk).map(valueId))
   const nodes: RegisterNode[] = []
   const chains = new Map<string, RegisterNode[]>()
-  const written = new Map<string, RegisterNode>()
+  const writeNodes = new Map<Operation | undefined, RegisterNode>()
   for (const operation of operations) {
     const writes = isWrite(operation)
     const hadEffect = isOk(operation) || (writes && operation.outcome === 'unknown' && read.has(valueId(operation)))
@@ -81,22 +82,22 @@ export function registersOf(history: History, initial: unknown): Registers {
     }
     nodes.push(node)
     chain.push(node)
-    if (writes) written.set(valueId(operation), node)
+    if (writes) writeNodes.set(operation, node)
   }
   for (const node of nodes) {
     if (node.writes) continue
     const value = valueId(node.operation)
-    const write = written.get(value)
+    const write = writeNodes.get(written.get(value))
     write?.readers.push(node)
     node.from = write ?? (value === valueName(node.operation.key, initial) ? 'initial' : 'nowhere')
   }
-  const writesByKey = groupBy(written.values(), node => node.operation.key)
+  const writesByKey = groupBy(writeNodes.values(), node => node.operation.key)
   const writers = new Map([...writesByKey].map(([key, writes]) => [key, groupsOf(writes, node => node.by)]))
   return { nodes, chains: [...chains.values()], writers, failed }
 }
 
-/** Throws unless the values are unique. Returns the failed writes by `valueId`. */
-function checkWrites(writes: History, initial: unknown): ReadonlyMap<string, Operation> {
+/** Indexes the failed writes and all other writes by `valueId`. Throws unless the latter are unique. */
+function indexWrites(writes: History, initial: unknown) {
   const written = new Map<string, Operation>()
   const failed = new Map<string, Operation>()
   for (const write of writes) {
@@ -106,11 +107,12 @@ function checkWrites(writes: History, initial: unknown): ReadonlyMap<string, Ope
     else if (other || value === valueName(write.key, initial)) {
       const what = other ? `"${operationText(other)}"` : `the initial ${show(initial ?? null)}`
       refuse(
-        `Causal check: the values written to a key must be unique and differ from the initial value, got "${operationText(write)}" and ${what}. Write unique values.`,
+        'Causal check: the values written to a key must be unique and differ from the initial value, ' +
+          `got "${operationText(write)}" and ${what}. Write unique values.`,
       )
     } else written.set(value, write)
   }
-  return failed
+  return { written, failed }
 }
 
 /** Identifies the value that an operation reads or writes. */

@@ -67,7 +67,9 @@ export function writeCoRead(registers: Registers, order: CausalOrder): Occurrenc
   for (const { from: later, to: returned, because: read } of conflictsOf(registers, order)) {
     if (!precedes(order, returned, later)) continue
     const paths = [pathOf(registers, returned, later, []), pathOf(registers, later, read, [])]
-    const explanation = `${nodeText(read)} returned a value that had been overwritten by ${nodeText(later)}: ${paths.map(pathText).join('; ')}.`
+    const explanation =
+      `${nodeText(read)} returned a value that had been overwritten by ${nodeText(later)}: ` +
+      `${paths.map(pathText).join('; ')}.`
     return { nodes: reasonsOf(registers, paths, []).nodes, explanation }
   }
   return
@@ -75,22 +77,24 @@ export function writeCoRead(registers: Registers, order: CausalOrder): Occurrenc
 
 /** Finds a cycle in the order that resolves conflicts between writes. O(reads · p · log n). */
 export function cyclicCf(registers: Registers, order: CausalOrder): Occurrence | undefined {
-  const edges = [...conflictsOf(registers, order)]
+  const edges = conflictsOf(registers, order)
   const { unsorted } = sortedBy(registers, edges)
   return cycleAmong(registers, unsorted, edges, 'So no order of the writes is valid')
 }
 
 /** Every other write that a read had seen must be ordered before the write that it returned. */
-function* conflictsOf(registers: Registers, order: CausalOrder): Iterable<Edge> {
+function conflictsOf(registers: Registers, order: CausalOrder): readonly Edge[] {
+  const edges: Edge[] = []
   for (const because of registers.nodes) {
     const to = because.from
     if (typeof to !== 'object') continue
     for (const writes of writersOf(registers, because)) {
       // The last write of each process is enough, because its earlier ones precede it.
       const from = lastBefore(order, writes, because)
-      if (from !== undefined && from !== to) yield { from, to, because, rank: 0 }
+      if (from !== undefined && from !== to) edges.push({ from, to, because, rank: 0 })
     }
   }
+  return edges
 }
 
 /** Walks backwards through the operations that a topological sort left over, until one repeats. O(n + e). */
@@ -146,7 +150,8 @@ function reasonsOf(registers: Registers, paths: readonly (readonly PathStep[])[]
     take(path)
     nodes.add(edge.to)
     sentences.push(
-      `${nodeText(edge.from)} comes before ${nodeText(edge.to)}, since ${nodeText(read)} returned the latter and had seen the former: ${pathText(path)}.`,
+      `${nodeText(edge.from)} comes before ${nodeText(edge.to)}, ` +
+        `since ${nodeText(read)} returned the latter and had seen the former: ${pathText(path)}.`,
     )
   }
   paths.forEach(take)

@@ -111,13 +111,8 @@ export function refuseNoDots(operation: Operation): never {
 /**
  * Validates a history and returns it sorted by call time. O(n log n).
  *
- * @throws InvariantError `argument` when a process, key or name is no text, or an outcome is none of the three.
- * @throws InvariantError `argument` when a call is no finite number, or an `ok` or `failed` operation has no finite
- * return.
- * @throws InvariantError `argument` when an operation returns before its call.
- * @throws InvariantError `argument` when a process calls before it was told the outcome of its last operation; a call
- * at the same time counts as before, as touching intervals are concurrent. After an unknown outcome it must not call at
- * all.
+ * @throws InvariantError `argument` for an invalid field, a return before its call, or two overlapping operations of
+ * one process. Touching intervals overlap, and an unknown operation never ends.
  */
 export function wellFormed(history: History): History {
   for (const operation of history) checkOperation(operation)
@@ -151,7 +146,8 @@ function checkOperation(operation: Operation): void {
   if (outcome === 'unknown' || (Number.isFinite(end) && (end as number) >= call)) return
   const what = end === undefined ? 'no return' : `the return ${show(end)}`
   refuse(
-    `History: an ${outcome} operation must return at its call or later, got ${what} in ${show(operation)}. Record an operation that never returned as unknown.`,
+    `History: an ${outcome} operation must return at its call or later, got ${what} in ${show(operation)}. ` +
+      'Record an operation that never returned as unknown.',
     operation,
   )
 }
@@ -160,7 +156,9 @@ function refuseCall(last: Operation, next: Operation): never {
   const [before, after] = [operationText(last), operationText(next)]
   const message =
     last.outcome === 'unknown'
-      ? `History: a process must not call again after an unknown outcome, got "${after}" after "${before}". Continue under a new process name.`
-      : `History: a process must call after its last return, got "${after}" after "${before}". Give each concurrent client its own name, and each event of a process a distinct time.`
+      ? `History: a process must not call again after an unknown outcome, got "${after}" after "${before}". ` +
+        'Continue under a new process name.'
+      : `History: a process must call after its last return, got "${after}" after "${before}". ` +
+        'Give each concurrent client its own name, and each event of a process a distinct time.'
   return refuse(message, [last, next])
 }

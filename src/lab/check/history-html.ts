@@ -52,7 +52,7 @@ interface HistoryLayout {
 const drawnMax = 240
 
 /** Unique, because a process calls one operation at a time. */
-export function operationKey(operation: Pick<Operation, 'process' | 'call'>): string {
+function operationKey(operation: Pick<Operation, 'process' | 'call'>): string {
   return `${operation.call} ${operation.process}`
 }
 
@@ -180,7 +180,8 @@ export function historyHtml(history: History, verdict: Verdict): string {
     'steps of the check': steps,
   })
   const note = noteHtml(`${readingText(verdict)} ${layout.note}`)
-  const body = `${headerHtml(guarantee, heading, verdictHtml(verdict), facts, note)}\n<main>${historySvg(layout)}</main>`
+  const body =
+    `${headerHtml(guarantee, heading, verdictHtml(verdict), facts, note)}\n` + `<main>${historySvg(layout)}</main>`
   return htmlPage({ title: `${guarantee}: ${heading[0]}`, body, style: historyStyle, script: scrollScript })
 }
 
@@ -213,7 +214,8 @@ if (wide && marked) wide.scrollLeft = marked.getAttribute('x') - 60
 
 function readingText(verdict: Verdict): string {
   const bars =
-    'A bar is one operation, from its call to its return; its length is not to scale. A bar that fades out has an unknown outcome.'
+    'A bar is one operation, from its call to its return; ' +
+    'its length is not to scale. A bar that fades out has an unknown outcome.'
   if (verdict.kind !== 'ok' || verdict.order === undefined) return bars
   return `${bars} The numbers are an order that explains all results. A pin marks where an operation takes effect.`
 }
@@ -238,9 +240,12 @@ export function historySvg(layout: HistoryLayout, links = false): string {
   const lines = processes.map((_, lane) => `M0 ${centre(lane)}H${width}`).join('')
   const shade = region && tag('rect.region', { x: region[0] - 8, width: region[1] - region[0] + 16, height })
   return [
-    `<div class="history${marked ? ' marked' : ''}"><div class="names" style="height:${height}px">${names.join('')}</div>`,
-    `<div class="scroll"><svg width="${width}" height="${height}" role="img" aria-label="Operations as bars, one lane for each process">`,
-    `<defs><linearGradient id="fade"><stop stop-color="#fff"/><stop offset=".35" stop-color="#fff"/><stop offset="1" stop-color="#fff" stop-opacity="0"/></linearGradient>`,
+    `<div class="history${marked ? ' marked' : ''}">` +
+      `<div class="names" style="height:${height}px">${names.join('')}</div>`,
+    `<div class="scroll"><svg width="${width}" height="${height}" role="img" aria-label="Operations as bars, ` +
+      'one lane for each process">',
+    '<defs><linearGradient id="fade"><stop stop-color="#fff"/><stop offset=".35" stop-color="#fff"/>' +
+      '<stop offset="1" stop-color="#fff" stop-opacity="0"/></linearGradient>',
     `<mask id="open" maskContentUnits="objectBoundingBox"><rect width="1" height="1" fill="url(#fade)"/></mask></defs>`,
     shade ?? '',
     pathSvg('track', lines),
@@ -271,9 +276,11 @@ function centre(lane: number): number {
   return top + lane * laneHeight + laneHeight / 2
 }
 
-export const historyStyle = `.history { display: flex; margin: 10px 0 22px; max-width: 100vw; position: sticky; left: 0; }
+export const historyStyle = `.history { display: flex; margin: 10px 0 22px; \
+max-width: 100vw; position: sticky; left: 0; }
 .names { position: relative; flex: none; width: 118px; border-right: 1px solid var(--line); }
-.names span { position: absolute; right: 12px; left: 10px; line-height: ${laneHeight}px; text-align: right; font-size: 13px; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+.names span { position: absolute; right: 12px; left: 10px; line-height: ${laneHeight}px; \
+text-align: right; font-size: 13px; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
 .scroll { overflow-x: auto; flex: 1; min-width: 0; }
 .track { stroke: var(--faint); fill: none; }
 .region { fill: var(--badwash); }

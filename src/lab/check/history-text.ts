@@ -18,7 +18,7 @@ interface Line {
 /**
  * Parses one record.
  *
- * @throws DecodeError `malformed` when it is no JSON object.
+ * @throws DecodeError `malformed` if it is not a JSON object.
  */
 function lineOf(content: string, number: number): Line {
   const refuse = (expected: string, got: unknown): never => {
@@ -62,7 +62,7 @@ function wordOf(value: unknown): unknown {
 }
 
 /** Rejects unsafe integers, because rounding may have changed their order. */
-export function timeOf(line: Line, field: string, value: unknown): number {
+function timeOf(line: Line, field: string, value: unknown): number {
   const isTime =
     typeof value === 'number' && Number.isFinite(value) && (Number.isSafeInteger(value) || !Number.isInteger(value))
   return isTime

@@ -57,10 +57,15 @@ type Attributes = Readonly<Record<string, string | number | undefined>>
  * self-closing. Nothing is escaped.
  */
 export function tag(selector: string, attributes: Attributes, ...children: readonly (string | number)[]): string {
-  const [name, classes] = selector.split('.')
+  const dot = selector.indexOf('.')
+  const name = dot < 0 ? selector : selector.slice(0, dot)
+  const classes = selector.slice(name.length + 1)
   let html = classes ? `<${name} class="${classes}"` : `<${name}`
   for (const key in attributes) if (attributes[key] !== undefined) html += ` ${key}="${attributes[key]}"`
-  return children.length === 0 ? `${html}/>` : `${html}>${children.join('')}</${name}>`
+  if (children.length === 0) return `${html}/>`
+  html += '>'
+  for (const child of children) html += child
+  return `${html}</${name}>`
 }
 
 /** Renders an element around untrusted text. */
@@ -120,7 +125,8 @@ body { margin: 0; background: var(--paper); color: var(--ink); width: max-conten
   font: 15px/1.55 ui-sans-serif, system-ui, -apple-system, "Segoe UI", Roboto, sans-serif; }
 .intro { max-width: 76ch; padding: 36px 32px 8px; position: sticky; left: 0; width: 100vw; }
 .kicker { margin: 0; color: var(--soft); font-size: 13px; letter-spacing: .02em; }
-h1 { margin: 4px 0 10px; font-size: 25px; line-height: 1.25; font-weight: 620; letter-spacing: -.012em; overflow-wrap: anywhere; }
+h1 { margin: 4px 0 10px; font-size: 25px; line-height: 1.25; \
+font-weight: 620; letter-spacing: -.012em; overflow-wrap: anywhere; }
 h1.bad { color: var(--bad); }
 h1.good { color: var(--good); }
 h2 { margin: 26px 0 4px; font-size: 15px; font-weight: 620; }
@@ -128,24 +134,30 @@ p { margin: 0 0 10px; max-width: 72ch; overflow-wrap: anywhere; white-space: pre
 .note { color: var(--soft); font-size: 13px; }
 .intro ol { margin: 0 0 12px; padding: 0; list-style: none; }
 .intro li { display: flex; gap: 9px; align-items: baseline; margin: 3px 0; }
-code, pre, .mono { font: 12.5px/1.5 ui-monospace, "SF Mono", "Cascadia Mono", Menlo, Consolas, "DejaVu Sans Mono", monospace; }
+code, pre, .mono { font: 12.5px/1.5 ui-monospace, "SF Mono", \
+"Cascadia Mono", Menlo, Consolas, "DejaVu Sans Mono", monospace; }
 code { overflow-wrap: anywhere; }
 a { color: inherit; text-decoration-color: var(--line); text-underline-offset: 3px; }
-.number { flex: none; display: inline-block; min-width: 19px; height: 19px; padding: 0 5px; border-radius: 10px; text-align: center;
+.number { flex: none; display: inline-block; min-width: 19px; \
+height: 19px; padding: 0 5px; border-radius: 10px; text-align: center;
   font: 600 11.5px/19px ui-sans-serif, system-ui, sans-serif; background: var(--bad); color: var(--paper); }
 .facts { display: flex; flex-wrap: wrap; gap: 6px 30px; margin: 14px 0 6px; }
 .facts dt { color: var(--soft); font-size: 12px; }
 .facts dd { margin: 0; font-variant-numeric: tabular-nums; }
 .chips { display: flex; flex-wrap: wrap; gap: 5px; padding: 0; margin: 10px 0; list-style: none; }
-.chips li { display: block; padding: 0 9px; border: 1px solid var(--faint); border-radius: 10px; font-size: 12.5px; background: var(--raised); }
+.chips li { display: block; padding: 0 9px; border: 1px solid var(--faint); \
+border-radius: 10px; font-size: 12.5px; background: var(--raised); }
 .chips b { font-weight: 600; color: var(--fault); }
 details { margin: 8px 0; }
 summary { cursor: pointer; color: var(--soft); font-size: 13.5px; }
 summary:hover { color: var(--ink); }
-pre { margin: 8px 0; padding: 12px 14px; max-height: 320px; overflow: auto; background: var(--raised); border-radius: 6px; white-space: pre-wrap; overflow-wrap: anywhere; }
-button { font: inherit; font-size: 12.5px; color: var(--ink); background: var(--raised); border: 1px solid var(--line); border-radius: 5px; padding: 2px 11px; cursor: pointer; }
+pre { margin: 8px 0; padding: 12px 14px; max-height: 320px; overflow: auto; \
+background: var(--raised); border-radius: 6px; white-space: pre-wrap; overflow-wrap: anywhere; }
+button { font: inherit; font-size: 12.5px; color: var(--ink); background: var(--raised); \
+border: 1px solid var(--line); border-radius: 5px; padding: 2px 11px; cursor: pointer; }
 :focus-visible { outline: 2px solid var(--message); outline-offset: 2px; }
 svg { display: block; }
-text { font: 11px ui-monospace, "SF Mono", "Cascadia Mono", Menlo, Consolas, "DejaVu Sans Mono", monospace; fill: var(--ink);
+text { font: 11px ui-monospace, "SF Mono", "Cascadia Mono", \
+Menlo, Consolas, "DejaVu Sans Mono", monospace; fill: var(--ink);
   paint-order: stroke; stroke: var(--paper); stroke-width: 3px; stroke-linejoin: round; }
 `

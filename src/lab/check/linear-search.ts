@@ -72,7 +72,7 @@ const furthestStatesMax = 8
 /**
  * Prepares a search.
  *
- * @param operations by time of call; failed ones and reads of unknown outcome are left out.
+ * @param operations Sorted by call time, without failed operations and unanswered reads.
  */
 export function linearSearch<State>(model: Model<State>, operations: readonly Operation[]): LinearSearch {
   const states = stateTable(model, operations)
@@ -278,8 +278,8 @@ export interface Intervals {
 }
 
 /**
- * @param operations by time of call, the failed ones left out.
- * @param columns the same number for operations that are interchangeable.
+ * @param operations Sorted by call time.
+ * @param columns Equal for interchangeable operations.
  */
 function intervals(operations: readonly Operation[], columns: Int32Array): Intervals {
   const count = operations.length

@@ -144,7 +144,7 @@ export function mergedOrder(searches: readonly LinearSearch[]): readonly Operati
  * 3. Restore the original of each operation without an output, because it has no result that could be wrong.
  *
  * @param refuted the search that found no order.
- * @param stepsMax how many steps may be spent; what was not refuted in time counts as legal, so the part is larger.
+ * @param stepsMax The step limit for shrinking. Reaching it only leaves the result larger.
  */
 function illegalPart<State>(model: Model<State>, refuted: LinearSearch, stepsMax: number): [Anomaly, steps: number] {
   const [isIllegal, spent] = shrinkBudget(refuted, stepsMax, part => linearSearch(model, part), searchOn)
@@ -156,7 +156,9 @@ function illegalPart<State>(model: Model<State>, refuted: LinearSearch, stepsMax
   const { times, furthest, states, steps } = search
   const stuck = left[times.returns[furthest.returned] as number] as Operation
   const possible = `${furthest.states.length > 1 ? 'one of ' : ''}${furthest.states.map(states.text).join(', ')}`
-  const explanation = `No valid order includes "${operationText(stuck)}": after the operations that returned before it, in any order, the state could only be ${possible}.`
+  const explanation =
+    `No valid order includes "${operationText(stuck)}": ` +
+    `after the operations that returned before it, in any order, the state could only be ${possible}.`
   const operations = left.map(operation => {
     const original = originals.get(operation) as Operation
     return original.output === undefined ? original : operation

@@ -81,7 +81,8 @@ export function answerOf({ outcome, output }: Operation): unknown {
 
 export function unsupported(model: string, supported: string, operation: Operation): never {
   refuse(
-    `The model "${model}" supports ${supported}, got "${operationText(operation)}". Rename the operations, or write your own model.`,
+    `The model "${model}" supports ${supported}, got "${operationText(operation)}". ` +
+      'Rename the operations, or write your own model.',
     operation,
   )
 }

@@ -73,7 +73,8 @@ export function historyRecorder(options: { readonly now?: () => number } = {}): 
     const at = pending.get(call)
     if (at === undefined)
       refuse(
-        `History recorder: this call of ${show(call.process)} is not pending. Record each outcome once, on the recorder that created the call.`,
+        `History recorder: this call of ${show(call.process)} is not pending. ` +
+          'Record each outcome once, on the recorder that created the call.',
         call,
       )
     pending.delete(call)
@@ -90,7 +91,8 @@ export function historyRecorder(options: { readonly now?: () => number } = {}): 
       const name = getOrAdd(names, client, () => unusedName(client))
       if ([...pending.keys()].some(call => call.process === name))
         refuse(
-          `History recorder: ${show(name)} still has a pending call. Record its outcome first, or give each concurrent client its own name.`,
+          `History recorder: ${show(name)} still has a pending call. ` +
+            'Record its outcome first, or give each concurrent client its own name.',
           client,
         )
       const call = { process: name }

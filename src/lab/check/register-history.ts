@@ -24,7 +24,7 @@ export interface RegisterPart {
 /**
  * Keys are in the order of their first call. O(n log n).
  *
- * @throws InvariantError `argument` when it is no history, or has an operation other than `read` and `write`.
+ * @throws InvariantError `argument` if the history is malformed or has an operation other than `read` and `write`.
  */
 export function registerParts(history: History): readonly RegisterPart[] {
   const parts = new Map<string, { key: string; reads: Operation[]; writes: Operation[]; failed: Operation[] }>()
@@ -33,7 +33,8 @@ export function registerParts(history: History): readonly RegisterPart[] {
     const part = getOrAdd(parts, key, () => ({ key, reads: [], writes: [], failed: [] }))
     if (name !== 'read' && name !== 'write')
       refuse(
-        `Register history: operations must be read or write, got "${operationText(operation)}". Use checkLinearizable with a model for other operations.`,
+        `Register history: operations must be read or write, got "${operationText(operation)}". ` +
+          'Use checkLinearizable with a model for other operations.',
         operation,
       )
     requireValue(operation)
@@ -51,7 +52,7 @@ export function valueKeyOf(operation: Operation): unknown {
 /**
  * Returns a Map key that is equal for equal JSON. A leading quote keeps strings apart from serialized objects.
  *
- * @throws InvariantError `value` when a record or list is no JSON.
+ * @throws InvariantError `value` if an object or array is not JSON.
  */
 export function valueKey(value: unknown): unknown {
   if (typeof value === 'string') return `"${value}`

@@ -34,11 +34,7 @@ export function clusterVerdict(
 }
 
 /** Removes the reads that the conflict does not need. */
-export function smallestConflict(
-  conflict: Conflict,
-  options: RegisterOptions,
-  zoneOf: (cluster: Cluster) => Zone,
-): Conflict {
+function smallestConflict(conflict: Conflict, options: RegisterOptions, zoneOf: (cluster: Cluster) => Zone): Conflict {
   const operations = operationsOf(conflict)
   for (const read of operations) {
     if (read.name !== 'read') continue
@@ -51,7 +47,7 @@ export function smallestConflict(
 }
 
 /** The operations that show a conflict, by time of call. */
-export function operationsOf(conflict: Conflict): readonly Operation[] {
+function operationsOf(conflict: Conflict): readonly Operation[] {
   const shown = conflict.flatMap(({ cluster, ended, called }) => [cluster.write, ended, called])
   return byCall(unique(shown).filter(operation => operation !== undefined))
 }
@@ -250,7 +246,9 @@ function partFault({ reads, writes, failed }: RegisterPart, initial: unknown, ex
     if (write === undefined) return impossibleRead(read, source(value, Infinity), failed)
     const expiry = endOf(write) + expiresAfter
     if (expiry < read.call) {
-      const why = `"${operationText(read)}" returned the value of "${operationText(write)}", which expired at ${expiry} at the latest.`
+      const why =
+        `"${operationText(read)}" returned the value of "${operationText(write)}", ` +
+        `which expired at ${expiry} at the latest.`
       return anomaly('read after expiry', [write, read], why)
     }
   }

@@ -101,7 +101,7 @@ const probesMax = 16
 /**
  * An empty set.
  *
- * @param width how many numbers a record has; the first is never -1, which marks what is empty.
+ * @param width The length of a record. Its first number must not be -1, which marks an empty slot.
  */
 export function visited(width: number, cellsLimit: number = cellsMax): Visited {
   const record = new Int32Array(width)

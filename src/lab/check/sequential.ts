@@ -55,9 +55,9 @@ function sequentialSearch<State>(model: Model<State>, operations: readonly Opera
     for (const i of queue) queueOf[i] = q
   })
   groups.map(numbersOf).forEach((group, key) => {
-    group.forEach((i, place) => {
+    group.forEach((i, index) => {
       keyOf[i] = key
-      inKey[i] = place
+      inKey[i] = index
     })
   })
   return {
@@ -120,7 +120,7 @@ function appendReads(search: SequentialSearch): void {
       search.steps++
       const state = stateAfter(search, i)
       if (state < 0) break
-      place(search, i, state)
+      append(search, i, state)
     }
   }
 }
@@ -139,14 +139,14 @@ function choose(search: SequentialSearch): boolean {
     search.steps++
     const state = stateAfter(search, best)
     if (state >= 0) {
-      place(search, best, state)
+      append(search, best, state)
       return true
     }
     search.cursor = rank[best] as number
   }
 }
 
-function place(search: SequentialSearch, i: number, state: number): void {
+function append(search: SequentialSearch, i: number, state: number): void {
   const { seen, queues, queueOf, keyOf, placed } = search
   const { record } = seen
   const stateAt = queues.length + (keyOf[i] as number)
@@ -230,7 +230,9 @@ export function checkSequential<State>(
   const { steps } = search
   if (progress === 'found') return satisfied(history, guarantee, steps, foundOrder(search))
   if (progress === 'none') return shrunkViolation(model, search, stepsMax)
-  const reason = `The search stopped undecided after ${steps} steps. Allow more steps, or record histories with fewer processes, keys and operations.`
+  const reason =
+    `The search stopped undecided after ${steps} steps. ` +
+    'Allow more steps, or record histories with fewer processes, keys and operations.'
   return undecided(guarantee, steps, reason)
 }
 
@@ -263,5 +265,8 @@ function why({ operations, queues, keyOf, tables, furthest }: SequentialSearch):
     const held = (tables[key] as StateTable).text(record[queues.length + key] as number)
     return [`"${operationText(operation)}" while the state is ${held}`]
   })
-  return `No order that preserves the order of each process explains these results. At most ${placed} of ${operations.length} operations can be ordered; the next would be ${stuck.join(', or ')}.`
+  return (
+    'No order that preserves the order of each process explains these results. ' +
+    `At most ${placed} of ${operations.length} operations can be ordered; the next would be ${stuck.join(', or ')}.`
+  )
 }

@@ -17,7 +17,7 @@ import { illegal, type Model } from './model'
  * an unknown write that was never read. The latter is sound in both directions: an invalid history stays invalid
  * without an unknown operation, and a valid one stays valid without all operations on one value.
  *
- * @throws InvariantError `argument` when it is no history, or the model does not have such an operation.
+ * @throws InvariantError `argument` for a malformed history or an unsupported operation.
  */
 export function evidenceOf<State>(model: Model<State>, history: History): readonly Operation[] {
   const relevant = wellFormed(history).filter(operation => isRelevant(model, operation))
@@ -95,7 +95,7 @@ export function removableGroups<State>(
 /**
  * Removes as many groups as possible, in chunks that halve down to single groups.
  *
- * @param isIllegal whether these operations are certainly illegal.
+ * @param isIllegal Returns true only for a proven violation.
  */
 export function withoutGroups(
   operations: readonly Operation[],

@@ -216,7 +216,9 @@ export function versionStaleness<State>(
     steps += searched.steps
     if (searched.undecided.length > 0) {
       const versions = k === 1 ? 'the newest version' : `one of the ${k} newest versions`
-      const reason = `The search could not decide if each read returns ${versions}. Allow more steps, or record ${simplerHistories}.`
+      const reason =
+        `The search could not decide if each read returns ${versions}. ` +
+        `Allow more steps, or record ${simplerHistories}.`
       return undecided(guaranteeOf(kMax), steps, reason)
     }
     if (searched.refuted) tooFew = k

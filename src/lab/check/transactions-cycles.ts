@@ -178,7 +178,9 @@ export interface Walks {
   readonly sizes: Int32Array
 }
 
-/** Selects the edges in the bit mask `kinds`, and those out of hubs. `isApart` forbids adjacent `rw` edges. O(n + e). */
+/**
+ * Selects the edges in the bit mask `kinds`, and those out of hubs. `isApart` forbids adjacent `rw` edges. O(n + e).
+ */
 function walksOf(graph: Dependencies, kinds: number, isApart = false): Walks {
   const vertices = 2 * graph.nodes
   const first = new Int32Array(vertices + 1)

@@ -73,8 +73,7 @@ interface MutableList extends ListPart {
 /**
  * Validates and indexes the transactions. O(n log n + s) for s steps.
  *
- * @throws InvariantError `argument` when it is no history, an operation is no transaction over lists, or a value was
- * appended twice to one list.
+ * @throws InvariantError `argument` for a malformed history or transaction, or a value appended twice to one list.
  */
 export function transactionsOf(history: History): Transactions {
   const all: Transaction[] = []
@@ -108,7 +107,8 @@ function takeSteps(by: Transaction, steps: readonly TransactionStep[], listOf: (
     const other = list.appends.get(valueKey(value))
     if (other !== undefined)
       refuse(
-        `Transactions: a value must be appended once to a list, got ${show(value)} for ${show(key)} in "${operationText(by.operation)}" and "${operationText(other.by.operation)}". Append unique values.`,
+        `Transactions: a value must be appended once to a list, got ${show(value)} for ${show(key)} in ` +
+          `"${operationText(by.operation)}" and "${operationText(other.by.operation)}". Append unique values.`,
       )
     const append = { by, value, nth: before.length, isLast: true, index: Infinity }
     const last = before.at(-1)
@@ -297,6 +297,8 @@ function ownMissing({ key }: ListPart, { by, list, own, ownBefore }: ListRead): 
 function intermediate({ key }: ListPart, { by }: ListRead, last: Append | undefined): Anomaly | undefined {
   if (last === undefined || last.isLast || last.by === by) return
   const [writer, reader] = [named(last.by), named(by)]
-  const why = `${reader} read ${itemText(key, last.value)} as the last value, but ${writer} appended more in the same transaction.`
+  const why =
+    `${reader} read ${itemText(key, last.value)} as the last value, ` +
+    `but ${writer} appended more in the same transaction.`
   return anomalyOf('G1b', [last.by, by], why)
 }

@@ -245,7 +245,9 @@ function appendReason(
   const length = isRead ? index + 2 : versions.length
   const witness = part.reads.find(({ by, list }) => inCycle.has(by) && list.length >= length) ?? (longest as ListRead)
   const saw = isRead ? 'read them' : `read only the first`
-  const why = `which appended ${show(second.value)} to ${show(part.key)} after its ${show(first.value)}, as ${named(witness.by)} ${saw}`
+  const why =
+    `which appended ${show(second.value)} to ${show(part.key)} after its ${show(first.value)}, ` +
+    `as ${named(witness.by)} ${saw}`
   return [why, witness]
 }
 
@@ -264,7 +266,9 @@ function nonRepeatableRead({ part, versions }: ListOrder): Anomaly | undefined {
     const change = others[Math.min(versionOf(before), versionOf(read))] as Append
     const writer = change.by
     const reader = read.by
-    const why = `${named(reader)} read ${show(part.key)} twice, once with and once without ${show(change.value)}, which ${named(writer)} appended.`
+    const why =
+      `${named(reader)} read ${show(part.key)} twice, ` +
+      `once with and once without ${show(change.value)}, which ${named(writer)} appended.`
     return anomalyOf('internal inconsistency', [writer, reader], why)
   }
   return
@@ -279,7 +283,9 @@ function lostUpdate({ part }: ListOrder): Anomaly | undefined {
     if (other !== undefined && other !== read.by) {
       const [a, b] = [other, read.by]
       const known = version === 0 ? 'still empty' : `up to ${show(read.list[version - 1])}`
-      const why = `${named(a)} and ${named(b)} both read ${show(part.key)} ${known} and appended to it, and neither saw the other's append.`
+      const why =
+        `${named(a)} and ${named(b)} both read ${show(part.key)} ${known} and appended to it, ` +
+        `and neither saw the other's append.`
       return anomalyOf('lost update', [a, b], why)
     }
     updates.set(version, read.by)

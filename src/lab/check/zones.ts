@@ -34,8 +34,7 @@ export interface Clustered {
 /**
  * The clusters of each key. O(n log n).
  *
- * @throws InvariantError `argument` when it is no history of registers, or two writes of a key that may have happened
- * have the same value, or one has the initial value.
+ * @throws InvariantError `argument` for a malformed history, or a write of a duplicate or the initial value.
  */
 export function clustersByKey(history: History, { initial }: RegisterOptions): readonly Clustered[] {
   return registerParts(history).map(part => clustered(part, initial))
@@ -49,7 +48,8 @@ function clustered({ writes, reads, failed }: RegisterPart, initial: unknown): C
     if (other !== undefined) {
       const clash = other.write ? `and "${operationText(other.write)}" before it` : 'which writes the initial value'
       refuse(
-        `Register history: the written values of a key must differ from each other and from the initial value, got "${operationText(write)}", ${clash}. Use checkLinearizable, or write unique values.`,
+        'Register history: the written values of a key must differ from each other and from the initial value, ' +
+          `got "${operationText(write)}", ${clash}. Use checkLinearizable, or write unique values.`,
         write,
       )
     }

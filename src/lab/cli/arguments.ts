@@ -69,7 +69,8 @@ export function onlyFile(command: string, what: string, files: readonly string[]
   const [file, ...more] = files
   if (file === undefined || more.length > 0) {
     usageError(
-      `meldkit ${command} needs one ${what}, got ${countText(files.length, 'argument')}${more.length > 0 ? `: ${files.join(' ')}` : ''}. Run \`npx meldkit help ${command}\` for its usage.`,
+      `meldkit ${command} needs one ${what}, got ${countText(files.length, 'argument')}` +
+        `${more.length > 0 ? `: ${files.join(' ')}` : ''}. Run \`npx meldkit help ${command}\` for its usage.`,
     )
   }
   return file

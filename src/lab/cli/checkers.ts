@@ -45,11 +45,13 @@ export function fittingModel(history: History): ModelName {
   if (fitting !== undefined) return fitting
   if (names.includes('txn')) {
     usageError(
-      'transactions are checked with --guarantee strict-serializable, serializable, snapshot-isolation or read-committed.',
+      'transactions are checked with --guarantee strict-serializable, ' +
+        'serializable, snapshot-isolation or read-committed.',
     )
   }
   usageError(
-    `no model has the operations ${names.join(', ')} together. Rename them to match one model (\`npx meldkit help check\` lists them), or check the history in code with your own model.`,
+    `no model has the operations ${names.join(', ')} together. Rename them to match one model ` +
+      '(`npx meldkit help check` lists them), or check the history in code with your own model.',
   )
 }
 
@@ -142,7 +144,8 @@ function withMetadata(history: History, fields: readonly ('dot' | 'seen' | 'vers
     return history
   }
   usageError(
-    `this guarantee needs operations with ${fields.join(' or ')}, but this history has none. Record these fields, or choose another --guarantee.`,
+    `this guarantee needs operations with ${fields.join(' or ')}, but this history has none. ` +
+      'Record these fields, or choose another --guarantee.',
   )
 }
 

@@ -156,7 +156,8 @@ export async function command(args: readonly string[], given: Shell, version: ()
     const run = Object.hasOwn(commands, name) ? commands[name] : undefined
     if (run === undefined) {
       usageError(
-        `There is no command ${name}. The commands are ${Object.keys(commands).join(', ')} and help. Run \`npx meldkit --help\`.`,
+        `There is no command ${name}. ` +
+          `The commands are ${Object.keys(commands).join(', ')} and help. Run \`npx meldkit --help\`.`,
       )
     }
     if (rest.includes('--help') || rest.includes('-h')) return print(shell, helpText(name))

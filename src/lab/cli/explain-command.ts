@@ -62,7 +62,8 @@ function exportedFields(exports: Readonly<Record<string, unknown>>, path: string
   }
   if (Object.keys(found).length > 0) return found
   usageError(
-    `${path} exports no declaration, such as eventual(pnCounter()), and no schema of them; it exports ${Object.keys(exports).join(', ') || 'nothing'}.`,
+    `${path} exports no declaration, such as eventual(pnCounter()), and no schema of them; ` +
+      `it exports ${Object.keys(exports).join(', ') || 'nothing'}.`,
   )
 }
 

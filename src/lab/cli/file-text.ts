@@ -6,7 +6,7 @@
 /**
  * Decodes the bytes of a file.
  *
- * @throws Error when they are none of these; the message names the line.
+ * @throws Error for any other encoding. The message names the line.
  */
 export function fileText(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes)

@@ -58,7 +58,8 @@ async function load(file: string): Promise<Exports> {
 
 /** The errors that only another loader can fix. */
 const unloadable: Readonly<Record<string, string>> = {
-  ERR_UNKNOWN_FILE_EXTENSION: `is TypeScript, which Node ${process.versions.node} does not load. Use Node 22.18 or newer.`,
+  ERR_UNKNOWN_FILE_EXTENSION:
+    `is TypeScript, which Node ${process.versions.node} does not load. ` + 'Use Node 22.18 or newer.',
   ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX: 'uses TypeScript syntax that Node cannot strip, such as an enum.',
 }
 

@@ -189,7 +189,8 @@ function eventHistory(path: string, events: readonly RecordedEvent[]): History {
     if (type === 'invoke') {
       if (opened !== undefined)
         usageError(
-          `${path}:${line}: process ${process} invokes ${event.name} while its ${opened.event.name} of line ${opened.event.line} is open. A process can have only one open operation.`,
+          `${path}:${line}: process ${process} invokes ${event.name} while its ${opened.event.name} ` +
+            `of line ${opened.event.line} is open. A process can have only one open operation.`,
         )
       open.set(process, { event, call: at })
       continue
@@ -251,7 +252,8 @@ function formatOf(path: string, text: string): HistoryFormat {
   if (isEdn(text)) return 'porcupine'
   if (text.split('\n').some(isLogLine)) return 'jepsen'
   usageError(
-    `${path}: cannot detect the format. Expected JSON lines, EDN maps, or a Jepsen log; the file starts with ${JSON.stringify(start.slice(0, 40).split('\n')[0])}. Set it with --format.`,
+    `${path}: cannot detect the format. Expected JSON lines, EDN maps, or a Jepsen log; ` +
+      `the file starts with ${JSON.stringify(start.slice(0, 40).split('\n')[0])}. Set it with --format.`,
   )
 }
 

@@ -86,7 +86,11 @@ function adviceText(advice: Advice): string {
   const { because, either, between } = advice
   const [first, ...others] = between
   const [online, relaxed] = either
-  return `These answers contradict each other: ${between.join(', ')}.\n${because}\n\nIf you change the answer to ${first}:\n${recommendationText(online)}\nIf you change the ${others.length === 1 ? 'answer' : 'answers'} to ${others.join(' and ')}:\n${recommendationText(relaxed)}`
+  return (
+    `These answers contradict each other: ${between.join(', ')}.\n${because}\n\n` +
+    `If you change the answer to ${first}:\n${recommendationText(online)}\nIf you change the ` +
+    `${others.length === 1 ? 'answer' : 'answers'} to ${others.join(' and ')}:\n${recommendationText(relaxed)}`
+  )
 }
 
 function recommendationText({ declaration, because, weaker, stronger }: Recommendation): string {

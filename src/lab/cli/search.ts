@@ -31,7 +31,9 @@ export async function shrunk(scenario: AnyScenario, failed: Run, shell: Shell): 
     if (run.problem) return run
   }
   usageError(
-    `${scenario.name}: seed ${schedule.seed} failed, but a second run had a different result. The scenario depends on outside state, such as a clock, Math.random or a shared variable. Read times and random numbers from the events, and keep all data in the state.`,
+    `${scenario.name}: seed ${schedule.seed} failed, but a second run had a different result. ` +
+      'The scenario depends on outside state, such as a clock, Math.random or a shared variable. ' +
+      'Read times and random numbers from the events, and keep all data in the state.',
   )
 }
 

@@ -148,7 +148,9 @@ function simulateOptions(args: readonly string[]) {
 function searchText(scenario: AnyScenario, result: Search, stopped: boolean): string {
   const { from, schedules, ms, faults, notes } = result
   const seeds = schedules <= 1 ? `seed ${from}` : `seeds ${from} to ${from + schedules - 1}`
-  const ran = `${countText(schedules, 'schedule')} (${seeds}) in ${(ms / 1000).toFixed(1)} s, ${perSecond(schedules, ms)} per second`
+  const ran =
+    `${countText(schedules, 'schedule')} (${seeds}) in ${(ms / 1000).toFixed(1)} s, ` +
+    `${perSecond(schedules, ms)} per second`
   const totals = totalsText(result.steps, result.messages, result.operations)
   const effective = faultNames.filter(kind => faults[kind])
   const never = scenario.faults?.filter(kind => !faults[kind]).join(', ')
@@ -188,7 +190,8 @@ function scenariosOf(exports: Exports, path: string, name?: string): readonly An
   const found = [...new Set(named.values())].filter(isScenario)
   if (found.length === 0) {
     usageError(
-      `${path} exports no scenario. A scenario is an object with \`name\` (a string) and \`protocol\` (a function); it exports ${list(named.keys()) || 'nothing'}.`,
+      `${path} exports no scenario. A scenario is an object with \`name\` (a string) ` +
+        `and \`protocol\` (a function); it exports ${list(named.keys()) || 'nothing'}.`,
     )
   }
   return found

@@ -14,7 +14,7 @@ import { laws as allLaws, brokenLaws } from './laws'
 import type { AnySubject, Subject } from './subject'
 import { trialOf } from './trial'
 
-/** @throws InvariantError `argument` if fast-check is too old for the arbitraries of histories and commands. */
+/** @throws InvariantError `argument` if the installed version of fast-check is unsupported. */
 export const checkFastCheck = (): void => checkPeerVersion('fast-check', '3', fc.__version)
 
 /** Options of {@link checkLaws}, {@link assertLaws} and {@link lawTests}. */

@@ -11,7 +11,7 @@ import { compare, groupsOf } from '../check/collections'
 import { cutText } from '../check/report-text'
 import { checkFastCheck } from './check'
 import { replicaNames } from './history'
-import { cellMax, syncs } from './interpret'
+import { cellMax, type SyncMethod, syncs } from './interpret'
 import {
   type AnySubject,
   applyOps,
@@ -113,7 +113,7 @@ export function replicaSetup<T extends AnyCrdt, Op>(
 }
 
 /** Applies one edit and sends its delta. */
-export function edit(model: ReplicaModel, real: ReplicaReal, at: number, op: unknown): void {
+function edit(model: ReplicaModel, real: ReplicaReal, at: number, op: unknown): void {
   const before = real.replicas[at] as AnyReplica
   const saw = model.knows[at] as ReadonlySet<number>
   const seen = [...saw].map(number => (model.idle.has(number) ? 0 : (model.writes[number] as Write<unknown>).stamp))
@@ -363,10 +363,10 @@ export function assertReplicas<T extends AnyCrdt, Op>(subject: Subject<T, Op>, o
   )
 }
 
-const methods: readonly (typeof syncs.merge)[] = [['the state', (_, source) => source], syncs.load, syncs.diff]
+const methods: readonly SyncMethod[] = [['the state', (_, source) => source], syncs.load, syncs.diff]
 
 /** Syncs one replica from another in the same partition. The message may be delivered again later. */
-function exchange(from: number, to: number, [how, payload]: (typeof methods)[number], text: string): ReplicaCommand {
+function exchange(from: number, to: number, [how, payload]: SyncMethod, text: string): ReplicaCommand {
   return {
     check: ({ groups }) => from !== to && groups[from] === groups[to],
     run(model, real) {

@@ -24,7 +24,8 @@ import type { AnyReplica } from './verbs'
 export const deltaLaws: readonly Law[] = [
   law(
     'fresh dots',
-    'A change uses at least one new dot of its writer, in sequence, claims no other dots, and removes only dots that its author had seen.',
+    'A change uses at least one new dot of its writer, in sequence, ' +
+      'claims no other dots, and removes only dots that its author had seen.',
     function* (trial) {
       for (const change of trial.changes) {
         const [before, after] = [change.before.value, change.after.value]
@@ -34,7 +35,8 @@ export const deltaLaws: readonly Law[] = [
         const [last, now] = [highestOf(before.seen, id), highestOf(after.seen, id)]
         if (now <= last) yield `${label} uses no dot`
         if (countDots(seen) !== now - last || !hasSeen(seen, id, last + 1) || !hasSeen(seen, id, now))
-          yield `${label} uses the dots ${last + 1} to ${now} of ${id}, but its delta has seen ${countDots(seen)} dots: ${JSON.stringify(seen)}`
+          yield `${label} uses the dots ${last + 1} to ${now} of ${id}, ` +
+            `but its delta has seen ${countDots(seen)} dots: ${JSON.stringify(seen)}`
         if (!contextLeq(ahead, before.seen))
           yield `${label} removes dots that its author had not seen: ${JSON.stringify(ahead)}`
         if (after.stamp !== change.stamp) yield `${label} has the stamp ${after.stamp}, expected ${change.stamp}`

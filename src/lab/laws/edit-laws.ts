@@ -1,4 +1,6 @@
-/** The laws of editing: versions are immutable, a change depends only on its input, and a rejected one has no effect. */
+/**
+ * The laws of editing: versions are immutable, a change depends only on its input, and a rejected one has no effect.
+ */
 
 import { InvariantError } from '../../core/base/error'
 import { blankDelta, rebaseDelta } from '../../replica/settle'

@@ -123,7 +123,8 @@ export const cacheLaws: readonly EngineLaw<CacheEngine>[] = [
 
   faultLaw(
     'cache: never in the way',
-    'Without the server, a get misses and an update is dropped, within the deadline and without an error. Both work again after a reconnect.',
+    'Without the server, a get misses and an update is dropped, within the deadline and without an error. ' +
+      'Both work again after a reconnect.',
     async world => {
       const [engine, key] = [world.client(), world.name('x')]
       await put(world, engine, key, bytesOf(1))

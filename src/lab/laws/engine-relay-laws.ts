@@ -155,7 +155,8 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
 
   engineLaw(
     'relay: snapshots',
-    'Loading returns the newest snapshot, at any size. A follower from its position receives the rest; an earlier follower receives everything or a gap.',
+    'Loading returns the newest snapshot, at any size. ' +
+      'A follower from its position receives the rest; an earlier follower receives everything or a gap.',
     async world => {
       const [engine, stream] = [world.client(), world.name('s')]
       const sent = times(12, n => n)

@@ -72,7 +72,8 @@ async function countTogether(world: EngineWorld<StrongEngine>, plan?: FaultPlan)
 export const relayStoreLaws: readonly EngineLaw<RelayEngine>[] = [
   engineLaw(
     'relay: stores converge',
-    'Stores connected only by the stream converge to equal bytes, including late joiners, and apply changes in causal order.',
+    'Stores connected only by the stream converge to equal bytes, ' +
+      'including late joiners, and apply changes in causal order.',
     writeTogether,
   ),
   faultLaw(

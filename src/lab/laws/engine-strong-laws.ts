@@ -152,7 +152,8 @@ export const strongLaws: readonly EngineLaw<StrongEngine>[] = [
 
   engineLaw(
     'strong: all or none',
-    'Several writes take effect together or not at all. A non-transactional engine fails a call with more than one write.',
+    'Several writes take effect together or not at all. ' +
+      'A non-transactional engine fails a call with more than one write.',
     async world => {
       const engine = world.client()
       const readBoth = async () =>
@@ -190,7 +191,8 @@ export const strongLaws: readonly EngineLaw<StrongEngine>[] = [
 
   faultLaw(
     'strong: deadlines hold',
-    'Without a response, by the deadline a read fails and a write is unknown or fails without effect. A later read shows the result.',
+    'Without a response, by the deadline a read fails and a write is unknown or fails without effect. ' +
+      'A later read shows the result.',
     async world => {
       const engine = world.client()
       const { key } = await writeOne(world, engine, bytesOf('a'))

@@ -75,7 +75,9 @@ export async function until<T>(
   }
 }
 
-/** Makes a call with a short deadline, and fails the law if it takes much longer. The margin allows for slow machines. */
+/**
+ * Makes a call with a short deadline, and fails the law if it takes much longer. The margin allows for slow machines.
+ */
 export async function withDeadline<T>(
   world: EngineWorld,
   what: string,

@@ -200,11 +200,13 @@ function withCauses(run: Run, wanted: readonly number[], known: ReadonlySet<numb
   return unique([...wanted, ...causes.filter(number => !known.has(number))]).sort(compare)
 }
 
-/** The methods of syncing: the name in a timeline, and the value that is sent. */
-export const syncs: Record<
-  'merge' | 'load' | 'diff' | 'ask',
-  readonly [name: string, payload: (tested: Tested, source: AnyReplica, target: AnyReplica) => AnyDelta]
-> = {
+/** The name of a method in reports, and the value that it sends. */
+export type SyncMethod = readonly [
+  name: string,
+  payload: (tested: Tested, source: AnyReplica, target: AnyReplica) => AnyDelta,
+]
+
+export const syncs: Record<'merge' | 'load' | 'diff' | 'ask', SyncMethod> = {
   merge: ['all', (_, source) => source],
   load: ['the bytes', decodedCopy],
   diff: ['the diff', diffOf],
@@ -278,7 +280,7 @@ function hasAllCauses(run: Run, knows: ReadonlySet<number>): boolean {
   return changesOf(run, knows).every(({ before }) => before.isCausal && changesOf(run, before.knows).every(isPresent))
 }
 
-export const changesOf = ({ changes }: World, numbers: Iterable<number>): Change[] =>
+const changesOf = ({ changes }: World, numbers: Iterable<number>): Change[] =>
   [...numbers].map(number => changes[number] as Change)
 
 /** False for a no-op. */
@@ -319,7 +321,11 @@ export const cellMax = 56
  *
  * const apply = (edit: Edit<PnCounter>, by: number) => edit.increment(by)
  * const counter = { name: 'counter', type: pnCounter(), edits: fc.nat(3), apply }
- * const world = interpret(counter, { steps: [{ kind: 'edit', at: 0, ops: [5] }, { kind: 'meet' }], delivery: 'any', seed: 0 })
+ * const world = interpret(counter, {
+ *   steps: [{ kind: 'edit', at: 0, ops: [5] }, { kind: 'meet' }],
+ *   delivery: 'any',
+ *   seed: 0,
+ * })
  * timeline(world).includes('receives all of west → 5') // => true
  * ```
  */

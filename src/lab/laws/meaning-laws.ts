@@ -197,7 +197,8 @@ const observedRemove = law(
         const isRight =
           deletionsWin === true ? left.every(dot => survivors.includes(dot)) : textOf(survivors) === textOf(left)
         if (!isRight)
-          yield `${what} shows the writes ${textOf(left)}, expected those that the clear had not seen: ${textOf(survivors)}`
+          yield `${what} shows the writes ${textOf(left)}, ` +
+            `expected those that the clear had not seen: ${textOf(survivors)}`
       }
     }
   },

@@ -125,7 +125,9 @@ function onTimeout(world: World, client: SimClient, pending: PendingRequest): vo
   if (!world.isCalm) countFault(world, 'abandon')
   if (pending.call >= world.calmUs) {
     const { operation, to } = pending
-    const text = `${operation}, sent to ${to} after all faults had stopped, was not answered within ${pending.patienceUs / 1000} ms.`
+    const text =
+      `${operation}, sent to ${to} after all faults had stopped, ` +
+      `was not answered within ${pending.patienceUs / 1000} ms.`
     fail(world, 'settle', text)
   }
   close(world, client, pending, undefined)
@@ -144,7 +146,7 @@ function close(world: World, client: SimClient, pending: PendingRequest, outcome
   sendNext(world, client)
 }
 
-/** Records the operations that are still open at the end as unknown. */
+/** Records all open operations as unknown when the run is over. */
 export function closeOpen(world: World): void {
   for (const client of world.clients) {
     if (client.pending !== undefined) world.history.push(operationOf(world, client, client.pending, undefined))

@@ -26,7 +26,10 @@ const rateKinds = ['loss', 'duplication', 'reordering', 'delay', 'corruption', '
  * ```ts
  * import { type Scenario, scheduleOf } from 'meldkit/simulate'
  *
- * const idle: Scenario<null> = { name: 'idle', protocol: () => ({ initial: null, step: () => ({ state: null, effects: [] }) }) }
+ * const idle: Scenario<null> = {
+ *   name: 'idle',
+ *   protocol: () => ({ initial: null, step: () => ({ state: null, effects: [] }) }),
+ * }
  * scheduleOf(idle, 7).nodes // => 3
  * JSON.stringify(scheduleOf(idle, 7)) === JSON.stringify(scheduleOf(idle, 7)) // => true
  * ```

@@ -77,7 +77,12 @@ const losing: readonly FaultKind[] = [...dataLossFaults, 'amnesia-new-id', 'leav
  * import { pnCounter } from 'meldkit'
  * import { gossipScenario, simulate } from 'meldkit/simulate'
  *
- * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * const likes = gossipScenario({
+ *   name: 'likes',
+ *   type: pnCounter(),
+ *   edits: [1, 2],
+ *   apply: (edit, by) => edit.increment(by),
+ * })
  * simulate(likes, { seeds: 10 }).failure // => undefined
  * ```
  *
@@ -193,7 +198,9 @@ function convergence<T extends AnyCrdt>(
 }
 
 function difference(ours: Held, theirs: Held): string | undefined {
-  const who = `${ours.node} has seen the same dots as ${theirs.node} ${ours.node === theirs.node ? 'earlier' : 'now or earlier'}`
+  const who =
+    `${ours.node} has seen the same dots as ${theirs.node} ` +
+    `${ours.node === theirs.node ? 'earlier' : 'now or earlier'}`
   if (ours.view !== theirs.view) return `${who}, and shows ${ours.view} instead of ${theirs.view}.`
   return sameBytes(ours.bytes, theirs.bytes) ? undefined : `${who}, and has the same view, but different bytes.`
 }

@@ -155,7 +155,8 @@ export function deliverCorrupted(world: World, entry: Entry): void {
     dropOnArrival(world, entry, 'damaged, and refused')
     return
   }
-  const text = `Bit ${bit} of message ${entry.number} from ${from} flipped, but decode accepted the ${bytes.length} bytes.`
+  const text =
+    `Bit ${bit} of message ${entry.number} from ${from} flipped, ` + `but decode accepted the ${bytes.length} bytes.`
   fail(world, 'corruption', `${text} Add a checksum to messages.`)
 }
 

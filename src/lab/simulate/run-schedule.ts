@@ -28,7 +28,12 @@ export interface RunOptions {
  * import { pnCounter } from 'meldkit'
  * import { gossipScenario, runSchedule, scheduleOf } from 'meldkit/simulate'
  *
- * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * const likes = gossipScenario({
+ *   name: 'likes',
+ *   type: pnCounter(),
+ *   edits: [1, 2],
+ *   apply: (edit, by) => edit.increment(by),
+ * })
  * runSchedule(likes, scheduleOf(likes, 7)).problem // => undefined
  * ```
  *
@@ -84,7 +89,8 @@ function play(world: World): void {
       fail(
         world,
         'settle',
-        `The run reached the limit of ${world.handledMax} events before the faults stopped. Look for a loop of messages or timers.`,
+        `The run reached the limit of ${world.handledMax} events before the faults stopped. ` +
+          'Look for a loop of messages or timers.',
       )
       break
     }

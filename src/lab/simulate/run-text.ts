@@ -25,7 +25,12 @@ const linesAtEnd = 140
  * import { pnCounter } from 'meldkit'
  * import { gossipScenario, runSchedule, runText, scheduleOf } from 'meldkit/simulate'
  *
- * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * const likes = gossipScenario({
+ *   name: 'likes',
+ *   type: pnCounter(),
+ *   edits: [1, 2],
+ *   apply: (edit, by) => edit.increment(by),
+ * })
  * runText(runSchedule(likes, scheduleOf(likes, 7), { trace: true })).startsWith('likes, seed 7') // => true
  * ```
  */

@@ -55,7 +55,12 @@ export interface SimulationFailure {
  * import { pnCounter } from 'meldkit'
  * import { gossipScenario, simulate } from 'meldkit/simulate'
  *
- * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * const likes = gossipScenario({
+ *   name: 'likes',
+ *   type: pnCounter(),
+ *   edits: [1, 2],
+ *   apply: (edit, by) => edit.increment(by),
+ * })
  * const { schedules, failure } = simulate(likes, { seeds: 10 })
  * schedules // => 10
  * failure // => undefined
@@ -99,7 +104,12 @@ export function simulate(scenario: AnyScenario, options: SimulateOptions = {}): 
  * import { pnCounter } from 'meldkit'
  * import { assertScenario, gossipScenario } from 'meldkit/simulate'
  *
- * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * const likes = gossipScenario({
+ *   name: 'likes',
+ *   type: pnCounter(),
+ *   edits: [1, 2],
+ *   apply: (edit, by) => edit.increment(by),
+ * })
  * assertScenario(likes, { seeds: 10 }).schedules // => 10
  * ```
  *
@@ -122,7 +132,10 @@ export function assertScenario(scenario: AnyScenario, options: SimulateOptions =
  * ```ts
  * import { addReports, type Scenario, simulate } from 'meldkit/simulate'
  *
- * const idle: Scenario<null> = { name: 'idle', protocol: () => ({ initial: null, step: () => ({ state: null, effects: [] }) }) }
+ * const idle: Scenario<null> = {
+ *   name: 'idle',
+ *   protocol: () => ({ initial: null, step: () => ({ state: null, effects: [] }) }),
+ * }
  * addReports(simulate(idle, { seeds: 10 }), simulate(idle, { from: 11, seeds: 5 })).schedules // => 15
  * ```
  */

@@ -33,7 +33,8 @@ export function messagePiece(layout: Layout, message: MessagePath): Piece {
   const x = nodeX(layout, from) ?? away
   const paths = copies.map(copy => copySvg(copy, number, [x, sent?.y], [away, copy.row.y]))
   if (copies.length === 0 && sent) paths.push(pathSvg('open', `M${x} ${sent.y}l${Math.sign(away - x || 1) * 40} 14`))
-  const ys = [sent, ...copies.map(({ row }) => row)].flatMap(row => (row ? [row.y - 26, row.y + 26] : []))
+  // A message is only known from its send or from a copy, and copies are in the order of their rows.
+  const ys = [(sent ?? copies[0]!.row).y - 26, (copies.at(-1)?.row ?? sent!).y + 26]
   return piece(`m${number}`, 'm', messageTitle(message), ys, paths)
 }
 
@@ -79,7 +80,10 @@ function messageTitle({ number, text, from, to, sent, copies }: MessagePath): st
     if (why !== undefined) return `${fate}: ${why}`
     return fate === 'plain' ? `arrives${flight}` : `${fate === 'copy' ? 'another copy' : 'late'}${flight}`
   })
-  return `#${number} ${from} → ${to}${text === '' ? '' : `: ${plainWords(text)}`}\n${fates.join('\n') || 'still in transit'}`
+  return (
+    `#${number} ${from} → ${to}${text === '' ? '' : `: ${plainWords(text)}`}\n` +
+    `${fates.join('\n') || 'still in transit'}`
+  )
 }
 
 /** Draws a bar with one line per attempt and reply. Without a reply, it fades out up to the y coordinate `next`. */

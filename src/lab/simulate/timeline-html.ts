@@ -35,7 +35,12 @@ import { mapHtml, sharedSvg, timelineSvg } from './timeline-svg'
  * import { pnCounter } from 'meldkit'
  * import { gossipScenario, runSchedule, scheduleOf, timelineHtml } from 'meldkit/simulate'
  *
- * const likes = gossipScenario({ name: 'likes', type: pnCounter(), edits: [1, 2], apply: (edit, by) => edit.increment(by) })
+ * const likes = gossipScenario({
+ *   name: 'likes',
+ *   type: pnCounter(),
+ *   edits: [1, 2],
+ *   apply: (edit, by) => edit.increment(by),
+ * })
  * timelineHtml(runSchedule(likes, scheduleOf(likes, 7), { trace: true })).startsWith('<!doctype html>') // => true
  * ```
  */
@@ -45,7 +50,9 @@ export function timelineHtml(run: Run): string {
   const heading = headingOf(problem)
   const layout = layoutOf(run)
   const drawn = layout.entries.length
-  const cropped = `The run has ${numberText(trace.length)} entries; ${numberText(drawn)} of them are drawn, those around the ${problem ? 'problem' : 'end'}.`
+  const cropped =
+    `The run has ${numberText(trace.length)} entries; ` +
+    `${numberText(drawn)} of them are drawn, those around the ${problem ? 'problem' : 'end'}.`
   const body = [
     headerHtml(
       `${scenario} · seed ${schedule.seed}`,
@@ -116,7 +123,8 @@ function detailsHtml(summary: string, note: string, html: string): string {
 function repeatHtml({ scenario, schedule }: Run): string {
   return detailsHtml(
     'How to repeat it',
-    `runSchedule(scenario, schedule, { trace: true }) with the scenario “${scenario}” and this schedule repeats this run exactly.`,
+    'runSchedule(scenario, schedule, { trace: ' +
+      `true }) with the scenario “${scenario}” and this schedule repeats this run exactly.`,
     `<button type="button">Copy the schedule</button>${textTag('pre', JSON.stringify(schedule))}`,
   )
 }
@@ -203,13 +211,16 @@ function legendHtml(): string {
   const rows = legendRows().map(([picture, text]) => picture + textTag('span', text))
   return detailsHtml(
     'How to read the picture',
-    'Time runs downwards. Click a step to dim all events that cannot have influenced it. Click again, or press Escape, to reset.',
+    'Time runs downwards. Click a step to dim all events that cannot have influenced it. ' +
+      'Click again, or press Escape, to reset.',
     tag('div.legend', {}, rows.join('\n')),
   )
 }
 
-const timelineStyle = `.heads { position: sticky; top: 0; z-index: 2; height: 34px; background: var(--paper); border-bottom: 1px solid var(--line); }
-.heads span { position: absolute; top: 6px; font-size: 13px; font-weight: 620; transform: translateX(-6px); overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+const timelineStyle = `.heads { position: sticky; top: 0; z-index: 2; height: 34px; \
+background: var(--paper); border-bottom: 1px solid var(--line); }
+.heads span { position: absolute; top: 6px; font-size: 13px; font-weight: 620; \
+transform: translateX(-6px); overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
 .heads .client { color: var(--soft); font-weight: 500; }
 .picture { position: relative; padding-bottom: 40px; cursor: crosshair; }
 .sheet { content-visibility: auto; overflow: hidden; }
@@ -253,21 +264,26 @@ const timelineStyle = `.heads { position: sticky; top: 0; z-index: 2; height: 34
 #tail .to { stop-color: var(--baredge); stop-opacity: 0; }
 .o.bad circle { fill: var(--bad); }
 .o.bad text { fill: var(--bad); }
-.o.bad .mark { fill: var(--paper); stroke: none; text-anchor: middle; font: 600 11px ui-sans-serif, system-ui, sans-serif; }
+.o.bad .mark { fill: var(--paper); stroke: none; text-anchor: middle; \
+font: 600 11px ui-sans-serif, system-ui, sans-serif; }
 .o:hover rect, .o:target rect { stroke: var(--ink); }
 .o, .banner { scroll-margin: 120px; }
 .under { fill: var(--paper); }
 .f > rect + rect { stroke: var(--fault); stroke-opacity: .55; }
 .pattern { stroke: var(--fault); fill: none; stroke-width: 1.1px; }
-.map { position: fixed; right: 0; top: 0; bottom: 0; width: 16px; z-index: 3; background: var(--raised); border-left: 1px solid var(--faint); }
+.map { position: fixed; right: 0; top: 0; bottom: 0; width: 16px; \
+z-index: 3; background: var(--raised); border-left: 1px solid var(--faint); }
 .map i, .map a { position: absolute; right: 0; left: 0; }
 .map .span { left: 4px; right: 4px; min-height: 2px; background: var(--fault); opacity: .3; }
 .map .calm { height: 2px; background: var(--good); }
-.map a { height: 15px; margin-top: -7px; border-radius: 8px; background: var(--bad); color: var(--paper); font: 600 10px/15px ui-sans-serif, system-ui, sans-serif; text-align: center; text-decoration: none; }
+.map a { height: 15px; margin-top: -7px; border-radius: 8px; background: var(--bad); color: var(--paper); \
+font: 600 10px/15px ui-sans-serif, system-ui, sans-serif; text-align: center; text-decoration: none; }
 .veil { position: absolute; background: var(--paper); opacity: .8; pointer-events: none; }
-.cone { position: absolute; width: 16px; height: 16px; margin: -8px; border: 2.5px solid var(--ink); border-radius: 50%; pointer-events: none; }
+.cone { position: absolute; width: 16px; height: 16px; margin: -8px; \
+border: 2.5px solid var(--ink); border-radius: 50%; pointer-events: none; }
 section .intro { padding-top: 6px; }
-.legend { display: grid; grid-template-columns: 64px 1fr; gap: 5px 14px; align-items: center; font-size: 13px; max-width: 72ch; margin: 10px 0 14px; }
+.legend { display: grid; grid-template-columns: 64px 1fr; gap: 5px 14px; \
+align-items: center; font-size: 13px; max-width: 72ch; margin: 10px 0 14px; }
 @media print { .map, .heads { position: static; } .sheet { content-visibility: visible; } }
 `
 
@@ -278,7 +294,8 @@ section .intro { padding-top: 6px; }
 export const timelineScript = `const data = JSON.parse(document.getElementById('data').textContent)
 const picture = document.querySelector('.picture')
 const clear = () => { for (const each of picture.querySelectorAll('.veil, .cone')) each.remove() }
-const add = (kind, style) => { const made = document.createElement('div'); made.className = kind; Object.assign(made.style, style); picture.append(made) }
+const add = (kind, style) => { const made = document.createElement('div'); \
+made.className = kind; Object.assign(made.style, style); picture.append(made) }
 const px = value => value + 'px'
 function know(lane, row) {
   const last = data.lanes.map(() => -1)
@@ -287,15 +304,18 @@ function know(lane, row) {
   clear()
   data.lanes.forEach((x, at) => {
     const top = last[at] < 0 ? 0 : data.rows[last[at]] + 10
-    add('veil', { left: px(x - 16), width: px((data.lanes[at + 1] || data.width) - x), top: px(top), height: px(data.height - top) })
+    add('veil', { left: px(x - 16), width: px((data.lanes[at + 1] || data.width) - x), \
+top: px(top), height: px(data.height - top) })
   })
   add('cone', { left: px(data.lanes[lane]), top: px(data.rows[row]) })
 }
 picture.addEventListener('click', event => {
   if (picture.querySelector('.veil')) return clear()
   const box = picture.getBoundingClientRect(), x = event.clientX - box.left, y = event.clientY - box.top
-  const nearest = (list, value) => list.reduce((best, each, at) => Math.abs(each - value) < Math.abs(list[best] - value) ? at : best, 0)
-  if (x > data.lanes[0] - 20) know(Math.max(0, data.lanes.filter(each => each <= x + 16).length - 1), nearest(data.rows, y))
+  const nearest = (list, value) => list.reduce((best, each, \
+at) => Math.abs(each - value) < Math.abs(list[best] - value) ? at : best, 0)
+  if (x > data.lanes[0] - 20) know(Math.max(0, \
+data.lanes.filter(each => each <= x + 16).length - 1), nearest(data.rows, y))
 })
 addEventListener('keydown', event => { if (event.key === 'Escape') clear() })
 for (const button of document.querySelectorAll('button')) button.addEventListener('click', async () => {

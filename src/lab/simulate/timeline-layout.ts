@@ -151,11 +151,13 @@ const silenceHeight = 26
 export function layoutOf(run: Run): Layout {
   const trace = cropped(run)
   const rows = rowsOf(trace)
+  const entries: [TraceEntry, Row][] = []
+  for (const row of rows) for (const entry of row.entries) entries.push([entry, row])
   return {
     ...lanesOf(run, trace),
     run,
     rows,
-    entries: rows.flatMap(row => row.entries.map(entry => [entry, row] as const)),
+    entries,
     problem: problemRow(run, rows),
     height: (rows.at(-1)?.y ?? 0) + rowHeight * 2,
   }

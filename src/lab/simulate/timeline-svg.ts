@@ -101,7 +101,8 @@ function wordsOf(layout: Layout, edges: readonly number[]): readonly (readonly s
 
 /** The patterns and the tips of arrows that all sheets share. */
 export const sharedSvg = `<svg class="shared" width="0" height="0" aria-hidden="true"><defs>
-${tip('plain', 'M0 0L8 4L0 8z')}${tip('copy', 'M1 1L7 4L1 7z')}${tip('late', 'M0 0L8 4L0 8L3 4z')}${tip('ask', 'M1 1L7 4L1 7')}
+${tip('plain', 'M0 0L8 4L0 8z')}${tip('copy', 'M1 1L7 4L1 7z')}\
+${tip('late', 'M0 0L8 4L0 8L3 4z')}${tip('ask', 'M1 1L7 4L1 7')}
 
 ${pattern('down', 7, '<path d="M-2 2l4 -4M0 7l7 -7M5 9l4 -4"/>')}${pattern('pause', 6, '<path d="M0 3h6"/>')}
 ${pattern('slow', 6, '<path d="M3 2v2"/>')}${pattern('clock', 8, '<path d="M0 4l2 -3l4 6l2 -3"/>')}
@@ -111,11 +112,17 @@ ${pattern('one-way', 9, '<path d="M2 1l4 3l-4 3"/>')}${pattern('clog', 6, '<circ
 </defs></svg>`
 
 function tip(name: string, d: string): string {
-  return `<marker id="t-${name}" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="8" markerHeight="8" markerUnits="userSpaceOnUse" orient="auto"><path d="${d}"/></marker>`
+  return (
+    `<marker id="t-${name}" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="8" ` +
+    `markerHeight="8" markerUnits="userSpaceOnUse" orient="auto"><path d="${d}"/></marker>`
+  )
 }
 
 function pattern(name: string, size: number, inner: string): string {
-  return `<pattern id="p-${name}" width="${size}" height="${size}" patternUnits="userSpaceOnUse"><g class="pattern">${inner}</g></pattern>`
+  return (
+    `<pattern id="p-${name}" width="${size}" height="${size}" patternUnits="userSpaceOnUse">` +
+    `<g class="pattern">${inner}</g></pattern>`
+  )
 }
 
 /** Draws a minimap with the faults, their end, and links to the violation. */

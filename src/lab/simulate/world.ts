@@ -222,7 +222,9 @@ export function fail(world: World, kind: Problem['kind'], text: string, verdict?
   world.log?.({ kind: 'problem', text })
 }
 
-/** Runs a task of the simulator itself. Events for nodes have their own kinds of entries, because nodes can delay them. */
+/**
+ * Runs a task of the simulator itself. Events for nodes have their own kinds of entries, because nodes can delay them.
+ */
 export function runAt(world: World, atUs: number, task: () => void): void {
   enqueue(world.queue, atUs, entryKind.task, -1, -1, 0, task)
 }

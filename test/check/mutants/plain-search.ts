@@ -1,5 +1,4 @@
-// Wing, Gong and Lowe's search in its plainest form, with the mistakes that people made in it as switches. Without any
-// it is right; each must be noticed by the histories that the real checkers are tried on.
+// The simplest Wing, Gong and Lowe search, with known bugs as switches. The test histories must detect each of them.
 
 import { illegal, type Model, type Operation } from 'meldkit/check'
 
@@ -18,7 +17,7 @@ export const mistakes = {
 
 export type Mistake = keyof typeof mistakes
 
-/** Whether the history is linearizable, but for the mistake. */
+/** Checks linearizability, optionally with a bug. */
 export function plainSearch<State>(model: Model<State>, history: readonly Operation[], mistake?: Mistake): boolean {
   const operations = history.flatMap(operation => taken(operation, mistake))
   const keys = mistake === 'one object' ? [undefined] : [...new Set(operations.map(({ key }) => key))]

@@ -1,6 +1,5 @@
-// Isolation by its plain definition: all edges between all pairs, and the closure of their relation. With the mistakes
-// that people make in it as switches. Without any it is right; each must be noticed by the histories that the real
-// checker is tried on.
+// Checks isolation by the transitive closure of all pairwise edges, with known bugs as switches. The test histories
+// must detect each of them.
 
 import type { History, IsolationLevel, Operation, TransactionStep } from 'meldkit/check'
 
@@ -29,7 +28,7 @@ const endOf = ({ outcome, return: end }: Operation): number => (outcome === 'unk
 const stepsOf = ({ outcome, input, output }: Operation) =>
   ((outcome === 'ok' ? output : undefined) ?? input) as readonly TransactionStep[]
 
-/** Whether the history has the level, but for the mistake. */
+/** Checks an isolation level, optionally with a bug. */
 export function plainIsolation(history: History, level: IsolationLevel, mistake?: Mistake): boolean {
   const all = history.filter(({ outcome }) => outcome !== 'failed' || mistake === 'failures are forgotten')
   const read = new Set(
@@ -55,7 +54,7 @@ function valuesOf(steps: readonly TransactionStep[], wanted: string): readonly u
 
 const relation = (of: readonly unknown[]): Relation => of.map(() => of.map(() => false))
 
-/** Adds what a list says of the order; false when no order explains it. */
+/** Adds the dependencies of one list. Returns false if its reads fit no order. */
 function addList(
   happened: History,
   key: string | number,
@@ -81,7 +80,7 @@ function addList(
   if (order.includes(undefined) || new Set(order).size < order.length) return false
   const seen = order as readonly Value[]
   const unseen = mistake === 'unread appends are forgotten' ? [] : appends.filter(value => !seen.includes(value))
-  // Each comes in the order in which its transaction appended it.
+  // The appends of each transaction must keep their order.
   const inOrder = [...seen, ...unseen]
   const isOwnOrder = appends.every((value, i) =>
     appends.slice(i + 1).every(later => later[0] !== value[0] || inOrder.indexOf(value) < inOrder.indexOf(later)),
@@ -125,7 +124,7 @@ function walks({ before, rw }: { before: Relation; rw: Relation }, level: Isolat
   const isApart =
     level === 'snapshot isolation' ? mistake !== 'write skew is one of snapshots' : mistake === 'one rw edge is enough'
   if (!isApart) return before.map((row, i) => row.map((is, j) => is || rw[i]![j]!))
-  // An edge of values, and perhaps one `rw` edge after it.
+  // A `ww` or `wr` edge, optionally followed by one `rw` edge.
   return before.map((row, i) => row.map((is, j) => is || before.some((_, k) => before[i]![k]! && rw[k]![j]!)))
 }
 

@@ -1,5 +1,4 @@
-// Checkers with one mistake each that somebody has made before. The definitions in ../support/register-oracles.ts must
-// tell all of them from right ones.
+// Register checkers with one known bug each, which the definitions in ../support/register-oracles.ts must detect.
 
 import {
   checkRegister,
@@ -22,9 +21,9 @@ import { isLinearizable, isWeak, isWeaklyRegular, isWriteOrderRegular, leastLag 
 
 export interface CheckerMutant {
   readonly name: string
-  /** What goes wrong, in one sentence. */
+  /** The bug, in one sentence. */
   readonly story: string
-  /** What the mutant says of a history, and what is true. */
+  /** The mutant's verdict. `truth` returns the correct one. */
   readonly check: (history: History) => unknown
   readonly truth: (history: History) => unknown
 }
@@ -164,7 +163,8 @@ export const registerMutants: readonly CheckerMutant[] = [
   {
     name: 'weak regularity of the last write called',
     story:
-      'A read must give the value of the write that was called last before it, though writes at once may be in either order.',
+      'A read must give the value of the write that was called last before it, ' +
+      'though writes at once may be in either order.',
     check: history => weakBy(history, (end, call) => end < call, true),
     truth: isWeaklyRegular,
   },
@@ -232,7 +232,7 @@ function passesUnlessRefused(history: History): boolean {
   }
 }
 
-/** Weak regularity read by read, where `precedes` says when one end lies before a call. */
+/** Checks weak regularity with a custom comparison of an end and a call. */
 function weakBy(history: History, precedes: (end: number, call: number) => boolean, lastCalled = false): boolean {
   const writes = history.filter(({ name, outcome }) => name === 'write' && outcome !== 'failed')
   return history.every(read => {

@@ -12,7 +12,7 @@ import { kindOf } from '../support/kind'
 
 interface Mutant<Check> {
   readonly name: string
-  /** What goes wrong, in one sentence. */
+  /** The bug, in one sentence. */
   readonly story: string
   readonly check: Check
 }

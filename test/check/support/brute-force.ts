@@ -1,5 +1,4 @@
-// Every order of a few operations, tried one by one: what the searching checkers must agree with. No memory, no
-// cleverness.
+// Reference checkers that try every order of a few operations, without any optimization.
 
 import type { History, Operation } from 'meldkit/check'
 import type { NaiveObject } from './naive-objects'
@@ -7,7 +6,7 @@ import type { NaiveObject } from './naive-objects'
 const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b)
 const endOf = ({ outcome, return: end }: Operation): number => (outcome === 'unknown' ? Infinity : (end as number))
 
-/** Whether the operation may have given its answer in this state, and what the state is then. */
+/** Returns the next state, or undefined if the result is impossible. */
 function after(object: NaiveObject, state: unknown, operation: Operation): readonly [unknown] | undefined {
   const [next, answer] = object.apply(state, operation)
   const { outcome, output, name } = operation
@@ -18,7 +17,6 @@ function after(object: NaiveObject, state: unknown, operation: Operation): reado
 
 const sameElements = (a: unknown, b: unknown) => same([...(a as number[])].sort(), [...(b as number[])].sort())
 
-/** Whether there is an order in which nothing comes before what returned before its call. */
 export function isLinearizable(object: NaiveObject, history: History): boolean {
   const search = (rest: History, states: Readonly<Record<string, unknown>>): boolean =>
     rest.every(({ outcome }) => outcome === 'unknown') ||
@@ -31,7 +29,6 @@ export function isLinearizable(object: NaiveObject, history: History): boolean {
   return search(happened(history), {})
 }
 
-/** Whether there is an order of all keys together that keeps that of each process. */
 export function isSequential(object: NaiveObject, history: History): boolean {
   const search = (rest: History, states: Readonly<Record<string, unknown>>): boolean =>
     rest.every(({ outcome }) => outcome === 'unknown') ||
@@ -68,7 +65,7 @@ export function leastVersions(object: NaiveObject, history: History): number {
   return search(happened(history), {})
 }
 
-/** Whether the order explains the whole history, which says that `ok` was no guess. */
+/** Verifies the order of an `ok` verdict. */
 export function explains(
   object: NaiveObject,
   history: History,
@@ -93,7 +90,7 @@ export const inRealTime = (first: Operation, second: Operation): boolean => !(en
 export const inProcessOrder = (first: Operation, second: Operation): boolean =>
   first.process !== second.process || first.call < second.call
 
-/** Reads, and what answers that it changed nothing. */
+/** True for reads, and for updates whose result shows that they changed nothing. */
 function changesNothing({ name, output, outcome }: Operation): boolean {
   if (name === 'read' || name === 'get') return true
   if (outcome !== 'ok') return false

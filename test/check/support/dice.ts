@@ -1,6 +1,6 @@
 // Random numbers for histories: the same from the same seed.
 
-/** A whole number from 0 to below. */
+/** Returns an integer in [0, below). */
 export type Dice = (below: number) => number
 
 export const seed = Number(process.env.MELDKIT_SEED ?? 20260101)

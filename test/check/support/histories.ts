@@ -1,5 +1,5 @@
-// The recorded histories with known verdicts, parsed. They are no part of the project: they lie beside it, or where
-// MELDKIT_HISTORIES says, or are absent.
+// Parses recorded histories with known verdicts. They are optional, and lie next to the repository or in
+// MELDKIT_HISTORIES.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -91,10 +91,7 @@ function parseStoreLog(log: string): History {
   return history
 }
 
-/**
- * A read that timed out leaves its process going on; here it goes on under another name, as an unknown operation ends
- * it.
- */
+/** The logs reuse a process after a timeout, but our histories need a new name. */
 function renamedAfterUnknown(history: History): History {
   const generations = new Map<string, number>()
   return history

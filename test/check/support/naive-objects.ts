@@ -1,4 +1,4 @@
-// Objects in the plainest way, to say what is right: what an operation answers in a state. Written without the models.
+// Reference implementations of each object, independent of the models under test.
 
 import {
   casRegisterModel,
@@ -20,7 +20,7 @@ export interface NaiveObject {
   // biome-ignore lint/suspicious/noExplicitAny: models of all states come together here.
   readonly model: Model<any>
   readonly initial: Json
-  /** The next state and the right answer; undefined when the operation tells nothing. */
+  /** Returns the next state and the correct result, which is undefined if the operation has none. */
   readonly apply: (state: Json, call: Call) => readonly [next: Json, answer: Json]
   readonly call: (dice: Dice) => Call
   /** Some answer that may be wrong. */

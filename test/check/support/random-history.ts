@@ -12,8 +12,8 @@ export interface Shape {
 }
 
 /**
- * Intervals first, then moments in them at which a right object answers, then a few answers that are changed. So about
- * half of the histories are legal, and the others are nearly so. Times are few, so that many are equal.
+ * Draws intervals, runs a correct object at one instant in each, then corrupts a few results. About half of the
+ * histories are valid, and the rest nearly so. Many times are equal.
  */
 export function randomHistory(object: NaiveObject, dice: Dice, shape: Shape): History {
   const drafts = intervals(dice, shape).map(interval => ({ ...interval, ...object.call(dice) }))
@@ -29,7 +29,7 @@ export function randomHistory(object: NaiveObject, dice: Dice, shape: Shape): Hi
   return drafts.map(draft => {
     const isWrong = wrong > 0 && dice(drafts.length) < wrong
     const output = isWrong ? object.guess(dice, draft) : answers.get(draft)
-    // Now and then a recorder leaves out an optional answer, or writes one down that does not count.
+    // Sometimes omit an optional output, or record one that must be ignored.
     if (output === undefined || (dice(30) === 0 && object.model.isOutputOptional?.(draft))) return draft
     return draft.outcome === 'ok' || dice(4) === 0 ? { ...draft, output: shuffled(output, draft, dice) } : draft
   })
@@ -62,7 +62,7 @@ function moments(drafts: readonly Operation[], dice: Dice): readonly { draft: Op
     .sort((a, b) => a.at - b.at)
 }
 
-/** The elements of a set are read in any order; that of a list is what was read. */
+/** A set may be read in any order, unlike a list. */
 function shuffled(output: unknown, { name }: Operation, dice: Dice): unknown {
   if (name !== 'read' || !Array.isArray(output)) return output
   return dice(4) === 0 ? output.toReversed() : output

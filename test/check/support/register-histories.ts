@@ -11,7 +11,7 @@ export const runs = byDepth(600, 3_000, 60_000)
 export interface HistoryShape {
   readonly keys?: number
   readonly operations?: number
-  /** Whether written values may be written again, or be the initial one. */
+  /** Allows writes of duplicate values and of the initial value. */
   readonly repeat?: boolean
 }
 
@@ -65,7 +65,7 @@ export function randomHistory(
   return history
 }
 
-/** Fails with the account that shows the difference; `expect` in a loop would cost more than what it looks at. */
+/** Fails with `account` as context. `expect` is too slow for these loops. */
 export function mustEqual(actual: unknown, expected: unknown, account: unknown): void {
   if (!Object.is(actual, expected)) {
     throw new Error(`got ${String(actual)} instead of ${String(expected)} for ${JSON.stringify(account)}`)

@@ -1,15 +1,15 @@
-// What the guarantees mean, word by word and without any cleverness: all orders are tried.
+// The literal definitions of the register guarantees, checked by trying all orders.
 
 import { endOf, type History, type Operation } from 'meldkit/check'
 
-/** What may have had an effect or told something: all but failed operations and reads without an answer. */
+/** Drops failed operations and unanswered reads. */
 function effective(history: History): readonly Operation[] {
   return history.filter(({ name, outcome, output }) =>
     name === 'write' ? outcome !== 'failed' : outcome === 'ok' && output !== undefined,
   )
 }
 
-/** All orders of operations in which what had ended before another was called comes before it. */
+/** Returns all orders that respect real time. */
 export function ordersOf(operations: readonly Operation[]): (readonly Operation[])[] {
   if (operations.length === 0) return [[]]
   return operations.flatMap(first => {
@@ -18,7 +18,7 @@ export function ordersOf(operations: readonly Operation[]): (readonly Operation[
   })
 }
 
-/** Whether each read gives the value that was written to its key last. */
+/** True if each read returns the last write to its key. */
 export function isLegal(order: readonly Operation[]): boolean {
   const state = new Map<string, unknown>()
   return order.every(({ key, name, input, output }) => {

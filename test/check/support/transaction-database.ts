@@ -1,15 +1,16 @@
-// A database in memory that runs transactions over lists at each level of isolation, one step of one client at a time,
-// and the history that its clients record. Under the serializable modes it is right; the others have exactly the
-// anomalies that their level allows.
+// An in-memory database that interleaves list transactions and records their history. Each mode has exactly the
+// anomalies that its isolation level allows.
 
 import { type History, historyRecorder, type Operation, type PendingCall, type TransactionStep } from 'meldkit/check'
 import type { Dice } from './dice'
 
 /**
- * `strict`: locks on lists, for reading and writing. `serializable`: the same, but whoever only reads is served an old
- * state. `snapshot`: each from the state at its begin; the first to commit wins. `committed`: each read from the newest
- * committed state, appends under a lock. `uncommitted`: all at once in the lists themselves. `overwriting`: clients
- * write back whole lists.
+ * - `strict`: read and write locks.
+ * - `serializable`: the same, but read-only transactions see an old state.
+ * - `snapshot`: reads from the state at the start, and the first committer wins.
+ * - `committed`: reads from the latest committed state, and appends take a lock.
+ * - `uncommitted`: no isolation.
+ * - `overwriting`: clients write back whole lists.
  */
 export type Mode = 'strict' | 'serializable' | 'snapshot' | 'committed' | 'uncommitted' | 'overwriting'
 
@@ -21,7 +22,7 @@ interface Running {
   readonly call: PendingCall
   readonly steps: readonly TransactionStep[]
   readonly done: TransactionStep[]
-  /** The state that it reads from, where it reads from one. */
+  /** Unused in modes without snapshots. */
   readonly snapshot: Lists
   readonly startedAt: number
   readonly own: Map<string, number[]>
@@ -32,7 +33,7 @@ export interface Workload {
   readonly clients: number
   readonly keys: number
   readonly stepsMax: number
-  /** How many values a list gets before a new list takes its place; for ever if left out. */
+  /** The length at which a list is replaced by a new one. Default: no limit. */
   readonly length?: number
 }
 
@@ -83,7 +84,7 @@ export function recordedFrom(mode: Mode, dice: Dice, workload: Workload): Histor
 
 /** Few transactions, from a database of any level, now and then with an answer changed. */
 export function smallHistory(dice: Dice): History {
-  // Without isolation most often: there is most to be found.
+  // Favor the mode without isolation, which has the most anomalies.
   const mode = modes[dice(modes.length + 3)] ?? 'uncommitted'
   const history = recordedFrom(mode, dice, { transactions: 2 + dice(4), clients: 3, keys: 2, stepsMax: 3 })
   const touching = dice(2) === 0 ? history : history.map(operation => touchingNext(operation, history))
@@ -113,7 +114,7 @@ function databaseOf(mode: Mode, dice: Dice) {
   let commits = 0
   const past: Lists[] = [lists]
   const writtenAt = new Map<string, number>()
-  /** Who holds a list: many who read, or one who appends. */
+  /** Shared read locks and exclusive write locks, by list. */
   const readers = new Map<string, Set<Running>>()
   const writers = new Map<string, Running>()
   const isLocking = mode === 'strict' || mode === 'serializable'
@@ -143,7 +144,7 @@ function databaseOf(mode: Mode, dice: Dice) {
       const isOld = isOldReader({ steps })
       return { snapshot: isOld ? (past[dice(past.length)] as Lists) : lists, startedAt: commits }
     },
-    /** The step with its answer; undefined when the transaction must give up. */
+    /** Returns the step with its result, or undefined if the transaction must abort. */
     step(who: Running, [name, key, value]: TransactionStep): TransactionStep | undefined {
       const list = String(key)
       const isLocked = isLocking ? !isOldReader(who) : mode === 'committed' && name === 'append'

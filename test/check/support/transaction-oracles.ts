@@ -1,5 +1,4 @@
-// The levels of isolation by what a database does, tried in every order of a few transactions: no graph, no names of
-// anomalies.
+// Operational definitions of the isolation levels, checked by trying every commit order. They use no dependency graph.
 
 import type { History, IsolationLevel, Operation, TransactionStep } from 'meldkit/check'
 
@@ -13,15 +12,15 @@ export const inAnyOrder: MustPrecede = () => false
 
 const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b)
 
-/** Whether some run of a database of the level gives all the answers. */
+/** True if some execution at this level produces all the results. */
 export function hasLevel(history: History, level: IsolationLevel, mustPrecede: MustPrecede = inAnyOrder): boolean {
   const kept = level === 'strict serializable' ? inTime : mustPrecede
   const fits = level === 'read committed' ? fitsCommitted : level === 'snapshot isolation' ? fitsSnapshot : fitsNewest
-  /** The states after each commit so far, and who committed. */
+  /** `states` has the state after each commit in `order`. */
   const search = (rest: History, states: readonly Lists[], order: readonly Operation[]): boolean => {
     if (rest.every(({ outcome }) => outcome === 'unknown')) return true
     return rest.some(next => {
-      // Nobody needs an unknown transaction that must come first; what happened must have come before.
+      // Successful predecessors must commit first. Unknown ones may be skipped.
       if (rest.some(other => other.outcome === 'ok' && kept(other, next))) return false
       if (!fits(next, states, order, kept)) return false
       const state = states[states.length - 1] as Lists
@@ -46,7 +45,7 @@ function after(lists: Lists, steps: readonly TransactionStep[]): Lists {
   return next
 }
 
-/** Whether it reads all from one state, and what it appended itself. */
+/** True if all reads match one state plus the transaction's own appends. */
 function readsFrom(lists: Lists, operation: Operation): boolean {
   const steps = stepsOf(operation)
   if (operation.outcome !== 'ok' || operation.output === undefined) return true
@@ -74,7 +73,7 @@ function fitsSnapshot(
   })
 }
 
-/** Each read is from some earlier state of its own; after an append to the list, from the newest, as others wait. */
+/** Each read may use any earlier state, but after its own append the lock makes it see the latest. */
 function fitsCommitted(operation: Operation, states: readonly Lists[]): boolean {
   const steps = stepsOf(operation)
   if (operation.outcome !== 'ok' || operation.output === undefined) return true

@@ -1,4 +1,4 @@
-// What convergence and durability mean, word by word, and small random accounts of replicas.
+// The literal definitions of convergence and durability, and random inputs for them.
 
 import type { FinalSeen, Observation, Operation } from 'meldkit/check'
 import type { Dice } from './dice'
@@ -14,7 +14,7 @@ const counterOf = (seen: Record<string, number>, id: string) => seen[id] ?? 0
 const sameDots = (a: Record<string, number>, b: Record<string, number>) =>
   ids.every(id => counterOf(a, id) === counterOf(b, id))
 
-/** Word by word: any two observations. */
+/** Compares every pair of observations. */
 export function converges(observations: readonly Observation[]): boolean {
   return observations.every((first, i) =>
     observations.every((second, j) => {
@@ -42,7 +42,7 @@ export function randomObservations(dice: Dice): Observation[] {
   })
 }
 
-/** Word by word: each update, each replica, each read. */
+/** Checks every update against every replica and read. */
 export function lasts(history: readonly Operation[], seenAtEnd: readonly FinalSeen[], inReads: boolean): boolean {
   const has = (seen: Readonly<Record<string, number>>, [id, counter]: readonly [string, number]) =>
     (seen[id] ?? 0) >= counter
@@ -67,7 +67,7 @@ export function randomUpdates(dice: Dice): Operation[] {
   })
 }
 
-/** What up to two replicas have seen in the end, mostly all. */
+/** Draws the final vectors of up to two replicas, which are usually complete. */
 export function randomEnd(dice: Dice): FinalSeen[] {
   return ids.slice(0, dice(3)).map(replica => ({ replica, seen: dice(5) === 0 ? vector(dice, 2) : { n1: 2, n2: 2 } }))
 }

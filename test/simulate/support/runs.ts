@@ -1,5 +1,5 @@
-// Sample runs for the pictures: one written by hand with everything in it, and long ones from a generator. Neither
-// comes from the simulator, so the pictures are tried also on what it does not do yet.
+// Sample runs for the timelines: a hand-written one with all kinds of entries, and long generated ones. They are
+// independent of the simulator.
 
 import { randomFrom, randomInt } from '../../../src/core/base/random'
 import type { Operation } from '../../../src/lab/check/history'
@@ -9,7 +9,7 @@ import type { Schedule } from '../../../src/lab/simulate/schedule'
 
 type Part = TraceEntry extends infer Entry ? (Entry extends unknown ? Omit<Entry, 'step' | 'atUs'> : never) : never
 
-/** Entries by time, in milliseconds; what stands together is one step. */
+/** Builds a trace with one step per row. Times are in milliseconds. */
 export function traceOf(parts: readonly (readonly [atMs: number, ...entries: Part[]])[]): TraceEntry[] {
   return parts.flatMap(([atMs, ...entries], at) =>
     entries.map(entry => ({ step: at + 1, atUs: Math.round(atMs * 1000), ...entry }) as TraceEntry),
@@ -159,7 +159,8 @@ function lostUpdateRun(): Run {
     anomaly: 'stale read',
     operations: history.slice(0, 3),
     explanation:
-      'c3: read x → 1 (324000 to 326200) sees an old value: c2: write x 2 (12000 to 16400) had returned before it began, and c1: write x 1 (2000 to 7100) before that.',
+      'c3: read x → 1 (324000 to 326200) sees an old value: c2: ' +
+      'write x 2 (12000 to 16400) had returned before it began, and c1: write x 1 (2000 to 7100) before that.',
   }
   return runOf('quorum register', trace, history, {
     problem: { kind: 'check', text: verdict.explanation, step: trace.at(-1)!.step, verdict },
@@ -245,7 +246,7 @@ export function longRun(moments: number, nodes = 5, clients = 4): Run {
   return runOf('gossip', trace, history)
 }
 
-/** Numbers below a bound, one after another. */
+/** Returns a seeded generator of integers below a bound. */
 function drawing(seed: number): (bound: number) => number {
   let random = randomFrom(seed)
   return bound => {
