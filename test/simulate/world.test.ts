@@ -271,7 +271,7 @@ describe('many seeds', () => {
   test('the error of assertScenario shows the problem, the run and how to repeat it', () => {
     const broken = abdScenario('a writer counts by itself')
     expect(() => assertScenario(broken, { seeds: 100 })).toThrow(
-      /register that a writer counts by itself, seed \d+: [\s\S]*Repeat it with simulate\(scenario, \{ from: \d+, seeds: 1 \}\)/,
+      /counts by itself, seed (\d+): .*simulate\(scenario, \{ from: \1, seeds: 1 \}\)/s,
     )
   })
 

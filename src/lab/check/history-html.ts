@@ -58,7 +58,7 @@ function operationKey(operation: Pick<Operation, 'process' | 'call'>): string {
 
 export function historyLayout(history: History, verdict: Verdict): HistoryLayout {
   const illegal = verdict.kind === 'violation' ? verdict.operations : []
-  const { drawn, leftOut } = selection(history, illegal)
+  const { drawn, note } = selection(history, illegal)
   const processes = unique(drawn.map(operation => operation.process))
   const severalKeys = byKey(drawn).length > 1
   const inViolation = numbering(illegal)
@@ -80,7 +80,7 @@ export function historyLayout(history: History, verdict: Verdict): HistoryLayout
   const marked = bars.filter(bar => bar.illegal > 0)
   const extent = marked.flatMap(({ x, end, open }) => [x, x + 40, open ? x : end])
   const region = marked.length > 0 && { region: [Math.min(...extent), Math.max(...extent)] as const }
-  return { processes, bars, width, note: leftOut, ...region }
+  return { processes, bars, width, note, ...region }
 }
 
 /** Returns a lookup of each operation's number in a list, from 1. It is 0 for any other operation. */
@@ -109,14 +109,14 @@ function selection(history: History, illegal: readonly Operation[]) {
     ...ofKeys.filter(each => !isMarked(each)).sort((a, b) => distance(a) - distance(b)),
   ]
   const drawn = near.slice(0, drawnMax).sort((a, b) => a.call - b.call)
-  if (drawn.length === history.length) return { drawn, leftOut: '' }
+  if (drawn.length === history.length) return { drawn, note: '' }
   const omitted = (count: number, where: string) =>
     count > 0 ? ` Not drawn: ${countText(count, 'operation')} ${where}.` : ''
   const rest =
     omitted(history.length - ofKeys.length, 'on other keys') +
     omitted(ofKeys.length - drawn.length, 'further from the violation')
   const which = illegal.length === 0 ? 'the first.' : `the violation and the operations closest to it in time.${rest}`
-  return { drawn, leftOut: `${drawn.length} of ${countText(history.length, 'operation')} are drawn: ${which}` }
+  return { drawn, note: `${drawn.length} of ${countText(history.length, 'operation')} are drawn: ${which}` }
 }
 
 /** Sets `x` and `end`, so that each bar has room for its number and label. Returns the total width. */

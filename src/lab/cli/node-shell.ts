@@ -56,10 +56,11 @@ async function load(file: string): Promise<Exports> {
   }
 }
 
+const nodeVersion = process.versions.node
+
 /** The errors that only another loader can fix. */
 const unloadable: Readonly<Record<string, string>> = {
-  ERR_UNKNOWN_FILE_EXTENSION:
-    `is TypeScript, which Node ${process.versions.node} does not load. ` + 'Use Node 22.18 or newer.',
+  ERR_UNKNOWN_FILE_EXTENSION: `is TypeScript, which Node ${nodeVersion} does not load. Use Node 22.18 or newer.`,
   ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX: 'uses TypeScript syntax that Node cannot strip, such as an enum.',
 }
 

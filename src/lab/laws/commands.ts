@@ -14,7 +14,7 @@ import { replicaNames } from './history'
 import { cellMax, type SyncMethod, syncs } from './interpret'
 import {
   type AnySubject,
-  applyOps,
+  applyOp,
   bytesText,
   isEmpty,
   mergeAll,
@@ -119,7 +119,7 @@ function edit(model: ReplicaModel, real: ReplicaReal, at: number, op: unknown): 
   const seen = [...saw].map(number => (model.idle.has(number) ? 0 : (model.writes[number] as Write<unknown>).stamp))
   const number = model.writes.length
   const stamp = hlcTick(stampOf(Math.max(0, ...seen)), 0)
-  const [after, delta] = applyOps(real, before, [op])
+  const [after, delta] = applyOp(real, before, op)
   model.writes.push({ number, by: before.id, op, stamp, saw: new Set(saw) })
   if (!isCausal(model, saw)) model.loose.add(number)
   if (after === before && isEmpty(delta)) model.idle.add(number)

@@ -6,7 +6,7 @@ import { InvariantError } from '../../core/base/error'
 import { blankDelta, rebaseDelta } from '../../replica/settle'
 import { type Change, interpret, opsOf, type World } from './interpret'
 import { failureText, type Law, law, sameBytes, sameView } from './law'
-import { applyOps, bytesText, decodedCopy, isEmpty, mergeAll, opsText, replicaFor } from './subject'
+import { applyOp, applyOps, bytesText, decodedCopy, isEmpty, mergeAll, opsText, replicaFor } from './subject'
 import { fresh, labeled, type Trial, trialOf } from './trial'
 import type { AnyReplica } from './verbs'
 import { shown } from './view-text'
@@ -82,7 +82,7 @@ export const editLaws: readonly Law[] = [
     const ops = opsOf(world.changes.slice(-3))
     for (const from of startsOf(trial, 'zz-batch')) {
       const [together] = applyOps(world, from, ops)
-      const apart = ops.reduce<AnyReplica>((sum, op) => applyOps(world, sum, [op])[0], from)
+      const apart = ops.reduce<AnyReplica>((sum, op) => applyOp(world, sum, op)[0], from)
       // Edits need not be JSON, so they are only formatted for a failure.
       if (trial.view(together) !== trial.view(apart))
         yield sameView(trial, together, apart, `${opsText({}, ops)} in one change, and in ${ops.length}`)
@@ -135,12 +135,12 @@ function rejectionProblem(
   let [was, now, allowed] = [start, start, start]
   let isComparable = true
   for (const [i, op] of ops.entries()) {
-    const [next, delta] = applyOps(world, was, [op])
+    const [next, delta] = applyOp(world, was, op)
     if (next === was) continue
     const rebased = i === rejected ? undefined : rebaseDelta(type, delta, was, now)
     const after = mergeAll(world, now, decodedCopy(world, rebased ?? blankDelta(type, delta)))
     isComparable &&= i <= rejected || subject.dependsOnView?.(op) !== true
-    if (rebased !== undefined && isComparable) [allowed] = applyOps(world, allowed, [op])
+    if (rebased !== undefined && isComparable) [allowed] = applyOp(world, allowed, op)
     const [got, expected] = [shown(world, after), shown(world, rebased === undefined ? now : allowed)]
     if ((rebased === undefined || isComparable) && got !== expected)
       return `from ${shown(world, start)}, after ${story.slice(0, i + 1).join(', ')}: got ${got}, expected ${expected}`

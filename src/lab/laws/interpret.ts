@@ -206,7 +206,7 @@ export type SyncMethod = readonly [
   payload: (tested: Tested, source: AnyReplica, target: AnyReplica) => AnyDelta,
 ]
 
-export const syncs: Record<'merge' | 'load' | 'diff' | 'ask', SyncMethod> = {
+export const syncs: Readonly<Record<'merge' | 'load' | 'diff' | 'ask', SyncMethod>> = {
   merge: ['all', (_, source) => source],
   load: ['the bytes', decodedCopy],
   diff: ['the diff', diffOf],

@@ -97,6 +97,11 @@ export function applyOps(
   return verbs.change(subject.type, from, edit => ops.forEach(op => subject.apply(edit as never, op)), options)
 }
 
+/** Applies one edit. It passes the result of `apply` on, so that `change` rejects an asynchronous one. */
+export function applyOp({ subject, verbs }: Tested, from: AnyReplica, op: unknown): readonly [AnyReplica, AnyDelta] {
+  return verbs.change(subject.type, from, edit => subject.apply(edit as never, op))
+}
+
 export function opsText(subject: Pick<AnySubject, 'show'>, ops: readonly unknown[]): string {
   return ops.map(op => subject.show?.(op) ?? JSON.stringify(op)).join(', ')
 }

@@ -312,10 +312,10 @@ top: px(top), height: px(data.height - top) })
 picture.addEventListener('click', event => {
   if (picture.querySelector('.veil')) return clear()
   const box = picture.getBoundingClientRect(), x = event.clientX - box.left, y = event.clientY - box.top
-  const nearest = (list, value) => list.reduce((best, each, \
-at) => Math.abs(each - value) < Math.abs(list[best] - value) ? at : best, 0)
-  if (x > data.lanes[0] - 20) know(Math.max(0, \
-data.lanes.filter(each => each <= x + 16).length - 1), nearest(data.rows, y))
+  const nearest = (list, value) => \
+list.reduce((best, each, at) => Math.abs(each - value) < Math.abs(list[best] - value) ? at : best, 0)
+  if (x > data.lanes[0] - 20) \
+know(Math.max(0, data.lanes.filter(each => each <= x + 16).length - 1), nearest(data.rows, y))
 })
 addEventListener('keydown', event => { if (event.key === 'Escape') clear() })
 for (const button of document.querySelectorAll('button')) button.addEventListener('click', async () => {
