@@ -6,7 +6,7 @@
 
 import { jsonText } from '../../codec/byte-values'
 import { show } from '../../core/base/error'
-import { countWhere, entryOf, groupBy, groupsOf } from './collections'
+import { entryOf, groupBy, groupsOf } from './collections'
 import { requireValue, wellFormed } from './completeness'
 import { type History, isOk, isRead, isWrite, type Operation, operationText, refuse } from './history'
 
@@ -177,7 +177,15 @@ export function precedes(order: Rows, a: RegisterNode, b: RegisterNode): boolean
 /** Returns the last of one process's `writes` that precedes `node`. O(log n). */
 export function lastBefore(order: Rows, writes: readonly RegisterNode[], node: RegisterNode): RegisterNode | undefined {
   const count = order.row(node.at)[(writes[0] as RegisterNode).by] as number
-  return writes[countWhere(writes, write => write.index < count) - 1]
+  // The innermost loop of all causal checks, where the callback of `countWhere` is too slow.
+  let low = 0
+  let high = writes.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if ((writes[middle] as RegisterNode).index < count) low = middle + 1
+    else high = middle
+  }
+  return writes[low - 1]
 }
 
 /** Sorts topologically by causal order and `edges`. Operations on or after a cycle stay `unsorted`. O(n + e). */

@@ -52,6 +52,8 @@ export function factsHtml(facts: Readonly<Record<string, number | string>>): str
 
 type Attributes = Readonly<Record<string, string | number | undefined>>
 
+const classAttribute = (classes: string): string => classes && ` class="${classes}"`
+
 /**
  * Renders an element, such as `tag('path.lane', { d })`. The part after the dot is its class. Without children it is
  * self-closing. Nothing is escaped.
@@ -59,8 +61,7 @@ type Attributes = Readonly<Record<string, string | number | undefined>>
 export function tag(selector: string, attributes: Attributes, ...children: readonly (string | number)[]): string {
   const dot = selector.indexOf('.')
   const name = dot < 0 ? selector : selector.slice(0, dot)
-  const classes = selector.slice(name.length + 1)
-  let html = classes ? `<${name} class="${classes}"` : `<${name}`
+  let html = `<${name}${classAttribute(selector.slice(name.length + 1))}`
   for (const key in attributes) if (attributes[key] !== undefined) html += ` ${key}="${attributes[key]}"`
   if (children.length === 0) return `${html}/>`
   html += '>'
@@ -73,9 +74,10 @@ export const textTag = (selector: string, text: string, attributes: Attributes =
   tag(selector, attributes, escapeHtml(text))
 
 export const noteHtml = (text: string): string => textTag('p.note', text)
-export const pathSvg = (classes: string, d: string): string => tag(`path.${classes}`, { d })
+/** This and `textSvg` bypass `tag`, because a timeline has thousands of each. */
+export const pathSvg = (classes: string, d: string): string => `<path${classAttribute(classes)} d="${d}"/>`
 export const textSvg = (classes: string, x: number, y: number, text: string | number): string =>
-  textTag(`text.${classes}`, String(text), { x, y })
+  `<text${classAttribute(classes)} x="${x}" y="${y}">${escapeHtml(String(text))}</text>`
 export const rectSvg = (
   classes: string,
   x: number,

@@ -133,7 +133,7 @@ export function deltaPoint(change: Change): Point {
 
 /** Adds a label for reports, which also makes a version a `Point`. */
 export function labeled({ names }: World, versions: readonly Version[]): readonly (Version & Point)[] {
-  return versions.map(version => ({ ...version, label: `${names[version.column]} after step ${version.step}` }))
+  return versions.map(version => ({ label: `${names[version.column]} after step ${version.step}`, ...version }))
 }
 
 function distinct(versions: readonly Version[]): readonly Version[] {

@@ -1,8 +1,14 @@
 /** Draws the messages, operations and faults of a run as SVG. */
-import { pathSvg, rectSvg, tag, textSvg, textTag } from '../check/html'
+import { escapeHtml, pathSvg, rectSvg, tag, textSvg } from '../check/html'
 import { cutText, durationText } from '../check/report-text'
-import type { ClientOperation, Stretch, Transfer } from './timeline-items'
-import { type Copy, hasArrived, type MessagePath } from './timeline-items'
+import {
+  type ClientOperation,
+  type Copy,
+  hasArrived,
+  type MessagePath,
+  type Stretch,
+  type Transfer,
+} from './timeline-items'
 import { type Layout, nodeX } from './timeline-layout'
 import { plainWords } from './trace-text'
 
@@ -18,11 +24,11 @@ export interface Piece {
 const arrowMax = 460
 
 /** Renders a tooltip of at most `max` characters. */
-export const titleSvg = (text: string, max: number): string => textTag('title', cutText(text, max))
+export const titleSvg = (text: string, max: number): string => `<title>${escapeHtml(cutText(text, max))}</title>`
 
 /** Groups `parts` under a tooltip. The piece spans all the coordinates `ys`. */
 function piece(id: string, classes: string, title: string, ys: readonly number[], parts: readonly string[]): Piece {
-  const svg = tag(`g.${classes}`, { id }, titleSvg(title, 400), ...parts)
+  const svg = `<g class="${classes}" id="${id}">${titleSvg(title, 400)}${parts.join('')}</g>`
   return { id, svg, top: Math.min(...ys), bottom: Math.max(...ys) }
 }
 

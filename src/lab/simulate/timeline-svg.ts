@@ -182,7 +182,7 @@ function labelSvg({ x, characters }: Lane, entries: readonly TraceEntry[], y: nu
   const whole = words.map(({ text }) => text).join('\n')
   const title = whole.length > characters ? titleSvg(whole, 600) : ''
   const sign = entries.map(lookOf).includes('fault') ? diamondSvg(x, y) : ''
-  return sign + tag('text', { x: x + 15, y: y + 4 }, title, ...spans)
+  return `${sign}<text x="${x + 15}" y="${y + 4}">${title}${spans.join('')}</text>`
 }
 
 /** The CSS classes of labels, by priority. A received message has none. */
