@@ -63,7 +63,7 @@ export function arrange(statements) {
 }
 
 /**
- * A statement that calls something, or reads a property, may run any code that it reaches. Others only read variables.
+ * A statement that calls something or reads a property may run any code that it reaches. The rest only read variables.
  */
 function neededToLoad(statement, node) {
   const running = nodesIn(node, /Function/)

@@ -30,12 +30,12 @@ const output = join(root, '.generated', 'dist')
 
 /** Builds unless dist/ is up to date. */
 export async function ensureBuilt() {
-  // May run scripts/prepare.mjs by `npm ci`, which then has built.
+  // `npm ci` may already build, through scripts/prepare.mjs.
   ensureInstall()
   if (!isBuilt()) await build()
 }
 
-/** Is dist/ newer than all that it is made from? */
+/** True if dist/ is newer than all of its sources. */
 function isBuilt() {
   const dist = join(root, 'dist')
   if (!existsSync(dist)) return false
@@ -79,7 +79,7 @@ async function writeCode() {
   }
 }
 
-/** One declaration file for each source, by the fastest compiler. */
+/** Writes one declaration file for each source, with the native compiler. */
 function writeDeclarations() {
   rmSync(declarations, { recursive: true, force: true })
   const compiler = join(root, 'node_modules', 'typescript-native', 'bin', 'tsc')
@@ -89,7 +89,7 @@ function writeDeclarations() {
   if (status !== 0) throw new Error('The declarations cannot be made, see above.')
 }
 
-/** Of each declaration file what entry points show, without the rest. */
+/** Bundles the declarations that entry points export, and drops the rest. */
 async function bundleDeclarations() {
   const [{ rollup }, { dts }] = await Promise.all([import('rollup'), import('rollup-plugin-dts')])
   const input = mapEntries((name, source) => [
@@ -149,7 +149,7 @@ function writeOtherFormats() {
     const isTwofold = name.startsWith('editor/') || /^import .* from '(fast-check|prosemirror-model|yjs)'/m.test(types)
     write(`${name}.d.ts`, isTwofold ? types : `export * from '${file}.cjs'\n`)
   }
-  // Tells frameworks that hooks run in browsers; bundling drops such a line.
+  // Marks the hooks as client code for React frameworks. Bundling would drop this directive.
   for (const file of ['react.js', 'react.cjs', 'react.node.js', 'react.node.cjs'])
     write(file, `'use client'\n${readFileSync(join(output, file), 'utf8')}`)
 }

@@ -54,7 +54,8 @@ import { open } from 'meldkit/store'
 const errorOf = run => { try { run() } catch (error) { return error } }
 const [a, b] = [errorOf(() => replicaId('a@b')), errorOf(() => decode(pnCounter(), new Uint8Array(3)))]
 const explained = await open({ likes: 1 }).catch(error => error.message)
-export default [a instanceof InvariantError && a.code, b instanceof DecodeError && b.code, a.message, b.message, explained]`
+export default [a instanceof InvariantError && a.code, b instanceof DecodeError && b.code,
+  a.message, b.message, explained]`
 
 /**
  * Throws unless each kind of build has the messages that docs/errors.md promises. `folder` has the package installed.

@@ -7,7 +7,7 @@ import { root } from './ensure-install.mjs'
 
 /**
  * The most bytes that a binding may add to the first load, and to all code. The goals for the first load are 3,000 for
- * the textarea and 6,000 for the others.
+ * the textarea and 6,000 for each other editor.
  */
 const budgets = [
   ['textarea', 'text', 7_500, 11_100],

@@ -1,9 +1,9 @@
-// `npm run check:install`: installs the package as users do, outside of the checkout, and runs the programs of
-// README.md there: as an ES module, as CommonJS, and as TypeScript, whose types are checked too. It also follows each
-// link in the README's table of primitives, and runs the first example of that guide.
+// Installs the package as users do, outside of the checkout, and runs the programs of README.md there: as an ES module,
+// as CommonJS, and as type-checked TypeScript. It also follows each link in the README's table of primitives, and runs
+// the first example of that guide.
 //
-// The git URL installs the last commit. The others install the files as they are. `--tarballs` leaves out the git URL,
-// which installs all development packages and builds again.
+// The git URL installs the last commit, and the tarballs have the working tree. `--tarballs` skips the git URL, which
+// installs all development packages and builds again.
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -39,7 +39,7 @@ async function check() {
   const ways = {
     'npm, tarball': project => npm(project, packed.tarball),
     'pnpm, tarball': project => run('pnpm add', process.execPath, [pnpm, 'add', packed.tarball], project),
-    // npm 12 asks for the permission, older ones have it as their default.
+    // npm 12 needs this permission. Older versions grant it by default.
     'npm, git URL': project => npm(project, '--allow-git=root', `git+${pathToFileURL(clone)}`),
   }
   if (process.argv.includes('--tarballs')) delete ways['npm, git URL']

@@ -36,7 +36,7 @@ const program = (load, ids, pathOf) => `(async () => {
   await store.close()
 })()`
 const withCommonJs = entries.filter(id => !onlyEs.includes(id))
-/** What loaders without the condition `node` get, such as Jest's for jsdom. */
+/** Loaders without the `node` condition get these files, such as Jest's for jsdom. */
 const otherFile = ending => id => `./node_modules/meldkit/dist/${distName(id)}.${ending}`
 for (const [es, commonJs] of [
   [id => id, id => id],

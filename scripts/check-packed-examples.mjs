@@ -8,7 +8,7 @@ import { delimiter, dirname, join } from 'node:path'
 import { root } from './ensure-install.mjs'
 import { importTs } from './run-ts.mjs'
 
-/** These use the project's scripts and sources, so their pages tell readers to run them in a clone. */
+/** These examples use the project's scripts and sources, so they only run in a clone. */
 const needsClone = /^examples\/(flights|redis)\//
 
 /** Returns the examples that `pages` name and the package lacks, and the imports of examples that leave the package. */

@@ -31,7 +31,8 @@ for (const { name: commit } of versions) {
   // Examples and stores wait much of the time, so they run beside the compiler.
   const [examples] = await Promise.all([runExamples(folder), compile(folder, options), checkMix(folder, paths)])
   console.log(
-    `${commit}: its stores sync with today's, its ${names} names are exported, and its ${examples} examples compile and run.`,
+    `${commit}: its stores sync with today's, its ${names} names are exported, ` +
+      `and its ${examples} examples compile and run.`,
   )
 }
 

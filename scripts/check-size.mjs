@@ -29,7 +29,10 @@ import { webSocket } from 'meldkit/transport/websocket'
 
 window.fail = () => open({ close: eventual(${type}()) }).catch(error => error.message)
 window.run = async () => {
-  const store = await open({ field: eventual(${type}()) }, { storage: indexedDbStorage('app'), peers: [webSocket('ws://' + location.host)] })
+  const store = await open({ field: eventual(${type}()) }, {
+    storage: indexedDbStorage('app'),
+    peers: [webSocket('ws://' + location.host)],
+  })
   store.field.change(edit => (${add})(edit, 'b'))
   await store.synced()
   return [...store.field.value].sort().join('')

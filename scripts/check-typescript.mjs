@@ -38,7 +38,7 @@ async function work() {
   }
 }
 
-/** The errors in the project and in the package; those in types of others are theirs. */
+/** Returns the errors in the project and in the package. Errors in third-party types are ignored. */
 async function compile(path, project) {
   const child = spawn(process.execPath, [path, '-p', `${project}.json`, '--pretty', 'false'], { cwd: folder })
   let output = ''
@@ -81,7 +81,8 @@ function writeProject() {
   cpSync(join(root, 'examples', 'editors'), join(folder, 'editors'), { recursive: true })
   mkdirSync(join(folder, 'node_modules', 'vitest'))
   const run = '(name: string, run: () => unknown): void\n'
-  const vitest = `export { expectTypeOf } from 'expect-type'\nexport declare function test${run}export declare function describe${run}`
+  const vitest = `export { expectTypeOf } from 'expect-type'
+export declare function test${run}export declare function describe${run}`
   write('node_modules/vitest/index.d.ts', vitest)
   write('node_modules/vitest/package.json', '{ "name": "vitest", "types": "index.d.ts" }\n')
   for (const project of projects('7')) write(`${project}.json`, JSON.stringify(settingsOf(project)))

@@ -1,5 +1,4 @@
-// Where the browser for tests is: CHROMIUM_PATH, or the first of the usual names that is installed; undefined if none
-// is.
+// Finds Chromium for the tests: CHROMIUM_PATH, or the first of its usual names that is installed.
 
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
@@ -18,7 +17,7 @@ export const chromium =
  */
 const addressBar = ['WebUIOmniboxPopup', 'WebUIOmniboxAimPopup']
 
-/** What Playwright turns off on its own. Chromium reads only the last `--disable-features`, so ours must repeat it. */
+/** The features that Playwright disables. Chromium reads only the last `--disable-features`, so ours repeats them. */
 const ofPlaywright = [
   ...['AimEnabled', 'AvoidCorsURLLoaderRestartOnRedirect', 'AvoidUnnecessaryBeforeUnloadCheckSync'],
   ...['DestroyProfileOnBrowserClose', 'HttpsFirstBalancedModeAutoEnable', 'HttpsUpgrades', 'LensOverlay'],

@@ -10,8 +10,8 @@ const loaded = new Map()
 const here = module
 
 /**
- * Returns what `native` does, which requires the ES module `file` of dist/, or the same module as CommonJS if that is
- * refused.
+ * Requires the ES module `file` of dist/ through `native`. If the loader refuses ES modules, converts the file to
+ * CommonJS.
  */
 module.exports = (native, file) => {
   try {

@@ -1,5 +1,5 @@
-// Which engine has which property, from what tests said: `npm run test:servers -- --write` keeps the results of a run
-// in docs/engines/conformance.json, and scripts/tables.mjs makes the table of docs/engines.md of them.
+// Records which properties each engine has. `npm run test:servers -- --write` saves the test results in
+// docs/engines/conformance.json, and scripts/tables.mjs turns them into the table of docs/engines.md.
 
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -18,8 +18,8 @@ export const triedEngines = {
 }
 
 /**
- * What holds, and the laws of engines that say so; `tests` are further tests, by their titles. An engine has it when
- * all that it was asked for passed.
+ * Each property with the engine laws that check it. `tests` are the titles of further tests. An engine has a property
+ * if all of these that ran have passed.
  */
 export const properties = [
   {
@@ -78,7 +78,7 @@ const known = new Set(properties.flatMap(({ laws, tests = [] }) => [...laws, ...
 
 export const readConformance = root => JSON.parse(readFileSync(join(root, conformanceFile), 'utf8'))
 
-/** What was known of the engines, with the results of a report of vitest in place of older ones. */
+/** Returns the saved results, updated from a vitest report. */
 export function withReport(before, report, versionOf) {
   const after = {}
   for (const [engine, { files, program }] of Object.entries(triedEngines)) {

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { root } from './ensure-install.mjs'
 
 export const reportFile = join(root, '.reports', 'vitest.json')
-/** Of a run of its own, such as `servers`. */
+/** The report of a separate suite, such as `servers`. */
 export const ownReportFile = name => join(root, '.reports', `vitest-${name}.json`)
 
 /** A file that could not even be loaded holds no tests, and counts as one failure. */

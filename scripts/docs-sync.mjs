@@ -1,6 +1,5 @@
-// `npm run docs:sync` writes the code of README.md and docs/ anew from examples/ (how: scripts/fences.mjs), and tables
-// from src/ (scripts/tables.mjs). With `--check` it writes nothing and fails when a fence or table differs or has no
-// source.
+// `npm run docs:sync` fills the code fences of README.md and docs/ from examples/, and the tables from src/. With
+// `--check` it writes nothing, and fails if a fence or table is outdated or has no source.
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'

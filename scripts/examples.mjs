@@ -1,5 +1,5 @@
-// `npm run examples`: runs each file of examples/ as a reader would, in a process of its own. A folder in examples/ is
-// a program with its own main.ts, but for `which`, which holds small ones.
+// Runs each file of examples/ and examples/which/ in its own process, as a reader would. The other folders are larger
+// programs with their own tests.
 
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,6 +1,6 @@
-// `npm run check:engines`: runs the golden seeds of the simulator on every JavaScript engine at hand and compares the
-// hashes of their traces with those that the project keeps. Node of other versions comes from npm, into .generated/;
-// Chromium is used where it is installed. With --update it writes the hashes anew.
+// Runs the simulator's golden seeds on several JavaScript engines, and compares the hashes of their traces with the
+// saved ones. Other Node versions are installed into .generated/. Chromium is used if it is installed. `--update` saves
+// new hashes.
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -21,7 +21,7 @@ await build({
   entryPoints: [join(root, 'test/simulate/golden-program.ts')],
   outfile: program,
   bundle: true,
-  // What the seeds do not use, such as drafts, must not be loaded where there are no packages.
+  // The seeds use neither package, and a browser could not load them.
   external: ['immer', 'fast-check'],
   treeShaking: true,
   format: 'esm',
@@ -44,13 +44,13 @@ const chromium = which('chromium') ?? which('chromium-browser')
 if (chromium === undefined) console.log('Chromium: not installed, left out')
 else compare('Chromium', onChromium(chromium))
 
-/** Says which seeds differ from the golden ones, and fails the run for them. */
+/** Prints the seeds whose traces differ, and fails the run if there are any. */
 function compare(engine, found) {
   const expected = JSON.parse(readFileSync(golden, 'utf8'))
   const differing = expected.flatMap((hash, seed) => (hash === found[seed] ? [] : [seed]))
   const isSame = differing.length === 0 && found.length === expected.length
   console.log(
-    `${engine}: ${isSame ? `all ${found.length} seeds as they were` : `seeds ${differing.slice(0, 10).join(', ')} differ`}`,
+    `${engine}: ${isSame ? `all ${found.length} seeds match` : `seeds ${differing.slice(0, 10).join(', ')} differ`}`,
   )
   if (!isSame) process.exitCode = 1
 }

@@ -56,7 +56,8 @@ export function lazyModules({ statements, declared, exportsOf, open, published }
       const isCopy = own.includes(statement) && taken.has(statement) && hasIdentity.test(statement.text)
       if (statement.external || assigned.has(name) || (isCopy && !singles.includes(statement)))
         throw new Error(
-          `${source} is loaded later, so it cannot use ${name}. See "The files of dist/" in docs/internals/toolchain.md.`,
+          `${source} is loaded later, so it cannot use ${name}. ` +
+            'See "The files of dist/" in docs/internals/toolchain.md.',
         )
     }
     for (const statement of own) taken.add(statement)

@@ -1,9 +1,7 @@
-// Builds the package before it is packed: npm and pnpm run this as `prepare` and `prepack`, for a tarball as for a git
-// URL.
+// Builds the package before it is packed. npm and pnpm run this as `prepare` and `prepack`, for tarballs and git URLs.
 //
-// They run `prepare` also after `npm ci` in a checkout, which must not take longer for it: only when npm packs the
-// folder does it say in `npm_package_resolved` which one. Some run both scripts, or the first one twice; the second
-// time there is nothing to build.
+// `prepare` also runs after `npm ci` in a checkout, where a build would waste time. npm sets `npm_package_resolved`
+// only when it packs the folder. If the script runs twice, the second run finds dist/ up to date.
 
 import { ensureBuilt } from './build.mjs'
 

@@ -1,4 +1,4 @@
-// What the scenarios of `npm run check:released` share.
+// Helpers for the scenarios that mix a released version with the current one.
 
 import { deepStrictEqual } from 'node:assert'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -1,6 +1,5 @@
-// Runs one TypeScript file: bundles it with what it imports from the project, where `meldkit` means src/ (tsconfig
-// `paths`), and runs the bundle. Bundling takes some 50 ms; a loader such as tsx would name every closure at run time,
-// which doubles the cost of code that makes many.
+// `node scripts/run-ts.mjs FILE [ARGUMENT…]` bundles a TypeScript file of the project and runs it. `meldkit` resolves
+// to src/. docs/internals/toolchain.md compares this with tsx.
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
@@ -8,15 +7,12 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { root } from './ensure-install.mjs'
 
-/** Runs `file` (relative to the project) in folder `cwd`, with options for Node itself, and gives its exit code. */
+/** Runs `file` (relative to the project) in the folder `cwd`, and resolves to its exit code. */
 export async function runTs(file, args, cwd = root, nodeArgs = []) {
   return bundled([file], ([outfile]) => run(outfile, args, cwd, nodeArgs))
 }
 
-/**
- * Runs files one after another, each in a process of its own, until one fails; `begin` is called before each. Gives the
- * last exit code. They are bundled at once, which takes little longer than for one.
- */
+/** Runs each file in its own process until one fails, and resolves to the last exit code. Calls `begin` before each. */
 export async function runEachTs(files, begin) {
   return bundled(files, outfiles => {
     let status = 0
@@ -29,7 +25,7 @@ export async function runEachTs(files, begin) {
 }
 
 function run(outfile, args, cwd, nodeArgs) {
-  // Ctrl-C reaches the program as well, which ends in its way; then the bundle is removed here.
+  // Ctrl-C also reaches the program. This process waits for it to exit, and then removes the bundle.
   const stay = () => {}
   process.on('SIGINT', stay)
   const options = { cwd, stdio: 'inherit' }
@@ -38,7 +34,7 @@ function run(outfile, args, cwd, nodeArgs) {
   return status ?? 1
 }
 
-/** What `file` (relative to the project) exports. */
+/** Resolves to the exports of `file` (relative to the project). */
 export function importTs(file) {
   return bundled([file], ([outfile]) => import(pathToFileURL(outfile).href))
 }
@@ -49,7 +45,7 @@ async function bundled(files, use) {
   mkdirSync(reports, { recursive: true })
   const folder = mkdtempSync(join(reports, 'run-'))
   try {
-    // Only here, since this file is loaded before the packages are installed.
+    // Imported late, since this file is loaded before the packages are installed.
     const { build } = await import('esbuild')
     const names = files.map((_, i) => `main${i}`)
     await build({
@@ -65,7 +61,7 @@ async function bundled(files, use) {
       tsconfig: join(root, 'tsconfig.json'),
       packages: 'external',
       sourcemap: 'inline',
-      // Node finds them where they are, and would read them at each start.
+      // Node can read the sources from disk. Inlined, they would slow down each start.
       sourcesContent: false,
       logLevel: 'warning',
     })

@@ -1,5 +1,4 @@
-// `npm run servers`: starts real servers, see scripts/servers/main.ts. In this very process, so that a signal reaches
-// who must hear it.
+// `npm run servers` starts real servers. It uses no child process, so that signals reach the code that stops them.
 
 import { ensureInstall, root } from './ensure-install.mjs'
 import { importTs } from './run-ts.mjs'

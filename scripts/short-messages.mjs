@@ -9,15 +9,13 @@ import { parseAst } from 'rollup/parseAst'
 /** No page downloads this code, or its messages are its results. */
 const keepsMessages = /^src\/(lab|guarantees\/planner|rooms(?!\/client\/)|adapters\/engine)\//
 
-/**
- * The codes of a `DecodeError` that only damaged input causes. The others tell the user what to change, so they keep
- * their message.
- */
+/** The codes of a `DecodeError` that only damaged input causes. The other messages have advice, so they stay full. */
 const damageCodes = ['checksum', 'malformed', 'non-canonical', 'truncated']
 
 const moduleWith = isShort => `// Chosen by \`imports\` in package.json. docs/errors.md describes short messages.
 const $isShort = ${isShort};
-const $short = (code, ...values) => \`\${code}\${values.length > 0 ? \` (\${values.join(", ")})\` : ""}. See meldkit/docs/errors.md#\${code}\`;
+const $short = (code, ...values) =>
+  \`\${code}\${values.length > 0 ? \` (\${values.join(", ")})\` : ""}. See meldkit/docs/errors.md#\${code}\`;
 const $valid = "valid input (see meldkit/docs/errors.md#decodeerror)";
 export { $isShort, $short, $valid };
 `

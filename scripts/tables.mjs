@@ -1,8 +1,5 @@
-// Tables of the documentation that are made from the code: below a line
-//
-//     <!-- table: guarantees -->
-//
-// stands what the table of that name gives. scripts/docs-sync.mjs writes them, test/docs.test.ts checks them.
+// Generates the tables of the documentation. Each follows a comment such as `<!-- table: guarantees -->`.
+// scripts/docs-sync.mjs writes them, and test/docs.test.ts checks them.
 
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
@@ -28,7 +25,7 @@ const regions = {
   links: [{ between: ['frankfurt', 'amsterdam'], latency: 4 }],
 }
 
-/** What makes the lines of a table by its name, for a page; undefined when there is none of that name. */
+/** Returns a function from a table's name and page to its lines, or to undefined for an unknown name. */
 export function tableMaker(root, meldkit) {
   const { guarantees, questions } = meldkit
   const each = row => Object.entries(guarantees).map(([name, facts]) => row(name, facts))
@@ -92,7 +89,7 @@ export function tableMaker(root, meldkit) {
   }
 }
 
-/** One datum of each guarantee as `compare` predicts it. */
+/** Returns the predictions of `compare` for one field of each guarantee. */
 function costs(meldkit) {
   const { weak, presence, eventual, pnCounter, causal, session, bounded, quorum, register, strong } = meldkit
   const data = {
@@ -111,7 +108,7 @@ function costs(meldkit) {
       .slice(1, -1)
       .map(cell => cell.trim()),
   )
-  // The names of the data are those of their guarantees.
+  // Each field is named after its guarantee, so one of the two rows is enough.
   return [cells[0], ...cells.slice(2)].map(([, ...row]) => row)
 }
 

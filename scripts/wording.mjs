@@ -117,11 +117,11 @@ const isDeclared = node =>
   ].some(is => is(node.parent))
 
 /** Splits a source into comments, test titles, other literals and declared names. Adjacent line comments are one. */
-export function partsOf(path, code) {
+function partsOf(path, code) {
   const parts = []
   let withoutLiterals = ''
   const visit = node => {
-    const add = kind => parts.push({ kind, index: node.getStart(), end: node.end, text: node.text })
+    const add = kind => parts.push({ kind, index: node.getStart(), text: node.text })
     if (isText(node) || ts.isRegularExpressionLiteral(node) || ts.isJsxText(node))
       withoutLiterals += code.slice(withoutLiterals.length, node.getStart()) + blank(node.getText())
     if (isText(node)) add(isTitle(node) ? 'title' : 'literal')
@@ -132,8 +132,7 @@ export function partsOf(path, code) {
   visit(ts.createSourceFile(path, code, options, true))
   withoutLiterals += code.slice(withoutLiterals.length)
   const comments = /\/\*[\s\S]*?\*\/|\/\/(?<=^[ \t]*\/\/).*(?:\n[ \t]*\/\/.*)*|\/\/.*/gm
-  for (const { 0: text, index } of withoutLiterals.matchAll(comments))
-    parts.push({ kind: 'comment', index, end: index + text.length, text })
+  for (const { 0: text, index } of withoutLiterals.matchAll(comments)) parts.push({ kind: 'comment', index, text })
   return parts
 }
 

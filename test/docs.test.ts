@@ -1,4 +1,4 @@
-// The pages say what is true: their code is that of examples/ and their links lead somewhere.
+// The code and tables of each page match their sources, and its links work.
 
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
@@ -15,7 +15,7 @@ const tableOf = tableMaker(root, { ...meldkit, instruments, uses })
 const read = (page: string) => readFileSync(join(root, page), 'utf8')
 
 describe.each(pages(root))('%s', page => {
-  test('its code is what the examples say, its tables what the code says (npm run docs:sync writes them)', () => {
+  test('its code and tables are up to date (npm run docs:sync writes them)', () => {
     expect(syncPage(read(page), sourceReader(root), name => tableOf(name, page)).problems).toEqual([])
   })
 

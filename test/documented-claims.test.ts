@@ -117,7 +117,7 @@ describe('docs/store.md: handles', () => {
     expect(fields.filter(field => !('subscribe' in store[field]))).toEqual(['session'])
   })
 
-  test('store.subscribe watches eventual, causal, session and bounded fields, whose rows keep their identity', async () => {
+  test('store.subscribe watches eventual, causal, session and bounded fields, and keeps row identity', async () => {
     const store = await opened()
     const watched = ['bounded', 'causal', 'eventual', 'session'] as const
     let calls = 0

@@ -1,5 +1,4 @@
-// The entry points of scripts/entries.mjs. What needs the build is in `npm run check:package` and
-// `npm run check:released`.
+// The entry points of scripts/entries.mjs. `npm run check:package` has the checks that need a build.
 
 import { spawnSync } from 'node:child_process'
 import * as main from 'meldkit'

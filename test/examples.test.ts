@@ -1,11 +1,11 @@
-// Each file of examples/ runs, and so its assertions and its `// => value` comments hold (see support/claims.ts).
-// Folders in examples/ are whole programs with tests of their own, but for those of small ones.
+// Runs each file of examples/, with its assertions and `// => value` comments (see support/claims.ts). Larger programs
+// have their own folders and tests.
 
 import { expect, test } from 'vitest'
 import { isDeep, isSearch } from './support/depth'
 import { filesIn, root } from './support/source'
 
-/** These take as long as all others: one starts a database, one tries laws. */
+/** One starts a database, and the other checks laws. */
 const slow = ['postgres.ts', 'laws.ts']
 const files = ['.ts', '.tsx']
   .flatMap(ending => filesIn('examples', ending))

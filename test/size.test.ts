@@ -1,4 +1,4 @@
-// What an application ships for what it imports: minified and gzipped, with everything unused shaken away.
+// The bytes that an application ships for its imports: tree-shaken, minified and gzipped.
 
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'

@@ -1,19 +1,41 @@
-// The search of `npm run check:wording` finds phrases in prose, and ignores names and code.
+// The search of `npm run check:wording` finds unusual phrases and names, and ignores data.
 
 import { expect, test } from 'vitest'
-import { type Finding, findInHover, findInMessages, findInProse, findReleases } from '../scripts/wording.mjs'
+import { findInCode, findInHovers, findInProse, findInShell, findLongLines, findReleases } from '../scripts/wording.mjs'
 
-const phrasesOf = (found: Finding[]) => found.map(({ problem }) => problem.split('"')[1])
+const phrasesOf = (found: { problem: string }[]) => found.map(({ problem }) => problem.split('"')[1])
 
 test('a page is searched outside of its names, links and code', () => {
   const page = 'It gives\nback `others` [a link](ways.md), in place.\n```ts\nconst gone = 1 // a datum\n```'
   expect(phrasesOf(findInProse(page))).toEqual(['gives\nback', 'datum'])
 })
 
-test('a hover text is searched across its lines, and starts with a verb or a noun', () => {
-  expect(phrasesOf(findInHover('/**\n * What it has come\n * to. */'))).toContain('What …')
-  expect(findInHover('/** It gives\n * back a value. */')).toHaveLength(1)
-  expect(findInHover('/** Returns what was saved. */')).toEqual([])
+const inCode = (code: string, path = 'test/a.ts') => phrasesOf(findInCode(path, code))
+
+test('a comment is searched across its lines, and its sentences start with a verb or a noun', () => {
+  expect(inCode('/**\n * What it has come\n * to. */')).toContain('What …')
+  expect(inCode('/** It gives\n * back a value. */')).toHaveLength(1)
+  expect(inCode('f(\n  // It gives\n  // back a value.\n)')).toHaveLength(1)
+  expect(inCode('f() // Saved. Who waits is next.')).toEqual(['Who …'])
+  expect(inCode('/** Returns what was saved. */')).toEqual([])
+  expect(phrasesOf(findInShell('echo datum\n  # Begins anew.\n'))).toEqual(['anew'])
+})
+
+test('strings, patterns and expected values are not comments', () => {
+  expect(inCode("f('ws://datum', /[//]datum/, `/* datum */`) // => 'gone'")).toEqual([])
+})
+
+test('test titles are searched, but not test data', () => {
+  expect(inCode("test.each(['a datum'])('is followed in vain', () => f('a datum'))")).toEqual(['in vain'])
+  expect(inCode('describe(`$\u007bname} is told`, f)')).toEqual(['told'])
+})
+
+test('declared names are searched word by word', () => {
+  expect(inCode('function tellPeer(owed, allowed) { return peer.told }')).toEqual(['tellPeer', 'owed'])
+})
+
+test('a line has at most 120 characters', () => {
+  expect(findLongLines(`${'a'.repeat(120)}\n${'a'.repeat(121)}`)).toMatchObject([{ index: 121 }])
 })
 
 test('only the upgrade guide, the changelog and the internals name commits and earlier releases', () => {
@@ -26,10 +48,10 @@ test('only the upgrade guide, the changelog and the internals name commits and e
   ])
   for (const path of ['docs/upgrading.md', 'docs/internals/node.md', 'CHANGELOG.md'])
     expect(findReleases(path, page)).toEqual([])
-  expect(phrasesOf(findInHover('/** Release 4cafbd4 cannot read it. */'))).toEqual(['4cafbd4'])
+  expect(phrasesOf(findInHovers('/** Release 4cafbd4 cannot read it. */'))).toEqual(['4cafbd4'])
 })
 
-test('a message is a literal with a space, not a name or a comment', () => {
-  const code = "// Ask again.\nfail('gone', `The store $\u007bname} began anew.`)"
-  expect(phrasesOf(findInMessages(code))).toEqual(['anew'])
+test('a message is a literal of src/ with a space', () => {
+  const code = "fail('gone', `The store $\u007bname} began anew.`)"
+  expect(inCode(code, 'src/a.ts')).toEqual(['anew'])
 })

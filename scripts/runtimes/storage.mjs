@@ -1,4 +1,4 @@
-// What sqliteStorage must do on each real driver. It imports nothing of Node, so it also runs in a Durable Object.
+// Checks `sqliteStorage` on a real driver. It imports nothing from Node, so it also runs in a Durable Object.
 
 import { sqliteNames, sqliteStorage } from 'meldkit/storage/sqlite'
 

@@ -1,15 +1,15 @@
-// How to ask a server about itself without its client.
+// Queries the status of a server without its client library.
 
 import { once } from 'node:events'
 import { connect } from 'node:net'
 
-/** The answer of a server over HTTP as JSON; rejects within a second when there is none. */
+/** Resolves to the JSON body of a response. Rejects after a second without one. */
 export async function fetchJson(url: string, init: RequestInit = {}): Promise<Record<string, unknown>> {
   const response = await fetch(url, { ...init, signal: AbortSignal.timeout(1000) })
   return (await response.json()) as Record<string, unknown>
 }
 
-/** Asks until there is an answer. */
+/** Polls until there is a result. */
 export async function untilKnown<Value>(
   what: string,
   ask: () => Promise<Value | undefined>,
@@ -24,7 +24,7 @@ export async function untilKnown<Value>(
   }
 }
 
-/** The first that a server says to a line of text; rejects when nobody listens, or says anything within a second. */
+/** Sends a line of text, and resolves to the first reply. Rejects if the port is closed, or silent for a second. */
 export async function askText(port: number, line: string): Promise<string> {
   const socket = connect({ port, host: '127.0.0.1' })
   socket.setTimeout(1000, () => socket.destroy())

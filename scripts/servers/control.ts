@@ -1,11 +1,10 @@
-// How a second `npm run servers` talks to the one that runs: by a port of this machine. A process id alone would not
-// do; it may be another's by the time that somebody reads it.
+// Lets a second `npm run servers` stop the first, through a local port. A saved process id could have been reused.
 
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { freePorts } from './ports'
 
-/** Calls `stop` when it is asked to. Whoever asked hears the end of this process as that of the connection. */
+/** Calls `stop` on request. The connection stays open until this process exits, so the caller can wait for that. */
 export async function listenForStop(stop: () => void): Promise<number> {
   const [port] = await freePorts(1)
   const server = createServer(socket =>

@@ -8,17 +8,14 @@ import type { ServerNode } from './process'
 import { program } from './programs'
 
 export interface EtcdCluster extends ServerGroup {
-  /** The leader by what a majority says. */
+  /** Resolves to the leader that a majority reports. */
   readonly leader: () => Promise<ServerNode>
 }
 
 export interface EtcdOptions {
   /** Default 3. */
   readonly size?: number
-  /**
-   * Where the others reach a server that listens for them at this port: that of a proxy, to cut what comes to it from
-   * them.
-   */
+  /** Maps a server's peer port to the one that it advertises. Tests put a proxy there, to cut its inbound traffic. */
   readonly peerPort?: (listening: number) => Promise<number>
   /** More command-line options, without their dashes. */
   readonly flags?: Readonly<Record<string, string>>
@@ -55,7 +52,7 @@ export function startEtcd({ size = 3, peerPort, flags }: EtcdOptions = {}): Prom
         name,
         address: `127.0.0.1:${client}`,
         command: [program('etcd'), ...Object.entries(options).map(([option, value]) => `--${option}=${value}`)],
-        // Nobody else is in a cluster of this token. True only when there is a leader.
+        // The cluster token keeps foreign servers out. etcd is healthy only once it has a leader.
         isReady: async () => (await fetchJson(`${url(client)}/health`)).health === 'true',
       })
     })
@@ -64,10 +61,10 @@ export function startEtcd({ size = 3, peerPort, flags }: EtcdOptions = {}): Prom
 }
 
 async function leaderOf(nodes: readonly ServerNode[]): Promise<ServerNode | undefined> {
-  const told = await Promise.all(
+  const reported = await Promise.all(
     nodes.filter(node => node.isRunning()).map(node => statusOf(node).catch(() => undefined)),
   )
-  const known = told.filter(status => status !== undefined)
+  const known = reported.filter(status => status !== undefined)
   const leaders = new Set(known.map(({ leader }) => leader))
   if (2 * known.length <= nodes.length || leaders.size !== 1) return undefined
   return known.find(({ id, leader }) => id === leader)?.node

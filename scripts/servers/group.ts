@@ -7,7 +7,9 @@ export interface ServerGroup {
   readonly stop: () => Promise<void>
 }
 
-/** Starts what `build` adds. All anew with other ports when it fails, since somebody may have been faster at a port. */
+/**
+ * Starts the servers that `build` adds. Retries with new ports on failure, since another process may have taken one.
+ */
 export async function startGroup<Group extends ServerGroup>(
   label: string,
   build: (pen: Pen) => Promise<Omit<Group, 'stop'>>,

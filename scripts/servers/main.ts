@@ -1,5 +1,4 @@
-// `npm run servers`: real servers on free ports of this machine until Ctrl-C, `npm run servers -- --stop`, or the end
-// of who started it.
+// `npm run servers` runs real servers on free local ports, until Ctrl-C, `-- --stop`, or the exit of its parent.
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -15,13 +14,13 @@ npm run servers -- --stop             ends what runs
 
 Their data are in a temporary folder and go with them. The addresses are in .generated/servers.json, too.`
 
-/** What runs: the port that hears when to stop, and the addresses by kind. */
+/** The control port, and the addresses of the running servers by kind. */
 interface Running {
   readonly control: number
   readonly addresses: Readonly<Record<string, readonly string[]>>
 }
 
-/** Runs the command in the project's folder; gives its exit code. */
+/** Runs the command in the project's folder, and resolves to its exit code. */
 export async function main(root: string, args: readonly string[]): Promise<number> {
   const file = join(root, '.generated', 'servers.json')
   try {
@@ -75,18 +74,18 @@ async function serve(file: string, wanted: readonly Kind[]): Promise<void> {
   }
 }
 
-/** When nobody wants the servers any more: somebody says so, or whoever started this is gone. */
+/** Detects when the servers must stop: on request, on a signal, or when the parent process exits. */
 function endOfUse() {
   const parent = process.ppid
   let over = false
-  let tell: (why: string) => void
+  let finish: (why: string) => void
   const reason = new Promise<string>(resolve => {
-    tell = resolve
+    finish = resolve
   })
   function end(why: string): void {
     over = true
     clearInterval(watch)
-    tell(why)
+    finish(why)
   }
   const watch = setInterval(() => process.ppid !== parent && end('who started them is gone'), 250)
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => end(signal))

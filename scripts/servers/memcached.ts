@@ -1,4 +1,4 @@
-// memcached servers that know nothing of each other.
+// Independent memcached servers.
 
 import { userInfo } from 'node:os'
 import { askText } from './ask'
@@ -13,7 +13,7 @@ export function startMemcached(size = 1, flags: readonly string[] = []): Promise
       pen.add({
         name: `memcached-${at + 1}`,
         address: `127.0.0.1:${port}`,
-        // It refuses to run as root unless told so.
+        // memcached runs as root only with an explicit user.
         command: [
           program('memcached'),
           ...['--listen=127.0.0.1', `--port=${port}`, '--udp-port=0', '--memory-limit=64'],

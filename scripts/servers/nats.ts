@@ -71,7 +71,7 @@ function configuration(member: Member, members: readonly Member[], folder: strin
   const { messageBytesMax = 1024 * 1024, storeBytesMax = 1e9 } = limits
   const { name, client, monitor, route } = member
   const routes = members.filter(other => other !== member).map(other => `"nats://127.0.0.1:${other.route}"`)
-  // Clients are not told of the other servers: a test that puts a proxy between must not be passed by.
+  // Servers do not advertise each other, or clients could bypass the proxy of a test.
   const cluster = `cluster {
     name: "${basename(folder)}", listen: "127.0.0.1:${route}", routes: [${routes.join()}], no_advertise: true
   }`

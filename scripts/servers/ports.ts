@@ -1,5 +1,4 @@
-// Free ports of this machine, below those that the system hands out to whoever connects: so a server that was killed
-// finds its own again.
+// Finds free local ports below the ephemeral range, so that a killed server can restart on the same port.
 
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
@@ -8,7 +7,7 @@ import { createServer } from 'node:net'
 const lowest = 10_000
 const highest = 32_000
 
-/** So many different ones. Nothing holds them: who else takes one in the meantime makes the start fail. */
+/** Resolves to distinct ports. They are not reserved, so another process can still take one. */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const found = new Set<number>()
   for (let attempt = 0; found.size < count; attempt++) {

@@ -40,7 +40,7 @@ export function startPostgres({ isSynced = false } = {}): Promise<PostgresServer
   })
 }
 
-/** A server that does not run yet, with the data that a program of PostgreSQL has made for it. */
+/** Prepares a data folder with a PostgreSQL program, and adds a server for it that is not started yet. */
 async function added(
   pen: Pen,
   name: string,
@@ -57,7 +57,7 @@ async function added(
     listen_addresses: '127.0.0.1',
     port,
     unix_socket_directories: '',
-    // What was written survives the death of the server all the same, only not that of the machine.
+    // Without fsync, data still survives a crash of the server, but not one of the machine.
     fsync: isSynced ? 'on' : 'off',
   }
   const given = Object.entries(settings).flatMap(([name, value]) => ['-c', `${name}=${value}`])
@@ -65,18 +65,19 @@ async function added(
     name,
     address: `127.0.0.1:${port}`,
     command: [...asOwner, program('postgres'), '-D', data, ...given] as [string, ...string[]],
-    // Its eighth line says so, of a standby with another word; its first is the process.
+    // The pid file has the process id on line 1, and the status on line 8.
     async isReady(pid) {
       const lines = readFileSync(join(data, 'postmaster.pid'), 'utf8').split('\n')
       return lines[0] === String(pid) && ['ready', 'standby'].includes(lines[7]?.trim() ?? '')
     },
-    // At once, but it gives back the memory that it shares with its own children.
+    // Stops at once, but frees the shared memory, unlike SIGKILL.
     ends: 'SIGQUIT',
   })
 }
 
 /**
- * PostgreSQL does not run as root: what to put before a command, so that it runs as its own user and owns the folder.
+ * PostgreSQL does not run as root. Hands the folder to its user, and returns a command prefix that switches to that
+ * user.
  */
 export function ownerOf(folder: string): readonly string[] {
   if (process.getuid?.() !== 0) return []

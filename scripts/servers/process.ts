@@ -1,5 +1,5 @@
-// Server processes of ours, each with a port of this machine and a folder of its own. They end with this process,
-// however it ends, and only what was started here is ended.
+// Runs server processes, each with a local port and its own folder. They stop when this process ends, even if it is
+// killed. No other process is ever signalled.
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -13,9 +13,9 @@ export interface Recipe {
   /** Where clients find it, as `127.0.0.1:4001`. */
   readonly address: string
   readonly command: readonly [program: string, ...args: readonly string[]]
-  /** Whether this very process serves; somebody else may answer at its port. */
+  /** True if this process is serving. Another process may be answering on its port. */
   readonly isReady: (pid: number) => Promise<boolean>
-  /** What ends it for good. Default `SIGKILL`: what it holds is thrown away. */
+  /** The signal for the final stop. Default `SIGKILL`, since the data is discarded. */
   readonly ends?: NodeJS.Signals
 }
 
@@ -25,9 +25,9 @@ export interface ServerNode {
   readonly address: string
   readonly port: number
   readonly isRunning: () => boolean
-  /** Resolves when it serves. Rejects when it ends before, or does not serve within the time. */
+  /** Resolves once the server is ready. Rejects if it exits first, or times out. */
   readonly start: (withinMs?: number) => Promise<void>
-  /** Ends it by SIGKILL; resolves when it is gone. */
+  /** Sends SIGKILL, and resolves once the process has exited. */
   readonly kill: () => Promise<void>
   /** Stops the process where it stands, by SIGSTOP: connections stay open, and nothing answers. */
   readonly pause: () => void
@@ -43,8 +43,8 @@ export interface Pen {
 }
 
 /**
- * Outlives us for a moment: reads what was started and has ended, and when we are gone ends the rest and removes the
- * folder. A shell, since it must not need anything that we have.
+ * A watchdog that tracks which servers run. When its input closes, it stops them and removes the folder. It is a shell
+ * script, so that it works after this process has died.
  */
 const guard = `
   left=''
@@ -90,7 +90,7 @@ export function openPen(label: string): Pen {
   }
 }
 
-/** Folders here are in memory: data outlive their server as on a disk, and a busy disk makes nobody slow. */
+/** A folder in memory: data survives a server's restart, and a busy disk cannot slow down the tests. */
 const memory = '/dev/shm'
 
 /** Containers often have 64 MB there, which is too little. */
@@ -103,7 +103,7 @@ function isRoomy(folder: string): boolean {
   }
 }
 
-function serverNode(recipe: Recipe, log: string, tell: (line: string) => void) {
+function serverNode(recipe: Recipe, log: string, notifyGuard: (line: string) => void) {
   const { name, address, isReady, ends = 'SIGKILL' } = recipe
   let child: ChildProcess | undefined
 
@@ -125,8 +125,8 @@ function serverNode(recipe: Recipe, log: string, tell: (line: string) => void) {
       if (child !== undefined && isRunning(child)) throw new Error(`${name} runs already.`)
       child = await launch(recipe.command, log)
       const { pid } = child
-      tell(`started ${pid} ${ends.slice(3)}\n`)
-      child.once('exit', () => tell(`ended ${pid}\n`))
+      notifyGuard(`started ${pid} ${ends.slice(3)}\n`)
+      child.once('exit', () => notifyGuard(`ended ${pid}\n`))
       const until = performance.now() + withinMs
       while (!(await isReady(pid as number).catch(() => false))) {
         if (!isRunning(child)) throw new Error(`${name} ended before it served:\n${lastOf(log)}`)
@@ -141,7 +141,7 @@ function serverNode(recipe: Recipe, log: string, tell: (line: string) => void) {
   return { node, end: () => end(ends) }
 }
 
-/** Also in a session of its own: it is for us to end it. */
+/** The server gets its own session, so that Ctrl-C does not reach it. */
 async function launch([program, ...args]: Recipe['command'], log: string): Promise<ChildProcess> {
   const output = openSync(log, 'a')
   const child = spawn(program, args, { stdio: ['ignore', output, output], detached: true, cwd: '/' })

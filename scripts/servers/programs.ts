@@ -1,4 +1,4 @@
-// Which servers are installed here, and what to do about those that are not.
+// Finds the installed servers, and explains how to install missing ones.
 
 import { accessSync, constants, readdirSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
@@ -19,30 +19,27 @@ export type Kind = keyof typeof packages
 
 export const kinds = Object.keys(packages) as readonly Kind[]
 
-/** Where a program is; undefined if it is not here. */
+/** Returns the path of a program, or undefined if it is not installed. */
 export function findProgram(name: string): string | undefined {
   return folders()
     .map(folder => join(folder, name))
     .find(isProgram)
 }
 
-/** Where a program is that `missing` did not name. */
+/** Returns the path of a program that must be installed. */
 export function program(name: string): string {
   const found = findProgram(name)
   if (found === undefined) throw new Error(`There is no ${name} here.`)
   return found
 }
 
-/** What to install for a server; undefined if it is here. */
+/** Returns installation advice, or undefined if the server is installed. */
 export function missing(kind: Kind | keyof typeof proxies): string | undefined {
   const { program, from } = { ...packages, ...proxies }[kind]
   return findProgram(program) === undefined ? `There is no ${kind} here (apt-get install ${from}).` : undefined
 }
 
-/**
- * For tests: whether all these servers are here. Says which are not, and throws instead where REQUIRE_SERVERS=1 asks
- * for them.
- */
+/** True if all these servers are installed. Prints the missing ones, or throws if REQUIRE_SERVERS=1. */
 export function haveServers(...wanted: readonly (Kind | keyof typeof proxies)[]): boolean {
   const reasons = wanted.map(missing).filter(reason => reason !== undefined)
   if (reasons.length > 0 && process.env.REQUIRE_SERVERS === '1')
@@ -51,7 +48,7 @@ export function haveServers(...wanted: readonly (Kind | keyof typeof proxies)[])
   return reasons.length === 0
 }
 
-/** Also where Debian puts servers, which is not on everybody's path; the newest PostgreSQL first. */
+/** Returns PATH and Debian's folders for servers, with the newest PostgreSQL first. */
 function folders(): readonly string[] {
   const postgres = '/usr/lib/postgresql'
   return [

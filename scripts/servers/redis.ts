@@ -1,4 +1,4 @@
-// Redis servers that know nothing of each other and keep nothing on disk.
+// Independent Redis servers without persistence.
 
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

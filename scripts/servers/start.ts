@@ -16,5 +16,5 @@ const starts: Readonly<Record<Kind, () => Promise<ServerGroup>>> = {
   postgres: startPostgres,
 }
 
-/** As many of a kind as its users mostly need. */
+/** Starts the default number of servers of one kind. */
 export const startServers = (kind: Kind): Promise<ServerGroup> => starts[kind]()

@@ -103,7 +103,7 @@ const isError = (node: ts.ClassLikeDeclaration): boolean =>
     ({ token, types }) => token === ts.SyntaxKind.ExtendsKeyword && /Error$/.test(types[0]?.expression.getText() ?? ''),
   ) ?? false
 
-/** A class that is only a way to allocate: nothing but a constructor, unseen outside of its file. */
+/** A private class with only a constructor, used to allocate objects of one shape. */
 const isRecord = (node: ts.ClassLikeDeclaration): boolean =>
   node.heritageClauses?.every(({ token }) => token === ts.SyntaxKind.ImplementsKeyword) !== false &&
   node.members.length > 0 &&
@@ -132,7 +132,7 @@ function put(graph: Map<string, Set<string>>, from: string, to: string): void {
   graph.set(from, (graph.get(from) ?? new Set()).add(to))
 }
 
-/** Each back edge of a depth-first search, told as the path that it closes. */
+/** Returns the cycle that each back edge of a depth-first search closes. */
 function cyclesIn(graph: ReadonlyMap<string, ReadonlySet<string>>): string[] {
   const found: string[] = []
   const done = new Set<string>()

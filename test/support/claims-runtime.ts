@@ -1,4 +1,4 @@
-// What the rewritten claims of examples and docstrings call; see claims.ts.
+// The assertions that claims.ts inserts for `// =>` comments.
 
 import assert from 'node:assert/strict'
 

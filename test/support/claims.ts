@@ -1,7 +1,6 @@
-// Makes the comments of examples true or the tests red: in examples/ and in docstrings a line `expression // => value`
-// claims what the expression gives, and this vite plugin rewrites it into an assertion before the file runs.
-// `// => throws InvariantError` claims an error by its name or code. A constant may carry a claim too:
-// `const n = f() // => 3`. Values are compared as JSON would show them, so `['a']` also fits a set.
+// A Vite plugin that turns each `expression // => value` in examples and doc comments into an assertion, called a
+// claim. `// => throws InvariantError` expects an error by its name or code. A constant may have a claim too:
+// `const n = f() // => 3`. Values are compared as JSON, so `['a']` also matches a set.
 
 import { fileURLToPath } from 'node:url'
 import ts from 'typescript'
@@ -51,7 +50,8 @@ export function assertClaims(code: string, name = 'claims.ts'): string {
     )
   }
   if (edits.length === 0) return code
-  return `import { claim as __claim, claimThrows as __claimThrows } from ${JSON.stringify(runtime)};${apply(code, edits)}`
+  const imports = `import { claim as __claim, claimThrows as __claimThrows } from ${JSON.stringify(runtime)};`
+  return imports + apply(code, edits)
 }
 
 /** The claim in the comment that ends the statement's last line. */

@@ -1,4 +1,4 @@
-// What the tests of pages look for: tags that do not match, and anything that a page would load or run from outside.
+// Checks generated HTML for unbalanced tags and external resources.
 
 const voids = new Set(['meta', 'link', 'br', 'img', 'input', 'hr'])
 
@@ -20,13 +20,13 @@ export function tagProblems(html: string): string[] {
   return [...problems, ...open.map(name => `<${name}> is open`)]
 }
 
-/** What a page would fetch: nothing may be. */
+/** Returns the external resources that a page would fetch. */
 export function outsideReferences(html: string): string[] {
   const references = /https?:|\bsrc=|@import|<link|url\((?!#)|href="(?!#)/g
   return [...html.matchAll(references)].map(([found]) => found)
 }
 
-/** Texts that must stay texts. */
+/** Inputs that a page must escape. */
 export const hostileTexts = [
   '</script><script>alert(1)</script>',
   '"><img src=x onerror=alert(1)>',

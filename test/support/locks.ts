@@ -2,7 +2,7 @@
 
 import type { LocksLike } from 'meldkit/storage/indexed-db'
 
-/** As browsers have them: one holder a name, the others in a row. */
+/** Each name has one holder, and further requests wait in order. */
 export function fakeLocks(): LocksLike {
   const rows = new Map<string, Promise<unknown>>()
   return {

@@ -1,11 +1,10 @@
-// The rules of purity, as functions from sources to complaints; test/purity.test.ts runs them on src/ and on small bad
-// sources. What depends on the moment, the machine or the locale would make replicas differ, so it comes in as an
-// argument.
+// Finds impure code, for test/purity.test.ts. Values that depend on the time, the machine or the locale would make
+// replicas diverge, so they must be arguments.
 
 import ts from 'typescript'
 import { place, type Source, walk } from './source'
 
-// What only browsers or only Node have, such as `window`, does not compile in src/ and needs no rule.
+// Globals of only one platform, such as `window`, need no rule: they do not compile in pure code.
 const globals = new Set([
   ...['Date', 'performance', 'crypto', 'process', 'console', 'Intl', 'globalThis'],
   ...['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'requestAnimationFrame', 'clearTimeout'],
@@ -13,7 +12,7 @@ const globals = new Set([
   ...['WeakRef', 'FinalizationRegistry', 'fetch', 'eval', 'Function'],
 ])
 
-/** The functions of Math that give the same bits on every engine; the others may differ in the last one. */
+/** The functions of Math that return the same bits on every engine. The rest may differ in the last bit. */
 const exactMath = new Set([
   ...['abs', 'ceil', 'clz32', 'floor', 'fround', 'imul', 'max', 'min', 'round', 'sign', 'sqrt', 'trunc'],
 ])
@@ -24,7 +23,7 @@ const localeMethods = new Set([
   ...['toLocaleDateString', 'toLocaleTimeString'],
 ])
 
-/** A file that nowhere looks like this need not be gone through. */
+/** A quick filter: files without a match need no walk. */
 const suspicious = new RegExp(
   [
     `\\b(${[...globals, ...localeMethods].join('|')})\\b`,
@@ -39,7 +38,7 @@ export function purityProblems(file: Source): string[] {
   const complain = (node: ts.Node, what: string) => problems.push(`${place(file, node)}: ${what}`)
   if (suspicious.test(file.text))
     walk(file.tree, node => {
-      // What appears in types only does nothing at run time.
+      // Types have no effect at run time.
       if (ts.isTypeNode(node) || ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node)) return false
       const complaint = globalProblem(node) ?? mathProblem(node) ?? methodProblem(node)
       if (complaint !== undefined) complain(node, complaint)
@@ -56,14 +55,14 @@ function globalProblem(node: ts.Node): string | undefined {
   return `no ${node.text}`
 }
 
-/** Whether the identifier is that of `new Date(+time)`, which reads neither the clock nor the time zone. */
+/** True for the identifier in `new Date(+time)`, which reads neither the clock nor the time zone. */
 function isDateOfNumber({ parent, text }: ts.Identifier): boolean {
   if (text !== 'Date' || !ts.isNewExpression(parent) || parent.arguments?.length !== 1) return false
   const [time] = parent.arguments
   return time !== undefined && ts.isPrefixUnaryExpression(time) && time.operator === ts.SyntaxKind.PlusToken
 }
 
-/** Whether the identifier names a member (`a.Date`, `{ Date: 1 }`) instead of a variable. */
+/** True if the identifier names a property (`a.Date`, `{ Date: 1 }`) instead of a variable. */
 function isPropertyName(node: ts.Identifier): boolean {
   const { parent } = node
   if (ts.isPropertyAccessExpression(parent)) return parent.name === node
@@ -93,11 +92,11 @@ function methodProblem(node: ts.Node): string | undefined {
   return `no .${node.name.text}; it depends on the locale or on Unicode tables`
 }
 
-/** Complaints about what a module could change behind the back of its callers. */
+/** Reports mutable module state. */
 function stateProblems(list: ts.VariableDeclarationList, complain: (node: ts.Node, what: string) => void): void {
   if (!(list.flags & ts.NodeFlags.Const)) complain(list, 'no let or var at the top of a module')
   for (const { initializer, type } of list.declarations) {
-    // The compiler keeps `readonly` types, and named ones: all of ours are readonly.
+    // The compiler protects `readonly` types. Named types count too, since all of ours are readonly.
     if (initializer && !isReadonlyType(type)) mutableProblems(initializer, complain)
   }
 }
@@ -118,7 +117,7 @@ function mutableProblems(node: ts.Node, complain: (node: ts.Node, what: string) 
       complain(part, `a module's ${part.expression.getText()} can change; give it a Readonly type or pass it in`)
       return false
     }
-    // An argument is the callee's affair: `define(['a'])` keeps nothing in the module.
+    // Arguments are not module state: `define(['a'])` keeps no array here.
     if (ts.isCallExpression(part)) return false
     const isEmptyObject = ts.isObjectLiteralExpression(part) && part.properties.length === 0
     if ((!isEmptyObject && !ts.isArrayLiteralExpression(part)) || isFreeze(part.parent)) return undefined

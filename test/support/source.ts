@@ -31,13 +31,13 @@ export function sources(): Source[] {
   return filesIn('src', '.ts').map(path => source(path, readFileSync(`${root}src/${path}`, 'utf8')))
 }
 
-/** Calls `visit` for the node and all below it, until it gives false, which leaves out what is below. */
+/** Visits a node and its descendants. If `visit` returns false, the children of that node are skipped. */
 export function walk(node: ts.Node, visit: (node: ts.Node) => boolean | undefined): void {
   if (visit(node) === false) return
   ts.forEachChild(node, child => walk(child, visit))
 }
 
-/** `path:line`, to find the place of a complaint. */
+/** Returns the `path:line` of a node. */
 export function place({ path, tree }: Source, node: ts.Node): string {
   return `src/${path}:${tree.getLineAndCharacterOfPosition(node.getStart(tree)).line + 1}`
 }

@@ -1,9 +1,8 @@
-// Counts work instead of measuring time: how often functions, loops and branches of src/ are run, as V8 counts them for
-// coverage. The count is the same on every machine. What engines do inside a built-in, such as copying an array, counts
-// as nothing.
+// Counts work instead of measuring time: how often the functions, loops and branches of src/ run, from V8's coverage
+// counters. The count is the same on every machine. Work inside a built-in, such as copying an array, is not counted.
 //
-// V8 counts blocks of what is compiled after it was told to, so the files that use this (`*.cost.test.ts`) are a
-// project of their own, which loads this file before src/.
+// V8 only counts code that it compiles after coverage has started. So `*.cost.test.ts` files are a separate project,
+// which loads this file before src/.
 
 import { type Profiler, Session } from 'node:inspector'
 
@@ -12,7 +11,7 @@ session.connect()
 session.post('Profiler.enable')
 session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
 
-/** The steps since it was asked last. */
+/** Returns the steps since the last call. */
 function taken(): number {
   let scripts: readonly Profiler.ScriptCoverage[] = []
   session.post('Profiler.takePreciseCoverage', (error, { result }) => {
@@ -39,9 +38,9 @@ export async function stepsOfAsync(work: () => Promise<unknown>): Promise<number
   return taken()
 }
 
-/** How many times as many steps the work takes for twice the size: 2 if it grows evenly, 4 if with the square. */
+/** Returns the factor by which the steps grow when the size doubles: 2 for linear work, 4 for quadratic. */
 export function growth(work: (size: number) => unknown, size: number): number {
-  // What is made once, such as a table, counts for neither.
+  // A warm-up, so that one-time setup is not counted.
   work(size)
   const [once, twice] = [stepsOf(() => work(size)), stepsOf(() => work(2 * size))]
   return twice / once

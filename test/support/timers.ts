@@ -1,12 +1,11 @@
-// Timers that a test looks for, by how long they run. All others of the process, which other files may have left, are
-// not touched.
+// Intercepts timers by their delay. Other timers, such as those of other test files, run normally.
 
 import { vi } from 'vitest'
 
-/** Holds back the timers that run as long as `isOurs` says, until `end`. */
+/** Holds the timers whose delay matches `isOurs`, until `end` is called. */
 export function heldTimers(isOurs: (ms: number) => boolean): {
   readonly count: () => number
-  /** Lets them run out. */
+  /** Runs the held timers. */
   readonly fire: () => void
   readonly end: () => void
 } {

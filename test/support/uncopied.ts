@@ -1,4 +1,4 @@
-// A storage in memory that hands writers over from one start to the next, as a browser's does while a tab is reloaded.
+// Marks a storage as never copied, so that a restarted store may reuse its writer ids, as a reloaded tab does.
 
 import type { Storage, StorageSession, WaitingForLock } from 'meldkit/store'
 

@@ -9,7 +9,7 @@ export interface VirtualTime {
   /** The same time, for the `clock` option of a store. */
   readonly clock: Clock
   readonly now: () => number
-  /** Returns a function that tells the virtual milliseconds since this call. */
+  /** Returns a function that reports the virtual milliseconds since this call. */
   readonly stopwatch: () => () => number
   /** Runs the timers that are due within `ms`, and what follows from each. */
   readonly pass: (ms: number) => Promise<void>

@@ -1,17 +1,11 @@
-// Shares work out to threads that run the program anew: for long runs over many schedules.
+// A pool of worker threads for long simulations.
 
 import { Worker } from 'node:worker_threads'
 
-/**
- * Those without work, kept for the next: a new one would compile everything once more. They do not keep the process
- * alive.
- */
+/** Idle workers are reused, since a new one would compile everything again. They do not keep the process alive. */
 const idle: Worker[] = []
 
-/**
- * Gives jobs to workers that run `program` until there are no more, or `take` says that it is enough. Each job is
- * answered by one result.
- */
+/** Sends jobs to workers that run `program`, until none is left or `take` ends the run. Each job has one result. */
 export async function share<Job, Result>(
   program: URL,
   jobs: Iterator<Job>,

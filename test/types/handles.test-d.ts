@@ -1,4 +1,4 @@
-// What each of the seven guarantees promises by its handle, and what it refuses.
+// The methods that the handle of each guarantee has, and those that it must lack.
 
 import { describe, expectTypeOf, test } from 'vitest'
 import {
@@ -72,7 +72,7 @@ test('a handle has the name of its guarantee', () => {
 })
 
 describe('weak', () => {
-  test('shows what stores say, by their names', () => {
+  test('shows the value of each store by its name', () => {
     expectTypeOf(shop.where.value).toEqualTypeOf<ReadonlyMap<string, Point>>()
     expectTypeOf(shop.signal.value).toExtend<'stop' | 'go'>()
     expectTypeOf(shop.where.change(where => where.set({ x: 0, y: 0 }))).toEqualTypeOf<Applied>()
@@ -80,8 +80,8 @@ describe('weak', () => {
     shop.where.subscribe(where => expectTypeOf(where.get('ann')).toEqualTypeOf<Point | undefined>())
   })
 
-  test('promises nobody anything', () => {
-    // @ts-expect-error: nobody says who has got it
+  test('offers no delivery guarantee', () => {
+    // @ts-expect-error: weak writes have no receipt
     shop.where.change(where => where.leave()).reached
     // @ts-expect-error: there is nobody to be asked
     shop.where.read
@@ -95,7 +95,7 @@ describe('weak', () => {
 })
 
 describe('eventual and causal', () => {
-  test('are here at once, and a change gives a receipt', () => {
+  test('are read synchronously, and a change returns a receipt', () => {
     expectTypeOf(shop.cart.value).toEqualTypeOf<ReadonlySet<string>>()
     expectTypeOf(shop.notes.value).toEqualTypeOf<string>()
     const receipt = shop.cart.change(cart => cart.add('milk'))
@@ -105,7 +105,7 @@ describe('eventual and causal', () => {
     shop.notes.why(['a'])
   })
 
-  test('do not say more than they know', () => {
+  test('lack the methods of stronger guarantees', () => {
     // @ts-expect-error: what is here is the value, and nobody is asked
     shop.cart.read
     // @ts-expect-error: a mutator, not a value
@@ -123,7 +123,7 @@ describe('eventual and causal', () => {
 })
 
 describe('session', () => {
-  test('is read with a token, and gives one', async () => {
+  test('is read with a token, and returns one', async () => {
     const read = await shop.profile.read()
     if (read.kind !== 'ok') return
     const { value, token } = read.value
@@ -134,7 +134,7 @@ describe('session', () => {
     await shop.profile.read({ token: written.token, deadline: '1s' })
   })
 
-  test('has no value for who brings no token', () => {
+  test('cannot be read without a token', () => {
     // @ts-expect-error: what is here may be older than what the reader has seen
     shop.profile.value
     // @ts-expect-error: nor can it be listened to
@@ -147,7 +147,7 @@ describe('session', () => {
 })
 
 describe('bounded', () => {
-  test('says with each read whether it is young enough', () => {
+  test('reports with each read if the value is fresh', () => {
     const read = shop.price.value
     if (read.kind === 'fresh') expectTypeOf(read).toEqualTypeOf<Fresh<number>>()
     else expectTypeOf(read).toEqualTypeOf<TooStale>()
@@ -156,8 +156,8 @@ describe('bounded', () => {
     expectTypeOf(shop.price.change(price => price.set(3))).toEqualTypeOf<Receipt>()
   })
 
-  test('gives an old value only where that was declared', () => {
-    // @ts-expect-error: it may be too old, and then there is none
+  test('returns a stale value only if the schema allows it', () => {
+    // @ts-expect-error: a stale read has no value
     shop.price.value.value
     const { value } = shop.rates.value
     expectTypeOf(value).toEqualTypeOf<ReadonlyMap<string, number> | undefined>()
@@ -168,14 +168,14 @@ describe('bounded', () => {
 })
 
 describe('quorum', () => {
-  test('is read and written by asking', () => {
+  test('is read and written asynchronously', () => {
     expectTypeOf(shop.motd.read()).toEqualTypeOf<Promise<Outcome<string>>>()
     expectTypeOf(shop.motd.write('hi', { deadline: '1s' })).toEqualTypeOf<Promise<Outcome<string>>>()
     const added = shop.tags.change((tags, value) => value.has('new') || tags.add('new'))
     expectTypeOf(added).toEqualTypeOf<Promise<Outcome<ReadonlySet<string>>>>()
   })
 
-  test('has no plain value here, and no update that two writers could not break', () => {
+  test('has no local value and no atomic update', () => {
     expectTypeOf(shop.motd.value).toEqualTypeOf<LiveValue<string>>()
     shop.tags.subscribe(live => expectTypeOf(live).toEqualTypeOf<LiveValue<ReadonlySet<string>>>())
     // @ts-expect-error: another may write between the read and the write: that is strong
@@ -188,7 +188,7 @@ describe('quorum', () => {
 })
 
 describe('strong', () => {
-  test('is read and updated by outcomes', () => {
+  test('reads and updates resolve to outcomes', () => {
     expectTypeOf(shop.stock.read()).toEqualTypeOf<Promise<Outcome<number>>>()
     expectTypeOf(shop.stock.update(n => n - 1)).toEqualTypeOf<Promise<Outcome<number>>>()
     const served = shop.queue.change((queue, { names }) => {
@@ -199,12 +199,12 @@ describe('strong', () => {
     expectTypeOf(shop.queue.change(queue => queue.names.remove('ann'))).toEqualTypeOf<Promise<Outcome<void>>>()
   })
 
-  test('has no plain value here, and no write that has not seen what it replaces', () => {
-    // @ts-expect-error: only a majority can say what it is
+  test('has no local value and no blind write', () => {
+    // @ts-expect-error: reading needs a majority
     shop.queue.value.served
     // @ts-expect-error: an update is a function of the value
     void shop.stock.update(9)
-    // @ts-expect-error: what others wrote would be lost
+    // @ts-expect-error: a blind write would lose concurrent updates
     shop.stock.write
     // @ts-expect-error: `f` runs several times, so it cannot wait
     void shop.stock.update(async n => n - 1)

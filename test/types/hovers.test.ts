@@ -1,20 +1,22 @@
-// What an editor shows: types that a person can read where the pointer rests on a name, and errors that say how to
-// correct a mistake.
+// An editor shows readable types on hover, and type errors that explain the fix.
 
 import ts from 'typescript'
 import { describe, expect, test } from 'vitest'
 import { root } from '../support/source'
 
 const example = `
-import { addWinsSet, assume, bounded, causal, enableWinsFlag, eventual, lwwRegister, orMap, pnCounter, presence, quorum, register, session, strong, struct, type Value, weak } from 'meldkit'
+import { addWinsSet, assume, bounded, causal, enableWinsFlag, eventual, lwwRegister, orMap, pnCounter } from 'meldkit'
+import { presence, quorum, register, session, strong, struct, type Value, weak } from 'meldkit'
 import { useField } from 'meldkit/react'
 import { open, type Store } from 'meldkit/store'
 const Todo = struct({ title: lwwRegister(''), done: enableWinsFlag() })
 const Todos = orMap(Todo)
 type Board = Value<typeof Todos>
 const schema = {
-  where: weak(presence<string>()), cart: eventual(addWinsSet<string>()), likes: causal(pnCounter()), me: session(lwwRegister('')),
-  price: bounded(lwwRegister(0), { staleness: '5s', otherwise: 'serve' }), motd: quorum(register('')), stock: strong(register(10)),
+  where: weak(presence<string>()), cart: eventual(addWinsSet<string>()),
+  likes: causal(pnCounter()), me: session(lwwRegister('')),
+  price: bounded(lwwRegister(0), { staleness: '5s', otherwise: 'serve' }),
+  motd: quorum(register('')), stock: strong(register(10)),
 }
 declare const shop: Store<typeof schema>
 const { where, cart, likes, me, price, motd, stock } = shop
@@ -28,7 +30,7 @@ const receipt = cart.change(cart => cart.add('milk'))
 useField(me)
 `
 
-/** What the compiler looks at. */
+/** The current input of the compiler. */
 let code = example
 const file = `${root}test/types/hovers-of.ts`
 const config = ts.parseJsonConfigFileContent({ extends: `${root}tsconfig.node.json` }, ts.sys, `${root}test/types`)
@@ -56,7 +58,7 @@ function hover(name: string): string {
   return ts.displayPartsToString(parts).replaceAll(/\s+/g, ' ')
 }
 
-/** What the compiler says of a program. */
+/** Returns the compiler's messages for a program. */
 function errorsOf(program: string): readonly string[] {
   code = program
   return service.getSemanticDiagnostics(file).map(({ messageText }) => {
@@ -89,7 +91,7 @@ describe('a name', () => {
   })
 })
 
-test('what does not compile says why, and nothing else is wrong', () => {
+test('each mistake is explained, and the rest compiles', () => {
   expect(errorsOf(example)).toEqual([
     expect.stringContaining(
       `Type 'SessionHandle<LwwRegister<string>>' is missing the following properties from type 'Live<`,
@@ -118,7 +120,7 @@ describe('a mistake in a schema', () => {
       `Type 'Eventual<Text>' is not assignable to type '"close is reserved by the store: rename the field"'.`,
     ],
     ['text()', `type 'Text' is not assignable to parameter of type '"name the field: { notes: eventual(text()) }"'.`],
-  ])('%s is one line that says how to correct it', (schema, message) => {
+  ])('%s is one line that explains the fix', (schema, message) => {
     const names = 'addWinsSet, enableWinsFlag, eventual, list, lwwMap, lwwRegister, pnCounter, strong, text'
     const errors = errorsOf(
       `import { ${names} } from 'meldkit'\nimport { open } from 'meldkit/store'\nopen(${schema}, { replica: 'a' })`,

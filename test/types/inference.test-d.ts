@@ -1,4 +1,4 @@
-// What the types say about descriptors: State, Value and Edit follow from the descriptor, to any depth.
+// State, Value and Edit are inferred from a data type's descriptor, to any depth.
 
 import * as v from 'valibot'
 import { describe, expectTypeOf, test } from 'vitest'
@@ -165,7 +165,7 @@ describe('Edit', () => {
 })
 
 describe('State', () => {
-  test('of two descriptors of one type is one type, and that of others another', () => {
+  test('is the same for two descriptors of one data type, and differs between data types', () => {
     expectTypeOf<State<PnCounter>>().not.toEqualTypeOf<State<EnableWinsFlag>>()
     expectTypeOf(board.state).toEqualTypeOf<State<typeof Board>>()
   })
@@ -195,7 +195,7 @@ describe('descriptors', () => {
     expectTypeOf(struct({}).kind).toExtend<Kind>()
   })
 
-  test('of sets hold scalars, all of them if nothing is said', () => {
+  test('of sets hold any scalar by default', () => {
     expectTypeOf(addWinsSet()).toEqualTypeOf<AddWinsSet<Scalar>>()
     expectTypeOf(removeWinsSet()).toEqualTypeOf<RemoveWinsSet<Scalar>>()
     expectTypeOf(causalLengthSet<'a' | 'b'>()).toEqualTypeOf<CausalLengthSet<'a' | 'b'>>()
@@ -203,7 +203,7 @@ describe('descriptors', () => {
 })
 
 describe('verbs', () => {
-  test('keep what they are given: replicas stay replicas, deltas deltas', () => {
+  test('return a replica for a replica, and a delta for a delta', () => {
     const [next, delta] = change(Board, board, edit => edit.likes.increment())
     expectTypeOf(next).toEqualTypeOf<Replica<typeof Board>>()
     expectTypeOf(delta).toEqualTypeOf<Delta<typeof Board>>()

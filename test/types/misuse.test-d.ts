@@ -1,4 +1,4 @@
-// What must not compile. Each line under an expected error would be a bug of the types if it did.
+// Mistakes that must not compile.
 
 import { describe, test } from 'vitest'
 import {
@@ -75,7 +75,7 @@ describe('does not compile', () => {
       // @ts-expect-error a number among texts
       doc.tags.add(7)
     })
-    // @ts-expect-error what a recipe returns takes the place of the whole
+    // @ts-expect-error the result of a recipe replaces the whole value
     draft(Board, board, doc => doc.tags.add('x'))
     // @ts-expect-error a recipe is synchronous
     draft(Board, board, async doc => {
@@ -142,7 +142,7 @@ describe('does not compile', () => {
     })
     change(boundedCounter(), replica(boundedCounter(), 'a'), left => {
       const spent = left.decrement()
-      // @ts-expect-error only who is short hears of rights: ask for the kind first
+      // @ts-expect-error only a failed result has the quota, so check the kind first
       spent.rights
     })
     const Flags = orMap(enableWinsFlag())

@@ -1,4 +1,4 @@
-// Hooks take what has a value at once, and nothing else.
+// Hooks accept only fields that can be read synchronously.
 
 import { describe, expectTypeOf, test } from 'vitest'
 import { type Pending, useField, useOutcome, useStatus, useView } from '../../src/frameworks/react/index'
@@ -28,7 +28,7 @@ const schema = {
 declare const shop: Store<typeof schema>
 
 describe('hooks', () => {
-  test('give what the handle has', () => {
+  test('return the value type of the handle', () => {
     expectTypeOf(useField(shop.likes)).toEqualTypeOf<number>()
     expectTypeOf(useField(shop.where).get('ann')).toEqualTypeOf<number | undefined>()
     expectTypeOf(useField(shop.price)).toEqualTypeOf<BoundedRead<number, 'fail'>>()
@@ -39,7 +39,7 @@ describe('hooks', () => {
     expectTypeOf(stock).toEqualTypeOf<Pending<number> | Outcome<number>>()
   })
 
-  test('refuse data that have no value at once', () => {
+  test('reject fields without a local value', () => {
     // @ts-expect-error: it may be pending or stale
     useField(shop.stock) > 0
     // @ts-expect-error: so may this

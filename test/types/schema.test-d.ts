@@ -1,4 +1,4 @@
-// What a schema, the options of a store and its verbs take, and what they refuse.
+// The arguments that schemas, store options and store methods accept and reject.
 
 import { describe, expectTypeOf, test } from 'vitest'
 import {
@@ -38,8 +38,8 @@ import {
   type StoreVerbs,
 } from '../../src/store/index'
 
-describe('the makers', () => {
-  test('give what they were told, by type', () => {
+describe('field declarations', () => {
+  test('keep the types of their arguments', () => {
     expectTypeOf(weak(register(0))).toEqualTypeOf<Weak<Register<number>>>()
     expectTypeOf(eventual(pnCounter())).toEqualTypeOf<Eventual<PnCounter>>()
     expectTypeOf(causal(pnCounter())).toEqualTypeOf<Causal<PnCounter>>()
@@ -52,8 +52,8 @@ describe('the makers', () => {
     expectTypeOf(strong(register(0), { group: 'goods' })).toEqualTypeOf<Strong<Register<number>>>()
   })
 
-  test('refuse what the guarantee cannot keep', () => {
-    // @ts-expect-error: a lost increment would be missing for ever
+  test('reject data types that the guarantee does not support', () => {
+    // @ts-expect-error: a lost increment would be missing forever
     weak(pnCounter())
     // @ts-expect-error: so would a lost letter
     weak(text())
@@ -77,7 +77,7 @@ describe('the makers', () => {
     eventual(pnCounter(), { expire: '5s' })
   })
 
-  test('say in which class a datum travels', () => {
+  test('determine if a field syncs as eventual or causal', () => {
     expectTypeOf<ClassOf<Session<PnCounter>>>().toEqualTypeOf<'causal'>()
     expectTypeOf<ClassOf<Bounded<PnCounter, 'causal', 'fail'>>>().toEqualTypeOf<'causal'>()
     expectTypeOf<ClassOf<Strong<PnCounter>>>().toEqualTypeOf<never>()
@@ -98,7 +98,7 @@ const schema = {
 declare const shop: Store<typeof schema>
 
 describe('a transaction', () => {
-  test('is over all data of a class, also those with more said at reading', () => {
+  test('covers all fields that sync together, including session and bounded ones', () => {
     const receipt = shop.transaction('eventual', edit => {
       edit.cart.add('milk')
       edit.price.set(3)
@@ -111,11 +111,11 @@ describe('a transaction', () => {
     })
   })
 
-  test('has no data that are in no class, and none of the other', () => {
+  test('covers no other fields', () => {
     shop.transaction('eventual', edit => {
       // @ts-expect-error: bounded over causal data
       edit.rate.set(3)
-      // @ts-expect-error: weak data are sent alone
+      // @ts-expect-error: weak fields are not part of transactions
       edit.where.set('here')
       // @ts-expect-error: members agree on strong data
       edit.stock.set(3)
@@ -128,11 +128,11 @@ describe('a transaction', () => {
 })
 
 describe('a store', () => {
-  test('shows what is always here as one value', () => {
+  test('shows all local fields as one value', () => {
     expectTypeOf(shop.value).toEqualTypeOf<StoreValue<typeof schema>>()
     expectTypeOf(shop.value.cart.size).toEqualTypeOf<number>()
     expectTypeOf(shop.value.notes).toExtend<string>()
-    // @ts-expect-error: only a majority can say what it is
+    // @ts-expect-error: reading needs a majority
     shop.value.stock
     // @ts-expect-error: so is quorum data
     shop.value.motd
@@ -140,7 +140,7 @@ describe('a store', () => {
     shop.value.notes = ''
   })
 
-  test('has verbs with outcomes', () => {
+  test('has methods that resolve to outcomes', () => {
     expectTypeOf(shop.status()).toEqualTypeOf<StoreStatus>()
     expectTypeOf(shop.export()).toExtend<Uint8Array>()
     expectTypeOf(shop.close()).toEqualTypeOf<Promise<void>>()
@@ -153,7 +153,7 @@ describe('a store', () => {
     shop.status().replica = 'b'
   })
 
-  test('tells its rule what each field would show, by its type', () => {
+  test('passes typed field values to its rule', () => {
     const schema = { likes: eventual(pnCounter()), here: weak(presence<string>()), stock: strong(register(1)) }
     void open(schema, {
       canApply({ value }) {
@@ -182,20 +182,20 @@ describe('a store', () => {
     void open(unknown, options).then(store => store.close())
   })
 
-  test('is opened with options that it knows', () => {
+  test('rejects unknown options', () => {
     const likes = { likes: eventual(pnCounter()) }
     void open(likes, { replica: 'a', members: ['a'], store: 'shop', credentials: 'key', onError: console.error })
     void open(likes, { replica: 'a', authorize: (_, hello) => hello.credentials === 'key' || 'Who is there?' })
     void open(likes, { replica: 'a', canApply: ({ of, data }) => of === 'eventual' && data.includes('likes') })
     // @ts-expect-error: no such option
     void open(likes, { replica: 'a', name: 'shop' })
-    // @ts-expect-error: ways to others, not their names
+    // @ts-expect-error: peers are transports, not names
     void open(likes, { replica: 'a', peers: ['b'] })
     // @ts-expect-error: a storage, not its name
     void open(likes, { replica: 'a', storage: 'shop' })
     // @ts-expect-error: it is asked for each change, so it cannot wait
     void open(likes, { replica: 'a', canApply: async () => true })
-    // @ts-expect-error: a datum has a guarantee
+    // @ts-expect-error: a field needs a guarantee
     void open({ likes: { type: pnCounter() } }, { replica: 'a' })
     // @ts-expect-error: `value` is a verb of the store
     void open({ value: eventual(pnCounter()) }, { replica: 'a' })

@@ -1,4 +1,4 @@
-// The guarantee of a datum is in the type of its handle: what must compile, and what must not.
+// The type of a handle reflects the guarantee of its field.
 
 import { describe, expectTypeOf, test } from 'vitest'
 import {
@@ -33,7 +33,7 @@ const schema = {
 }
 declare const shop: Store<typeof schema>
 
-describe('what handles give', () => {
+describe('the types of handles', () => {
   test('values by type', () => {
     expectTypeOf(shop.cart.value).toEqualTypeOf<ReadonlySet<string>>()
     expectTypeOf(shop.likes.value).toEqualTypeOf<number>()
@@ -49,11 +49,11 @@ describe('what handles give', () => {
     expectTypeOf(shop.slide.value).toEqualTypeOf<number>()
     expectTypeOf(shop.where.change(edit => edit.set({ x: 1 }))).toEqualTypeOf<Applied>()
     shop.mood.change(edit => edit.set('bad'))
-    // @ts-expect-error: not what the datum holds
+    // @ts-expect-error: the wrong value type
     const wrong = () => shop.mood.change(edit => edit.set('awful'))
-    // @ts-expect-error: what is lost would be missing for ever
+    // @ts-expect-error: a lost update would never be repaired
     const lost = () => weak(pnCounter())
-    // @ts-expect-error: weak data are no part of the value of the store
+    // @ts-expect-error: weak fields are not part of the value of the store
     const part = () => shop.value.where
     expectTypeOf([wrong, lost, part]).toBeArray()
   })
@@ -80,9 +80,9 @@ describe('what handles give', () => {
   })
 })
 
-describe('what must not compile', () => {
-  test('strong data have no plain value, and no change without an outcome', () => {
-    // @ts-expect-error: only a majority can say what it is
+describe('mistakes that do not compile', () => {
+  test('strong fields have no local value, and no change without an outcome', () => {
+    // @ts-expect-error: reading needs a majority
     shop.stock.value > 0
     // @ts-expect-error: a register is updated by a function of its value
     shop.stock.change
@@ -95,7 +95,7 @@ describe('what must not compile', () => {
     void left
   })
 
-  test('a transaction is over data of one class', () => {
+  test('a transaction cannot mix eventual and causal fields', () => {
     shop.transaction('eventual', edit => {
       edit.cart.add('milk')
       edit.likes.increment()
@@ -108,7 +108,7 @@ describe('what must not compile', () => {
     shop.transaction('strong', () => undefined)
   })
 
-  test('strong data in one update are registers', () => {
+  test('all strong fields in one update must be registers', () => {
     // @ts-expect-error: eventual data
     shop.update(['cart'], () => ({}))
     // @ts-expect-error: no plain value
@@ -117,12 +117,12 @@ describe('what must not compile', () => {
     shop.update(['stock'], () => ({ sold: 1 }))
   })
 
-  test('values are read only, and names of verbs are taken', () => {
+  test('values are read-only, and the names of store methods are reserved', () => {
     // @ts-expect-error: a view
     shop.cart.value.add('milk')
     // @ts-expect-error: a verb of the store
     void open({ close: eventual(pnCounter()) }, { replica: 'till-1' })
-    // @ts-expect-error: no such datum
+    // @ts-expect-error: no such field
     shop.card
     // @ts-expect-error: no guarantee
     void open({ likes: pnCounter() }, { replica: 'till-1' })

@@ -1,5 +1,5 @@
-// What the shell and the adapters use of the platform, and what browsers and Node have alike; src/ is compiled without
-// the types of either. What only one of them has, an adapter looks up itself and says what it needs of it.
+// The globals that browsers and Node share, as far as the store and the adapters use them. That code is compiled
+// without the types of either platform. An adapter declares any other global that it needs.
 
 declare function setTimeout(run: () => void, afterMs: number): unknown
 declare function clearTimeout(timer: unknown): void
