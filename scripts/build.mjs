@@ -39,22 +39,8 @@ export async function ensureBuilt() {
 function isBuilt() {
   const dist = join(root, 'dist')
   if (!existsSync(dist)) return false
-  const sources = readdirSync(join(root, 'src'), { recursive: true }).map(path => join('src', path))
-  const others = [
-    'package.json',
-    'tsconfig.json',
-    'tsconfig.build.json',
-    'tsup.config.ts',
-    'scripts/statements.mjs',
-    'scripts/arrange.mjs',
-    'scripts/inline-constants.mjs',
-    'scripts/lazy-modules.mjs',
-    'scripts/link.mjs',
-    'scripts/short-messages.mjs',
-    'scripts/build.mjs',
-    'scripts/entries.mjs',
-    'scripts/common-js.cjs',
-  ]
+  const sources = ['src', 'scripts/build'].flatMap(folder => readdirSync(join(root, folder), { recursive: true }).map(path => join(folder, path)))
+  const others = ['package.json', 'tsconfig.json', 'tsconfig.build.json', 'tsup.config.ts', 'scripts/entries.mjs']
   const built = statSync(dist).mtimeMs
   return ['src', ...sources, ...others].every(path => statSync(join(root, path)).mtimeMs < built)
 }
@@ -131,7 +117,7 @@ function deprecatedExports(files) {
 
 function writeOtherFormats() {
   const write = (file, text) => writeFileSync(join(output, file), text)
-  copyFileSync(join(root, 'scripts', 'common-js.cjs'), join(output, 'shared', 'common-js.cjs'))
+  copyFileSync(join(root, 'scripts', 'build', 'common-js.cjs'), join(output, 'shared', 'common-js.cjs'))
   for (const entry of Object.keys(entries)) {
     const name = distName(entry)
     const file = `./${name.split('/').at(-1)}`

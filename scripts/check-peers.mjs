@@ -1,4 +1,4 @@
-// `npm run check:peers`: no optional peer dependency blocks an install, the built package works with the oldest
+// `node scripts/check/peers.mjs`: no optional peer dependency blocks an install, the built package works with the oldest
 // supported version of each, and it explains an unsupported one. `--deep` adds versions in between, and the two largest
 // packages: etcd3 and Monaco. The Lexical binding runs its tests without a DOM with the oldest Lexical, and under
 // `--deep` with every minor version. It skips servers that are not installed, unless REQUIRE_SERVERS=1.
@@ -30,7 +30,7 @@ try {
 } finally {
   await stop()
 }
-// The last one is the project's own, which `npm run test:editors` runs.
+// The last one is the project's own, which `npm test -- --editors` runs.
 for (const version of lexicals.slice(0, isDeep ? -1 : 1)) checkLexical(version)
 if (isDeep) checkMonaco()
 
@@ -74,7 +74,7 @@ function checkUses(versions, isRefused = false) {
     cpSync(join(root, path), join(cwd, 'node_modules', 'meldkit', path), { recursive: true })
   // Otherwise `meldkit` would mean the project itself.
   writeFileSync(join(cwd, 'package.json'), '{}')
-  cpSync(join(root, 'scripts', 'peer-uses.mjs'), join(cwd, 'uses.mjs'))
+  cpSync(join(root, 'scripts', 'check', 'peer-uses.mjs'), join(cwd, 'uses.mjs'))
   const entries = Object.keys(versions).filter(entry => !missing.some(kind => entry === `engine/${kind}`))
   const isForPages = entry => /^(editor|react|solid|vue)/.test(entry)
   const errors = {

@@ -1,4 +1,4 @@
-// `npm run check:released`: programs written for each released version (a folder in test/released, named after its
+// `node scripts/check/released.mjs`: programs written for each released version (a folder in test/released, named after its
 // commit) work with dist/. Takes the version from git, imports every name that it exported, compiles its examples, and
 // runs them with their `// =>` values. Its stores also sync with today's (released-mix.mjs).
 

@@ -1,4 +1,4 @@
-// `npm run check:runtimes [-- NAME…]`, after `npm run build`: runs dist/ on Bun, Deno and workerd, and on Node with
+// `node scripts/check/runtimes.mjs [-- NAME…]`, after `npm run build`: runs dist/ on Bun, Deno and workerd, and on Node with
 // better-sqlite3. It tests what docs/runtimes.md lists.
 
 import assert from 'node:assert/strict'

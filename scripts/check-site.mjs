@@ -1,4 +1,4 @@
-// `npm run check:site`: opens the site of `npm run docs` in Chromium with the screens of a phone and a laptop.
+// `node scripts/check/site.mjs`: opens the site of `npm run docs` in Chromium with the screens of a phone and a laptop.
 
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'

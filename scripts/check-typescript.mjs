@@ -1,4 +1,4 @@
-// `npm run check:typescript`: the type tests of test/types, as a user's project that has installed the package, under
+// `node scripts/check/typescript.mjs`: the type tests of test/types, as a user's project that has installed the package, under
 // each TypeScript that we promise and the settings that change what types mean. Compilers other than the project's own
 // come from npm, into .generated/.
 

@@ -1,4 +1,4 @@
-// Records which properties each engine has. `npm run test:servers -- --write` saves the test results in
+// Records which properties each engine has. `npm test -- --servers --write` saves the test results in
 // docs/engines/conformance.json, and scripts/tables.mjs turns them into the table of docs/engines.md.
 
 import { execFileSync } from 'node:child_process'

@@ -1,35 +1,43 @@
-// The counts of the last vitest run, read from its JSON report. `node scripts/counts.mjs PASSED FAILED` prints the line
-// with that many other checks added.
+// Counts the results in vitest's JSON reports. `node scripts/counts.mjs PASSED FAILED` prints those of the quick and
+// slow tests, with that many other checks added.
 
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { root } from './ensure-install.mjs'
 
-export const reportFile = join(root, '.reports', 'vitest.json')
-/** The report of a separate suite, such as `servers`. */
-export const ownReportFile = name => join(root, '.reports', `vitest-${name}.json`)
+/** Returns the path of the report of a depth or a suite, such as `quick` or `servers`. */
+export const reportOf = name => join(root, '.reports', `vitest-${name}.json`)
 
-/** A file that could not even be loaded holds no tests, and counts as one failure. */
-export function readCounts(file = reportFile) {
-  let report
-  try {
-    report = JSON.parse(readFileSync(file, 'utf8'))
-  } catch {
-    return { passed: 0, failed: 1, skipped: 0 }
+const filesIn = report => (existsSync(report) ? JSON.parse(readFileSync(report, 'utf8')).testResults : [])
+
+/** Returns the titles of flaky tests, which the minimal reporter does not show. */
+export const readRetried = report =>
+ filesIn(report).flatMap(file => file.assertionResults).filter(test => test.status === 'passed' && test.failureMessages.length > 0).map(test => test.fullName)
+
+/** A test in several reports counts once. A missing report, or a file that fails outside its tests, is one failure. */
+export function readCounts(reports) {
+  const statuses = new Map(reports.filter(path => !existsSync(path)).map(path => [path, 'failed']))
+  for (const path of reports) {
+    const repeats = new Map()
+    for (const { name, status, assertionResults: tests } of filesIn(path)) {
+      if (status === 'failed' && tests.every(test => test.status !== 'failed')) statuses.set(name, status)
+      for (const test of tests) {
+        const title = `${name} ${test.fullName}`
+        repeats.set(title, (repeats.get(title) ?? 0) + 1)
+        const id = `${title} ${repeats.get(title)}`
+        if (test.status === 'failed' || !['passed', 'failed'].includes(statuses.get(id))) statuses.set(id, test.status)
+      }
+    }
   }
-  const isBroken = file => file.status === 'failed' && file.assertionResults.every(test => test.status !== 'failed')
-  return {
-    passed: report.numPassedTests,
-    failed: report.numFailedTests + report.testResults.filter(isBroken).length,
-    skipped: report.numPendingTests + report.numTodoTests,
-  }
+  const [passed, failed] = ['passed', 'failed'].map(status => [...statuses.values()].filter(s => s === status).length)
+  return { passed, failed, skipped: statuses.size - passed - failed }
 }
 
 export const countsLine = ({ passed, failed, skipped }) => `${passed} passed, ${failed} failed, ${skipped} skipped`
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const [passed = 0, failed = 0] = process.argv.slice(2).map(Number)
-  const counts = readCounts()
+  const counts = readCounts([reportOf('quick'), ...['slow', 'all'].map(reportOf).filter(existsSync)])
   console.log(countsLine({ ...counts, passed: counts.passed + passed, failed: counts.failed + failed }))
 }

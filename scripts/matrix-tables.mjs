@@ -1,4 +1,4 @@
-// The tables of the guarantee matrix, from the data that a run of `npm run check:nodes` gives: for its page and for the
+// The tables of the guarantee matrix, from the data that a run of `npm run simulate -- nodes` gives: for its page and for the
 // screen.
 
 /**
@@ -44,7 +44,7 @@ export function matrixTables(matrix, links = {}) {
   }
 }
 
-/** The rows of combined faults, from the data of `npm run soak:outbox -- --write`. */
+/** The rows of combined faults, from the data of `npm run simulate -- outbox --write`. */
 export function combinedTable(combined) {
   const topologies = ['server', 'rooms', 'rooms with save', 'members', 'relay', 'edge', 'lax edge']
   return [

@@ -1,5 +1,5 @@
 // A released version cannot read dates. It must wait for its update, and must not misread or lose them.
-// Part of `npm run check:released`.
+// Part of `node scripts/check/released.mjs`.
 
 import { deepStrictEqual, notStrictEqual, throws } from 'node:assert'
 import { deadline, eventually, ok } from './released-support.mjs'

@@ -1,5 +1,5 @@
 // Runs stores of a released version together with those of dist/, over connections and over an engine. Part of
-// `npm run check:released`.
+// `node scripts/check/released.mjs`.
 
 import { deepStrictEqual, match, rejects } from 'node:assert'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// Runs plain clients of a released version against today's servers over WebSockets. Part of `npm run check:released`.
+// Runs plain clients of a released version against today's servers over WebSockets. Part of `node scripts/check/released.mjs`.
 // `released-updates.mjs` has the reverse, where the clients wait for the server's update.
 
 import { deepStrictEqual, match } from 'node:assert'

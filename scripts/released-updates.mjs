@@ -1,5 +1,5 @@
 // Updates the clients and the server of a released version one after another, and checks that every change
-// counts once. Part of `npm run check:released`.
+// counts once. Part of `node scripts/check/released.mjs`.
 
 import { deepStrictEqual, match } from 'node:assert'
 import { cpSync, mkdtempSync, rmSync } from 'node:fs'

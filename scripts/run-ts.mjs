@@ -4,8 +4,8 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { root } from './ensure-install.mjs'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { ensureInstall, root } from './ensure-install.mjs'
 
 /** Runs `file` (relative to the project) in the folder `cwd`, and resolves to its exit code. */
 export async function runTs(file, args, cwd = root, nodeArgs = []) {
@@ -40,6 +40,7 @@ export function importTs(file) {
 }
 
 async function bundled(files, use) {
+  ensureInstall()
   // Below the project, so that packages left out of the bundle are found from there.
   const reports = join(root, '.generated')
   mkdirSync(reports, { recursive: true })
@@ -70,3 +71,6 @@ async function bundled(files, use) {
     rmSync(folder, { recursive: true, force: true })
   }
 }
+
+if (process.argv[1] === fileURLToPath(import.meta.url))
+  process.exitCode = await runTs(process.argv[2], process.argv.slice(3))

@@ -1,8 +1,9 @@
 // Runs before every test file: one seed for all properties, so that a run can be repeated. `npm test` takes the fixed
 // one, `npm run test:random` a random one that it prints, and MELDKIT_SEED any.
 
+import { appendFileSync } from 'node:fs'
 import fc from 'fast-check'
-import { vi } from 'vitest'
+import { afterAll, expect, vi } from 'vitest'
 import { byDepth } from './support/depth'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
@@ -12,3 +13,18 @@ fc.configureGlobal({ seed, numRuns: byDepth(30, 100, 2000) })
 
 // As for tests: machines are slow at times.
 vi.setConfig({ hookTimeout: 60_000 })
+
+// `npm run mutate` turns one mutant on. Without one, the run records which mutants each file reaches.
+if (process.env.MELDKIT_MUTANTS !== undefined) {
+  const active = Number(process.env.MELDKIT_MUTANT)
+  const reached = new Set<number>()
+  Object.assign(globalThis, {
+    __isMutant: (id: number) => reached.add(id) && id === active,
+    // Stands in for parentheses, which would continue the previous line in code without semicolons.
+    __same: (value: unknown) => value,
+  })
+  afterAll(() => {
+    const line = JSON.stringify([expect.getState().testPath, [...reached]])
+    if (Number.isNaN(active)) appendFileSync(`${process.env.MELDKIT_MUTANTS}/reached.jsonl`, `${line}\n`)
+  })
+}

@@ -1,24 +1,15 @@
-// How deep tests search, decided in one place: `npm test` is quick, `npm run test:all` searches five to ten times as
-// deep, and `npm run test:long` for hours. `npm test -- --slow` runs the tests that `npm test` skips, with its short
-// searches.
+// The depth of this run, which the flags of `npm test` set. docs/internals/testing.md describes each.
 
-export const isLong = process.env.MELDKIT_LONG !== undefined
+/** Undefined in a run of named files, which has all their tests with short searches. */
+export const depth = process.env.MELDKIT_DEPTH as 'quick' | 'slow' | 'all' | 'long' | undefined
 
-const isAll = isLong || process.env.MELDKIT_ALL !== undefined
+export const isLong = depth === 'long'
 
-/** True if only the files with slow tests run: `--slow`. */
-export const isSlow = process.env.MELDKIT_SLOW !== undefined
+/** True if tests use their larger inputs. A file that reads this needs the module tag `deep` or `slow`. */
+export const isDeep = depth !== undefined && depth !== 'quick'
 
-/**
- * True if slow tests run too. CI runs every file that uses this a second time, so use `byDepth` for mere repetition.
- */
-export const isDeep = isAll || isSlow
-
-/** True if the files are skipped that would only repeat `npm test`: `--searches` or `--slow`. */
-export const isSearch = isSlow || process.env.MELDKIT_SEARCHES !== undefined
-
-/** What this run takes: so many runs, seeds or schedules. */
-export const byDepth = <T>(quick: T, all: T, long: T): T => (isLong ? long : isAll ? all : quick)
+/** Picks the number of runs, seeds or schedules: by default, with `--all`, and with `--long`. */
+export const byDepth = <T>(usual: T, all: T, long: T): T => (isLong ? long : depth === 'all' ? all : usual)
 
 /**
  * Scales how often a simulation must reach a state, if it has fewer than 60,000 schedules. Small counts vary more,

@@ -83,11 +83,11 @@ describe('weak', () => {
   test('offers no delivery guarantee', () => {
     // @ts-expect-error: weak writes have no receipt
     shop.where.change(where => where.leave()).reached
-    // @ts-expect-error: there is nobody to be asked
+    // @ts-expect-error: there are no members to query
     shop.where.read
     // @ts-expect-error: not a point
     shop.where.change(where => where.set({ x: 0 }))
-    // @ts-expect-error: each store speaks for itself
+    // @ts-expect-error: a store sets only its own value
     shop.where.change(where => where.evict(0))
     // @ts-expect-error: no such signal
     shop.signal.change(signal => signal.set('wait'))
@@ -106,7 +106,7 @@ describe('eventual and causal', () => {
   })
 
   test('lack the methods of stronger guarantees', () => {
-    // @ts-expect-error: what is here is the value, and nobody is asked
+    // @ts-expect-error: the value is local, so there is no remote read
     shop.cart.read
     // @ts-expect-error: a mutator, not a value
     shop.cart.update
@@ -135,11 +135,11 @@ describe('session', () => {
   })
 
   test('cannot be read without a token', () => {
-    // @ts-expect-error: what is here may be older than what the reader has seen
+    // @ts-expect-error: the local value may be older than the reader's token
     shop.profile.value
     // @ts-expect-error: nor can it be listened to
     shop.profile.subscribe
-    // @ts-expect-error: any text is no token
+    // @ts-expect-error: a plain string is not a token
     void shop.profile.read({ token: 'abc' })
     // @ts-expect-error: an outcome has to be looked at first
     void shop.profile.read().then(read => read.value)

@@ -33,7 +33,7 @@ useField(me)
 /** The current input of the compiler. */
 let code = example
 const file = `${root}test/types/hovers-of.ts`
-const config = ts.parseJsonConfigFileContent({ extends: `${root}tsconfig.node.json` }, ts.sys, `${root}test/types`)
+const config = ts.parseJsonConfigFileContent({ extends: `${root}tsconfig.json` }, ts.sys, `${root}test/types`)
 const service = ts.createLanguageService({
   getScriptFileNames: () => [file],
   getScriptVersion: path => (path === file ? code : '1'),

@@ -53,7 +53,7 @@ describe('does not compile', () => {
     orMap(struct({ most: latticeRegister(maxLattice), tags: Tags }))
     // @ts-expect-error at any depth
     orMap(struct({ inner: struct({ names: latticeRegister(unionLattice<string>()) }) }))
-    // @ts-expect-error rights cannot be taken back by who removes the key
+    // @ts-expect-error removing a key cannot reclaim a quota
     orMap(boundedCounter())
     // @ts-expect-error a plain register forgets what it could show instead
     orMap(register(''))

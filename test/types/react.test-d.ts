@@ -44,7 +44,7 @@ describe('hooks', () => {
     useField(shop.stock) > 0
     // @ts-expect-error: so may this
     useField(shop.motd).length
-    // @ts-expect-error: a token must be brought
+    // @ts-expect-error: a token is required
     useField(shop.profile)
     // @ts-expect-error: nor is there anything to select from
     useView(shop.profile, n => n)

@@ -55,21 +55,21 @@ describe('field declarations', () => {
   test('reject data types that the guarantee does not support', () => {
     // @ts-expect-error: a lost increment would be missing forever
     weak(pnCounter())
-    // @ts-expect-error: so would a lost letter
+    // @ts-expect-error: so would a lost character
     weak(text())
-    // @ts-expect-error: a bound is what it is about
+    // @ts-expect-error: a staleness limit is required
     bounded(pnCounter())
-    // @ts-expect-error: nor does it go without a staleness
+    // @ts-expect-error: the staleness limit is missing
     bounded(pnCounter(), { versions: 3 })
     // @ts-expect-error: weak data have no bound
     bounded(pnCounter(), { staleness: '5s', over: 'weak' })
-    // @ts-expect-error: a question can wait, an old value cannot
+    // @ts-expect-error: an operation may wait, but never serves a stale value
     bounded(pnCounter(), { staleness: '5s', otherwise: 'queue' })
-    // @ts-expect-error: no unit that anybody knows
+    // @ts-expect-error: an unknown unit
     bounded(pnCounter(), { staleness: '5 parsecs' })
     // @ts-expect-error: how many is a number, `majority` or `all`
     quorum(register(0), { read: 'most' })
-    // @ts-expect-error: a majority is what strong is
+    // @ts-expect-error: strong fields always use a majority
     strong(register(0), { read: 1 })
     // @ts-expect-error: a type, not a value
     eventual(0)
@@ -193,11 +193,11 @@ describe('a store', () => {
     void open(likes, { replica: 'a', peers: ['b'] })
     // @ts-expect-error: a storage, not its name
     void open(likes, { replica: 'a', storage: 'shop' })
-    // @ts-expect-error: it is asked for each change, so it cannot wait
+    // @ts-expect-error: it runs for each change, so it must be synchronous
     void open(likes, { replica: 'a', canApply: async () => true })
     // @ts-expect-error: a field needs a guarantee
     void open({ likes: { type: pnCounter() } }, { replica: 'a' })
-    // @ts-expect-error: `value` is a verb of the store
+    // @ts-expect-error: `value` is a method of the store
     void open({ value: eventual(pnCounter()) }, { replica: 'a' })
   })
 })

@@ -120,7 +120,7 @@ describe('mistakes that do not compile', () => {
   test('values are read-only, and the names of store methods are reserved', () => {
     // @ts-expect-error: a view
     shop.cart.value.add('milk')
-    // @ts-expect-error: a verb of the store
+    // @ts-expect-error: a method of the store
     void open({ close: eventual(pnCounter()) }, { replica: 'till-1' })
     // @ts-expect-error: no such field
     shop.card

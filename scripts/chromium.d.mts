@@ -1,2 +1,0 @@
-export const chromium: string | undefined
-export function launchOptions(...more: string[]): { executablePath: string; args: string[] }

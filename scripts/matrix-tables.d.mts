@@ -1,1 +1,0 @@
-export function matrixText(matrix: object): string
