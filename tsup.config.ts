@@ -1,6 +1,6 @@
 import { defineConfig } from 'tsup'
 
-// Compiles the code of the package into one ES module, which scripts/link.mjs splits into the files of dist/.
+// Compiles the code of the package into one ES module, which scripts/build/link.mjs splits into the files of dist/.
 // `npm run build` supplies the entry. No source maps: names and lines are kept, so that a stack trace can be read
 // without.
 export default defineConfig({

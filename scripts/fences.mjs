@@ -20,7 +20,7 @@ export function pages(root) {
 }
 
 /** The text of a page with its fences and tables filled from their sources, and what is wrong with it. */
-export function syncPage(text, readSource, tableOf = () => undefined) {
+export function syncPage(text, readSource, tableOf) {
   const lines = text.split('\n')
   const result = []
   const problems = []
@@ -31,7 +31,7 @@ export function syncPage(text, readSource, tableOf = () => undefined) {
     if (table !== undefined) {
       const end = lines.findIndex((other, index) => index > at && !other.startsWith('|'))
       const before = lines.slice(at + 1, end)
-      const wanted = tableOf(table)
+      const wanted = tableOf?.(table)
       if (wanted === undefined) problems.push(`line ${at + 1}: there is no table ${table}`)
       else if (wanted.join('\n') !== before.join('\n')) problems.push(`line ${at + 1}: the table differs from ${table}`)
       result.push(...(wanted ?? before))

@@ -1,4 +1,4 @@
-// The versions of optional peer dependencies that scripts/check-peers.mjs runs. docs/imports.md lists the oldest ones
+// The versions of optional peer dependencies that scripts/check/peers.mjs runs. docs/imports.md lists the oldest ones
 // for users.
 
 /**

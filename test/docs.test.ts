@@ -16,7 +16,7 @@ const read = (page: string) => readFileSync(join(root, page), 'utf8')
 
 describe.each(pages(root))('%s', page => {
   test('its code and tables are up to date (npm run docs:sync writes them)', () => {
-    expect(syncPage(read(page), sourceReader(root), name => tableOf(name, page)).problems).toEqual([])
+    expect(syncPage(read(page), sourceReader(root), (name: string) => tableOf(name, page)).problems).toEqual([])
   })
 
   test('its links lead to files and headings that exist', () => {
@@ -37,7 +37,7 @@ function leadsSomewhere(page: string, link: string): boolean {
 
 describe('the rules can fail', () => {
   const code = 'import a from "a"\n  // #region one\n  a()\n\n    b()\n  // #endregion\n'
-  const sync = (text: string) => syncPage(text, path => (path === 'examples/a.ts' ? code : undefined))
+  const sync = (text: string) => syncPage(text, (path: string) => (path === 'examples/a.ts' ? code : undefined))
 
   test('a region is found without its indentation', () => {
     expect(regionOf(code, 'one')).toEqual(['a()', '', '  b()'])

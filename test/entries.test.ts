@@ -14,7 +14,7 @@ test('package.json and tsconfig.json have the entry points of the list', () => {
 })
 
 test.each(moved)('meldkit exports the same values as %s', async entry => {
-  const values = Object.entries(await import(/* @vite-ignore */ `${root}${entries[entry]}`))
+  const values = Object.entries(await import(/* @vite-ignore */ `${root}${entries[entry as keyof typeof entries]}`))
   expect(values).not.toEqual([])
   expect(values.filter(([name, value]) => Reflect.get(main, name) !== value)).toEqual([])
 })

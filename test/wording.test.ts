@@ -1,7 +1,14 @@
 // The search of `npm run check:wording` finds unusual phrases and names, and ignores data.
 
 import { expect, test } from 'vitest'
-import { findInCode, findInHovers, findInProse, findInShell, findLongLines, findReleases } from '../scripts/wording.mjs'
+import {
+  findInCode,
+  findInHovers,
+  findInProse,
+  findInShell,
+  findLongLines,
+  findReleases,
+} from '../scripts/check/wording-rules.mjs'
 
 const phrasesOf = (found: { problem: string }[]) => found.map(({ problem }) => problem.split('"')[1])
 

@@ -1,4 +1,4 @@
-// The program that scripts/check-runtimes.mjs runs on each runtime: `program.mjs COMMAND DRIVER ARGUMENT…`.
+// The program that scripts/check/runtimes.mjs runs on each runtime: `program.mjs COMMAND DRIVER ARGUMENT…`.
 
 import assert from 'node:assert/strict'
 import { memoryEngine } from 'meldkit/engine/memory'

@@ -3,7 +3,7 @@
 
 import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
-import { root } from './ensure-install.mjs'
+import { root } from '../ensure-install.mjs'
 
 /**
  * The most bytes that a binding may add to the first load, and to all code. The goals for the first load are 3,000 for

@@ -10,8 +10,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { ensureInstall, root, runNpm } from './ensure-install.mjs'
-import { installApart } from './install-apart.mjs'
+import { ensureInstall, root, runNpm } from '../ensure-install.mjs'
+import { installApart } from '../install-apart.mjs'
 import { checkSize, packInto } from './pack.mjs'
 
 ensureInstall()

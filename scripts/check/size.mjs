@@ -11,9 +11,9 @@ import { gzipSync } from 'node:zlib'
 import { build as esbuild } from 'esbuild'
 import playwright from 'playwright'
 import { build as vite } from 'vite'
-import { ensureBuilt } from './build.mjs'
-import { chromium, launchOptions } from './chromium.mjs'
-import { root } from './ensure-install.mjs'
+import { ensureBuilt } from '../build/build.mjs'
+import { chromium, launchOptions } from '../chromium.mjs'
+import { root } from '../ensure-install.mjs'
 
 /** Each application has one eventual field. A budget is the most bytes of its first load. */
 const applications = [

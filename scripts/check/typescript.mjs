@@ -6,9 +6,9 @@ import { spawn } from 'node:child_process'
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
-import { ensureInstall, root } from './ensure-install.mjs'
-import { mapEntries, onlyEs } from './entries.mjs'
-import { installApart } from './install-apart.mjs'
+import { ensureInstall, root } from '../ensure-install.mjs'
+import { mapEntries, onlyEs } from '../entries.mjs'
+import { installApart } from '../install-apart.mjs'
 import { packInto } from './pack.mjs'
 
 ensureInstall()

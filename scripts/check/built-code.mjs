@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
-import { root } from './ensure-install.mjs'
+import { root } from '../ensure-install.mjs'
 
 /**
  * Throws unless a store that declares none of the built-in types merges and forwards them all. `fileOf` finds an entry

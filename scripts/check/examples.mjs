@@ -3,8 +3,8 @@
 
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from './ensure-install.mjs'
-import { runEachTs } from './run-ts.mjs'
+import { root } from '../ensure-install.mjs'
+import { runEachTs } from '../run-ts.mjs'
 
 const files = ['', 'which/']
   .flatMap(folder => readdirSync(join(root, 'examples', folder)).map(file => `examples/${folder}${file}`))

@@ -7,11 +7,11 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { ensureBuilt } from './build.mjs'
-import { root, runNpm } from './ensure-install.mjs'
-import { installApart } from './install-apart.mjs'
-import { lexicals, oldest, others, refused } from './peers.mjs'
-import { importTs } from './run-ts.mjs'
+import { ensureBuilt } from '../build/build.mjs'
+import { root, runNpm } from '../ensure-install.mjs'
+import { installApart } from '../install-apart.mjs'
+import { lexicals, oldest, others, refused } from '../peers.mjs'
+import { importTs } from '../run-ts.mjs'
 
 /** Packages that an application installs in the same version as a peer. */
 const companions = { react: 'react-dom', '@tiptap/core': '@tiptap/pm', '@codemirror/view': '@codemirror/language' }
@@ -67,7 +67,7 @@ function folderWith(peers) {
   return folder
 }
 
-/** Runs scripts/peer-uses.mjs for the entry points of `versions`. */
+/** Runs scripts/check/peer-uses.mjs for the entry points of `versions`. */
 function checkUses(versions, isRefused = false) {
   const cwd = folderWith(Object.assign({}, ...Object.values(versions)))
   for (const path of ['dist', 'package.json'])
@@ -95,7 +95,7 @@ function errorsOf(entries, cwd, flags = []) {
   const args = [...flags, 'uses.mjs', JSON.stringify({ entries, servers: addresses })]
   const options = { cwd, encoding: 'utf8', timeout: 600_000 }
   const { status, stdout, stderr } = spawnSync(process.execPath, args, options)
-  if (status !== 0) throw new Error(`scripts/peer-uses.mjs did not finish:\n${stderr}`)
+  if (status !== 0) throw new Error(`scripts/check/peer-uses.mjs did not finish:\n${stderr}`)
   return JSON.parse(stdout.split('\n').at(-1))
 }
 

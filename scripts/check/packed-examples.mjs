@@ -5,8 +5,8 @@ import { execSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
-import { root } from './ensure-install.mjs'
-import { importTs } from './run-ts.mjs'
+import { root } from '../ensure-install.mjs'
+import { importTs } from '../run-ts.mjs'
 
 /** These examples use the project's scripts and sources, so they only run in a clone. */
 const needsClone = /^examples\/(flights|redis)\//

@@ -1,7 +1,7 @@
 // `npm run build`: makes dist/, which users import, for the entry points of scripts/entries.mjs.
 //
-// - The code is published as ES modules (scripts/link.mjs), for bundlers and for Node (*.node.js, dist/node/).
-//   `require` gets the same modules (scripts/common-js.cjs), so that a program that uses both has one copy of each
+// - The code is published as ES modules (scripts/build/link.mjs), for bundlers and for Node (*.node.js, dist/node/).
+//   `require` gets the same modules (scripts/build/common-js.cjs), so that a program that uses both has one copy of each
 //   class.
 // - The declarations are published once, as CommonJS: an ES module may import those, and TypeScript before 5.8 refuses
 //   the opposite.
@@ -21,8 +21,8 @@ import {
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { ensureInstall, root } from './ensure-install.mjs'
-import { distName, entries, mapEntries, moved, nodeName } from './entries.mjs'
+import { ensureInstall, root } from '../ensure-install.mjs'
+import { distName, entries, mapEntries, moved, nodeName } from '../entries.mjs'
 
 const declarations = join(root, '.generated', 'declarations')
 /** Becomes dist/ once it is complete. */
@@ -30,7 +30,7 @@ const output = join(root, '.generated', 'dist')
 
 /** Builds unless dist/ is up to date. */
 export async function ensureBuilt() {
-  // `npm ci` may already build, through scripts/prepare.mjs.
+  // `npm ci` may already build, through scripts/build/prepare.mjs.
   ensureInstall()
   if (!isBuilt()) await build()
 }
@@ -39,7 +39,9 @@ export async function ensureBuilt() {
 function isBuilt() {
   const dist = join(root, 'dist')
   if (!existsSync(dist)) return false
-  const sources = ['src', 'scripts/build'].flatMap(folder => readdirSync(join(root, folder), { recursive: true }).map(path => join(folder, path)))
+  const sources = ['src', 'scripts/build'].flatMap(folder =>
+    readdirSync(join(root, folder), { recursive: true }).map(path => join(folder, path)),
+  )
   const others = ['package.json', 'tsconfig.json', 'tsconfig.build.json', 'tsup.config.ts', 'scripts/entries.mjs']
   const built = statSync(dist).mtimeMs
   return ['src', ...sources, ...others].every(path => statSync(join(root, path)).mtimeMs < built)

@@ -1,11 +1,11 @@
-// Compiles src/ to a list of top-level statements, which scripts/link.mjs distributes over the files of dist/.
+// Compiles src/ to a list of top-level statements, which scripts/build/link.mjs distributes over the files of dist/.
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { parseAst } from 'rollup/parseAst'
 import { build } from 'tsup'
-import { root } from './ensure-install.mjs'
-import { command, entries } from './entries.mjs'
+import { root } from '../ensure-install.mjs'
+import { command, entries } from '../entries.mjs'
 
 /** Returns all code in one scope, in which no name hides another. `lazy` are the known targets of `import()`. */
 export async function compile(lazy = []) {

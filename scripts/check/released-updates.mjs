@@ -9,7 +9,7 @@ import { ClassicLevel } from 'classic-level'
 import { levelStorage } from 'meldkit/storage/abstract-level'
 import { classicLevelStorage } from 'meldkit/storage/classic-level'
 import { WebSocket } from 'ws'
-import { root } from './ensure-install.mjs'
+import { root } from '../ensure-install.mjs'
 import { deadline, eventually, ok } from './released-support.mjs'
 
 /** Both arguments hold the exports of a version. Throws if a scenario fails. */

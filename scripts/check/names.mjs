@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import ts from 'typescript'
-import { moved } from './entries.mjs'
+import { moved } from '../entries.mjs'
 
 /** The most names, of values and types, that `meldkit` may show without a deprecation mark. */
 const namesMax = 264

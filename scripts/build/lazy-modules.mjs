@@ -94,7 +94,14 @@ export function lazyModules({ statements, declared, exportsOf, open, published }
  */
 function addSingles(singles, statements, declared) {
   const text = `var ${singleName} = /* @__PURE__ */ ((values) => (key, value) => values[key] ??= value)([]);`
-  const registry = { source: 'scripts/lazy-modules.mjs', names: [singleName], uses: [], needs: [], assigns: [], text }
+  const registry = {
+    source: 'scripts/build/lazy-modules.mjs',
+    names: [singleName],
+    uses: [],
+    needs: [],
+    assigns: [],
+    text,
+  }
   statements.unshift(registry)
   declared.set(singleName, registry)
   singles.forEach((statement, key) => {

@@ -1,11 +1,11 @@
-// `npm run check:wording [-- path…]`: fails on the phrases, names and long lines that scripts/wording.mjs finds.
+// `npm run check:wording [-- path…]`: fails on the phrases, names and long lines that scripts/check/wording-rules.mjs finds.
 
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { ensureBuilt } from './build.mjs'
-import { root } from './ensure-install.mjs'
-import { pages } from './fences.mjs'
-import { findInCode, findInHovers, findInProse, findInShell, findLongLines, findReleases } from './wording.mjs'
+import { ensureBuilt } from '../build/build.mjs'
+import { root } from '../ensure-install.mjs'
+import { pages } from '../fences.mjs'
+import { findInCode, findInHovers, findInProse, findInShell, findLongLines, findReleases } from './wording-rules.mjs'
 
 process.chdir(root)
 const prefixes = process.argv.slice(2)

@@ -11,8 +11,8 @@ import { createInterface } from 'node:readline'
 import { pathToFileURL } from 'node:url'
 import { buildSync } from 'esbuild'
 import { WebSocket } from 'ws'
-import { root, runNpm } from './ensure-install.mjs'
-import { installApart } from './install-apart.mjs'
+import { root, runNpm } from '../ensure-install.mjs'
+import { installApart } from '../install-apart.mjs'
 
 assert.ok(existsSync(join(root, 'dist')), 'Run "npm run build" first.')
 const packages = ['bun@1.5.0', 'deno@2.9.6', 'workerd@1.20261211.1', 'better-sqlite3@12.11.1']

@@ -5,9 +5,9 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { chromium as browserType } from 'playwright'
-import { launchOptions } from './chromium.mjs'
-import { root } from './ensure-install.mjs'
-import { contentOf } from './site/page-content.mjs'
+import { launchOptions } from '../chromium.mjs'
+import { root } from '../ensure-install.mjs'
+import { contentOf } from '../site/page-content.mjs'
 
 const site = join(root, 'docs', 'api')
 /** Each search with the pages that must be among its first five results. */

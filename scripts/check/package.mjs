@@ -6,16 +6,16 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { checkBuiltMessages, checkBuiltTypes } from './check-built-code.mjs'
-import { checkBuiltModel } from './check-built-model.mjs'
-import { typeErrorsOf } from './check-hover-examples.mjs'
-import { checkNames } from './check-names.mjs'
-import { checkNodeFiles } from './check-node-files.mjs'
-import { exampleProblems, tryStarter } from './check-packed-examples.mjs'
-import { root } from './ensure-install.mjs'
-import { distName, nodeName, onlyEs } from './entries.mjs'
+import { root } from '../ensure-install.mjs'
+import { distName, nodeName, onlyEs } from '../entries.mjs'
+import { importTs } from '../run-ts.mjs'
+import { checkBuiltMessages, checkBuiltTypes } from './built-code.mjs'
+import { checkBuiltModel } from './built-model.mjs'
+import { typeErrorsOf } from './hover-examples.mjs'
+import { checkNames } from './names.mjs'
+import { checkNodeFiles } from './node-files.mjs'
 import { packInto } from './pack.mjs'
-import { importTs } from './run-ts.mjs'
+import { exampleProblems, tryStarter } from './packed-examples.mjs'
 
 const reports = join(root, '.reports')
 const folder = join(reports, 'package')
@@ -52,7 +52,7 @@ console.log(`The package loads as ESM and as CommonJS: ${entries.join(' ')}`)
 console.log(`Node loads one copy, and few files in each step: ${checkNodeFiles(folder, entries).join(', ')}.`)
 console.log(`meldkit shows ${checkNames(folder)} names, and marks the moved ones.`)
 
-// A lazy module with an import can deadlock a top-level `await open(…)`: see scripts/lazy-modules.mjs.
+// A lazy module with an import can deadlock a top-level `await open(…)`: see scripts/build/lazy-modules.mjs.
 const copyOf = (nameOf, lazy) => ({
   fileOf: entry => join(installed, 'dist', `${nameOf(entry)}.js`),
   lazy: join(installed, 'dist', lazy),

@@ -8,10 +8,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join, relative } from 'node:path'
 import { build } from 'esbuild'
 import ts from 'typescript'
-import { ensureBuilt } from './build.mjs'
-import { root } from './ensure-install.mjs'
+import { ensureBuilt } from '../build/build.mjs'
+import { root } from '../ensure-install.mjs'
+import { importTs } from '../run-ts.mjs'
 import { checkMix } from './released-mix.mjs'
-import { importTs } from './run-ts.mjs'
 
 await ensureBuilt()
 const { assertClaims } = await importTs('test/support/claims.ts')

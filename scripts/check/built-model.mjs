@@ -6,7 +6,7 @@ import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
-import { root } from './ensure-install.mjs'
+import { root } from '../ensure-install.mjs'
 
 /** Throws if a schedule goes wrong. `fileOf` finds an entry point, and `lazy` is the folder of its lazy modules. */
 export async function checkBuiltModel({ fileOf, lazy }, schedules) {

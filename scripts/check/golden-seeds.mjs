@@ -5,8 +5,8 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ensureInstall, root } from './ensure-install.mjs'
-import { installApart } from './install-apart.mjs'
+import { ensureInstall, root } from '../ensure-install.mjs'
+import { installApart } from '../install-apart.mjs'
 
 ensureInstall()
 

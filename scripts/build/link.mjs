@@ -1,13 +1,13 @@
 // Makes the ES modules of dist/, once for bundlers and once for Node.
 //
 // Statements that the same entry points need share a file, with the imports and exports that it needs.
-// scripts/common-js.cjs relies on the form of these lines.
+// scripts/build/common-js.cjs relies on the form of these lines.
 
 import { posix } from 'node:path'
 import { transformSync } from 'esbuild'
 import { parseAst } from 'rollup/parseAst'
+import { command, distName, entries, nodeName } from '../entries.mjs'
 import { arrange } from './arrange.mjs'
-import { command, distName, entries, nodeName } from './entries.mjs'
 import { inlineConstants } from './inline-constants.mjs'
 import { includeInnerImports, lazyModules, linkImports, withLazyPaths } from './lazy-modules.mjs'
 import { addShortMessages, hideHelpers, messageModules } from './short-messages.mjs'

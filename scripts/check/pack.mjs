@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { root, runNpm } from './ensure-install.mjs'
+import { root, runNpm } from '../ensure-install.mjs'
 
 /** The most that the package may weigh, in bytes: as it is downloaded, and as it is installed. */
 const limits = { packed: 3_200_000, unpacked: 11_100_000 }

@@ -1,4 +1,4 @@
-// Uses each entry point that has a peer dependency, as an application would. scripts/check-peers.mjs copies this
+// Uses each entry point that has a peer dependency, as an application would. scripts/check/peers.mjs copies this
 // program next to other versions of the peers. It takes the entry points and the servers' addresses as JSON, and prints
 // each entry point's error or null.
 

@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from './ensure-install.mjs'
+import { root } from '../ensure-install.mjs'
 
 const compilerOptions = {
   strict: true,
