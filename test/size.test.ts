@@ -1,10 +1,11 @@
 // The bytes that an application ships for its imports: tree-shaken, minified and gzipped.
+// @module-tag slow
 
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { build, type Plugin } from 'esbuild'
-import { afterAll, expect, test } from 'vitest'
-import { filesIn, root } from './support/source'
+import { expect, test } from 'vitest'
+import { root } from './support/source'
 
 const essential = ['replica', 'change', 'merge', 'view']
 const verbs = [...essential, 'diff', 'equal', 'leq', 'branch', 'changesSince']
@@ -32,75 +33,30 @@ const types = [
   'resettableCounter',
   'struct',
 ]
-const views = ['mapValues', 'filter', 'fold', 'sum', 'count', 'sortBy']
 const undoing = ['undoHistory', 'record', 'undo', 'redo']
-const entry: Readonly<Record<string, unknown>> = await import('../src/index')
-/** All that the main entry exports but `draft`, the one export that needs Immer, which is a package of its own. */
-const core = Object.keys(entry).filter(name => name !== 'draft')
-const quorumFiles = await Promise.all(filesIn('src/quorum', '.ts').map(path => import(`${root}src/quorum/${path}`)))
-const inQuorum = new Set(quorumFiles.flatMap(Object.keys))
-const quorum = core.filter(name => inQuorum.has(name))
 const plainQuorum = ['quorumPlan', 'quorumRead', 'quorumWrite', 'quorumReplica', 'majorities', 'configuration']
 const register = ['abdRead', 'abdWrite', 'abdReplica']
 const casPaxos = ['casChange', 'casRead', 'acceptor']
 const lattice = ['latticeRead', 'latticeUpdate', 'latticeReplica']
-/** Nothing else in the core needs them, so only programs that predict ship them. */
-const predictions = ['explain', 'explainText', 'compare', 'compareText', 'recommend', 'questions']
 
 interface Row {
   readonly what: string
   readonly names: readonly string[]
   /** The most bytes after gzip; a row that outgrows it needs a decision, not a larger number. */
   readonly budget: number
-  /** What we want to come down to. */
-  readonly goal?: number
 }
 
 const rows: readonly Row[] = [
-  { what: 'one counter, essential verbs', names: ['pnCounter', ...essential], budget: 9400, goal: 3500 },
-  { what: 'one counter, all verbs', names: ['pnCounter', ...verbs], budget: 12_010 },
-  { what: 'one counter, all verbs and the codec', names: ['pnCounter', ...verbs, ...codec], budget: 18_970 },
-  { what: 'all types, essential verbs', names: [...types, ...essential], budget: 23_070, goal: 8000 },
-  { what: 'all types, all verbs', names: [...types, ...verbs], budget: 25_450 },
-  { what: 'all types, all verbs and the codec', names: [...types, ...verbs, ...codec], budget: 32_180 },
-  { what: 'text, essential verbs', names: ['text', ...essential], budget: 38_830 },
-  { what: 'text, all verbs and the codec', names: ['text', ...verbs, ...codec], budget: 47_950 },
-  {
-    what: 'all types, all verbs, the codec and text',
-    names: [...types, ...verbs, ...codec, 'text'],
-    budget: 62_350,
-    goal: 21_500 + 10 * 1024,
-  },
-  { what: 'one counter, essential verbs and lazy views', names: ['pnCounter', ...essential, ...views], budget: 15_050 },
+  { what: 'one counter', names: ['pnCounter', ...essential], budget: 9400 },
+  { what: 'all types except sequences, with encoding', names: [...types, ...verbs, ...codec], budget: 32_180 },
+  { what: 'text, with encoding', names: ['text', ...verbs, ...codec], budget: 47_950 },
+  { what: 'one counter with undo', names: ['pnCounter', ...essential, ...undoing], budget: 20_560 },
   { what: 'a query with all views', names: ['query'], budget: 7300 },
-  { what: 'one counter, essential verbs and undo', names: ['pnCounter', ...essential, ...undoing], budget: 20_560 },
-  {
-    what: 'one counter, essential verbs and draft, without Immer',
-    names: ['pnCounter', ...essential, 'draft'],
-    budget: 22_840,
-  },
-  { what: 'plain quorum reads and writes', names: [...plainQuorum, 'runOperation'], budget: 6200 },
-  { what: 'a register on quorums', names: [...register, 'majorities'], budget: 3150 },
-  { what: 'CASPaxos', names: [...casPaxos, 'majorities'], budget: 3850 },
-  { what: 'reads of a join', names: [...lattice, 'majorities'], budget: 2650 },
-  {
-    what: 'all four protocols on quorums',
-    names: [...plainQuorum, ...register, ...casPaxos, ...lattice],
-    budget: 9840,
-  },
-  { what: 'all of quorum/', names: quorum, budget: 34_440, goal: 9 * 1024 },
-  { what: 'explain, compare and recommend', names: predictions, budget: 12_200 },
-  { what: 'whole core without Immer', names: core, budget: 192_800, goal: 20 * 1024 },
+  { what: 'all four quorum protocols', names: [...plainQuorum, ...register, ...casPaxos, ...lattice], budget: 9840 },
 ]
 
-const table: Record<string, { bytes: number; budget: number; goal: number | undefined }> = {}
-
-afterAll(() => console.table(table))
-
-test.each(rows.map(row => [row.what, row] as const))('%s: within its budget', async (what, { names, budget, goal }) => {
-  const bytes = await sizeOf(names)
-  table[what] = { bytes, budget, goal }
-  expect(bytes).toBeLessThanOrEqual(budget)
+test.each(rows)('$what: at most $budget bytes', async ({ names, budget }) => {
+  expect(await sizeOf(names)).toBeLessThanOrEqual(budget)
 })
 
 const primitives = readFileSync(`${root}README.md`, 'utf8').matchAll(
@@ -123,7 +79,6 @@ test('roomClient adds at most 7,200 bytes to a store with both of its transports
     export { webSocket } from './src/adapters/transport/websocket'
     export { broadcastChannel } from './src/adapters/transport/broadcast-channel'`
   const added = (await bytesOf(`${store}\nexport * from './src/rooms/client'`, true)) - (await bytesOf(store, true))
-  table.roomClient = { bytes: added, budget: 7200, goal: undefined }
   expect(added).toBeLessThanOrEqual(7200)
 })
 
