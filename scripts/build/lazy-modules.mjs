@@ -2,7 +2,7 @@
 // arguments.
 //
 // Bundlers put shared code into the application's entry chunk. A module that imports from there cannot run while that
-// chunk waits in a top-level `await open(…)`, so the page would hang (Rollup 4.60, and with it Vite 7). And esbuild
+// chunk waits in a top-level `await open(…)`, so the page would hang (Rollup 4.60 and 5.2, and Vite 7). And esbuild
 // would move code into the first load that both a lazy module and an entry point reach. The price: such code is
 // published once for each module that needs it.
 

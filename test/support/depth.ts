@@ -17,3 +17,6 @@ export const byDepth = <T>(usual: T, all: T, long: T): T => (isLong ? long : dep
  */
 export const scaledMin = (min: number, schedules: number): number =>
   schedules >= 60_000 ? min : Math.ceil((min * schedules) / 60_000 / 2)
+
+/** The options of a test or a `describe` that `npm test` leaves to `npm test -- --slow`. */
+export const slow = { tags: ['slow'] }
