@@ -114,13 +114,23 @@ function literalsOf(node) {
     case 'Identifier':
       return node.name === 'replicaIdForm' ? [node] : []
     default:
-      return node?.type === 'TemplateLiteral' || typeof node?.value === 'string' ? [node] : []
+      return piecesOf(node).every(isText) ? [node] : []
   }
 }
 
+const isText = node => node?.type === 'TemplateLiteral' || typeof node?.value === 'string'
+
+/** A long message is split over several lines with `+`. */
+const piecesOf = node => (node?.operator === '+' ? [node.left, node.right].flatMap(piecesOf) : [node])
+
 /** A message that only passes on another text, such as the reason of a rule, stays as it is. */
-const isWordy = ({ quasis, value }) => (quasis?.map(({ value }) => value.raw).join('') ?? value).length > 20
+const isWordy = message =>
+  piecesOf(message)
+    .flatMap(({ quasis, value }) => quasis?.map(({ value }) => value.raw) ?? value)
+    .join('').length > 20
 
 /** Returns what a template interpolates, without choices between wordings and without the form of an id. */
-const valuesOf = ({ expressions = [] }) =>
-  expressions.filter(each => literalsOf(each).length < 2 && each.name !== 'replicaIdForm')
+const valuesOf = message =>
+  piecesOf(message)
+    .flatMap(({ expressions = [] }) => expressions)
+    .filter(each => literalsOf(each).length < 2 && each.name !== 'replicaIdForm')

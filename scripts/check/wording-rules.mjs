@@ -104,9 +104,11 @@ function isTitle(node) {
   return call?.arguments?.[0] === whole && /^(?:test|it|describe)\b/.test(call?.getText())
 }
 
+/** Properties are not checked, since many are part of public types or stored formats. */
 const isDeclared = node =>
   ts.isIdentifier(node) &&
   node.parent.name === node &&
+  !ts.isParameterPropertyDeclaration(node.parent, node.parent.parent) &&
   [
     ts.isVariableDeclaration,
     ts.isParameter,
@@ -139,7 +141,7 @@ function partsOf(path, code) {
 /** Words that no name of a variable, function or type may contain. */
 const unclearWord = /^(?:datum|tell|told|hear|say|said|owe|anew|kid|life|lives|judge|greet|bury|aside|retake)[sd]?$/i
 
-/** Public names stay, since programs import them. */
+/** Public names stay, since programs use them. */
 const publicNames = ['Said']
 
 function findInName(name) {
