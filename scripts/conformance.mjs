@@ -64,12 +64,12 @@ export const properties = [
     name: 'guarantees hold when servers are killed',
     laws: [],
     tests: [
-      'loses no acknowledged write when it is killed and comes back',
-      'see one copy of each key while the leader is killed, links are cut and slow, and a server hangs',
-      'see one copy of each key, and lose no message, while leaders are killed, a link is cut and all are slow',
-      'that join late, or are gone while Redis loses everything, come to equal bytes',
-      'the register stays one copy while they are, and while one is replaced',
-      'is only misses, for its keys alone, and takes part again when it is back',
+      'loses no acknowledged write when it is killed and restarted',
+      'stay linearizable while the leader is killed, links are cut and slow, and a server hangs',
+      'stay linearizable and lose no message while leaders are killed and links are cut or slow',
+      'converge, even if they join late or are closed while Redis loses everything',
+      'the register stays linearizable while servers are killed and one is replaced',
+      'causes misses only for its own keys, and is used again after a restart',
     ],
   },
 ]

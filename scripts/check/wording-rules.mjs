@@ -142,7 +142,7 @@ function partsOf(path, code) {
 const unclearWord = /^(?:datum|tell|told|hear|say|said|owe|anew|kid|life|lives|judge|greet|bury|aside|retake)[sd]?$/i
 
 /** Public names stay, since programs use them. */
-const publicNames = ['Said']
+const publicNames = ['DatumAnswers', 'DatumStatus', 'LifeLockOptions', 'Said', 'useDatum']
 
 function findInName(name) {
   const isUnclear = !publicNames.includes(name) && name.split(/(?=[A-Z])|[_\d]/).some(word => unclearWord.test(word))
