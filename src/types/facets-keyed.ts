@@ -283,11 +283,18 @@ export function orMapFacets(type: OrMap<AnyCausalCrdt>, facetsOf: FacetsOf): Edi
         }),
       ),
     reconcile: (scope, next, keyOf) =>
-      reconcileMap(type, scope, next, keyOf, (key, wanted, now, edit) => {
-        if (!now.has(key)) edit.create(key)
-        const part = Array.isArray(next) ? withoutKey(shownType(child), wanted, keyOf.field) : wanted
-        facetsOf(child).reconcile(childAt(keyScope(scope, slot, key), slot), part, keyOf)
-      }),
+      reconcileMap(
+        type,
+        scope,
+        next,
+        keyOf,
+        (key, wanted, now, edit) => {
+          if (!now.has(key)) edit.create(key)
+          const part = Array.isArray(next) ? withoutKey(shownType(child), wanted, keyOf.field) : wanted
+          facetsOf(child).reconcile(childAt(keyScope(scope, slot, key), slot), part, keyOf)
+        },
+        (edit, key) => edit.remove(key),
+      ),
   }
 }
 
@@ -298,6 +305,7 @@ function reconcileMap<State, Edit extends { delete(key: string): void }>(
   next: unknown,
   keyOf: KeyOf,
   update: (key: string, wanted: unknown, now: MapLike, edit: Edit) => void,
+  remove = (edit: Edit, key: string): void => edit.delete(key),
 ): void {
   const now = type.view(scope.read())
   if (next === now) return
@@ -305,7 +313,7 @@ function reconcileMap<State, Edit extends { delete(key: string): void }>(
   const edit = type.edit(scope)
   for (const key of changedKeys(now, wanted, keyOf))
     reconcilePart(keyOf, key, () =>
-      wanted.has(key) ? update(checkKey(key), wanted.get(key), now, edit) : edit.delete(key),
+      wanted.has(key) ? update(checkKey(key), wanted.get(key), now, edit) : remove(edit, key),
     )
 }
 

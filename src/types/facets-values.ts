@@ -175,16 +175,16 @@ export function mvRegisterFacets(type: MvRegister<Json>): EditFacets<MvRegisterS
 
 /** For `maxRegister` and `minRegister`. */
 export function orderedRegisterFacets(
-  type: Crdt<OrderedRegisterState, number | undefined, MaxRegisterEdit | MinRegisterEdit>,
+  type: Crdt<OrderedRegisterState, number | undefined, MaxRegisterEdit & MinRegisterEdit>,
 ): EditFacets<OrderedRegisterState> {
   return dotFunFacets(type, {
     assign(edit, next, now) {
       if (!Number.isFinite(next)) refuse('a finite number', next)
-      const [sign, write] = 'raise' in edit ? [1, edit.raise] : [-1, edit.lower]
+      const [sign, write] = type.tag === 'maxRegister' ? ([1, 'raise'] as const) : ([-1, 'lower'] as const)
       invariant(now === undefined || sign * (next as number) > sign * now, 'value', () => {
         return `A ${type.tag} cannot go back from ${show(now)} to ${show(next)}. Remove its key, or use an lwwRegister.`
       })
-      write(next as number)
+      edit[write](next as number)
     },
   })
 }

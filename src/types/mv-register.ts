@@ -56,5 +56,5 @@ export function mvRegister<T>(options?: SchemaOptions<T>): MvRegister<T> {
     stamped: false,
     ...plainValues,
   })
-  return withSchema({ ...type, isRegister: true }, options)
+  return withSchema({ ...type, isRegister: true }, options || undefined)
 }

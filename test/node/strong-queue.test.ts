@@ -174,7 +174,7 @@ test('with a change filter, the clients of all members share one queue, which no
     askAll(net, all, number)
     net.run(500)
     expect(resultsOf(net, names).filter(result => typeof result !== 'number')).toEqual([])
-    expect(net.reply('eve')).toMatchObject({ kind: 'failed', reason: /It may only read/ })
+    expect(net.reply('eve')).toMatchObject({ kind: 'failed', reason: expect.stringMatching(/It may only read/) })
   }
   const hasLed = (name: string) =>
     net.sent.some(({ from, message }) => from === name && message.to === 'strong' && message.kind === 'ask')

@@ -46,7 +46,7 @@ const skipMs = 200
  *
  * @see docs/engines/memcached.md
  */
-export function memcached({ servers: addresses, ...login }: MemcachedOptions): CacheEngine {
+export function memcached({ servers: addresses, username, password }: MemcachedOptions): CacheEngine {
   const shown = addresses.map(publicAddress)
   if (addresses.length === 0 || new Set(addresses).size < addresses.length) {
     const message = `memcached: expected a list of distinct servers, such as ["127.0.0.1:11211"], got ${show(shown)}.`
@@ -54,7 +54,7 @@ export function memcached({ servers: addresses, ...login }: MemcachedOptions): C
   }
   const ring = placement({ members: addresses.map(id => ({ id })), replicas: 1 })
   const servers = new Map(
-    addresses.map(address => [address, { server: memcachedServer(address, login), restsUntilMs: 0 }]),
+    addresses.map(address => [address, { server: memcachedServer(address, { username, password }), restsUntilMs: 0 }]),
   )
   const { within, isClosed, close } = pendingRequests(() => {
     for (const { server } of servers.values()) server.drop()

@@ -58,6 +58,7 @@ interface Connection {
   readonly subscribe: <Args extends unknown[]>(
     sources: readonly Set<(...args: Args) => void>[],
     listener: (...args: Args) => void,
+    accepts?: (...args: Args) => boolean,
   ) => Subscription<Args>
   readonly close: () => Promise<void>
 }
@@ -73,13 +74,11 @@ interface Subscription<Args extends unknown[]> {
 const unreachableReason = 'The engine cannot be reached.'
 
 function connectionOver(net: Net): Connection {
-  const onChange = () => net.state === 'cut' && interrupt(brokenReason)
-  const ends = new Set<() => void>([() => net.changed.delete(onChange)])
+  const ends = new Set<() => void>()
   const { within, interrupt, isClosed, close } = pendingRequests(
     () => callAll(ends),
     ms => `No answer within ${ms} ms.`,
   )
-  net.changed.add(onChange)
 
   /** Waits half a round trip. Resolves to false if the connection broke meanwhile. */
   async function travel(): Promise<boolean> {
@@ -98,20 +97,24 @@ function connectionOver(net: Net): Connection {
     if (isClosed()) return failed(closedReason)
     if (net.state === 'cut') return failed(unreachableReason)
     if (deadlineMs <= 0) return failed(lateReason)
-    return within(deadlineMs, () => roundTrip(run), uncertain)
+    const onChange = () => net.state === 'cut' && interrupt(brokenReason)
+    net.changed.add(onChange)
+    return within(deadlineMs, () => roundTrip(run), uncertain).finally(() => net.changed.delete(onChange))
   }
 
   return {
     write,
     read: (run, deadline) => write(run, deadline).then(asRead),
-    subscribe(sources, listener) {
-      const wake: typeof listener = (...args) => setTimeout(() => ends.has(end) && listener(...args), net.delayMs / 2)
+    subscribe(sources, listener, accepts = () => true) {
+      const wake: typeof listener = (...args) =>
+        accepts(...args) && setTimeout(() => ends.has(end) && listener(...args), net.delayMs / 2)
       const end = () => {
         ends.delete(end)
         for (const source of sources) source.delete(wake)
       }
-      if (!isClosed()) ends.add(end)
+      ends.add(end)
       for (const source of sources) source.add(wake)
+      if (isClosed()) end()
       return { wake, end, isUp: () => ends.has(end) && net.state === 'whole' }
     },
     close,
@@ -150,9 +153,13 @@ function cacheClient(slots: Map<string, Slot>, listeners: Set<CacheListener>, ne
       }, deadline)
     },
     async listen(keys, changed) {
-      const { isUp, end } = subscribe([listeners], (key, value) => {
-        if (keys.includes(key) && isUp()) changed(key, value.slice())
-      })
+      const { isUp, end } = subscribe(
+        [listeners],
+        (key, value) => {
+          if (isUp()) changed(key, value.slice())
+        },
+        key => keys.includes(key),
+      )
       return end
     },
     close,

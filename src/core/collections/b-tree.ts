@@ -7,7 +7,7 @@
  */
 
 import { invariant, show } from '../base/error'
-import { type BTreeNode, combined, innerOf, leafAt, leavesOf, type Measure, rootOf } from './b-tree-node'
+import { type BTreeNode, combined, innerOf, leavesOf, type Measure, rootOf } from './b-tree-node'
 import { spliceRoot } from './b-tree-splice'
 
 export type { BTreeNode, Measure } from './b-tree-node'
@@ -69,8 +69,15 @@ export function bTreeSize(tree: { readonly root: BTreeNode<unknown, unknown> }):
  */
 export function bTreeGet<Item>(tree: { readonly root: BTreeNode<Item, unknown> }, index: number): Item | undefined {
   if (!(index >= 0 && index < tree.root.count)) return undefined
-  const { items, offset } = leafAt(tree.root, index)
-  return items[offset]
+  // Unlike `leafAt`, this allocates nothing. Binary searches call it in their loops.
+  let node = tree.root
+  let offset = index
+  while (node.height > 0) {
+    let i = 0
+    while (offset >= node.kids[i]!.count) offset -= node.kids[i++]!.count
+    node = node.kids[i]!
+  }
+  return node.items[offset]
 }
 
 /**

@@ -9,9 +9,17 @@ import type { Reader, Writer } from '../../../codec/format'
 import { goneStamp } from '../../../codec/format'
 import type { Scalar } from '../../../core/collections/key'
 import type { Crdt } from '../../contract'
-import { type DotEntry, type DotFun, dotEntry, dotFunSince, emptyDotFun, hasLive, removeLive } from '../../dot-fun'
+import {
+  type DotEntry,
+  type DotFun,
+  dotEntry,
+  dotFunSince,
+  emptyDotFun,
+  hasLive,
+  isLive,
+  removeLive,
+} from '../../dot-fun'
 import { joinLongDotFuns } from '../../long-dot-fun'
-import { onlyIn } from '../dots'
 import { makeStep, type Position, type Step } from './tree-position'
 
 /** The id of a tree node, such as `3@alice`. */
@@ -65,9 +73,18 @@ export function compareMoves(node: NodeId, old: Moves, now: Moves, removed: Op[]
   let i = 0
   // Most versions only add a move at the end.
   while (i < old.length && old[i] === now[i]) i++
-  const [before, after] = [old.slice(i), now.slice(i)]
-  for (const move of onlyIn(before, after)) removed.push(opOf(node, move))
-  for (const move of onlyIn(after, before)) added.push(opOf(node, move))
+  let j = i
+  while (i < old.length || j < now.length) {
+    const a = old[i]
+    const b = now[j]
+    const order = a === undefined ? 1 : b === undefined ? -1 : compareDots(a, b)
+    if (order <= 0) i++
+    if (order >= 0) j++
+    const before = order <= 0 && a !== undefined && isLive(a) ? a : undefined
+    const after = order >= 0 && b !== undefined && isLive(b) ? b : undefined
+    if (before !== undefined && after === undefined) removed.push(opOf(node, before))
+    if (after !== undefined && before === undefined) added.push(opOf(node, after))
+  }
 }
 
 /** Returns a cached lookup of a node's topmost ancestor: null if it is visible, else a deleted or unknown node. */
