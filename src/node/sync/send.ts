@@ -7,7 +7,7 @@ import type { AnyCrdt } from '../../types/contract'
 import { broadcast, isByWriter, payloadOf } from './broadcast'
 import { catchUp, isFarBehind, startFragments } from './catch-up'
 import type { Receiver, Step } from './extensions'
-import { outboxEnd } from './outbox'
+import { outboxEnd, outboxFirst } from './outbox'
 import { editPeer, scheduleBatch, send, spacingMs } from './step'
 import { addFlight, bytesInFlight } from './stream'
 import type { Peer, SyncState } from './sync-state'
@@ -70,6 +70,8 @@ function maySend(step: Step, name: string, isBatch: boolean): boolean {
   if (isStopped || isSlow || next >= outboxEnd(state.outbox)) return false
   const [idleMs, spacing] = [step.nowMs - sentMs, spacingMs(step)]
   if (flights.length === 0) return isBatch || idleMs >= spacing
+  // The current fragment is in flight. Its acknowledgement or retry continues the transfer.
+  if (peer.transfer?.kind === 'fragments' && next < outboxFirst(state.outbox)) return false
   // Acknowledgements may come late, so a lone change does not wait for them.
   const isDue = isBatch || (options.isReliable && idleMs >= Math.max(1, spacing))
   return isDue && retries === 0 && next >= singlyUpTo && bytesInFlight(flights) < options.windowBytes
