@@ -79,7 +79,7 @@ function startSaving(recorder: Recorder): () => void {
       if (isOutdated || (isNew && saving.records !== context.undoRecords)) restart(saving, track)
       if (isHidden(context, track.place.name)) for (const step of allSteps(track.stack)) step.edits.delete(track)
     }
-    soon(() => context.watchers.tell())
+    soon(() => context.watchers.notify())
     if (records !== saving.records) {
       saving.records = records
       saving.garbage.push(keysIn(records).map(({ key }) => key))

@@ -12,7 +12,7 @@ import type { Part, StepContext, Timer } from './part'
  * Returns a 51-bit id for a new instance of the node. Two ids collide only if they have the same random number and the
  * same millisecond of a 9-minute cycle.
  */
-export function lifeIn({ monotonicMs, random }: Moment): number {
+export function newInstanceId({ monotonicMs, random }: Moment): number {
   return (monotonicMs % 524_288) * 4_294_967_296 + random + 1
 }
 

@@ -14,12 +14,12 @@ export function configurationOf({ epoch, members, next }: Members): Configuratio
 }
 
 /** Returns true if the members form a valid quorum system. A list received from a peer may not. */
-export function areAble(members: Members): boolean {
-  return made(() => configurationOf(members)) !== undefined
+export function formQuorums(members: Members): boolean {
+  return unlessInvalid(() => configurationOf(members)) !== undefined
 }
 
 /** Runs `make` on input from a peer, and returns undefined if it violates an invariant. */
-export function made<Whole>(make: () => Whole): Whole | undefined {
+export function unlessInvalid<Whole>(make: () => Whole): Whole | undefined {
   try {
     return make()
   } catch (error) {

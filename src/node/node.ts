@@ -8,7 +8,7 @@ import { memoByIdentity } from '../core/base/memo'
 import type { Outcome } from '../core/base/outcome'
 import { unknown } from '../core/base/outcome'
 import type { Moment, Self } from '../core/base/protocol'
-import { lifeIn, partFor, releaseAnswers, reply } from './effects'
+import { newInstanceId, partFor, releaseAnswers, reply } from './effects'
 import { noMembers } from './members'
 import type {
   CancelRequest,
@@ -139,7 +139,7 @@ function dispatch(context: StepContext, event: NodeEvent): void {
 }
 
 function start(context: StepContext, event: NodeStart): void {
-  context.life = lifeIn(event)
+  context.life = newInstanceId(event)
   for (const key of [...event.records.keys(), ...event.damaged])
     if (key.includes('/')) partFor(context, key.slice(0, key.indexOf('/')))
   loadMembers(context, event)

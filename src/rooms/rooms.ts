@@ -10,7 +10,7 @@ import type { Schema } from '../schema/schema'
 import { rulesOf } from '../store/access/content-rules'
 import type { Storage } from '../store/adapter'
 import { linkLimits } from '../store/connections/link-limits'
-import { Strangers } from '../store/connections/pending-peers'
+import { PendingPeers } from '../store/connections/pending-peers'
 import type { StoreContext } from '../store/context'
 import type { RelayEngine } from '../store/engine-adapter'
 import { features } from '../store/features'
@@ -211,7 +211,7 @@ export async function serve<S>(
     registry: open,
     visits: new Set(),
     isClosing: false,
-    strangers: new Strangers(limits.handshakesMax),
+    strangers: new PendingPeers(limits.handshakesMax),
     limiter: limiter(options.rateLimits ?? {}, clock),
     exists: async room => exists === undefined || Boolean(await exists(room)),
     admit: request => admit(options, request, plan),

@@ -15,7 +15,7 @@ import { FrameReader } from '../store/connections/frame'
 import { isRefusal, type Permissions, type Refusal } from '../store/connections/grant'
 import { decodeHello, type Hello, protocol, type RoomHello } from '../store/connections/hello'
 import type { LinksLimits } from '../store/connections/link-limits'
-import type { Stranger, Strangers } from '../store/connections/pending-peers'
+import type { PendingPeer, PendingPeers } from '../store/connections/pending-peers'
 import { features } from '../store/features'
 import type { RefusalCause } from '../store/observer'
 import { otherRoom, roomNameIn } from '../store/persistence/own-room'
@@ -98,7 +98,7 @@ const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
 export interface Lobby {
   readonly clock: Clock
   readonly limits: LinksLimits
-  readonly strangers: Strangers
+  readonly strangers: PendingPeers
   /** The connections that this process authorizes, as opposed to forwarded and internal ones. */
   readonly visits: Set<Visit>
   readonly registry: Registry<Room>
@@ -136,7 +136,7 @@ const attemptsMax = 3
 const dayMs = 86_400_000
 
 class RoomVisit implements Visit {
-  #stranger: Stranger | undefined
+  #stranger: PendingPeer | undefined
   #held: Held<Room> | undefined
   #handlers: ConnectionHandlers | undefined
   /** Resolves to whether the room exists. Undefined once the hello has come. */

@@ -112,7 +112,7 @@ export function guard(recipe: (edit: never, value: never) => unknown) {
     thrown: () => thrown,
     recipe(edit: never, value: never): unknown {
       try {
-        return unheard(recipe(edit, value))
+        return silenced(recipe(edit, value))
       } catch (error) {
         thrown = { error }
         throw error
@@ -124,7 +124,7 @@ export function guard(recipe: (edit: never, value: never) => unknown) {
 /**
  * Silences the rejection of a promise, which would end the process. The caller reports that promises are not allowed.
  */
-export function unheard<T>(given: T): T {
+export function silenced<T>(given: T): T {
   if (given instanceof Promise) given.catch(() => {})
   return given
 }
@@ -134,7 +134,7 @@ export const isThenable = (given: unknown): given is PromiseLike<unknown> =>
 
 /** Throws an `InvariantError` with the code `argument` for a promise. */
 export function refusePromise(given: unknown, message: string): void {
-  if (isThenable(unheard(given))) throw new InvariantError('argument', message)
+  if (isThenable(silenced(given))) throw new InvariantError('argument', message)
 }
 
 /** `call` is what was called, such as `note.change`. */

@@ -138,7 +138,7 @@ export class OpenStore implements StoreContext, ReportSource {
     this.firstSync()
     this.#report?.settle()
     this.waiters.settle()
-    this.watchers.tell()
+    this.watchers.notify()
   }
 
   rejected({ peer, of, data, reason, change }: Parameters<StoreContext['rejected']>[0]): void {

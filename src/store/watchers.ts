@@ -73,11 +73,11 @@ export class Watchers {
   }
 
   /** Calls each listener whose value has changed since its last call. */
-  tell(): void {
+  notify(): void {
     if (this.#groups.size > 0) this.#call(false)
   }
 
-  /** Within a batch: calls those that subscribed with `flush: 'sync'`, once until `tell`. */
+  /** Within a batch: calls those that subscribed with `flush: 'sync'`, once until `notify`. */
   notifySync(): void {
     if (this.#hasHadSync) this.#call(true)
   }

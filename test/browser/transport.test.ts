@@ -3,7 +3,7 @@
 import { broadcastChannel } from 'meldkit/transport/broadcast-channel'
 import { messagePort } from 'meldkit/transport/message-port'
 import { expect, test } from 'vitest'
-import type { LifeLocksLike } from '../../src/adapters/transport/liveness-lock'
+import type { LivenessLocks } from '../../src/adapters/transport/liveness-lock'
 import { behavesAsTransport, recordingHost, until } from '../transport/support'
 import { fresh, tab } from './support'
 
@@ -25,7 +25,7 @@ test('a broadcast channel between two frames', async () => {
 /** Wraps a frame's lock manager, and counts the locks held or requested through it. */
 function countedLocks({ locks }: Navigator = navigator) {
   const requests = { held: 0, awaited: 0 }
-  const request: LifeLocksLike['request'] = async (name, options, hold) => {
+  const request: LivenessLocks['request'] = async (name, options, hold) => {
     const kind = options.mode === 'shared' ? 'awaited' : 'held'
     requests[kind]++
     try {

@@ -6,7 +6,7 @@ import { casRegisterModel, checkLinearizable } from 'meldkit/check'
 import { type AnyScenario, usualFaults } from 'meldkit/simulate'
 import { clientCluster } from '../node/support/client-cluster'
 import type { Policy } from '../node/support/client-data'
-import { judges } from '../node/support/judges'
+import { guaranteeCheckers } from '../node/support/judges'
 import { quorumCluster } from '../node/support/quorum-cluster'
 
 export interface Weaker {
@@ -23,9 +23,14 @@ export interface Weaker {
   readonly mayStall: boolean
 }
 
-const clients = (of: Policy, as: Guarantee & keyof typeof judges, checker: string, finds: string): Weaker => {
+const clients = (
+  of: Policy,
+  as: Guarantee & keyof typeof guaranteeCheckers,
+  checker: string,
+  finds: string,
+): Weaker => {
   const name = `${of} data judged as ${as}`
-  const stronger = judges[as]
+  const stronger = guaranteeCheckers[as]
   const scenario = clientCluster(name, { of, judge: stronger, faults: [...usualFaults, 'join'] })
   return { name, data: of, as, checker, finds, scenario, within: 1500, mayStall: !('end' in stronger) }
 }

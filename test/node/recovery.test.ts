@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { expect, test } from 'vitest'
 import { decodeReport, encodeReport } from '../../src/guarantees/recovery/codec'
-import { includes, livesMax, type Mark, noWrites, withWrite } from '../../src/guarantees/recovery/history'
+import { includes, instancesMax, type Mark, noWrites, withWrite } from '../../src/guarantees/recovery/history'
 import { decodeMessage, encodeMessage } from './support/full-node'
 
 /** How many writes each start makes. */
@@ -32,7 +32,7 @@ test('a history includes exactly the writes up to its own, after any number of s
 
 test('a copy that goes on writing never includes a later write of its original', () => {
   fc.assert(
-    fc.property(starts(20), starts(livesMax), fc.nat(), (writes, later, pick) => {
+    fc.property(starts(20), starts(instancesMax), fc.nat(), (writes, later, pick) => {
       const all = [noWrites, ...historiesOf(writes)]
       const [copy, ...lost] = all.slice(pick % all.length)
       for (const history of historiesOf(later, copy, 100))
@@ -47,7 +47,7 @@ const mark = fc.record(
 )
 const report = fc.record(
   {
-    history: fc.record({ floor: fc.maxSafeNat(), lives: fc.array(mark, { maxLength: livesMax }) }),
+    history: fc.record({ floor: fc.maxSafeNat(), lives: fc.array(mark, { maxLength: instancesMax }) }),
     marks: fc.array(fc.tuple(fc.string(), mark)).map(entries => new Map(entries)),
     loss: fc.constantFrom(undefined, 'older' as const, 'damaged' as const),
   },

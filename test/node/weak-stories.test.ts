@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import type { WeakMessage } from '../../src/guarantees/weak/codec'
 import { decodeNews, encodeNews } from '../../src/guarantees/weak/codec'
 import { liveNews } from '../../src/guarantees/weak/send'
-import type { WeakDatum, WeakTimes } from '../../src/guarantees/weak/state'
+import type { FieldState, WeakTimes } from '../../src/guarantees/weak/state'
 import { latestOf, shownOf } from '../../src/guarantees/weak/state'
 import { randomBits } from '../../src/lab/simulate/keyed-random'
 import { byDepth } from '../support/depth'
@@ -67,7 +67,7 @@ const publish = (net: Network, name: string, content: Json | undefined, field = 
 
 function shown(net: Network, name: string, field = 'here'): { readonly [writer: string]: Json } {
   const { weak } = net.state(name)
-  const slots = shownOf(weak.data[data.findIndex(each => each.name === field)] as WeakDatum, net.nowMs()).slots
+  const slots = shownOf(weak.data[data.findIndex(each => each.name === field)] as FieldState, net.nowMs()).slots
   return Object.fromEntries(slots.map(({ writer, content }) => [writer, content]))
 }
 
@@ -467,13 +467,13 @@ describe('a hostile peer', () => {
     net.run(50)
     publish(net, 'ann', 'later')
     net.run(50)
-    const slots = shownOf(net.state('hub').weak.data[0] as WeakDatum, net.nowMs()).slots
+    const slots = shownOf(net.state('hub').weak.data[0] as FieldState, net.nowMs()).slots
     expect(latestOf(slots, undefined)).toBe('later')
     // After that value has expired, timestamps follow the clock again.
     publish(net, 'ann', undefined)
     net.run(30_000)
     publish(net, 'ann', 'now')
-    expect(shownOf(net.state('ann').weak.data[0] as WeakDatum, net.nowMs()).slots[0]?.stamp).toBeLessThan(stamp)
+    expect(shownOf(net.state('ann').weak.data[0] as FieldState, net.nowMs()).slots[0]?.stamp).toBeLessThan(stamp)
   })
 
   test('cannot exceed the limit on writers, and departed writers make room', () => {

@@ -3,7 +3,7 @@
 import { type Machine, ok, type ProtocolEffect, type ProtocolEvent } from 'meldkit'
 import type { Scenario, Schedule } from 'meldkit/simulate'
 
-export interface Heard {
+export interface Received {
   readonly kind: string
   readonly from?: string
   readonly said?: number
@@ -17,7 +17,7 @@ export interface Heard {
 export interface Chatter {
   readonly said: number
   readonly members: readonly string[]
-  readonly heard: readonly Heard[]
+  readonly heard: readonly Received[]
 }
 
 type Event = ProtocolEvent<number, string, number>
@@ -30,7 +30,7 @@ export function chatter(): Machine<Chatter, Event, Effect> {
     initial: { said: 0, members: [], heard: [] },
     step(state, event) {
       const { kind, wallMs, monotonicMs } = event
-      const note: Heard = {
+      const note: Received = {
         kind,
         wallMs,
         monotonicMs,

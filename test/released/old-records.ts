@@ -5,7 +5,7 @@ import { rangeContext } from '../../src/clocks/causal-context'
 import { emptyReplicaMap, getOf, mapReplicas, type ReplicaMap, setOf } from '../../src/clocks/replica-map'
 import { isSummary } from '../../src/node/old-storage/edition'
 import { recordKey } from '../../src/node/replicated/disk'
-import { leafFieldsOf, withPlace } from '../../src/node/sync/leaf-fields'
+import { leafFieldsOf, withLeafField } from '../../src/node/sync/leaf-fields'
 import { withBlobs } from '../../src/node/wire/blobs'
 import { makeDelta } from '../../src/replica/replica'
 import { type CounterState, countOf, isFoldable, makeRow } from '../../src/types/counter-rows'
@@ -22,7 +22,7 @@ export interface Edition {
 
 function withCounts(type: AnyCrdt, state: unknown, from: unknown, rowsOf: (rows: CounterState) => CounterState) {
   return leafFieldsOf(type, from).reduce(
-    (all, place) => (isFoldable(place.type) ? withPlace(all, place, rowsOf(place.get(from) as CounterState)) : all),
+    (all, place) => (isFoldable(place.type) ? withLeafField(all, place, rowsOf(place.get(from) as CounterState)) : all),
     state,
   )
 }

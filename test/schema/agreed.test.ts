@@ -22,7 +22,7 @@ import { describe, expect, test } from 'vitest'
 import { DecodeError } from '../../src/codec/decode-error'
 import { operationId } from '../../src/core/base/operation-id'
 import { decodeRecord, encodeRecord, quorumCodec } from '../../src/guarantees/quorum/codec'
-import { conflictIn, valueIn, withChange, withDatum } from '../../src/guarantees/strong/field-data'
+import { conflictIn, valueIn, withChange, withFieldEntry } from '../../src/guarantees/strong/field-data'
 import { layoutEntry, namesMax, type RegisterValue } from '../../src/guarantees/strong/register-value'
 import { readBlobs, withBlobs } from '../../src/node/wire/blobs'
 import { allTypes } from '../../src/types/versions/all-types'
@@ -251,7 +251,7 @@ describe('formats', () => {
 
   test('layouts make room in a full group', () => {
     const full: RegisterValue = Object.fromEntries(Array.from({ length: namesMax - 1 }, (_, i) => [i, i]))
-    const data = withDatum(counter, full, bytes)
+    const data = withFieldEntry(counter, full, bytes)
     expect([Object.keys(data).length, valueIn(counter, data)]).toEqual([namesMax, 0])
   })
 

@@ -13,17 +13,17 @@ import {
   scheduleOf,
 } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
-import { type Chatter, chatter, chatterScenario, type Heard, quiet } from '../protocols/chatter'
+import { type Chatter, chatter, chatterScenario, quiet, type Received } from '../protocols/chatter'
 
 interface Seen {
   readonly run: Run
   /** The events that each node had received when the faults stopped. */
-  readonly received: Readonly<Record<string, readonly Heard[]>>
+  readonly received: Readonly<Record<string, readonly Received[]>>
 }
 
 /** Runs a schedule, and records the events of each node across restarts. */
 function seen(actions: readonly Action[], rates: Partial<Rates> = {}, more: Partial<AnyScenario> = {}): Seen {
-  const received: Record<string, Heard[]> = {}
+  const received: Record<string, Received[]> = {}
   const always = (cluster: Cluster<Chatter>, id: string) => {
     const last = cluster.get(id)?.heard.at(-1)
     const list = received[id] ?? []
@@ -35,14 +35,14 @@ function seen(actions: readonly Action[], rates: Partial<Rates> = {}, more: Part
   return { run: runSchedule({ ...chatterScenario, always, ...more }, schedule, { trace: true }), received }
 }
 
-const from = (received: readonly Heard[] = [], id: string) =>
+const from = (received: readonly Received[] = [], id: string) =>
   received.filter(each => each.from === id).map(({ said: numbers }) => numbers as number)
-const kinds = (received: readonly Heard[] = [], kind: string) => received.filter(each => each.kind === kind)
+const kinds = (received: readonly Received[] = [], kind: string) => received.filter(each => each.kind === kind)
 const long = { atUs: 200_000, forUs: 500_000 }
 const gaps = (numbers: readonly number[]) =>
   numbers.filter((each, i) => i > 0 && each !== (numbers[i - 1] as number) + 1)
 /** Returns the longest run of messages from `of` that were missed. */
-const silence = (received: readonly Heard[] = [], of: string) =>
+const silence = (received: readonly Received[] = [], of: string) =>
   Math.max(0, ...from(received, of).map((each, i, all) => (i === 0 ? 0 : each - (all[i - 1] as number) - 1)))
 const most = 100
 
@@ -107,7 +107,7 @@ describe('messages', () => {
 
   test('replay: all clocks advance by days, and old messages arrive again', () => {
     const { received, run } = seen([{ atUs: 500_000, kind: 'replay', days: 30 }], { replay: 6000 })
-    const days = (each: Heard) => Math.floor(each.wallMs / 86_400_000)
+    const days = (each: Received) => Math.floor(each.wallMs / 86_400_000)
     const old =
       received.n2?.filter(
         (each, i, all) =>
@@ -115,7 +115,7 @@ describe('messages', () => {
           all.slice(0, i).some(({ from, said: numbers }) => from === 'n1' && numbers === each.said),
       ) ?? []
     expect(old.length).toBeGreaterThan(0)
-    expect(old.every(each => days(each) === days(received.n2?.[0] as Heard) + 30)).toBe(true)
+    expect(old.every(each => days(each) === days(received.n2?.[0] as Received) + 30)).toBe(true)
     expect(run.faults.replay).toBeGreaterThanOrEqual(old.length)
   })
 })
@@ -326,7 +326,7 @@ describe('nodes and disks', () => {
 })
 
 describe('clocks', () => {
-  const wallOf = (received: readonly Heard[] = []) => received.map(({ wallMs, monotonicMs }) => wallMs - monotonicMs)
+  const wallOf = (received: readonly Received[] = []) => received.map(({ wallMs, monotonicMs }) => wallMs - monotonicMs)
 
   test('skew: the wall clock is off, the monotonic one is not', () => {
     const { received, run } = seen([{ atUs: 0, kind: 'skew', node: 'n1', byMs: -5000 }])

@@ -24,9 +24,9 @@ function complaintAbout(make: (onError: (error: unknown) => void) => Listeners):
   const endC = watched.subscribe(now => received.push(`c ${now}`))
   for (const next of [0, 1, 2]) {
     value = next
-    all.tell()
+    all.notify()
   }
-  all.tell()
+  all.notify()
   const expected = ['a 1', 'b 1', 'a 2', 'b 2', 'a 3', 'b 3']
   if (received.join() !== expected.join()) return received.join()
   return errors.length === 1 ? undefined : `${errors.length} errors`
@@ -54,7 +54,7 @@ function naive({
           },
         }
       },
-      tell() {
+      notify() {
         for (const { read, listeners, last } of reads) {
           const value = read()
           const called = callsUnsubscribed ? [...listeners] : listeners

@@ -5,7 +5,7 @@ import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
 import { FrameWriter } from '../../src/store/connections/frame'
 import { encodeHello, type Hello } from '../../src/store/connections/hello'
-import { Strangers } from '../../src/store/connections/pending-peers'
+import { PendingPeers } from '../../src/store/connections/pending-peers'
 import { hello, type TestNode, testEnd, testNode } from './wires'
 
 const server = (options: Parameters<typeof testNode>[1] = {}) =>
@@ -125,7 +125,7 @@ describe('a peer that is not authorized yet', () => {
 })
 
 test('releases the shared budget that its long hello used', () => {
-  const all = new Strangers(1000)
+  const all = new PendingPeers(1000)
   const enter = () => {
     const it = all.enter(() => {}, true)!
     return [it, it.sent(16_000)] as const

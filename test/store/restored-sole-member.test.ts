@@ -4,7 +4,7 @@ import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import type { Permissions, Storage, StoreOptions } from 'meldkit/store'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { encodeReport, recoveryCodec, reportRecord } from '../../src/guarantees/recovery/codec'
-import { livesMax, noWrites } from '../../src/guarantees/recovery/history'
+import { instancesMax, noWrites } from '../../src/guarantees/recovery/history'
 import { witnessedRecord } from '../../src/guarantees/recovery/witnesses'
 import { encodeMessage } from '../../src/node/wire/wire'
 import { type FullStore, type Stores, withStores } from './virtual-stores'
@@ -158,7 +158,7 @@ describe('a restored sole member stops', () => {
       await sell(await join('ann'))
       away('ann')
       const storage = await storageWith(backup)
-      for (let i = 0; i < livesMax; i++) expect(await sell(await start(storage))).toBe('ok')
+      for (let i = 0; i < instancesMax; i++) expect(await sell(await start(storage))).toBe('ok')
       await back('ann')
       expect(isStopped()).toBe(true)
     }),
@@ -307,5 +307,5 @@ test('a sale costs a client at most 40 bytes more, and the disk at most 151', ()
   }
   const message = { to: 'recovery', kind: 'update', ...report(1) } as const
   expect(encodeMessage(message, () => recoveryCodec).length).toBeLessThanOrEqual(40)
-  expect(reportRecord.length + encodeReport(report(livesMax)).length).toBeLessThanOrEqual(151)
+  expect(reportRecord.length + encodeReport(report(instancesMax)).length).toBeLessThanOrEqual(151)
 })

@@ -17,7 +17,7 @@ export interface LifeLockOptions {
     query(): Promise<{ readonly held?: readonly { readonly name?: string }[] }>
   }
 }
-export type LifeLocksLike = NonNullable<LifeLockOptions['locks']>
+export type LivenessLocks = NonNullable<LifeLockOptions['locks']>
 
 /** Holds this participant's lock, and waits for the locks of its peers. */
 export interface LivenessLock {
@@ -34,7 +34,7 @@ const nameOf = (participant: string): string => `meldkit participant ${participa
 
 /** Requests a participant's lock. `held` is called once it is granted, and should notify the peers. */
 export function livenessLock(options: LifeLockOptions, self: string, held: () => void): LivenessLock {
-  const locks = options.locks ?? (globalThis as { navigator?: { locks?: LifeLocksLike } }).navigator?.locks
+  const locks = options.locks ?? (globalThis as { navigator?: { locks?: LivenessLocks } }).navigator?.locks
   const awaited = new Map<string, { readonly abort: () => void }>()
   let isHeld = false
   let isStopped = false
@@ -49,7 +49,7 @@ export function livenessLock(options: LifeLockOptions, self: string, held: () =>
     })
   locks?.request(nameOf(self), {}, hold).catch(() => {})
 
-  async function wait(on: LifeLocksLike, other: string, signal: AbortSignal, listener: () => void): Promise<void> {
+  async function wait(on: LivenessLocks, other: string, signal: AbortSignal, listener: () => void): Promise<void> {
     const name = nameOf(other)
     // A frame of another origin has separate locks, so its lock would look free from here.
     const seen = (await on.query()).held?.some(lock => lock.name === name)

@@ -22,16 +22,16 @@ import {
   valueIn,
   versionsKnownTo,
   withChange,
-  withDatum,
+  withFieldEntry,
   withReplica,
 } from '../strong/field-data'
 import {
   bytesOfAll,
   checkSize,
-  datumIn,
-  isPlainDatum,
+  entryIn,
+  isPlainType,
+  type RegisterEntry,
   type RegisterValue,
-  type StrongDatum,
 } from '../strong/register-value'
 import type { WithStrong } from '../strong/state'
 import type { Invocation, Planned } from './follow-ups'
@@ -51,7 +51,7 @@ interface Registers {
 /** One action's edit of a field: the new value of a `register`, or the new replica of any other type. */
 interface FieldEdit {
   readonly field: ActionField
-  readonly datum?: StrongDatum
+  readonly datum?: RegisterEntry
   readonly replica?: Replica<AnyCrdt>
   readonly bytes: number
 }
@@ -76,17 +76,17 @@ function decodedField(registers: Registers, field: ActionField): OpenField & { n
 }
 
 function strongValue(registers: Registers, field: ActionField): unknown {
-  if (isPlainDatum(field.type)) return valueIn(field, dataOf(registers, field.key))
+  if (isPlainType(field.type)) return valueIn(field, dataOf(registers, field.key))
   const { type, now } = decodedField(registers, field)
   return view(type, now)
 }
 
 /** Runs a recipe, and returns its edit without keeping it. */
 function editStrong(registers: Registers, field: ActionField, recipe: (edit: unknown) => void): FieldEdit | undefined {
-  if (isPlainDatum(field.type)) {
+  if (isPlainType(field.type)) {
     const before = dataOf(registers, field.key)
     const after = withChange(field, before, recipe)
-    return after === before ? undefined : { field, datum: datumIn(after, field.name) as StrongDatum, bytes: 0 }
+    return after === before ? undefined : { field, datum: entryIn(after, field.name) as RegisterEntry, bytes: 0 }
   }
   const { type, now } = decodedField(registers, field)
   const [replica, delta] = change(type, now, recipe)
@@ -113,7 +113,7 @@ function keepStrong(registers: Registers, edits: readonly FieldEdit[]): void {
   const values = new Map<string, RegisterValue>()
   const dataNow = (key: string): RegisterValue => values.get(key) ?? dataOf(registers, key)
   for (const { field, datum } of edits)
-    if (datum !== undefined) values.set(field.key, withDatum(field, dataNow(field.key), datum))
+    if (datum !== undefined) values.set(field.key, withFieldEntry(field, dataNow(field.key), datum))
   const growth = edits.reduce((sum, { bytes }) => sum + bytes, registers.growth)
   // Near the size limit the estimate is too coarse, so the fields are encoded and measured.
   if (edits.some(({ field }) => bytesOfAll(dataNow(field.key)) + growth > messageBytesDefault)) {

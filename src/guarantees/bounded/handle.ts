@@ -160,7 +160,7 @@ function boundedHandle<T extends AnyCrdt>(
   }
 
   const watched = context.watchers.watch(currentRead)
-  const expiry = alarm(context.clock, () => context.watchers.tell())
+  const expiry = alarm(context.clock, () => context.watchers.notify())
 
   return {
     get value() {

@@ -53,7 +53,7 @@ function memberSource(context: StoreContext, { key, name: field }: Field): Sourc
     for (const name of quietFor(answerMs)) links.to(name)?.write('ping')
     const before = silent
     silent = quietFor(answerMs + checkMs + waitMs(checkMs))
-    if (silent.join() !== before.join()) context.watchers.tell()
+    if (silent.join() !== before.join()) context.watchers.notify()
   })
   return {
     mark() {
@@ -79,7 +79,7 @@ function engineSource({ clock, watchers }: StoreContext, strong: EngineStrong, {
 
   function onAnswer(now: string | undefined, reason?: string): void {
     ;[revision, problem, answeredMs] = [now, reason, clock.monotonicMs()]
-    watchers.tell()
+    watchers.notify()
   }
 
   async function check(): Promise<void> {
@@ -252,7 +252,7 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
     else [readAt, failure, failures] = [undefined, outcome.reason, failures + 1]
     if (mark() !== at) readAfter(pauseMs)
     else if (failures > 0) readAfter(Math.min(pauseMs * 2 ** failures, pauseMsMax))
-    watchers.tell()
+    watchers.notify()
   }
 
   function stop(): void {
@@ -268,7 +268,7 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
     }),
     context.page.subscribe(() => {
       pageEvents++
-      watchers.tell()
+      watchers.notify()
     }),
   ]
   // A read before the first notice would have to be repeated.

@@ -5,7 +5,7 @@
 
 import type { ChangeFilter } from '../../node/change-filter'
 import { note, partFor, persistVote } from '../../node/effects'
-import { areAble } from '../../node/member-quorums'
+import { formQuorums } from '../../node/member-quorums'
 import { type Members, membersRecord, votersOf } from '../../node/members'
 import type { MembersMessage, NodeMessage } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
@@ -37,7 +37,7 @@ function receiveLater(
   from: string,
   later: Members,
 ): void {
-  if (!areAble(later)) return
+  if (!formQuorums(later)) return
   if (isTrusted(context, changeFilter, from)) adopt(context, later, from)
   else {
     note(context, 'members not believed')

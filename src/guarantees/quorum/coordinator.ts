@@ -8,7 +8,7 @@
 import { replicaId } from '../../clocks/replica-id'
 import { invariant, show } from '../../core/base/error'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
-import { lifeIn, note, reply, send, setTimer } from '../../node/effects'
+import { newInstanceId, note, reply, send, setTimer } from '../../node/effects'
 import type { Members } from '../../node/members'
 import type { NodeReply, RequestEvent } from '../../node/node-event'
 import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
@@ -266,7 +266,7 @@ function prepareWrite(
   const author = {
     operation: id,
     last: quorum.last.get(key),
-    fresh: replicaId(self, lifeIn(moment)),
+    fresh: replicaId(self, newInstanceId(moment)),
     nowMs: moment.wallMs,
   }
   const made = copies.change(copy, recipe, author)

@@ -32,7 +32,7 @@ import type { AnyCrdt, Edit, Schemas } from '../../types/contract'
 import { namedForm } from '../../types/named-fields'
 import { view } from '../../views/view'
 import { hasRecords } from '../membership/field-types'
-import { isPlainDatum, plainChange, plainView } from '../strong/register-value'
+import { isPlainType, plainChange, plainView } from '../strong/register-value'
 
 export type Copy = object
 
@@ -78,7 +78,7 @@ export interface Copies<C extends Copy = Copy> {
  * since no schema describes them.
  */
 export function copiesOf(type: AnyCrdt, isHosted = false): Copies {
-  return (isPlainDatum(type) ? taggedCopies(type) : joinedCopies(type, isHosted)) as unknown as Copies
+  return (isPlainType(type) ? taggedCopies(type) : joinedCopies(type, isHosted)) as unknown as Copies
 }
 
 type Tagged = Versioned<Tag, Json>

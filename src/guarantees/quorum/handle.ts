@@ -18,7 +18,7 @@ import { isSaved, type Saveable } from '../live/handle-saved'
 import { lastValueOf, type WithLastValues } from '../live/last-values'
 import { livePart } from '../live/part'
 import { operationsMaxDefault } from '../membership/operations'
-import { isPlainDatum } from '../strong/register-value'
+import { isPlainType } from '../strong/register-value'
 import { entriesFor, heldInEntries, rememberDecoded } from './cache'
 import { copiesOf, type QuorumRecipe } from './copy'
 import { quorumPart } from './part'
@@ -152,7 +152,7 @@ function methodsOf(
   field: SchemaField,
 ): Methods<QuorumRegisterHandle<unknown>> | Methods<QuorumHandle<AnyCrdt>> {
   const read = (options?: AskOptions) => ask(context, field, undefined, options)
-  if (isPlainDatum(shownType(field.type)))
+  if (isPlainType(shownType(field.type)))
     return {
       read,
       write: (value, options) => ask(context, field, (edit: RegisterEdit<unknown>) => edit.set(value), options),

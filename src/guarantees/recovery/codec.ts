@@ -5,7 +5,7 @@
 import type { MessageCodec } from '../../node/part'
 import { type BlobReader, type BlobWriter, checked, opened, readText, writeText } from '../../node/wire/blobs'
 import { readChoice } from '../membership/operations'
-import { livesMax, type Mark, noWrites, type WriteHistory } from './history'
+import { instancesMax, type Mark, noWrites, type WriteHistory } from './history'
 
 /** How a member found out that it lost data. */
 export type Loss = 'older' | 'damaged'
@@ -67,7 +67,7 @@ function readReport(from: BlobReader): Report {
   const number = hasProofs ? first - provenFlag : first
   if (number >= losses.length) head.refuse('a kind of loss', number, 'upgrade')
   const instances = head.list(() => readMark(from, hasProofs))
-  if (instances.length > livesMax) head.refuse(`at most ${livesMax} starts`, instances.length)
+  if (instances.length > instancesMax) head.refuse(`at most ${instancesMax} starts`, instances.length)
   const marks = new Map(head.list(() => [readText(from), readMark(from, hasProofs)] as const))
   return { history: { floor, lives: instances }, marks, loss: losses[number] }
 }

@@ -29,7 +29,7 @@ export interface WriteHistory {
 export const noWrites: WriteHistory = { floor: 0, lives: [] }
 
 /** How many starts a history lists. */
-export const livesMax = 8
+export const instancesMax = 8
 
 /** Returns true if a history includes a write. */
 export function includes({ floor, lives: instances }: WriteHistory, { life: instanceId, count }: Mark): boolean {
@@ -49,7 +49,7 @@ export function withWrite(history: WriteHistory, instanceId: number): WriteHisto
     ...history.lives.filter(last => last.life !== instanceId),
     { life: instanceId, count: countOf(history) + 1 },
   ]
-  const dropped = instances.length > livesMax ? instances.shift() : undefined
+  const dropped = instances.length > instancesMax ? instances.shift() : undefined
   return { floor: dropped?.count ?? history.floor, lives: instances }
 }
 

@@ -8,7 +8,7 @@ import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, 
 import { type Ballot, ballotOf } from '../../quorum/protocols/ballot'
 import { type CasRow, type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { appended, LogTail, logAt, ownTail, RowLog } from '../rows/row-log'
-import { namesMax, type RegisterValue, type StrongDatum } from './register-value'
+import { namesMax, type RegisterEntry, type RegisterValue } from './register-value'
 import type { StrongAcceptor } from './state'
 import type { Entries, StateDiff } from './state-diff'
 
@@ -113,7 +113,7 @@ export function readEntries(from: BlobReader, hasTails: boolean): Entries {
     names.push(name)
     const form = head.uint()
     if (form > (hasTails ? 3 : 2)) head.refuse('the form of an entry', form)
-    if (form === 0) return head.value() as StrongDatum
+    if (form === 0) return head.value() as RegisterEntry
     if (form === 3) return readTail()
     const bytes = readBytes()
     if (form === 1) return bytes

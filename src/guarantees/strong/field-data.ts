@@ -37,12 +37,12 @@ import { hasRecords, layoutAt, registerOutline, type TypedField, typeConflict } 
 import { compacted, patchBetween, type Rows, type RowType, rowsOfLog, strongWriter } from '../rows/patch'
 import { appended, isOvergrown, logOf, RowLog } from '../rows/row-log'
 import { hasRows } from '../rows/used-keys'
-import type { RegisterValue, StrongDatum } from './register-value'
+import type { RegisterEntry, RegisterValue } from './register-value'
 import {
   bytesOfAll,
-  datumIn,
+  entryIn,
   fieldOfEntry,
-  isPlainDatum,
+  isPlainType,
   layoutEntry,
   namesMax,
   plainChange,
@@ -86,15 +86,15 @@ function recordedLayout(data: RegisterValue, name: string): Layout | undefined {
 
 const isSealed = /* @__PURE__ */ memoByIdentity(isWhole)
 
-const looksEncoded = (content: StrongDatum): boolean =>
+const looksEncoded = (content: RegisterEntry): boolean =>
   content instanceof RowLog || (content instanceof Uint8Array && isSealed(content))
 
 /** Returns the entry of a field. Throws if it was written as another kind of type. */
-function checkedEntry(field: TypedField, data: RegisterValue): StrongDatum | undefined {
-  const content = datumIn(data, field.name)
+function checkedEntry(field: TypedField, data: RegisterValue): RegisterEntry | undefined {
+  const content = entryIn(data, field.name)
   if (content === undefined || (content instanceof RowLog && hasOwnLayout(field, data))) return content
   const outline = looksEncoded(content) ? recordedLayout(data, field.name)?.[0] : registerOutline
-  if (outline === undefined ? !isPlainDatum(field.type) : outline === outlineOf(field.type)) return content
+  if (outline === undefined ? !isPlainType(field.type) : outline === outlineOf(field.type)) return content
   const stored = outlineText(outline?.slice(0, 200) ?? 'another type')
   throw new InvariantError('schema', typeConflict(field, `it is stored as ${stored}`))
 }
@@ -150,7 +150,7 @@ export function decoded(field: TypedField, data: RegisterValue, versions: OtherV
  */
 export function valueIn(field: TypedField, data: RegisterValue, versions?: OtherVersions): unknown {
   const { type } = field
-  if (!isPlainDatum(type)) return view(editedType(type), decoded(field, data, versions))
+  if (!isPlainType(type)) return view(editedType(type), decoded(field, data, versions))
   return plainView(type, checkedEntry(field, data) as Json | undefined)
 }
 
@@ -173,7 +173,7 @@ export function conflictIn(
     try {
       const { type } = field
       const content = checkedEntry(field, data)
-      if (content === undefined || isPlainDatum(type)) continue
+      if (content === undefined || isPlainType(type)) continue
       const bytes = content instanceof RowLog ? content.snapshot : (content as Uint8Array)
       if (hasRecords(type) || uint32At(bytes, 2) !== fingerprintOf(type)) decoded(field, data, versions)
     } catch (error) {
@@ -196,8 +196,8 @@ export function isReadable(field: TypedField, data: RegisterValue, versions: Oth
 }
 
 /** Replaces the entry of a field. A plain value needs a layout only if it could be mistaken for an encoded replica. */
-export function withDatum({ name, type }: TypedField, data: RegisterValue, content: StrongDatum): RegisterValue {
-  if (datumIn(data, name) === content) return data
+export function withFieldEntry({ name, type }: TypedField, data: RegisterValue, content: RegisterEntry): RegisterValue {
+  if (entryIn(data, name) === content) return data
   return withEntry(data, name, content, looksEncoded(content) ? layoutText(type) : undefined)
 }
 
@@ -205,8 +205,8 @@ export function withDatum({ name, type }: TypedField, data: RegisterValue, conte
 export function withEntry(
   data: RegisterValue,
   name: string,
-  content: StrongDatum,
-  layout: StrongDatum | undefined,
+  content: RegisterEntry,
+  layout: RegisterEntry | undefined,
 ): RegisterValue {
   const next = { ...data, [name]: content }
   if (layout !== undefined) next[layoutEntry(name)] = layout
@@ -226,10 +226,10 @@ export function withEntry(
 export function withValue(
   field: TypedField,
   data: RegisterValue,
-  value: StrongDatum,
+  value: RegisterEntry,
   versions?: OtherVersions,
 ): RegisterValue {
-  if (field.type.lens === undefined) return withDatum(field, data, value)
+  if (field.type.lens === undefined) return withFieldEntry(field, data, value)
   // Converting an unchanged value back could lose precision.
   const set = (edit: RegisterEdit<unknown>, now: unknown): unknown => valuesEqual(now, value) || edit.set(value)
   return withChange(field, data, set, versions)
@@ -245,11 +245,11 @@ export function withChange(
   versions?: OtherVersions,
 ): RegisterValue {
   const { type } = field
-  if (isPlainDatum(type)) {
+  if (isPlainType(type)) {
     const next = plainChange(type, checkedEntry(field, data) as Json | undefined, edit =>
       recipe(edit, valueIn(field, data) as never),
     )
-    return next === undefined ? data : withDatum(field, data, next)
+    return next === undefined ? data : withFieldEntry(field, data, next)
   }
   const open = openField(field, data, versions)
   const value = view(open.type, open.found) as never
@@ -280,7 +280,7 @@ export function withReplica(
 ): RegisterValue {
   const { type } = field
   if (after === open.replica) return data
-  if (!hasRows(type)) return withDatum(field, data, encode(type, withoutHistory(type, after)))
+  if (!hasRows(type)) return withFieldEntry(field, data, encode(type, withoutHistory(type, after)))
   const patch = patchBetween(type, open.found, after)
   return patch === undefined ? data : withPatch(field, data, patch, versions)
 }
@@ -293,11 +293,13 @@ export function withPatch(
   versions: OtherVersions | undefined,
 ): RegisterValue {
   // A snapshot and its patches have one layout.
-  const content = hasOwnLayout(field, data) ? datumIn(data, field.name) : undefined
+  const content = hasOwnLayout(field, data) ? entryIn(data, field.name) : undefined
   const log = appended(logOf((content as RowLog | undefined) ?? encodedField(field, data, versions)), [patch])
-  const next = withDatum(field, data, log)
+  const next = withFieldEntry(field, data, log)
   const isFull = bytesOfAll(next) > messageBytesDefault
-  return isFull || isOvergrown(log) ? withDatum(field, next, compacted(rowTypeOf(field, next, versions), log)) : next
+  return isFull || isOvergrown(log)
+    ? withFieldEntry(field, next, compacted(rowTypeOf(field, next, versions), log))
+    : next
 }
 
 const encodedRows = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
@@ -315,8 +317,8 @@ export function withoutLogs(
   data: RegisterValue,
   versions: OtherVersions | undefined,
 ): RegisterValue {
-  const logged = fields.filter(({ name }) => datumIn(data, name) instanceof RowLog)
-  return logged.reduce((next, field) => withDatum(field, next, encodedField(field, data, versions)), data)
+  const logged = fields.filter(({ name }) => entryIn(data, name) instanceof RowLog)
+  return logged.reduce((next, field) => withFieldEntry(field, next, encodedField(field, data, versions)), data)
 }
 
 /**

@@ -15,7 +15,7 @@ import { type LiveHandle, type LiveValue, withLive } from '../live/handle'
 import type { Saveable } from '../live/handle-saved'
 import { isVoter } from '../membership/operations'
 import { selectionName } from '../rows/selection'
-import { datumIn, selectionsPart } from './register-value'
+import { entryIn, selectionsPart } from './register-value'
 import { rowServer } from './row-server'
 import { idleMs, type SelectRequest, selectionPart } from './selection-part'
 
@@ -120,7 +120,7 @@ function onDemand<F extends Field>(context: StoreContext, source: RowSource<F>, 
   const { read: readEntries, show } = source.saveable({ ...source.field, name })
   const read: typeof readEntries = async options => {
     const outcome = await readEntries(options)
-    return outcome.kind !== 'ok' || datumIn(outcome.value, name) !== undefined ? outcome : failed(notServed)
+    return outcome.kind !== 'ok' || entryIn(outcome.value, name) !== undefined ? outcome : failed(notServed)
   }
   const made = () => withLive(context, { ...source.field, name, key: `\u0001${filter.id}` }, {}, { read, show })
   const request: SelectRequest = { to: selectionsPart, kind: 'select' }

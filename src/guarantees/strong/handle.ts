@@ -11,7 +11,7 @@ import type { NodeReply } from '../../node/node-event'
 import type { Unreachable } from '../../schema/facts'
 import type { Strong } from '../../schema/fields/strong'
 import { askMembers } from '../../store/ask-members'
-import { checkFunction, refusePromise, type StoreContext, unheard } from '../../store/context'
+import { checkFunction, refusePromise, type StoreContext, silenced } from '../../store/context'
 import { lazy } from '../../store/lazy'
 import { containsType, type Field, fieldsWith, keysOf, type Plan, shownFields } from '../../store/plan'
 import { isDownloaded } from '../../store/platform'
@@ -37,10 +37,10 @@ import { hiddenProblem } from './permissions'
 import {
   checkData,
   checkSize,
-  datumIn,
   entriesOf,
+  entryIn,
   hasLogs,
-  isPlainDatum,
+  isPlainType,
   type RegisterValue,
   selectionsPart,
 } from './register-value'
@@ -213,7 +213,7 @@ const runtime: Runtime<Strong<AnyCrdt>> = {
       read: options => readEntries(context, target, options),
       show: data => shown(context, target, data),
     })
-    const methods = isPlainDatum(type) ? registerHandle(context, field) : strongHandle(context, field)
+    const methods = isPlainType(type) ? registerHandle(context, field) : strongHandle(context, field)
     const rows = (filter: unknown) => rowsIn(context, { field, whole, saveable }, filter)
     const allMethods = /Map$/.test(type.tag) ? { ...methods, rows } : methods
     const whole: LiveHandle<unknown> = withLive(context, field, allMethods, saveable(field))
@@ -259,7 +259,7 @@ export function registerHandle<V>(context: StoreContext, field: StrongField): Me
       checkFunction(`${field.label}.update`, f)
       const run = watched(`${field.label}.update`, f)
       const change = (data: RegisterValue) => {
-        const versions = isPlainDatum(field.type) ? undefined : versionsOf(context)
+        const versions = isPlainType(field.type) ? undefined : versionsOf(context)
         const value = checkedFor(field.label, synchronous(run(valueIn(field, data, versions) as V)))
         const next = withValue(field, data, value as Json, versions)
         return { data: next, result: valueIn(field, next, versions) }
@@ -282,7 +282,7 @@ function strongHandle<T extends AnyCrdt>(context: StoreContext, field: StrongFie
       return update(context, [field], options, (data, used) => {
         let result: R | undefined
         const run = (edit: Edit<T>, value: Value<T>) => {
-          result = unheard(used ? watching(recording(edit, used), recording(value, used)) : watching(edit, value))
+          result = silenced(used ? watching(recording(edit, used), recording(value, used)) : watching(edit, value))
           return result
         }
         const next = named(
@@ -341,7 +341,7 @@ function synchronous<T>(given: T): T {
 
 /** A field without data has the type that the members declare. */
 function checkUnwritten(context: StoreContext, field: StrongField, data: RegisterValue): void {
-  if (context.strong !== undefined || datumIn(data, field.name) !== undefined) return
+  if (context.strong !== undefined || entryIn(data, field.name) !== undefined) return
   const conflict = hiddenProblem(context.state(), field) ?? conflictWithMembers(context.state(), field)
   if (conflict !== undefined) throw new InvariantError('schema', conflict)
 }
@@ -457,7 +457,7 @@ const resultDropped =
 
 function groupOf({ plan, strong }: StoreContext, names: readonly string[]): readonly StrongField[] {
   const declared = shownFields(fieldsWith(plan, 'strong'))
-  const fields = names.map(name => declared.find(field => field.label === name && isPlainDatum(shownType(field.type))))
+  const fields = names.map(name => declared.find(field => field.label === name && isPlainType(shownType(field.type))))
   const keys = new Set(fields.map(field => field?.key))
   const canBeMany = strong?.engine.isTransactional === true
   invariant(keys.size >= 1 && (keys.size === 1 || canBeMany) && !keys.has(undefined), 'argument', () => {
@@ -490,6 +490,6 @@ function ask(
   const request: StrongRequest =
     change === undefined ? { kind: 'read', key, otherwise, rows } : { kind: 'update', key, change, otherwise, rows }
   const asked = { keys, ...(change && { change }), isQueued: otherwise === 'queue' }
-  const instead = strong && (() => strong.ask(asked, options).finally(() => change && context.watchers.tell()))
+  const instead = strong && (() => strong.ask(asked, options).finally(() => change && context.watchers.notify()))
   return askMembers(context, { request, isRead: change === undefined, otherwise, instead }, options)
 }

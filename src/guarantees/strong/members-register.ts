@@ -4,7 +4,7 @@
  */
 
 import { type Json, valuesEqual } from '../../codec/value'
-import { jointMembers, made, settledMembers } from '../../node/member-quorums'
+import { jointMembers, settledMembers, unlessInvalid } from '../../node/member-quorums'
 import { type Members, membersOf } from '../../node/members'
 import type { CasChange } from '../../quorum/protocols/cas-state'
 import type { RegisterValue } from './register-value'
@@ -59,7 +59,7 @@ export function isNextEpoch(
   const current = membersIn(before) ?? known
   const decided = membersIn(after)
   if (decided === undefined || (current.next === undefined) === (decided.next === undefined)) return false
-  const next = made(() => (decided.next ? jointMembers(current, decided.next) : settledMembers(current)))
+  const next = unlessInvalid(() => (decided.next ? jointMembers(current, decided.next) : settledMembers(current)))
   return next !== undefined && valuesEqual(jsonOf(next), jsonOf(decided))
 }
 

@@ -16,7 +16,7 @@ import type { TypedField } from '../membership/field-types'
 import { deny } from '../membership/operations'
 import { recordRequest, type Timed } from '../membership/round-trips'
 import type { UsedKeys } from '../rows/used-keys'
-import type { RegisterValue, StrongDatum } from './register-value'
+import type { RegisterEntry, RegisterValue } from './register-value'
 import type { Entries, StateDiff } from './state-diff'
 
 export type StrongAsk = AcceptorAsk<CasState<RegisterValue>>
@@ -140,11 +140,11 @@ export interface StrongAskMessage<Kind> {
 
 /** Changes the entries of a register. Returns the same `data` if nothing changes. */
 export type RegisterChange = (
-  data: { readonly [name: string]: StrongDatum },
+  data: { readonly [name: string]: RegisterEntry },
   version: number,
   /** Receives the keys that a recipe uses, if `data` may lack rows. */
   used?: UsedKeys,
-) => { readonly data: { readonly [name: string]: StrongDatum }; readonly result: unknown }
+) => { readonly data: { readonly [name: string]: RegisterEntry }; readonly result: unknown }
 
 /** A request from a handle to the node. */
 export type StrongRequest = Timed & { readonly rows?: RowsRequest | undefined } & UntimedRequest

@@ -14,7 +14,7 @@ import { hasRows } from '../rows/used-keys'
 import { conflictIn, isReadable, versionsKnownTo } from './field-data'
 import { isNextEpoch } from './members-register'
 import { rowOf, type StrongMessage } from './messages'
-import { datumIn, fieldOfEntry, fieldsOfEntries, memoryOf, type RegisterValue } from './register-value'
+import { entryIn, fieldOfEntry, fieldsOfEntries, memoryOf, type RegisterValue } from './register-value'
 import { changedData } from './round'
 import { acceptorOf, type StrongContext, type StrongSettings } from './state'
 
@@ -125,7 +125,7 @@ export function isReadOnly(
   let hasLooked = false
   const look = (name: string) => {
     hasLooked = true
-    return value && datumIn(value, name)
+    return value && entryIn(value, name)
   }
   const isForbidden = (name: string) =>
     changeFilter(

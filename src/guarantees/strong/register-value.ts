@@ -60,7 +60,7 @@ export function checkSize(before: RegisterValue, after: RegisterValue): void {
   const bytes = bytesOfAll(after)
   if (bytes <= messageBytesDefault) return
   const names = Object.keys(after)
-  const sizeOf = (name: string): number => bytesOf(after[name] as StrongDatum)
+  const sizeOf = (name: string): number => bytesOf(after[name] as RegisterEntry)
   const changed = names.filter(name => name === fieldOfEntry(name) && after[name] !== before[name])
   const [largest = ''] = changed.sort((a, b) => sizeOf(b) - sizeOf(a))
   const what = fieldsOfEntries(names).length === 1 ? show(largest) : `With ${show(largest)} its group`
@@ -74,7 +74,7 @@ export const isBytesOrLog = (entry: unknown): entry is Uint8Array | RowLog =>
   entry instanceof Uint8Array || entry instanceof RowLog
 
 /** Logs are equal if they have the same history. */
-export function isSameDatum(a: StrongDatum | undefined, b: StrongDatum | undefined): boolean {
+export function isSameEntry(a: RegisterEntry | undefined, b: RegisterEntry | undefined): boolean {
   if (a === b) return true
   if (a instanceof RowLog || b instanceof RowLog)
     return isBytesOrLog(a) && isBytesOrLog(b) && logOf(a).last.id === logOf(b).last.id
@@ -82,7 +82,7 @@ export function isSameDatum(a: StrongDatum | undefined, b: StrongDatum | undefin
 }
 
 /** Returns the size of an entry in a message. */
-function bytesOf(entry: StrongDatum): number {
+function bytesOf(entry: RegisterEntry): number {
   if (entry instanceof RowLog) return entry.snapshot.length + entry.patchBytes + 4 * entry.count
   return entry instanceof Uint8Array ? entry.length : sizeOfValue(entry)
 }
@@ -104,13 +104,13 @@ const decodedTimes = 6
 export const memoryOf = (value: RegisterValue | undefined): number => (value === undefined ? 0 : memoryOfEntries(value))
 
 const memoryOfEntries = /* @__PURE__ */ memoByIdentity((value: RegisterValue): number => {
-  const sizeOf = (entry: StrongDatum): number =>
+  const sizeOf = (entry: RegisterEntry): number =>
     entry instanceof RowLog ? decodedTimes * bytesOf(entry) : heapSize(entry)
   return Object.values(value).reduce((sum: number, entry) => sum + sizeOf(entry), 0)
 })
 
 /** Returns true if a field of this type is stored as a plain value. */
-export function isPlainDatum(type: AnyCrdt): boolean {
+export function isPlainType(type: AnyCrdt): boolean {
   return type.tag === 'register'
 }
 
@@ -150,14 +150,14 @@ export function entriesOf(data: RegisterValue, isWanted: (field: string) => bool
 }
 
 /** Returns undefined for an entry that was never written, also if it is named like a property of all objects. */
-export function datumIn<Entry>(data: { readonly [name: string]: Entry }, name: string): Entry | undefined {
+export function entryIn<Entry>(data: { readonly [name: string]: Entry }, name: string): Entry | undefined {
   return Object.hasOwn(data, name) ? data[name] : undefined
 }
 
 /** A plain value, an encoded replica, or the log of a map or set. The field's type distinguishes the first two. */
-export type StrongDatum = Json | RowLog
+export type RegisterEntry = Json | RowLog
 
 /** The entries of a group, by name. Fields that were never written are absent. */
 export interface RegisterValue {
-  readonly [name: string]: StrongDatum
+  readonly [name: string]: RegisterEntry
 }

@@ -1,7 +1,7 @@
 /** Compares the states of a register. */
 
 import type { CasState } from '../../quorum/protocols/cas-state'
-import { datumIn, fieldsOfEntries, isSameDatum, type RegisterValue } from './register-value'
+import { entryIn, fieldsOfEntries, isSameEntry, type RegisterValue } from './register-value'
 import { isSameRow } from './state-diff'
 
 /** Returns true if two states are interchangeable, including their recorded operations. */
@@ -19,5 +19,5 @@ export function isSameState(a: CasState<RegisterValue>, b: CasState<RegisterValu
 /** The fields whose data or layout differs between two values of a register. */
 export function changedData(before: RegisterValue = {}, after: RegisterValue = {}): readonly string[] {
   const names = new Set([...Object.keys(before), ...Object.keys(after)])
-  return fieldsOfEntries([...names].filter(name => !isSameDatum(datumIn(before, name), datumIn(after, name))))
+  return fieldsOfEntries([...names].filter(name => !isSameEntry(entryIn(before, name), entryIn(after, name))))
 }

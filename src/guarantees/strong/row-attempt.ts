@@ -11,7 +11,7 @@ import { LogTail, RowLog } from '../rows/row-log'
 import { hasRows, noKeysUsed } from '../rows/used-keys'
 import { decoded, isTypeConflict, type OtherVersions } from './field-data'
 import type { FieldUse, RegisterChange } from './messages'
-import { datumIn, layoutEntry, type RegisterValue } from './register-value'
+import { entryIn, layoutEntry, type RegisterValue } from './register-value'
 import { digestOfKeys, digestOfWhole, layoutHash } from './row-digest'
 import type { RowCall, Scope } from './row-state'
 import type { Entries } from './state-diff'
@@ -66,7 +66,7 @@ export function nextAttempt(call: RowCall, versions: OtherVersions | undefined, 
     if (!isSlow) return { uses: onRows.uses, run: onRows, scope: 'rows', fetches }
   }
   // A run on whole fields that were never fetched would only waste a write.
-  const isFetched = answers > 0 ? partial === undefined : fields.every(({ name }) => datumIn(whole, name) !== undefined)
+  const isFetched = answers > 0 ? partial === undefined : fields.every(({ name }) => entryIn(whole, name) !== undefined)
   const uses = wholeUses(assumed)
   return { uses, run: isFetched ? attemptOf(uses, whole, request.change(whole, 0)) : undefined, scope, fetches }
 }
@@ -76,7 +76,7 @@ function wholeUses({ fields, whole, scope }: Pick<Assumed, 'fields' | 'whole' | 
   return fields.map(({ name, type }) => ({
     name,
     keys: undefined,
-    digest: digestOfWhole(datumIn(whole, name)),
+    digest: digestOfWhole(entryIn(whole, name)),
     layout: scope !== 'plain' && hasRows(type) ? layoutHash(type) : 0,
   }))
 }
@@ -108,8 +108,8 @@ function attemptOf(
 ): Attempt {
   const entries: Record<string, Entries[string]> = {}
   for (const { name, layout } of uses) {
-    const [entry, recorded] = [datumIn(after, name), datumIn(after, layoutEntry(name))]
-    if (entry === undefined || entry === datumIn(before, name)) continue
+    const [entry, recorded] = [entryIn(after, name), entryIn(after, layoutEntry(name))]
+    if (entry === undefined || entry === entryIn(before, name)) continue
     const isPatch = layout !== 0 && entry instanceof RowLog
     entries[name] = isPatch ? new LogTail(0, [entry.last.bytes]) : entry
     if (!isPatch && recorded !== undefined) entries[layoutEntry(name)] = recorded

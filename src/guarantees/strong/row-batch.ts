@@ -19,12 +19,12 @@ import { type FieldUse, type RowsAnswer, type RowsWrite, writerOf } from './mess
 import { checkChange, type Decider } from './permissions'
 import {
   checkSize,
-  datumIn,
+  entryIn,
   fieldOfEntry,
   layoutEntry,
   namesMax,
+  type RegisterEntry,
   type RegisterValue,
-  type StrongDatum,
 } from './register-value'
 import { trimRows, writersMax } from './results'
 import { digestOfKeys, digestOfWhole, layoutHash } from './row-digest'
@@ -142,7 +142,7 @@ function sharedField(
 function isCurrent(served: Served, use: FieldUse, data: RegisterValue, salt: number): boolean {
   const field = sharedField(served, use, data)
   if (field === undefined && (use.layout !== 0 || use.keys !== undefined)) return false
-  if (field === undefined || use.keys === undefined) return use.digest === digestOfWhole(datumIn(data, use.name))
+  if (field === undefined || use.keys === undefined) return use.digest === digestOfWhole(entryIn(data, use.name))
   return use.digest === digestOfKeys(field, decoded(field, data, versionsKnownTo(served.context)), use.keys, salt)
 }
 
@@ -171,7 +171,7 @@ function written(
       next = withPatch(field, next, patch, versions)
     } else if (name === use.name) {
       const layout = entries[layoutEntry(name)]
-      const content = entry instanceof RowLog ? withOwnIds(entry) : (entry as StrongDatum)
+      const content = entry instanceof RowLog ? withOwnIds(entry) : (entry as RegisterEntry)
       next = withEntry(next, name, content, typeof layout === 'string' ? layout : undefined)
     }
   }
@@ -191,7 +191,7 @@ export function dataFor(served: Served, uses: readonly FieldUse[], data: Registe
   for (const use of uses) {
     const { name, keys, digest } = use
     const field = sharedField(served, use, data)
-    const content = datumIn(data, name)
+    const content = entryIn(data, name)
     canPatch &&= field !== undefined || use.layout === 0
     if (field !== undefined && keys !== undefined) {
       const rows = decoded(field, data, versionsKnownTo(served.context))
@@ -202,7 +202,7 @@ export function dataFor(served: Served, uses: readonly FieldUse[], data: Registe
       const entry = isKnown
         ? new LogTail(digest, [])
         : shortened(content, keys === undefined && digest > 0 ? [digest] : [])
-      const layout = datumIn(data, layoutEntry(name))
+      const layout = entryIn(data, layoutEntry(name))
       entries.set(name, entry)
       if (layout !== undefined && !(entry instanceof LogTail)) entries.set(layoutEntry(name), layout)
     }

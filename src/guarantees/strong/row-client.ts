@@ -28,7 +28,7 @@ import { answerWaitMs, giveUpAtMs, isReached, reachedAmong, recordAnswer } from 
 import { versionsKnownTo, withShortLogs } from './field-data'
 import { type RowsAnswer, type RowsAsk, type StrongMessage, type StrongRequest, sendRequest, signal } from './messages'
 import { requestStrong } from './proposer'
-import { bytesOfAll, datumIn, type RegisterValue } from './register-value'
+import { bytesOfAll, entryIn, type RegisterValue } from './register-value'
 import { nextAttempt } from './row-attempt'
 import type { RowCall, RowCopy, RowsOperation } from './row-state'
 import { answeredFields, noCopy, replacing } from './row-state'
@@ -135,7 +135,7 @@ function begin(context: StrongContext, settings: StrongSettings, call: RowCall):
   const { key, rows } = call.request
   const { whole, recent, place, aliveMs } = copyOf(context, key)
   const nowMs = timeOf(context)
-  const hasCopy = rows.fields.some(({ name }) => datumIn(whole, name) !== undefined)
+  const hasCopy = rows.fields.some(({ name }) => entryIn(whole, name) !== undefined)
   askNext(context, settings, {
     ...call,
     whole: hasCopy ? whole : (rows.known ?? nothing),
@@ -318,7 +318,7 @@ function receiveAnswer(
   if (!isPartial) keepFields(context, key, fields, withShortLogs(fields, whole, versions) ?? {})
   if (request.kind === 'read' && data !== undefined) {
     const kept = copyOf(context, key).whole
-    const shown = fields.every(({ name }) => datumIn(kept, name) !== undefined) ? replacing({}, fields, kept) : data
+    const shown = fields.every(({ name }) => entryIn(kept, name) !== undefined) ? replacing({}, fields, kept) : data
     finish(context, settings, call, ok({ kind: 'data', data: shown, version }, by))
   } else if (call.answers >= answersMax && request.deadlineAtMs === undefined && request.otherwise !== 'queue')
     finish(
@@ -342,7 +342,7 @@ function receiveAnswer(
 function keepRecent(context: StrongContext, { request: { key, rows }, made }: RowCall): void {
   const { name } = rows.fields[0] as TypedField
   const { recent } = copyOf(context, key)
-  const isUseful = datumIn(made, name) !== undefined && bytesOfAll(made) <= recentBytesMax
+  const isUseful = entryIn(made, name) !== undefined && bytesOfAll(made) <= recentBytesMax
   setCopy(context, key, { recent: isUseful ? recent.with(name, made) : recent.without(name) })
 }
 
@@ -352,7 +352,7 @@ function keepLateAnswer(context: StrongContext, { fields }: StrongSettings, { ke
   const { whole } = copyOf(context, key)
   const sent = fields.filter(({ name }) => Object.hasOwn(verdict.entries, name))
   const data = answeredFields(sent, whole, verdict.entries, versionsKnownTo(context))
-  const isNew = sent.every(({ name }) => datumIn(whole, name) === undefined)
+  const isNew = sent.every(({ name }) => entryIn(whole, name) === undefined)
   if (data !== undefined && isNew) keepFields(context, key, sent, data)
 }
 

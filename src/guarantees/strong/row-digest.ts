@@ -10,7 +10,7 @@ import type { TypedField } from '../membership/field-types'
 import { digestOfRows, type Rows, someRows } from '../rows/patch'
 import { idAfter, logOf } from '../rows/row-log'
 import { layoutText } from './field-data'
-import { isBytesOrLog, type StrongDatum } from './register-value'
+import { isBytesOrLog, type RegisterEntry } from './register-value'
 
 const hashOfValue = (value: unknown): number =>
   idAfter(
@@ -24,7 +24,7 @@ export const layoutHash: (type: AnyCrdt) => number = /* @__PURE__ */ memoByIdent
 )
 
 /** Returns the id of a whole field's version, or 0 if it has no data. */
-export function digestOfWhole(entry: StrongDatum | undefined): number {
+export function digestOfWhole(entry: RegisterEntry | undefined): number {
   if (entry === undefined) return 0
   return isBytesOrLog(entry) ? logOf(entry).last.id : hashOfValue(entry)
 }

@@ -10,13 +10,13 @@ import { hasRows } from '../rows/used-keys'
 import { decoded, isTypeConflict, type OtherVersions, rowTypeOf, withEntry } from './field-data'
 import type { FieldUse, RowsAsk, RowsRequest, StrongRequest } from './messages'
 import {
-  datumIn,
   entriesOf,
+  entryIn,
   isBytesOrLog,
-  isSameDatum,
+  isSameEntry,
   layoutEntry,
+  type RegisterEntry,
   type RegisterValue,
-  type StrongDatum,
 } from './register-value'
 import { completed, type Entries } from './state-diff'
 
@@ -113,14 +113,14 @@ export function answeredFields(
   let data: RegisterValue = {}
   for (const field of fields) {
     const { name } = field
-    const [entry, own] = [datumIn(entries, name), datumIn(asked, name)]
+    const [entry, own] = [entryIn(entries, name), entryIn(asked, name)]
     if (entry === undefined) continue
     const content = completed(entry, own)
     if (content === undefined) return undefined
-    const layout = (entry instanceof LogTail ? asked : entries)[layoutEntry(name)] as StrongDatum | undefined
+    const layout = (entry instanceof LogTail ? asked : entries)[layoutEntry(name)] as RegisterEntry | undefined
     // An unchanged field keeps its identity.
-    const isSame = isSameDatum(own, content)
-    data = withEntry(data, name, isSame ? (own as StrongDatum) : content, layout)
+    const isSame = isSameEntry(own, content)
+    data = withEntry(data, name, isSame ? (own as RegisterEntry) : content, layout)
     if (!(isSame || entry instanceof LogTail || own === undefined)) keepRows(field, asked, data, versions)
   }
   return data
@@ -133,7 +133,7 @@ function keepRows(
   after: RegisterValue,
   versions: OtherVersions | undefined,
 ): void {
-  const content = datumIn(after, field.name)
+  const content = entryIn(after, field.name)
   if (!hasRows(field.type) || !isBytesOrLog(content)) return
   try {
     shareRows(rowTypeOf(field, after, versions), logOf(content), decoded(field, before, versions))

@@ -17,7 +17,7 @@ import { LogTail } from '../rows/row-log'
 import { entryFor, type Reader, selectionOf, storedRows, withChanges } from '../rows/selection'
 import { decoded, isReadable, layoutText, rowTypeOf, versionsKnownTo } from './field-data'
 import { type FieldUse, type RowsAnswer, writerOf } from './messages'
-import { datumIn, layoutEntry, mapOf, type RegisterValue } from './register-value'
+import { entryIn, layoutEntry, mapOf, type RegisterValue } from './register-value'
 import { dataFor, denial, type Served, type Verdict, verdictOn } from './row-batch'
 import { digestOfKeys, digestOfWhole, layoutHash } from './row-digest'
 import type { RowRequest } from './row-state'
@@ -101,12 +101,12 @@ function trueDigest(
     ? digest === digestOfKeys(field, rows, readableKeys(map, reader, keys), name.attempt)
     : hasSelection(known, served, from, use, map)
   if (!isCurrent) return wrongDigest
-  const entry = write && datumIn(write.entries, use.name)
+  const entry = write && entryIn(write.entries, use.name)
   // A whole value would delete the hidden rows.
   if (entry !== undefined && !(entry instanceof LogTail)) return otherSchema
   if (entry && keysIn(served, field, entry).some(key => mayRead(map, reader, key) === false))
     return 'There is no permission to change this row.'
-  return keys ? digestOfKeys(field, rows, keys, name.attempt) : digestOfWhole(datumIn(data, use.name))
+  return keys ? digestOfKeys(field, rows, keys, name.attempt) : digestOfWhole(entryIn(data, use.name))
 }
 
 /** Returns true if a client has the rows that it may read of this version of a map. */

@@ -18,12 +18,12 @@ import { writeTexts } from './codec'
 import { hasOwnLayout, rowTypeOf, versionsKnownTo, withoutLogs } from './field-data'
 import type { StrongMessage } from './messages'
 import {
-  datumIn,
   entriesOf,
+  entryIn,
   fieldOfEntry,
   fieldsOfEntries,
   isBytesOrLog,
-  isSameDatum,
+  isSameEntry,
   mapOf,
   type RegisterValue,
   selectionsPart,
@@ -99,7 +99,7 @@ function eraseLeftRows(context: SelectionContext, fields: StrongSettings['fields
   eachChange(before.lastValues, context.lastValues, name => {
     const declared = isRuled(context, name) ? mapNamed(fields, mapOf(name)) : undefined
     const data = lastValueOf(context, name)
-    const [old, now] = [datumIn(lastValueOf(before, name) ?? {}, name), data && datumIn(data, name)]
+    const [old, now] = [entryIn(lastValueOf(before, name) ?? {}, name), data && entryIn(data, name)]
     if (declared === undefined || data === undefined || !isBytesOrLog(now)) return
     const field = { ...declared, name }
     const versions = versionsKnownTo(context)
@@ -113,7 +113,7 @@ function eraseLeftRows(context: SelectionContext, fields: StrongSettings['fields
     dropLastValue(context, name)
     keepLastValue(context, { kind: 'keep', field: name, data: short })
     // The next value is made from the copy.
-    if (isOwn) changeCopies(context, whole => (isSameDatum(datumIn(whole, name), now) ? { ...whole, ...short } : whole))
+    if (isOwn) changeCopies(context, whole => (isSameEntry(entryIn(whole, name), now) ? { ...whole, ...short } : whole))
   })
 }
 

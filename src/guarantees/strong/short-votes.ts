@@ -16,7 +16,7 @@ import { connectionOf, hasVote, isVoter, rejectsOtherEpoch, runOf } from '../mem
 import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
 import { encodedField, isReadable, versionsKnownTo, withEntry, withoutLogs, withShortLogs } from './field-data'
 import { answerMessage, type Holdings, type StrongAnswer, type StrongMessage, stateIn } from './messages'
-import { datumIn, hasLogs, layoutEntry, type RegisterValue } from './register-value'
+import { entryIn, hasLogs, layoutEntry, type RegisterValue } from './register-value'
 import {
   acceptedValue,
   acceptorOf,
@@ -102,7 +102,7 @@ function forEarlierRelease(
   if (value === undefined || !hasLogs(value)) return message
   const versions = versionsKnownTo(context)
   const known = fields.filter(
-    field => datumIn(value, field.name) instanceof RowLog && isReadable(field, value, versions),
+    field => entryIn(value, field.name) instanceof RowLog && isReadable(field, value, versions),
   )
   const plain = withoutLogs(known, value, versions)
   return hasLogs(plain) ? undefined : withValue(message, plain)
@@ -217,7 +217,7 @@ function withKnownLogs(
   const isTrusted = isVoter(context, from)
   let known = value
   for (const [name, entry] of Object.entries(value)) {
-    const own = datumIn(stored, name)
+    const own = entryIn(stored, name)
     const field = own instanceof RowLog ? fields.find(each => each.name === name) : undefined
     const isSame =
       entry instanceof RowLog

@@ -6,13 +6,13 @@
 import { recordOf, valuesEqual } from '../../codec/value'
 import { type CasRow, type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { extended, LogTail, logOf, RowLog, recentIds, tailSince } from '../rows/row-log'
-import { datumIn, isBytesOrLog, isSameDatum, type RegisterValue, type StrongDatum } from './register-value'
+import { entryIn, isBytesOrLog, isSameEntry, type RegisterEntry, type RegisterValue } from './register-value'
 
 type State = CasState<RegisterValue>
 
 /** Entries of a register, where a tail may stand for a log. */
 export interface Entries {
-  readonly [name: string]: StrongDatum | LogTail
+  readonly [name: string]: RegisterEntry | LogTail
 }
 
 export const entriesFrom = (map: ReadonlyMap<string, Entries[string]>): Entries =>
@@ -31,12 +31,12 @@ export function idsIn(value: RegisterValue = {}): readonly number[] {
 }
 
 /** Returns the shortest form of an entry for a store that has these versions. */
-export function shortened(content: StrongDatum, ids: readonly number[]): StrongDatum | LogTail {
+export function shortened(content: RegisterEntry, ids: readonly number[]): RegisterEntry | LogTail {
   return (content instanceof RowLog && tailSince(content, ids)) || content
 }
 
 /** Returns the entry that a short form stands for; undefined if `own` is not the log that it extends. */
-export function completed(entry: StrongDatum | LogTail, own: StrongDatum | undefined): StrongDatum | undefined {
+export function completed(entry: RegisterEntry | LogTail, own: RegisterEntry | undefined): RegisterEntry | undefined {
   if (!(entry instanceof LogTail)) return entry
   return isBytesOrLog(own) ? extended(logOf(own), entry) : undefined
 }
@@ -45,9 +45,9 @@ export function completed(entry: StrongDatum | LogTail, own: StrongDatum | undef
 export function diffOf(before: State | undefined, after: State, ids: readonly number[] = []): StateDiff {
   const { value: old = {}, rows: oldRows } = before ?? emptyCasState<RegisterValue>()
   const { value, version, places, dropped } = after
-  const names = Object.keys(value ?? {}).filter(name => !isSameDatum(datumIn(old, name), value?.[name]))
+  const names = Object.keys(value ?? {}).filter(name => !isSameEntry(entryIn(old, name), value?.[name]))
   const entries = names.map(name => {
-    const [from, to] = [datumIn(old, name), value?.[name] as StrongDatum]
+    const [from, to] = [entryIn(old, name), value?.[name] as RegisterEntry]
     if (!(to instanceof RowLog && isBytesOrLog(from))) return shortened(to, ids)
     // A state that was never agreed on may be replaced by another branch.
     const log = logOf(from)
@@ -105,7 +105,7 @@ export function withDiffs(
   for (const diff of diffs) {
     for (const name of diff.removed) isChanged = entries.delete(name) || isChanged
     for (const [name, entry] of Object.entries(diff.value ?? {})) {
-      const content = completed(entry, entries.get(name) ?? datumIn(logs, name))
+      const content = completed(entry, entries.get(name) ?? entryIn(logs, name))
       if (content === undefined) return undefined
       entries.set(name, content)
       isChanged = true

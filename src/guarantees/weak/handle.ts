@@ -18,7 +18,7 @@ import type { Presence } from '../../types/presence'
 import type { WeakRequest } from './codec'
 import { contentBytes, contentBytesMax } from './codec'
 import { weakPart } from './part'
-import { fieldAt, latestOf, ownSlot, type ShownSlot, shownOf, type WeakDatum, type WithWeak } from './state'
+import { type FieldState, fieldAt, latestOf, ownSlot, type ShownSlot, shownOf, type WithWeak } from './state'
 
 /** The value of a weak field: for `presence` a map by replica name, for a register its value. */
 export type WeakValue<T extends WeakType> = T extends Presence<infer V> ? ReadonlyMap<string, V> : Value<T>
@@ -206,7 +206,7 @@ function reader(context: StoreContext, { at, type }: WeakField): () => unknown {
   const isPresence = type.tag === 'presence'
   const migration = type.lens?.values
   const initial = isPresence ? undefined : type.view(type.bottom as never)
-  let known: WeakDatum['slots'] | undefined
+  let known: FieldState['slots'] | undefined
   let untilMs = 0
   let slots: readonly ShownSlot[] = []
   let map = mapOf(slots)

@@ -25,8 +25,8 @@ import {
   never,
   nowIn,
   ownSlot,
+  ownValue,
   peerOf,
-  saidBy,
   updatePeer,
   updateWeak,
   type WeakContext,
@@ -65,7 +65,7 @@ export function weakPart(
     },
     resume: state =>
       data.flatMap(({ name, isRepeated }, at) => {
-        const content = isRepeated ? saidBy(state, at) : undefined
+        const content = isRepeated ? ownValue(state, at) : undefined
         return content === undefined ? [] : [{ kind: 'say', datum: name, content }]
       }),
   }

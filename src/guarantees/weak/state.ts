@@ -53,7 +53,7 @@ export interface WeakSlot extends SlotVersion {
   readonly lostMs?: number
 }
 
-export interface WeakDatum {
+export interface FieldState {
   readonly slots: Champ<string, WeakSlot>
   /** The writers whose slots wait to be sent. */
   readonly news: Champ<string, true>
@@ -77,7 +77,7 @@ export interface WeakPeer {
 export interface WeakState {
   readonly fields: readonly WeakTimes[]
   /** One for each field. */
-  readonly data: readonly WeakDatum[]
+  readonly data: readonly FieldState[]
   readonly peers: Champ<string, WeakPeer>
   /** The first `lostMs` of all slots. */
   readonly lostMs: number
@@ -96,7 +96,7 @@ export interface WeakState {
 /** The time of an event that is not scheduled. */
 export const never: number = Infinity
 
-function emptyField(): WeakDatum {
+function emptyField(): FieldState {
   return { slots: emptyChamp(), news: emptyChamp(), changeMs: never, repeatMs: never }
 }
 
@@ -124,7 +124,7 @@ export function updateWeak(context: WithWeak, parts: Partial<WeakState>): void {
   )
 }
 
-export const fieldAt = ({ weak }: WithWeak, at: number): WeakDatum => weak.data[at] as WeakDatum
+export const fieldAt = ({ weak }: WithWeak, at: number): FieldState => weak.data[at] as FieldState
 
 export const timingAt = ({ weak }: WithWeak, at: number): WeakTimes => weak.fields[at] as WeakTimes
 
@@ -136,7 +136,7 @@ export const ownSlot = (node: Pick<NodeState, 'self'> & WithWeak, at: number): W
 
 export const peerOf = ({ weak }: WithWeak, name: string): WeakPeer | undefined => champGet(weak.peers, name)
 
-export function updateField(context: WithWeak, at: number, parts: Partial<WeakDatum>): void {
+export function updateField(context: WithWeak, at: number, parts: Partial<FieldState>): void {
   const { slots, news, changeMs, repeatMs } = fieldAt(context, at)
   const next = Object.assign({ slots, news, changeMs, repeatMs }, parts)
   updateWeak(context, { data: context.weak.data.map((other, i) => (i === at ? next : other)) })
@@ -231,7 +231,7 @@ export interface Shown {
 }
 
 /** Filters by the reader's time, so expired values are hidden even if the timer is late. O(n log n) for n writers. */
-export function shownOf(field: WeakDatum, nowMs: number): Shown {
+export function shownOf(field: FieldState, nowMs: number): Shown {
   const slots: ShownSlot[] = []
   let first = never
   for (const [writer, { stamp, content, untilMs }] of sortedEntries(field.slots)) {
@@ -248,7 +248,7 @@ export function latestOf(slots: readonly ShownSlot[], initial: unknown): unknown
 }
 
 /** Returns this node's value, if the running instance wrote it. */
-export function saidBy(node: Pick<NodeState, 'self'> & WithWeak, at: number): Json | undefined {
+export function ownValue(node: Pick<NodeState, 'self'> & WithWeak, at: number): Json | undefined {
   const own = ownSlot(node, at)
   return own?.from === node.self ? own.content : undefined
 }

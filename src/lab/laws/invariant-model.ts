@@ -2,7 +2,7 @@
 
 import type { Arbitrary } from 'fast-check'
 import { show } from '../../core/base/error'
-import { isPlainDatum } from '../../guarantees/strong/register-value'
+import { isPlainType } from '../../guarantees/strong/register-value'
 import type { Said, WeakEdit, WeakValue } from '../../guarantees/weak/handle'
 import { type Guaranteed, guarantees } from '../../schema/catalog'
 import type { Weak } from '../../schema/fields/weak'
@@ -176,7 +176,7 @@ export function modelOf(rule: Rule): Model {
 
 /** True for the type that `store.update` can change. */
 export function isRegister(type: AnyCrdt): boolean {
-  return isPlainDatum(shownType(type))
+  return isPlainType(shownType(type))
 }
 
 /** Returns the model with some fields at another level. By default they share one lane. */

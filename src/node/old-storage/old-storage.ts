@@ -7,7 +7,7 @@ import { decode, encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, deltaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { lifeIn, persist, setTimer } from '../effects'
+import { newInstanceId, persist, setTimer } from '../effects'
 import { unite } from '../field-set'
 import type { NodeStart } from '../node-event'
 import type { DataClass } from '../node-message'
@@ -35,13 +35,13 @@ import { restoreWriters, withoutEdition } from './retired-writers'
 const retryMs = 2000
 const keyOf = (of: DataClass, number: number | ''): string => `${of}/aside/${number}`
 
-function setAside(
+function deferMerge(
   context: StepContext,
   { of, type, isVolatile }: ClassSettings,
   version: Delta<AnyCrdt>,
   lacks: readonly string[],
 ): void {
-  const number = lifeIn(context.moment)
+  const number = newInstanceId(context.moment)
   const record = withBlobs(to => {
     texts.write(to, lacks)
     to.blob(encode(type, version))
@@ -102,4 +102,4 @@ function mergeDeferred(context: StepContext, settings: ClassSettings): void {
   setDeferred(context, of, context[of].deferred.filter(stays))
 }
 
-export const oldStorage: OldStorage = { restoreWriters, loadDeferred, setAside, mergeDeferred }
+export const oldStorage: OldStorage = { restoreWriters, loadDeferred, deferMerge, mergeDeferred }

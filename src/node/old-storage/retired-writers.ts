@@ -18,7 +18,7 @@ import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { noLimits } from '../replicated/load'
 import { schemasOf } from '../schema/state'
-import { leafFieldsOf, withPlace } from '../sync/leaf-fields'
+import { leafFieldsOf, withLeafField } from '../sync/leaf-fields'
 import { unlessDamaged } from '../wire/members-codec'
 import { editionOf, isSummary } from './edition'
 
@@ -32,7 +32,7 @@ export function withoutEdition(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<An
   let { state } = version
   for (const leaf of leafFieldsOf(type, state))
     if (isFoldable(leaf.type))
-      state = withPlace(state, leaf, mapReplicas(kept(leaf.get(state) as CounterState), wholeRow))
+      state = withLeafField(state, leaf, mapReplicas(kept(leaf.get(state) as CounterState), wholeRow))
   return deltaOf({ ...version, seen: kept(version.seen), chains: kept(version.chains), state })
 }
 

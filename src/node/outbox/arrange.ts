@@ -16,7 +16,7 @@ import type { AnyCrdt } from '../../types/contract'
 import { covers, sameFields } from '../field-set'
 import { classes } from '../node-message'
 import type { StepContext } from '../part'
-import { keepOwn, tell } from '../replicated/class-data'
+import { keepOwn, notifySync } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
 import { schemasOf } from '../schema/state'
@@ -135,7 +135,7 @@ export function endFollower(context: StepContext, settings: ClassSettings): void
   const voids = subtractContexts(outbox.voids, confirmed.seen)
   setClass(context, of, { follower: undefined, ledger: context.outbox.decides ? withVoids(ledger, voids) : ledger })
   setReplica(context, settings, replicaOf(shown.id, confirmed, confirmed.log))
-  tell(context, settings, { kind: 'saved', seen: context[of].disk.saved })
+  notifySync(context, settings, { kind: 'saved', seen: context[of].disk.saved })
   const { past } = context
   for (const delta of deltas) {
     const replica = syncedOf(context, of)

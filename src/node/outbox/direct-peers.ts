@@ -12,7 +12,7 @@ import type { ClassMessage, DataClass } from '../node-message'
 import { classes } from '../node-message'
 import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
-import { tellMachines } from '../replicated/part'
+import { notifyMachines } from '../replicated/part'
 import { copyFor, fieldsOf } from '../replicated/partial-state'
 import { broadcastTo, contactOf, disconnect, isEqualServer, isVoter, post, setContact } from './context'
 import { stopSync } from './follow'
@@ -38,7 +38,7 @@ export function updateDirect(context: StepContext, settings: OutboxSettings, nam
   } else if (isEqualServer(context.outbox, contact)) settings.deciding().compareWith(context, settings, name)
   else {
     setContact(context, name, { isDirect: true })
-    tellMachines(context, settings, { kind: 'connected', peer: name, role: event.role })
+    notifyMachines(context, settings, { kind: 'connected', peer: name, role: event.role })
   }
 }
 

@@ -23,13 +23,13 @@ import { replicaId } from '../../clocks/replica-id'
 import type { Delta } from '../../replica/replica'
 import { deltaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { lifeIn } from '../effects'
+import { newInstanceId } from '../effects'
 import { isEmpty, noFields } from '../field-set'
 import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import { editionOf } from '../old-storage/edition'
 import type { StepContext } from '../part'
-import { tellMachines } from '../replicated/part'
+import { notifyMachines } from '../replicated/part'
 import {
   disputeName,
   disputesIn,
@@ -140,7 +140,7 @@ function compare(
   } else {
     if (isEqual) for (const of of classes) adoptVoids(context, settings, of, claims[of].ledger.voids)
     // The role `server` skips the timestamp check, because the changes of a trusted server are final.
-    tellMachines(context, settings, { kind: 'connected', peer: from, role: isEqual ? 'server' : event.role })
+    notifyMachines(context, settings, { kind: 'connected', peer: from, role: isEqual ? 'server' : event.role })
     repeatHolds(context, settings)
   }
 }
@@ -203,7 +203,7 @@ function joinedState(
 const disputesOnlyIn = (a: Ledger, b: Ledger): readonly string[] => disputesIn(voidsOnlyIn(a, b))
 
 const newDispute = ({ moment }: StepContext): CausalContext =>
-  rangeContext(replicaId(disputeName, lifeIn(moment)), 1, 1)
+  rangeContext(replicaId(disputeName, newInstanceId(moment)), 1, 1)
 
 /** Returns false if the result adds nothing. Otherwise all peers compare again. */
 function adoptState(

@@ -18,7 +18,7 @@ import type { FieldSet } from '../field-set'
 import { hasField, noFields, unite } from '../field-set'
 import type { DataClass } from '../node-message'
 import type { FieldParts } from '../sync/leaf-fields'
-import { fieldsAcross, placeAlong, withPlace } from '../sync/leaf-fields'
+import { fieldsAcross, leafAlong, withLeafField } from '../sync/leaf-fields'
 import { ledgerIn, type OfNode, syncedOf } from './context'
 import { hashOfState } from './entry'
 import type { Ledger } from './ledger'
@@ -139,7 +139,7 @@ export function withGains(
   const next = ledgerOf(voids, names, missingOf)
   const removed = gains.length > 0 ? joinContexts(replica.ahead, delta.ahead) : replica.ahead
   const joined = gains.reduce(
-    (all, gain) => withPlace(all, placeAlong(type, [gain]), gain.next),
+    (all, gain) => withLeafField(all, leafAlong(type, [gain]), gain.next),
     replica.state as unknown,
   )
   const state = withoutRemovals(type, joined, seen, next, removed)
@@ -164,7 +164,7 @@ function withoutRemovals(
     const dots = commonDots(removed, missingIn(ledger, field.name))
     if (!hasDots(dots)) return all
     const next = field.type.join(field.parts[0], field.type.bottom, contextIn(seen, ledger, field.name), dots, null)
-    return withPlace(all, placeAlong(type, [field]), next)
+    return withLeafField(all, leafAlong(type, [field]), next)
   }, state)
 }
 

@@ -24,11 +24,11 @@ import { noFields } from '../field-set'
 import { votersOf } from '../members'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { tell, write } from '../replicated/class-data'
+import { notifySync, write } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { replaced } from '../replicated/disk'
 import { setLacks } from '../replicated/lacks'
-import { tellMachines } from '../replicated/part'
+import { notifyMachines } from '../replicated/part'
 import { lacksOf } from '../replicated/partial-state'
 import {
   byClass,
@@ -62,7 +62,13 @@ import { postInOrder } from './submit'
 export function restartMachine(context: StepContext, settings: ClassSettings, version: Replica<AnyCrdt>): void {
   const { members } = context
   const { saved } = context[settings.of].disk
-  tell(context, settings, { kind: 'start', replica: version, members: votersOf(members), epoch: members.epoch, saved })
+  notifySync(context, settings, {
+    kind: 'start',
+    replica: version,
+    members: votersOf(members),
+    epoch: members.epoch,
+    saved,
+  })
   // Another restart in the same step needs a session of its own.
   context.moment = { ...context.moment, random: (context.moment.random + 1) >>> 0 }
 }
@@ -77,7 +83,7 @@ export function replaceConfirmed(context: StepContext, settings: ClassSettings, 
 
 /** Stops anti-entropy with a peer. */
 export function stopSync(context: StepContext, settings: OutboxSettings, peer: string): void {
-  tellMachines(context, settings, { kind: 'disconnected', peer })
+  notifyMachines(context, settings, { kind: 'disconnected', peer })
 }
 
 /** Ends a follower's sync with a peer in both directions. Its entries will be sent again. */
@@ -195,7 +201,7 @@ export function follow(context: StepContext, settings: OutboxSettings, name: str
 function connectWithoutHandshake(context: StepContext, settings: ClassSettings, peer: string): number {
   const { effects } = context
   const { length } = effects
-  tell(context, settings, { kind: 'connected', peer, role: 'server', isOnlySource: !context.outbox.isServing })
+  notifySync(context, settings, { kind: 'connected', peer, role: 'server', isOnlySource: !context.outbox.isServing })
   const at = effects.findIndex(({ kind }, i) => i >= length && kind === 'send')
   if (at < 0) return 0
   effects.splice(at, 1)
@@ -247,7 +253,7 @@ export function receiveAnswer(
   }
   setContact(context, from, { source: { ...source, isOpen: true } })
   for (const of of classes) postAwait(context, of, followerOf(context, of).wanted)
-  if (!source.hasHello) tellMachines(context, settings, { kind: 'connected', peer: from, role: 'server' })
+  if (!source.hasHello) notifyMachines(context, settings, { kind: 'connected', peer: from, role: 'server' })
 }
 
 function openClass(context: StepContext, settings: OutboxSettings, of: DataClass, verdict: Verdict): void {

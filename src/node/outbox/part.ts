@@ -16,15 +16,15 @@ import { editionOf } from '../old-storage/edition'
 import type { Part, StepContext, Timer } from '../part'
 import { findWriters } from '../replicated/handover'
 import {
+  announceMembers,
   joinsOf,
   loadClasses,
+  notifyMachines,
   type ReplicatedTimer,
   replicatedTimerOut,
   requestReplicated,
   savedUpTo,
   scheduleCompaction,
-  tellMachines,
-  tellMembers,
 } from '../replicated/part'
 import { refuseMovedFields } from '../schema/moved-fields'
 import {
@@ -124,11 +124,11 @@ export function replicatedPart(settings: OutboxSettings): Part {
     },
     pressed(context, peer, isSlow) {
       if (isConnected(context, peer)) setContact(context, peer, { isSlow })
-      tellMachines(context, settings, { kind: 'pressed', peer, isSlow })
+      notifyMachines(context, settings, { kind: 'pressed', peer, isSlow })
     },
     membersChanged(context) {
       arrange(context, settings)
-      tellMembers(context, settings)
+      announceMembers(context, settings)
     },
     followUp: context =>
       showJoined(context, settings) || (context.outbox.isServing && settings.serving().followUp(context, settings)),

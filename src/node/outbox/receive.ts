@@ -17,7 +17,7 @@ import { DecodeError } from '../../codec/decode-error'
 import { ForkedReplicaError } from '../../replica/chain'
 import { type ClassMessage, classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { hearMessage } from '../replicated/part'
+import { receiveSyncMessage } from '../replicated/part'
 import { markNeedsUpgrade } from '../sync/receive-changes'
 import type { SyncState } from '../sync/sync-state'
 import {
@@ -107,12 +107,12 @@ export function receive(context: StepContext, settings: OutboxSettings, from: st
   if (contact === undefined) {
     // A network that may lose messages has no connections, and only equals can use it.
     if (message.to !== 'outbox' && !settings.isReliable && !isFollower(context))
-      hearMessage(context, settings, from, message)
+      receiveSyncMessage(context, settings, from, message)
   } else if (isServing || (message.to === 'outbox' && message.body.kind === 'hello'))
     settings.serving().route(context, settings, contact, message)
   else if (message.to === 'outbox') receiveAsFollower(context, settings, from, message.body)
   else if (contact.source?.isOpen) {
-    hearMessage(context, settings, from, message)
+    receiveSyncMessage(context, settings, from, message)
     showJoined(context, settings)
   }
 }

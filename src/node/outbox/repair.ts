@@ -38,7 +38,7 @@ import { keepOwn } from '../replicated/class-data'
 import { lacksOf } from '../replicated/partial-state'
 import { withMarkedMaps, withoutMarkers } from '../rows/markers'
 import { newsFor } from '../sync/apply-delta'
-import { namesHeld, placeAlong, withPlace } from '../sync/leaf-fields'
+import { leafAlong, namesHeld, withLeafField } from '../sync/leaf-fields'
 import {
   haveSameMissing,
   haveSameVerdicts,
@@ -348,7 +348,7 @@ function withAllowedGains(
     const next = withGains(type, held, offer, some, refused)
     // The limits measure the delta, and the rules compare the two versions.
     const state = some.reduce(
-      (all, gain) => withPlace(all, placeAlong(type, [gain]), gain.parts[1]),
+      (all, gain) => withLeafField(all, leafAlong(type, [gain]), gain.parts[1]),
       type.bottom as unknown,
     )
     const part = { ...offer.delta, state }

@@ -96,7 +96,7 @@ export function compareTakenOver(
   const isQuarantined =
     hasDots(theirs.unverified) && hasDots(stored.seen) && editionOf(stored.seen) !== editionOf(memory.seen)
   if (isQuarantined)
-    settings.oldStorage().setAside(context, settings[of], deltaOf(memory.version), previous.partial.lacks)
+    settings.oldStorage().deferMerge(context, settings[of], deltaOf(memory.version), previous.partial.lacks)
   // If the two disagree, keep the one with changes that the server may lack.
   const isNewer = contextLeq(stored.seen, memory.seen) || (hasDots(theirs.unverified) && !hasDots(ours.unverified))
   const winner = !canMerge && !isQuarantined && hasDots(memory.seen) && isNewer ? memory : stored

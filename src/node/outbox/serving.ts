@@ -9,7 +9,7 @@ import { joinContexts } from '../../clocks/causal-context'
 import { once } from '../../core/base/memo'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { hearMessage } from '../replicated/part'
+import { receiveSyncMessage } from '../replicated/part'
 import { arrangeAll, endFollower, meet, sendHello, termsOf } from './arrange'
 import {
   contactOf,
@@ -49,12 +49,12 @@ function route(context: StepContext, settings: OutboxSettings, contact: Contact,
   const { kind } = message.sync
   const isAcknowledging = isSink && kind !== 'changes' && kind !== 'fragment' && kind !== 'part'
   if (isDirect) {
-    if (event.hasOutbox || !refusesEarlier(context, from, message)) hearMessage(context, settings, from, message)
+    if (event.hasOutbox || !refusesEarlier(context, from, message)) receiveSyncMessage(context, settings, from, message)
   } else if (isFollower(context)) {
     if (source?.isOpen || isAcknowledging) receiveCheckedSync(context, settings, from, message)
   } else if (isSink && message.sync.kind === 'changes')
     settings.deciding().receiveChanges({ context, settings, from, of: message.to }, message.sync)
-  else if (isAcknowledging) hearMessage(context, settings, from, message)
+  else if (isAcknowledging) receiveSyncMessage(context, settings, from, message)
 }
 
 function receiveBody(context: StepContext, settings: OutboxSettings, from: string, body: Body): void {

@@ -23,9 +23,9 @@ import type { AnyCrdt } from '../../types/contract'
 import { sameFields } from '../field-set'
 import { type ClassMessage, classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { tell } from '../replicated/class-data'
+import { notifySync } from '../replicated/class-data'
 import { setLacks } from '../replicated/lacks'
-import { hearMessage, tellMachines } from '../replicated/part'
+import { notifyMachines, receiveSyncMessage } from '../replicated/part'
 import { lacksOf } from '../replicated/partial-state'
 import { hasMarkedMaps } from '../rows/markers'
 import { type SyncState, unknownPeer } from '../sync/sync-state'
@@ -77,7 +77,7 @@ export const hasSecondServer = (context: StepContext): boolean =>
 /** Stops anti-entropy from sending to a server, by reporting backpressure. */
 export function stopSending(context: StepContext, settings: OutboxSettings, name: string, of: DataClass): void {
   const out = (context[of].sync as SyncState<AnyCrdt>).peers.get(name)?.out
-  if (out?.isSlow === false) tell(context, settings[of], { kind: 'pressed', peer: name, isSlow: true })
+  if (out?.isSlow === false) notifySync(context, settings[of], { kind: 'pressed', peer: name, isSlow: true })
 }
 
 /** Sends a server the confirmed changes that came from elsewhere. They precede the entries that may depend on them. */
@@ -159,7 +159,7 @@ export function receiveCheckedSync(
   message: ClassMessage,
 ): void {
   const restore = checkpoint(context)
-  hearMessage(context, settings, from, message)
+  receiveSyncMessage(context, settings, from, message)
   if (contradicts(context, settings, from, message.to)) {
     restore()
     compareAgain(context, settings, from)
@@ -235,7 +235,7 @@ export function openMutual(
   const ledgers = byClass(of => verdicts[of].ledger)
   setContact(context, from, { source: { ...(contactOf(context, from).source as Source), isOpen: true, ledgers } })
   const role = !hasUpstream(context) ? undefined : 'server'
-  tellMachines(context, settings, { kind: 'connected', peer: from, role })
+  notifyMachines(context, settings, { kind: 'connected', peer: from, role })
 }
 
 function addLedger(context: StepContext, settings: OutboxSettings, from: string, of: DataClass, theirs: Ledger): void {

@@ -12,11 +12,11 @@ import { ForkedReplicaError } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { lifeIn } from '../effects'
+import { newInstanceId } from '../effects'
 import { hasField, historyOf } from '../field-set'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { keepOwn, tell, writerIn } from '../replicated/class-data'
+import { keepOwn, notifySync, writerIn } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
 import { baseOf, confirmedOf, copyFollower, followerOf, markDirty, setClass, setFollower, syncedOf } from './context'
@@ -28,7 +28,7 @@ import type { Stored } from './records'
 
 /** Replaces the replica of the sync machine by one with the same changes, or with changes that no peer is sent. */
 export function setReplica(context: StepContext, settings: ClassSettings, replica: Replica<AnyCrdt>): void {
-  tell(context, settings, { kind: 'made', replica, delta: emptyDelta(settings.type) })
+  notifySync(context, settings, { kind: 'made', replica, delta: emptyDelta(settings.type) })
 }
 
 /**
@@ -140,5 +140,5 @@ export function trimOutbox(context: StepContext, settings: ClassSettings): void 
 /** Makes the application's next changes under a new writer id. */
 export function startNewWriter(context: StepContext, of: DataClass): void {
   const { shown } = followerOf(context, of)
-  setFollower(context, of, { shown: replicaOf(writerIn(context, of, lifeIn(context.moment)), shown, shown.log) })
+  setFollower(context, of, { shown: replicaOf(writerIn(context, of, newInstanceId(context.moment)), shown, shown.log) })
 }

@@ -32,9 +32,9 @@ import {
 } from '../field-set'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
-import { tell } from '../replicated/class-data'
+import { notifySync } from '../replicated/class-data'
 import type { ClassSettings } from '../replicated/class-settings'
-import { hearMessage } from '../replicated/part'
+import { receiveSyncMessage } from '../replicated/part'
 import { fieldsOf, hiddenFor, lacksOf } from '../replicated/partial-state'
 import { rowsHooks } from '../rows/hooks'
 import { hasMarkedMaps, markedMaps, withMarkedMaps, withoutUser } from '../rows/markers'
@@ -128,7 +128,7 @@ function startSync(context: StepContext, settings: OutboxSettings, from: string,
   if (link.deferred) setLink(context, from, of, { deferred: undefined })
   // Loaded now, so that the follower does not wait for a timer.
   settings.sync.sending()
-  if (isEmpty(hidden)) tell(context, settings[of], connected)
+  if (isEmpty(hidden)) notifySync(context, settings[of], connected)
   else settings.peers().joinCopy(context, settings[of], hidden, connected)
   const { seen } = asked.claims[of]
   // Only the disks of members count, and a follower is not a member.
@@ -140,7 +140,7 @@ function startSync(context: StepContext, settings: OutboxSettings, from: string,
     saved: emptyReplicaMap<number>(),
     epoch: 0,
   } as const
-  if (isAuthority(context) && sync.session !== 0) hearMessage(context, settings, from, { to: of, sync })
+  if (isAuthority(context) && sync.session !== 0) receiveSyncMessage(context, settings, from, { to: of, sync })
 }
 
 /** Returns true if a follower has content that this store lacks. */

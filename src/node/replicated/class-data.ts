@@ -43,7 +43,7 @@ export function startClass(
   const { members } = context
   const writer = writerIn(context, of, context.life)
   const start = (replica: Replica<AnyCrdt>): void =>
-    tell(context, settings, { kind: 'start', replica, members: votersOf(members), epoch: members.epoch })
+    notifySync(context, settings, { kind: 'start', replica, members: votersOf(members), epoch: members.epoch })
   if (records.size + damaged.length === 0) {
     start(replica(type, writer))
     return
@@ -80,7 +80,7 @@ export function emptyClass({ machine }: ClassSettings): StepContext['eventual'] 
 }
 
 /** Runs the sync machine at the step's time. Mutates the input, so pass a fresh object. */
-export function tell(context: StepContext, settings: ClassSettings, input: SyncInput): void {
+export function notifySync(context: StepContext, settings: ClassSettings, input: SyncInput): void {
   stepSync(context, settings, Object.assign(input, context.moment) as SyncEvent<AnyCrdt>)
 }
 
@@ -100,7 +100,7 @@ export function stepSync(context: StepContext, settings: ClassSettings, event: S
 
 /** Replaces the machine's replica, without sending or saving anything. */
 export function setReplica(context: StepContext, settings: ClassSettings, replica: Replica<AnyCrdt>): void {
-  tell(context, settings, { kind: 'made', replica, delta: emptyDelta(settings.type) })
+  notifySync(context, settings, { kind: 'made', replica, delta: emptyDelta(settings.type) })
 }
 
 /** Turns an effect of a sync machine into one of the node. `machine` routes timers back to that machine. */
@@ -251,7 +251,7 @@ export function saved(context: StepContext, settings: ClassSettings, token: numb
   setDisk(context, of, written(disk, writing))
   // Deleting them earlier would lose data if a crash lost the new record.
   for (const { number, isWhole } of writing.replaced) persist(context, recordKey(of, number, isWhole), undefined)
-  tell(context, settings, { kind: 'saved', seen: writing.seen })
+  notifySync(context, settings, { kind: 'saved', seen: writing.seen })
   write(context, settings)
 }
 

@@ -14,7 +14,7 @@ import { byteReader } from '../../codec/byte-reader'
 import { byteWriter } from '../../codec/byte-writer'
 import { type Replica, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { lifeIn, note, persist } from '../effects'
+import { newInstanceId, note, persist } from '../effects'
 import type { NodeStart } from '../node-event'
 import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
@@ -72,7 +72,7 @@ export function leaveWriters(context: StepContext, settings: Classes): void {
   persist(context, writersRecord, record)
   context.handover = { uncopiedId }
   // A page may be restored after another tab has taken its storage.
-  for (const { of } of left) writeAs(context, settings[of], writerIn(context, of, lifeIn(context.moment)))
+  for (const { of } of left) writeAs(context, settings[of], writerIn(context, of, newInstanceId(context.moment)))
 }
 
 function writeAs(context: StepContext, settings: ClassSettings, id: ReplicaId): void {

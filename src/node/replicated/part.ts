@@ -29,12 +29,12 @@ import { itemProblem } from '../sync/item-size'
 import {
   keepOwn,
   type MachineName,
+  notifySync,
   rewrite,
   type SyncInput,
   saved,
   startClass,
   stepSync,
-  tell,
   write,
 } from './class-data'
 import { leaveWriters, takeOver } from './handover'
@@ -100,7 +100,7 @@ export function join(context: StepContext, settings: Replicated, request: Reques
   const { type } = settings[of]
   if (!fitsEdition(context[of].sync.replica, request.delta)) {
     if (!isOwn) return failed(otherHistory)
-    settings.oldStorage().setAside(context, settings[of], request.delta, without)
+    settings.oldStorage().deferMerge(context, settings[of], request.delta, without)
     return changed()
   }
   const delta = joinable(context, settings, request)
@@ -190,7 +190,8 @@ export function requestReplicated(
   if (kind === 'leave') leaveWriters(context, settings)
   else if (kind === 'save') for (const of of classes) write(context, settings[of])
   else if (kind === 'rewrite') rewrite(context, settings.eventual)
-  else if (kind === 'flush') for (const of of classes) tell(context, settings[of], { kind: 'timer', timer: 'batch' })
+  else if (kind === 'flush')
+    for (const of of classes) notifySync(context, settings[of], { kind: 'timer', timer: 'batch' })
   else if (kind === 'join') reply(context, operation, join(context, settings, request))
   else if (isRetry) {
     // Running it again could apply it twice. Its receipt shows if the first attempt succeeded.
@@ -203,7 +204,7 @@ export function requestReplicated(
 const noMemory = { elsewhere: undefined, room: undefined }
 
 /** Passes a message to the sync machine of its class, or to that of a partial copy. */
-export function hearMessage(
+export function receiveSyncMessage(
   context: StepContext,
   settings: Replicated,
   from: string,
@@ -237,14 +238,14 @@ export function hearMessage(
 }
 
 /** Passes an event to the machines that sync with a peer. */
-export function tellMachines(
+export function notifyMachines(
   context: StepContext,
   settings: Replicated,
   input: Extract<SyncInput, { peer: string }>,
 ): void {
   for (const of of classes) {
     const copy = copyFor(context, of, input.peer)
-    if (copy === undefined) tell(context, settings[of], { ...input })
+    if (copy === undefined) notifySync(context, settings[of], { ...input })
     else settings.peers().notifyCopy(context, copy, input)
   }
 }
@@ -260,7 +261,7 @@ export function replicatedTimerOut(context: StepContext, settings: Replicated, t
     const input = { kind: 'timer', timer: timer[2] } as const
     // The copy may have ended since it set the timer.
     const copy = context.partial.copies.get(name as number)
-    if (name === 'sync') tell(context, settings[of], input)
+    if (name === 'sync') notifySync(context, settings[of], input)
     else if (copy !== undefined) settings.peers().notifyCopy(context, copy, input)
   } else if (name === 'aside') settings.oldStorage().mergeDeferred(context, settings[of])
   else if (name === 'disk' && isOfflineBurst(context, of)) setTimer(context, [of, 'burst'], burstMs)
@@ -281,10 +282,10 @@ export function savedUpTo(context: StepContext, settings: Replicated, token: num
   takeOver(context, settings, token)
 }
 
-export function tellMembers(context: StepContext, settings: Replicated): void {
+export function announceMembers(context: StepContext, settings: Replicated): void {
   const { epoch } = context.members
   for (const of of classes) {
-    tell(context, settings[of], { kind: 'members', members: votersOf(context.members), epoch })
+    notifySync(context, settings[of], { kind: 'members', members: votersOf(context.members), epoch })
     // Members read all fields, so partial copies have none.
     notifyCopies(context, settings, of, { kind: 'members', members: [], epoch })
   }

@@ -29,7 +29,7 @@ export const peers = {
 export interface OldStorage {
   restoreWriters(context: StepContext, settings: ClassSettings, start: NodeStart): void
   loadDeferred(context: StepContext, settings: ClassSettings, start: NodeStart): void
-  setAside(context: StepContext, settings: ClassSettings, version: Delta<AnyCrdt>, lacks: readonly string[]): void
+  deferMerge(context: StepContext, settings: ClassSettings, version: Delta<AnyCrdt>, lacks: readonly string[]): void
   mergeDeferred(context: StepContext, settings: ClassSettings): void
 }
 

@@ -31,7 +31,7 @@ export interface LeafField {
 export function leafFieldsOf(type: AnyCrdt, ...states: readonly unknown[]): readonly LeafField[] {
   const declared = declaredLeaves(type)
   if (!states.some(state => carries(type, state))) return declared
-  const carried = states.flatMap(state => pathsIn(type, state, false)).map(path => placeAlong(type, path))
+  const carried = states.flatMap(state => pathsIn(type, state, false)).map(path => leafAlong(type, path))
   return [...declared, ...new Map(carried.map(leaf => [leafId(leaf), leaf])).values()]
 }
 
@@ -92,7 +92,7 @@ export function leafId({ names, type }: LeafField): string {
 }
 
 const declaredLeaves = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly LeafField[] =>
-  pathsIn(type, type.bottom, true).map(path => placeAlong(type, path)),
+  pathsIn(type, type.bottom, true).map(path => leafAlong(type, path)),
 )
 
 /** Returns true if a state has fields that its type does not declare, at any depth of structs. */
@@ -116,10 +116,10 @@ function pathsIn(type: AnyCrdt, state: unknown, isAll: boolean): readonly (reado
 }
 
 /** Returns the leaf at the end of a path. A step that the type does not declare is a carried field. */
-export function placeAlong(record: AnyCrdt, [key, ...rest]: readonly FieldKey[]): LeafField {
+export function leafAlong(record: AnyCrdt, [key, ...rest]: readonly FieldKey[]): LeafField {
   if (key === undefined) return { names: [], type: record, get: whole => whole }
   const at = record.children.findIndex(([name, type]) => compareFields({ name, type }, key) === 0)
-  const inner = placeAlong(record.children[at]?.[1] ?? key.type, rest)
+  const inner = leafAlong(record.children[at]?.[1] ?? key.type, rest)
   return {
     names: [key.name, ...inner.names],
     type: inner.type,
@@ -129,13 +129,13 @@ export function placeAlong(record: AnyCrdt, [key, ...rest]: readonly FieldKey[])
 }
 
 /** Returns a state with one leaf replaced. */
-export function withPlace(state: unknown, { within }: LeafField, part: unknown): unknown {
+export function withLeafField(state: unknown, { within }: LeafField, part: unknown): unknown {
   if (within === undefined) return part
   const { record, key, at, inner } = within
   const whole = state as ProductState
   const carried = carriedIn(record, whole)
   const before = at >= 0 ? whole[at] : carriedState(carried, key)
-  const next = withPlace(before, inner, part)
+  const next = withLeafField(before, inner, part)
   if (next === before) return whole
   if (at >= 0) return withCarried(record, whole.with(at, next), carried)
   const pick = (field: FieldKey, old: unknown): unknown => (compareFields(field, key) === 0 ? next : old)

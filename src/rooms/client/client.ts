@@ -128,7 +128,7 @@ export function roomClient<const Schemas extends { readonly [Path in keyof Schem
     closeRooms() {
       sender.stop()
       // At once, so that a page replaces its rooms in the render in which they fail.
-      watchers.tell()
+      watchers.notify()
       return pool.closeAll()
     },
   })
@@ -141,7 +141,7 @@ export function roomClient<const Schemas extends { readonly [Path in keyof Schem
     soon(() => {
       isDue = false
       sender.send()
-      watchers.tell()
+      watchers.notify()
     })
   }
 

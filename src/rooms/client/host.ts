@@ -1,7 +1,7 @@
 /** The environment of a room client: its options, the platform, and the names of its storages, locks and channels. */
 
 import type { BroadcastChannelLike, BroadcastChannelOptions } from '../../adapters/transport/broadcast-channel'
-import type { LifeLocksLike } from '../../adapters/transport/liveness-lock'
+import type { LivenessLocks } from '../../adapters/transport/liveness-lock'
 import { once } from '../../core/base/memo'
 import type { Storage } from '../../store/adapter'
 import { newName } from '../../store/persistence/own-name'
@@ -10,7 +10,7 @@ import { type Clock, quietly, reportError, systemClock, systemRandom } from '../
 import type { AnyOptions } from './options'
 import type { RoomAddress } from './types'
 
-type Locks = Pick<LifeLocksLike, 'request'>
+type Locks = Pick<LivenessLocks, 'request'>
 
 /** Returns Web Locks, or an in-process substitute on platforms without them, such as React Native. */
 const platformLocks = (): Locks => (globalThis as { navigator?: { locks?: Locks } }).navigator?.locks ?? processLocks()

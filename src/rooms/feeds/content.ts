@@ -13,7 +13,7 @@ import { copiesIn, fieldOfRecord } from '../../guarantees/quorum/records'
 import type { WithQuorum } from '../../guarantees/quorum/state'
 import { decodeAcceptor } from '../../guarantees/strong/codec'
 import { valueIn, versionsKnownTo } from '../../guarantees/strong/field-data'
-import { datumIn, isSameDatum, type RegisterValue } from '../../guarantees/strong/register-value'
+import { entryIn, isSameEntry, type RegisterValue } from '../../guarantees/strong/register-value'
 import type { StrongAcceptor, WithStrong } from '../../guarantees/strong/state'
 import { recordsByKey, votePrefix, withRecords } from '../../guarantees/strong/vote-records'
 import { byClass, confirmedOf } from '../../node/outbox/context'
@@ -118,7 +118,7 @@ function strongValue(context: StoreContext, field: Field, copies: StrongCopies):
 }
 
 function isSameStrong(field: Field, before: StrongCopies, after: StrongCopies): boolean {
-  return isSameDatum(datumIn(registerIn(before, field), field.name), datumIn(registerIn(after, field), field.name))
+  return isSameEntry(entryIn(registerIn(before, field), field.name), entryIn(registerIn(after, field), field.name))
 }
 
 /** The state of all saved fields, by guarantee. A room has one member, so its strong and quorum records are final. */

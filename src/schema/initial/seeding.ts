@@ -16,7 +16,7 @@ import { valuesEqual } from '../../codec/value'
 import { invariant, named, pathText } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { champSingle } from '../../core/collections/champ'
-import { type LeafField, leafFieldsOf, withPlace } from '../../node/sync/leaf-fields'
+import { type LeafField, leafFieldsOf, withLeafField } from '../../node/sync/leaf-fields'
 import { merge } from '../../replica/merge'
 import { reconcile } from '../../replica/reconcile'
 import { type Delta, makeDelta, makeReplica, replica } from '../../replica/replica'
@@ -53,7 +53,7 @@ function seedOf(root: AnyCrdt, leaf: LeafField, template: Template): FieldSeed |
   return {
     id,
     leaf,
-    delta: makeDelta(true, seen, ahead, chains, stamp, withPlace(root.bottom, leaf, part)),
+    delta: makeDelta(true, seen, ahead, chains, stamp, withLeafField(root.bottom, leaf, part)),
     isUntouched: whole => leaf.get(whole) === type.bottom,
   }
 }
@@ -105,7 +105,7 @@ const seedsOf = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): readonly FieldSe
 function filled(type: AnyCrdt, state: unknown): unknown {
   return seedsOf(type).reduce(
     (whole, { isUntouched, leaf, delta }) =>
-      isUntouched(whole) ? withPlace(whole, leaf, leaf.get(delta.state)) : whole,
+      isUntouched(whole) ? withLeafField(whole, leaf, leaf.get(delta.state)) : whole,
     state,
   )
 }

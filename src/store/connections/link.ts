@@ -20,7 +20,7 @@ import { decodeHello, encodeHello, type Hello, helloBytesMax } from './hello'
 import type { LinkEnd, LinkEvents, LinkedPeer } from './link-events'
 import type { LinksLimits } from './link-limits'
 import { type Later, OutboundQueue, slowBytes } from './outbound-queue'
-import type { Stranger } from './pending-peers'
+import type { PendingPeer } from './pending-peers'
 
 /** The settings that all links of a node share. */
 export interface LinkSetup {
@@ -118,14 +118,14 @@ export class Link {
   #cancelDoubt: (() => void) | undefined
   #cancelHandshake: (() => void) | undefined
   readonly #owner: LinkOwner
-  #stranger: Stranger | undefined
+  #stranger: PendingPeer | undefined
 
   /** @param stranger limits the peer's input until it is accepted. Undefined for a server that this store dialed. */
   constructor(
     readonly connection: Connection,
     readonly setup: LinkSetup,
     owner: LinkOwner,
-    stranger: Stranger | undefined,
+    stranger: PendingPeer | undefined,
   ) {
     this.#owner = owner
     this.#stranger = stranger

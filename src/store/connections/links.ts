@@ -10,7 +10,7 @@ import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
 import { FewMap, FewSet } from '../few'
 import { Link, type LinkOwner, type LinkSetup } from './link'
 import type { LinkEnd, LinkedPeer } from './link-events'
-import { Strangers } from './pending-peers'
+import { PendingPeers } from './pending-peers'
 
 /** Processes the input of links round robin. Together they get `bytesMax` per turn of the event loop. */
 class InputScheduler {
@@ -88,14 +88,14 @@ export class NodeLinks implements LinkOwner {
   /** Open links by the peer's name, the newest last. */
   readonly open: FewMap<string, readonly Link[]> = new FewMap()
   readonly inputs: InputScheduler
-  readonly #strangers: Strangers
+  readonly #strangers: PendingPeers
   #isClosed = false
   /** True while a peer is disconnected for its input. */
   #isRefusing = false
 
   constructor(readonly setup: LinkSetup) {
     this.inputs = new InputScheduler(setup.limits.turnBytesMax, setup.timers.soon)
-    this.#strangers = new Strangers(setup.limits.handshakesMax)
+    this.#strangers = new PendingPeers(setup.limits.handshakesMax)
   }
 
   /** Registers a new connection. */

@@ -6,7 +6,7 @@
 import { FewMap } from '../few'
 
 /** Counts the bytes that one peer sends before it is authorized. */
-export interface Stranger {
+export interface PendingPeer {
   /** Counts a received frame. Returns the reason to close the connection if it exceeds a limit. */
   readonly sent: (bytes: number) => string | undefined
   /** Called when the peer is accepted, or its connection closes. */
@@ -23,10 +23,10 @@ const laterBytesMax = 1024
 const frameOverheadBytes = 200
 
 /** All peers that wait for authorization. O(1) for each connection and frame. */
-export class Strangers {
+export class PendingPeers {
   count = 0
   /** Those that have sent nothing, the oldest first. */
-  readonly #silent = new FewMap<Stranger, (reason: string) => void>()
+  readonly #silent = new FewMap<PendingPeer, (reason: string) => void>()
   #sharedBytes = 0
   readonly #countMax: number
 
@@ -40,7 +40,7 @@ export class Strangers {
    * @param isClient true if the peer connected to this node. It has nothing to send but its hello, since it has
    * received nothing yet.
    */
-  enter(close: (reason: string) => void, isClient: boolean): Stranger | undefined {
+  enter(close: (reason: string) => void, isClient: boolean): PendingPeer | undefined {
     const silent = this.#silent
     if (this.count >= this.#countMax) {
       const [closeOldest] = silent.values()
@@ -51,7 +51,7 @@ export class Strangers {
     let heldBytes = 0
     let laterBytes = 0
     let borrowedBytes = 0
-    const stranger: Stranger = {
+    const stranger: PendingPeer = {
       sent: bytes => {
         const isFirst = silent.delete(stranger)
         // Text takes up to twice its bytes in memory.

@@ -4,7 +4,7 @@ import { emptyReplicaMap } from 'meldkit'
 import { tokenIn } from '../../../src/guarantees/session/frontier'
 import { tokenOf } from '../../../src/schema/fields/session-token'
 import type { ClientOptions } from '../support/client-cluster'
-import { judges } from '../support/judges'
+import { guaranteeCheckers } from '../support/judges'
 
 export interface SessionMutant extends ClientOptions {
   readonly name: string
@@ -13,7 +13,7 @@ export interface SessionMutant extends ClientOptions {
 }
 
 const nothing = tokenOf(emptyReplicaMap())
-const about = { of: 'session', judge: judges.session, within: 300 } as const
+const about = { of: 'session', judge: guaranteeCheckers.session, within: 300 } as const
 
 export const sessionMutants: readonly SessionMutant[] = [
   { ...about, name: 'a read does not wait for what the session has seen', data: { mayRead: () => true } },

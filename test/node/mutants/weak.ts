@@ -2,7 +2,7 @@
 
 import { champEach, champGet, champOf, champSet, champUpdate } from 'meldkit'
 import type { WeakMessage } from '../../../src/guarantees/weak/codec'
-import { never, type WeakDatum, type WeakState } from '../../../src/guarantees/weak/state'
+import { type FieldState, never, type WeakState } from '../../../src/guarantees/weak/state'
 import type { NodeEffect, NodeEvent, NodeState } from '../support/full-node'
 import { strict, type WeakClusterOptions } from '../support/weak-cluster'
 import { alter } from './alter'
@@ -44,7 +44,7 @@ const keeps = (change: (weak: WeakState, before: WeakState) => WeakState): Wrap 
     step: (step, before) => ({ ...step, state: { ...step.state, weak: change(step.state.weak, before.weak) } }),
   })
 
-const withData = (weak: WeakState, change: (field: WeakDatum) => WeakDatum): WeakState => ({
+const withData = (weak: WeakState, change: (field: FieldState) => FieldState): WeakState => ({
   ...weak,
   data: weak.data.map(change),
 })
@@ -62,7 +62,7 @@ const blind: Wrap = machine => ({
     const step = machine.step({ ...state, weak: alone }, event)
     const data = step.state.weak.data.map((field, at) => {
       const own = champGet(field.slots, self)
-      const { slots } = weak.data[at] as WeakDatum
+      const { slots } = weak.data[at] as FieldState
       return { ...field, slots: own === undefined ? slots : champSet(slots, self, own) }
     })
     return { ...step, state: { ...step.state, weak: { ...step.state.weak, data } } }
@@ -165,7 +165,7 @@ export const weakMutants: readonly WeakMutant[] = [
       step(step, before) {
         const data = step.state.weak.data.map((field, at) => {
           let { slots } = field
-          champEach((before.weak.data[at] as WeakDatum).slots, (slot, writer) => {
+          champEach((before.weak.data[at] as FieldState).slots, (slot, writer) => {
             if (champGet(slots, writer) === undefined) slots = champSet(slots, writer, { ...slot, content: undefined })
           })
           return { ...field, slots }

@@ -12,7 +12,7 @@ import {
 } from 'meldkit'
 import { ageIn } from '../../../src/guarantees/bounded/age'
 import { missingIn, tokenIn } from '../../../src/guarantees/session/frontier'
-import type { WeakDatum } from '../../../src/guarantees/weak/state'
+import type { FieldState } from '../../../src/guarantees/weak/state'
 import { shownOf } from '../../../src/guarantees/weak/state'
 import type { DataClass } from '../../../src/node/node-message'
 import { receiptIn } from '../../../src/node/replicated/receipts'
@@ -84,7 +84,7 @@ const weakData: ClientData = {
   isSaved: () => true,
 }
 
-const shown = ({ weak }: NodeState, { monotonicMs }: Now) => shownOf(weak.data[0] as WeakDatum, monotonicMs).slots
+const shown = ({ weak }: NodeState, { monotonicMs }: Now) => shownOf(weak.data[0] as FieldState, monotonicMs).slots
 
 export const clientData: { readonly [P in Policy]: ClientData } = {
   weak: weakData,

@@ -73,7 +73,7 @@ function writersOf(history: History): History {
 }
 
 /** The checkers of weak and strong data sit in the files of their clients. */
-export const judges = {
+export const guaranteeCheckers = {
   eventual: {
     end: (ends, history) => apart(ends) ?? wrongIn(checkAcknowledged(history, ends)),
   },

@@ -10,7 +10,7 @@ import type { NodeMachine, NodeState } from './full-node'
 import { node } from './full-node'
 import { attacking, earlier, forbiddenIn, guard, guardedMembers } from './guarded'
 import { handing } from './handing'
-import { type AgeBound, boundedAge, convergence, judges } from './judges'
+import { type AgeBound, boundedAge, convergence, guaranteeCheckers } from './judges'
 import { type ClusterMachine, type ClusterOptions, nodeCluster } from './node-cluster'
 import { type PermissionOptions, permissionCluster } from './permission-cluster'
 import { type QuorumClusterOptions, quorumCluster, quorumMembers } from './quorum-cluster'
@@ -213,7 +213,7 @@ const clientScenarios: readonly Row<ClientOptions>[] = [
     share: 6.2,
     judged: ['eventual', 'checkConvergence', 'checkAcknowledged'],
     of: 'eventual',
-    judge: judges.eventual,
+    judge: guaranteeCheckers.eventual,
     faults: stayingFaults,
   },
   {
@@ -229,7 +229,7 @@ const clientScenarios: readonly Row<ClientOptions>[] = [
     share: 6,
     judged: ['causal', 'checkCausalDots'],
     of: 'causal',
-    judge: judges.causal,
+    judge: guaranteeCheckers.causal,
     mayStall: true,
     faults: allFaults,
   },
@@ -239,7 +239,7 @@ const clientScenarios: readonly Row<ClientOptions>[] = [
     share: 6,
     judged: ['session', 'checkSessions'],
     of: 'session',
-    judge: judges.session,
+    judge: guaranteeCheckers.session,
     mayStall: true,
     faults: allFaults,
   },
@@ -249,7 +249,7 @@ const clientScenarios: readonly Row<ClientOptions>[] = [
     judged: ['bounded', 'checkTimeStaleness'],
     age: boundedAge,
     of: 'bounded',
-    judge: judges.bounded,
+    judge: guaranteeCheckers.bounded,
     mayStall: true,
     faults: rememberingFaults,
   },

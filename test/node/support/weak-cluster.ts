@@ -12,8 +12,8 @@ import {
 } from 'meldkit'
 import { checkWeak, type History } from 'meldkit/check'
 import { allFaults, type Cluster, type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
-import type { WeakDatum } from '../../../src/guarantees/weak/state'
-import { latestOf, type ShownSlot, saidBy, shownOf } from '../../../src/guarantees/weak/state'
+import type { FieldState } from '../../../src/guarantees/weak/state'
+import { latestOf, ownValue, type ShownSlot, shownOf } from '../../../src/guarantees/weak/state'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
 import type { NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
@@ -88,7 +88,7 @@ interface Said {
 }
 
 const shown = ({ node: state, nowMs }: Pick<ClusterState, 'node' | 'nowMs'>, at: number): readonly ShownSlot[] =>
-  shownOf(state.weak.data[at] as WeakDatum, nowMs).slots
+  shownOf(state.weak.data[at] as FieldState, nowMs).slots
 
 const numberIn = (content: unknown): number | null => (content as Said | undefined)?.number ?? null
 
@@ -184,7 +184,7 @@ function forged(state: Pick<ClusterState, 'node' | 'nowMs'>): string | undefined
 function lacking(cluster: Cluster<ClusterState>): string | undefined {
   for (const [at, { name, isRepeated }] of data.entries()) {
     const live = [...cluster].flatMap(([id, { node: state }]) => {
-      const content = isRepeated ? saidBy(state, at) : undefined
+      const content = isRepeated ? ownValue(state, at) : undefined
       return content === undefined ? [] : [`${id}: ${numberIn(content)}`]
     })
     const latest = new Set<number | null>()

@@ -18,7 +18,7 @@ import type { AnyCrdt, State } from '../../../types/contract'
 import { namedForm } from '../../../types/named-fields'
 import { fingerprintOf, shapeOf } from '../../../types/shape'
 import { bytesOf, noBytes } from '../item-size'
-import { leafFieldsOf, withPlace } from '../leaf-fields'
+import { leafFieldsOf, withLeafField } from '../leaf-fields'
 import type { MessageOf } from '../sync-message'
 
 // The bytes of a long fragment are split into *parts*, so that a single large value does not block other messages.
@@ -147,7 +147,7 @@ function cut<T extends AnyCrdt>(cursor: Fragments<T>): readonly [part: unknown, 
     const cutting = of.cutting
     if (of.isKeyed) {
       const upTo = Math.min(entry + left, (whole as AnyChamp).size)
-      if (upTo > entry) part = withPlace(part, here, champSlice(whole as AnyChamp, entry, upTo))
+      if (upTo > entry) part = withLeafField(part, here, champSlice(whole as AnyChamp, entry, upTo))
       left -= upTo - entry
       entry = upTo
       if (entry < (whole as AnyChamp).size) break
@@ -157,12 +157,12 @@ function cut<T extends AnyCrdt>(cursor: Fragments<T>): readonly [part: unknown, 
       !(cutting.isTangled(whole) && bytesOf(of, whole) <= tangledBytesMax)
     ) {
       const [some, next] = cutting.next(whole, within, left)
-      part = withPlace(part, here, some)
+      part = withLeafField(part, here, some)
       within = next
       left = 0
       if (within !== undefined) break
     } else {
-      part = withPlace(part, here, whole)
+      part = withLeafField(part, here, whole)
       if (whole !== of.bottom) left--
     }
     leaf++

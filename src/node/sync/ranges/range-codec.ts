@@ -17,7 +17,7 @@ import type { AnyCrdt, Schemas } from '../../../types/contract'
 import { isFieldName, outlineOf, recordDepthMax, recordOutline } from '../../../types/layout'
 import { fingerprintOf, shapeOf } from '../../../types/shape'
 import { sealFor, unsealFor } from '../fragments/fragment'
-import { type LeafField, leafFieldsOf, placeAlong } from '../leaf-fields'
+import { type LeafField, leafAlong, leafFieldsOf } from '../leaf-fields'
 import type { Children, Fingerprint } from './fingerprint'
 import { formOf, writePrint } from './fingerprint'
 
@@ -275,7 +275,7 @@ function carriedLeaf(type: AnyCrdt, reader: Reader, names: readonly string[], ou
   return (
     record &&
     leaf &&
-    placeAlong(
+    leafAlong(
       type,
       names.map((name, i) => ({ name, type: i < names.length - 1 ? record : leaf })),
     )

@@ -7,7 +7,7 @@ import type { Scalar } from '../../../core/collections/key'
 import { decode } from '../../../replica/encode'
 import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
-import { type LeafField, leafFieldsOf, leafId, nonEmptyLeaves, withPlace } from '../leaf-fields'
+import { type LeafField, leafFieldsOf, leafId, nonEmptyLeaves, withLeafField } from '../leaf-fields'
 import {
   childrenOf,
   eachDifferentChild,
@@ -214,10 +214,10 @@ export function withAnswer<T extends AnyCrdt>(
   for (const range of ranges) {
     const { leaf, prefix, holds } = range
     if (holds.kind === 'want') more.push({ leaf, prefix })
-    else if (holds.kind === 'unknown') state = withPlace(state, leaf, leaf.type.bottom)
+    else if (holds.kind === 'unknown') state = withLeafField(state, leaf, leaf.type.bottom)
     else if (leaf.type.isKeyed)
-      state = withPlace(state, leaf, withRange(asker, range, leaf.get(state) as AnyChamp, more))
-    else if (holds.kind === 'all') state = withPlace(state, leaf, holds.state)
+      state = withLeafField(state, leaf, withRange(asker, range, leaf.get(state) as AnyChamp, more))
+    else if (holds.kind === 'all') state = withLeafField(state, leaf, holds.state)
   }
   const pending = [...more, ...asker.pending.slice(done)]
   return { ...asker, round, pending, head: { ...of, ahead }, print, state: state as State<T> }
