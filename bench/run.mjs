@@ -52,7 +52,7 @@ async function runProcesses(part) {
 
 /** The summary starts the processes of other parts. Each is bundled alone, as it is for its own part. */
 async function runSummary() {
-  if (names.length === 1 || names.includes('import')) await (await import('../scripts/build.mjs')).ensureBuilt()
+  if (names.length === 1 || names.includes('import')) await (await import('../scripts/build/build.mjs')).ensureBuilt()
   await runBundles(['summary/main.ts'], async folder => {
     const bundles = join(folder, 'parts')
     for (const file of ['worker.ts', 'summary/side.ts', 'store/side.ts', 'load/side.ts', 'rooms/side.ts'])

@@ -41,7 +41,7 @@ export const entries = {
   'meldkit/storage/indexed-db': 'src/adapters/storage/indexed-db.ts',
   'meldkit/storage/memory': 'src/adapters/storage/memory.ts',
   'meldkit/storage/sqlite': 'src/adapters/storage/sqlite.ts',
-  'meldkit/store': 'src/store/index.ts',
+  'meldkit/store': 'src/open/index.ts',
   'meldkit/svelte': 'src/frameworks/svelte.ts',
   'meldkit/telemetry': 'src/store/telemetry/index.ts',
   'meldkit/testing': 'src/rooms/testing/index.ts',

@@ -7,20 +7,23 @@
 export { versionOf } from './clocks/checked/causal-context'
 export { type ReplicaId, replicaId } from './clocks/replica-id'
 export type { VersionVector } from './clocks/version-vector'
-export { type DecodeCode, DecodeError } from './codec/decode-error'
 export type { Limits } from './codec/format'
+export { type DecodeCode, DecodeError } from './codec/format'
 export type { Json } from './codec/value'
 export { type Duration, duration } from './core/base/duration'
 export { type InvariantCode, InvariantError } from './core/base/error'
-export { type OperationId, operationId, operationIdParts, parseOperationId } from './core/base/operation-id'
 export {
   type Answers,
   type Failed,
   failed,
   mapOutcome,
   type Ok,
+  type OperationId,
   type Outcome,
   ok,
+  operationId,
+  operationIdParts,
+  parseOperationId,
   type Unknown,
   unknown,
 } from './core/base/outcome'
@@ -35,11 +38,15 @@ export {
 } from './node/replicated/receipt-level'
 export type { Brief } from './node/sync/brief'
 export { sync } from './node/sync/full-sync'
-export type { Barred, Copied, Rejected, Rejection, Span } from './node/sync/rejection'
 export type {
+  Barred,
   Broadcast,
+  Copied,
   PeerKnowledge,
   PeerRole,
+  Rejected,
+  Rejection,
+  Span,
   SyncEffect,
   SyncEvent,
   SyncMachine,
@@ -52,25 +59,27 @@ export { ForkedReplicaError } from './replica/chain'
 export type { ChangeOptions } from './replica/change'
 export { changesSince } from './replica/changes-since'
 export { compact } from './replica/compact'
+export { type CursorOptions, cursorAt, indexOfCursor, type Path, textDelta } from './replica/cursors'
 export type { Changes } from './replica/diff'
 export { type Draftable, type DraftResult, draft, type MutableView } from './replica/draft'
 export { decode } from './replica/encode'
-export {
-  type RecordOptions,
-  record,
-  type UndoGroup,
-  type UndoHistory,
-  type UndoHistoryOptions,
-  type UndoStep,
-  undoHistory,
-} from './replica/history'
 export { type DeltaJson, fromJson, toJson } from './replica/json'
 export { type Overhead, overhead } from './replica/overhead'
-export { type CursorOptions, cursorAt, indexOfCursor, type Path, textDelta } from './replica/places'
 export { type ReconcileOptions, reconcile } from './replica/reconcile'
 export { type Delta, emptyDelta, type Replica } from './replica/replica'
 export { type DeltaStream, decodeNext, deltaStream, encodeNext } from './replica/stream'
-export { redo, type Undone, undo } from './replica/undo'
+export {
+  type RecordOptions,
+  record,
+  redo,
+  type UndoGroup,
+  type UndoHistory,
+  type UndoHistoryOptions,
+  type Undone,
+  type UndoStep,
+  undo,
+  undoHistory,
+} from './replica/undo'
 export {
   at,
   branch,
@@ -96,8 +105,8 @@ export {
   type QuorumRepair,
   type QuorumSize,
   quorum,
+  quorumLevel,
 } from './schema/fields/quorum'
-export { quorumLevel } from './schema/fields/quorum-level'
 export { type Session, session } from './schema/fields/session'
 export { joinTokens, type SessionToken, sessionToken } from './schema/fields/session-token'
 export { type Strong, type StrongOptions, strong } from './schema/fields/strong'
@@ -165,9 +174,8 @@ export {
 } from './types/struct'
 export { type Upcast, upcast } from './types/upcast'
 export { count, type Fold, fold, sum } from './views/fold'
-export { groupBy } from './views/group-by'
+export { groupBy, join } from './views/group-by'
 export type { Entries } from './views/incremental'
-export { join } from './views/join'
 export { filter, mapValues } from './views/map-values'
 export { type Query, query } from './views/query'
 export type { Rank } from './views/sort-by'

@@ -33,7 +33,8 @@ const toDeclarations = [
   'schema',
 ]
 const toGuarantees = [...toDeclarations, 'node', 'guarantees']
-const toLab = [...toGuarantees, 'store', 'lab/check', 'lab/simulate']
+const toOpen = [...toGuarantees, 'store', 'guarantees/handles', 'open']
+const toLab = [...toOpen, 'lab/check', 'lab/simulate']
 
 export const folders: Readonly<Record<string, Folder>> = {
   'core/base': { holds: 'brands, errors, outcomes, exact arithmetic, memo', mayImport: [], classes: ['attached'] },
@@ -41,7 +42,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   clocks: { holds: 'replica ids, dots, version vectors, causal contexts', mayImport: toClock },
   codec: { holds: 'bytes, canonical JSON, limits, the envelope', mayImport: toClock },
   development: { holds: 'warnings during development', mayImport: [], impure: true },
-  types: { holds: 'the contract, dot stores, one file per type', mayImport: toCodec, classes: ['view-source'] },
+  types: { holds: 'the contract, dot stores, one file per type', mayImport: toCodec, classes: ['carried'] },
   'types/sequences': {
     holds: 'text, lists, trees and rich text',
     classes: ['edit-delta', 'tail'],
@@ -108,16 +109,27 @@ export const folders: Readonly<Record<string, Folder>> = {
     mayImport: toDeclarations,
     classes: ['connection-codec'],
   },
-  guarantees: { holds: 'the other parts of a node', mayImport: toGuarantees, classes: ['row-log'] },
   store: {
-    holds: 'the shell, with the handles and engine sides of all guarantees',
-    also: /^guarantees\/(runtimes|[^/]+\/(handle|engine))/,
-    mayImport: [...toGuarantees, 'development'],
+    holds: 'the shell around a node, and the interfaces that guarantees and adapters use',
+    mayImport: [...toDeclarations, 'node'],
     impure: true,
     classes: [
-      ...['access', 'disk', 'few', 'frame', 'link', 'links', 'open-store', 'outbound-queue', 'peers', 'pending-peers'],
-      ...['queue', 'refusals', 'rules', 'shell', 'status-report', 'supervisor', 'timers', 'waiters', 'watchers'],
+      ...['access', 'collections', 'disk', 'frame', 'link', 'links', 'outbound-queue', 'peers', 'pending-peers'],
+      ...['refusals', 'shell', 'timers', 'waiters', 'watchers'],
     ],
+  },
+  guarantees: { holds: 'the other parts of a node', mayImport: toGuarantees, classes: ['row-log'] },
+  'guarantees/handles': {
+    holds: 'the impure files of all guarantees, which their names identify',
+    also: /^guarantees\/(runtimes|[^/]+\/(handle|engine))/,
+    mayImport: [...toGuarantees, 'development', 'store'],
+    impure: true,
+  },
+  open: {
+    holds: 'the assembly of a store from the shell and the guarantees',
+    mayImport: [...toOpen, 'development'],
+    impure: true,
+    classes: ['open-store', 'rules', 'status-report', 'supervisor'],
   },
   'adapters/transport': {
     holds: 'adapters to networks',
@@ -145,7 +157,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   edit: {
     holds: 'undo, cursors and the core of editor bindings, for stores',
-    mayImport: [...toGuarantees, 'store'],
+    mayImport: [...toOpen],
     impure: true,
   },
   'edit/bindings': {
@@ -170,8 +182,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   'edit/document': {
     holds: 'documents without an editor: blocks, conversions and the import from Yjs',
     mayImport: [
-      ...toGuarantees,
-      'store',
+      ...toOpen,
       'edit',
       ...['build', 'lines', 'schema'].map(file => `edit/bindings/prosemirror-${file}`),
     ],
@@ -184,34 +195,37 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   rooms: {
     holds: 'a server that opens a store for each document',
-    mayImport: [...toGuarantees, 'store', 'adapters/transport', 'edit'],
+    mayImport: [...toOpen, 'adapters/transport', 'edit'],
     impure: true,
     classes: ['local-room', 'rate-limits', 'registry', 'room-disk', 'saved-storage', 'visit'],
   },
   'rooms/testing': {
     holds: 'a server of rooms with its clients, network and clock, for the tests of applications',
-    mayImport: [...toGuarantees, 'store', 'rooms', 'adapters/transport', 'adapters/storage/memory'],
+    mayImport: [...toOpen, 'rooms', 'adapters/transport', 'adapters/storage/memory'],
     impure: true,
   },
   'rooms/client': {
     holds: 'a client for many rooms',
-    mayImport: [...toGuarantees, 'store', 'adapters/transport', 'adapters/storage/tab-id', 'rooms/names'],
+    mayImport: [...toOpen, 'adapters/transport', 'adapters/storage/tab-id', 'rooms/names'],
     impure: true,
   },
   frameworks: {
     holds: 'bindings for Vue, Svelte and Solid',
-    mayImport: ['core/base', 'codec/value', 'store/status/status', 'store/watchers', 'rooms/client/types'],
+    mayImport: ['core/base', 'codec/value', 'store/status', 'store/watchers', 'rooms/client/types'],
     packages: { 'solid-js': 'frameworks/solid', vue: 'frameworks/vue' },
   },
   'frameworks/react': {
     holds: 'hooks',
-    mayImport: ['core/base', 'store', 'edit', 'edit/bindings', 'frameworks', 'rooms/client/types'],
+    mayImport: [
+      ...['core/base', 'store', 'guarantees/handles', 'open'],
+      ...['edit', 'edit/bindings', 'frameworks', 'rooms/client/types'],
+    ],
     packages: { react: 'frameworks/react' },
     impure: true,
   },
   'store/telemetry': {
     holds: 'metrics and traces of stores',
-    mayImport: ['core/base', 'store/observer', 'store/platform', 'store/status/status'],
+    mayImport: ['core/base', 'store/observer', 'store/platform', 'store/status'],
     packages: { '@opentelemetry/api': 'store/telemetry' },
     impure: true,
   },
@@ -247,7 +261,7 @@ export const entries: Readonly<Record<string, readonly string[]>> = {
       'rooms/client',
       'rooms',
       'schema/rows',
-      'store',
+      'open',
       'store/telemetry',
       'rooms/testing',
     ].map(name => [`${name}/index.ts`, folders[name]?.mayImport ?? []]),

@@ -75,7 +75,7 @@ test('README.md has the size of the line that it shows for each primitive', asyn
 })
 
 test('roomClient adds at most 7,200 bytes to a store with both of its transports', async () => {
-  const store = `export { open } from './src/store'
+  const store = `export { open } from './src/open'
     export { webSocket } from './src/adapters/transport/websocket'
     export { broadcastChannel } from './src/adapters/transport/broadcast-channel'`
   const added = (await bytesOf(`${store}\nexport * from './src/rooms/client'`, true)) - (await bytesOf(store, true))

@@ -8,7 +8,7 @@
  * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), section 7.2. Our cloud holds
  * ranges instead of single dots.
  */
-import { sameItems, spliced } from '../core/collections/search'
+import { sameItems, spliced } from '../core/collections/arrays'
 import { compareDots, type Dot } from './dot'
 import type { ReplicaId } from './replica-id'
 import {

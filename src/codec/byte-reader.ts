@@ -23,18 +23,18 @@ import { countReplicas, eachReplica, getOf } from '../clocks/replica-map'
 import { isUint } from '../core/base/objects'
 import { extended, noDots, noValue, packMin, unzigzag } from './byte-format'
 import { copyBytes } from './byte-values'
-import { frozenDate } from './date-values'
-import { type DecodeCode, DecodeError } from './decode-error'
 import {
   type Ahead,
   checkStamp,
+  type DecodeCode,
+  DecodeError,
   goneStamp,
   type MemoryLimits,
   type Packer,
   type Reader,
   sizeMaxDefault,
 } from './format'
-import { valueDepthMax } from './value'
+import { frozenDate, valueDepthMax } from './value'
 import { numberSize, type PartSource, readNumbers, readText, type ValueReader, valueReader } from './value-reader'
 
 export interface ByteReader extends Reader, Ahead {

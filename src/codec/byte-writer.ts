@@ -22,7 +22,7 @@
 
 import { type CollectedDots, collectDot, contextOfDots } from '../clocks/causal-context'
 import { isWellFormed, type ReplicaId } from '../clocks/replica-id'
-import { withPrototype } from '../core/base/prototype'
+import { withPrototype } from '../core/base/objects'
 import { extended, noDots, noValue, packMin, zigzag } from './byte-format'
 import { type Ahead, goneStamp, type Packer, type Writer } from './format'
 import {

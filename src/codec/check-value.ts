@@ -9,8 +9,7 @@
 import { isWellFormed } from '../clocks/replica-id'
 import { InvariantError, kindOf, pathText, show } from '../core/base/error'
 import { copyBytes, isBytes } from './byte-values'
-import { frozenDate, isDate } from './date-values'
-import { isPlainObject, isScalar, recordOf, valueDepthMax, valueSizeMax } from './value'
+import { frozenDate, isDate, isPlainObject, isScalar, recordOf, valueDepthMax, valueSizeMax } from './value'
 
 /**
  * Validates a JSON value and returns a frozen copy with sorted keys. -0 becomes 0, and bytes become a plain

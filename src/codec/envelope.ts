@@ -5,8 +5,7 @@
  */
 import { type ByteReader, readerLender } from './byte-reader'
 import { checksum, putUint32, uint32At } from './checksum'
-import { DecodeError } from './decode-error'
-import { type Limits, sizeMaxDefault } from './format'
+import { DecodeError, type Limits, sizeMaxDefault } from './format'
 
 /** "M" in ASCII. */
 const magic = 0x4d

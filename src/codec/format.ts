@@ -4,10 +4,62 @@
  * One `write` and one `read` per type serve both canonical bytes (`byte-writer.ts`) and canonical JSON
  * (`json.ts`). In JSON, tuples and lists are nested arrays, and dots are strings such as `3@alice`.
  */
+
 import type { CausalContext } from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'
+import { show } from '../core/base/error'
 import { compareKeys, type Scalar } from '../core/collections/key'
-import type { DecodeCode } from './decode-error'
+
+/**
+ * The `code` of a `DecodeError`.
+ *
+ * - `truncated`, `malformed`, `non-canonical`: the input is not what `encode` writes.
+ * - `checksum`: the input is damaged.
+ * - `type`: it holds another data type.
+ * - `version`: it has another format version.
+ * - `limit`: it exceeds one of the `Limits`.
+ * - `upgrade`: it is valid, but has a field that only a newer program knows.
+ */
+export type DecodeCode =
+  | 'checksum'
+  | 'limit'
+  | 'malformed'
+  | 'non-canonical'
+  | 'truncated'
+  | 'type'
+  | 'upgrade'
+  | 'version'
+
+/**
+ * Thrown when bytes or JSON cannot be decoded. Nothing was changed.
+ *
+ * @example
+ * ```ts
+ * import { DecodeError, decode, pnCounter } from 'meldkit'
+ *
+ * try {
+ *   decode(pnCounter(), new Uint8Array([1, 2, 3]))
+ * } catch (error) {
+ *   error instanceof DecodeError && error.code // => 'truncated'
+ * }
+ * ```
+ */
+export class DecodeError extends Error {
+  override readonly name: string = 'DecodeError'
+
+  constructor(
+    readonly code: DecodeCode,
+    /** The position of the problem: a byte offset, or a path such as `$[2][0]` in JSON. */
+    readonly offset: number | string,
+    readonly expected: string,
+    readonly got: unknown,
+  ) {
+    super(
+      `Cannot decode at ${typeof offset === 'number' ? `byte ${offset}` : offset}: expected ${expected}, ` +
+        `got ${show(got)}.`,
+    )
+  }
+}
 
 /** Writes the state of a record type by name. */
 export type RecordWriter = (record: never, writer: Writer, state: readonly unknown[]) => void

@@ -6,7 +6,7 @@
  */
 
 import { type CausalContext, type CollectedDots, collectDot, contextOfDots } from '../clocks/causal-context'
-import { withPrototype } from '../core/base/prototype'
+import { withPrototype } from '../core/base/objects'
 import { mix } from '../core/collections/key'
 import { type Ahead, goneStamp, type Writer } from './format'
 

@@ -5,10 +5,8 @@
  * of the same shape is escaped with one more `$`. JSON without any bytes or dates is not escaped.
  */
 import { isObject } from '../core/base/objects'
-import { fromBase64Url } from './base64url'
-import { isBytes, jsonOfBytes } from './byte-values'
-import { frozenDate, isDate } from './date-values'
-import { recordOf } from './value'
+import { fromBase64Url, isBytes, jsonOfBytes } from './byte-values'
+import { frozenDate, isDate, recordOf } from './value'
 
 /** Matches the reserved key and its escaped forms. */
 const mark = /^\$+bytes$/

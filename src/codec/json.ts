@@ -15,11 +15,12 @@ import { isReplicaId, type ReplicaId, replicaIdForm } from '../clocks/replica-id
 import { isUint } from '../core/base/objects'
 import type { Scalar } from '../core/collections/key'
 import { checkValue } from './check-value'
-import { type DecodeCode, DecodeError } from './decode-error'
 import {
   type Ahead,
   checkKeyOrder,
   checkStamp,
+  type DecodeCode,
+  DecodeError,
   goneStamp,
   type Limits,
   type ReadDot,

@@ -1,8 +1,7 @@
 /** Converts views to canonical plain data, so that they can be compared, printed and recorded. */
 import { hasMethod, isObject } from '../core/base/objects'
 import { copyBytes, isBytes } from './byte-values'
-import { isDate } from './date-values'
-import { recordFrom } from './value'
+import { isDate, recordFrom } from './value'
 
 /**
  * Converts a view to plain, sorted JSON, for example to compare it in a test.

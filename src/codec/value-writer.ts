@@ -2,8 +2,8 @@
  * Writes plain values, keys and text as bytes into a buffer that grows.
  */
 import { longMin, mediumMin, sharedPrefix, shortMin, zigzag } from './byte-format'
-import { isDate } from './date-values'
 import type { Json } from './value'
+import { isDate } from './value'
 
 /** A growing buffer whose first `length` bytes are in use. */
 export interface ByteOutput {

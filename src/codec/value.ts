@@ -4,10 +4,36 @@
  */
 
 import { isWellFormed } from '../clocks/replica-id'
+import { InvariantError } from '../core/base/error'
 import { hasClass } from '../core/base/heap-size'
 import type { Scalar } from '../core/collections/key'
 import { isBytes, sameBytes } from './byte-values'
-import { isDate } from './date-values'
+
+// Dates among plain values. A `Date` is copied where it enters.
+//
+// Freezing does not protect the time of a date, so the copy has setters that throw. They are hidden properties of the
+// copy: a subclass would break deep equality, and libraries that clone a date through its constructor.
+
+/** Returns true for a `Date`. Unlike `instanceof`, it accepts dates of other realms, and works with fake timers. */
+export function isDate(value: unknown): value is Date {
+  return typeof (value as Date | undefined)?.getTime === 'function'
+}
+
+/** Returns a read-only `Date` for a time in milliseconds. */
+export function frozenDate(time: number): Date {
+  const date = new Date(+time)
+  for (const name of setters) Object.defineProperty(date, name, refusal)
+  return Object.freeze(date)
+}
+
+const setters: readonly string[] = /* @__PURE__ */ (() =>
+  Object.getOwnPropertyNames(Object.getPrototypeOf(new Date(+0))).filter(name => name.startsWith('set')))()
+
+const refusal: PropertyDescriptor = {
+  value() {
+    throw new InvariantError('argument', 'A stored Date is read-only. Change a copy: new Date(date).')
+  },
+}
 
 /** JSON, with `Uint8Array` allowed at any depth. `Storable` from `meldkit/rows` also allows `Date`. */
 export type Json = string | number | boolean | null | Uint8Array | readonly Json[] | { readonly [key: string]: Json }
@@ -74,4 +100,18 @@ export function recordFrom(entries: Iterable<readonly [unknown, unknown]>): obje
 export function isScalar(value: unknown): value is Scalar {
   if (typeof value === 'string') return isWellFormed(value)
   return Number.isFinite(value) || typeof value === 'boolean' || value === null
+}
+
+/** Creates a frozen native Map that `JSON.stringify` writes as an object. */
+export function frozenMap<Key extends string, Value>(
+  entries: Iterable<readonly [Key, Value]>,
+): ReadonlyMap<Key, Value> {
+  // `toJSON` is not enumerable, so the result deep-equals an ordinary Map.
+  return Object.freeze(Object.defineProperty(new Map(entries), 'toJSON', toJson))
+}
+
+const toJson: PropertyDescriptor & ThisType<ReadonlyMap<string, unknown>> = {
+  value() {
+    return recordFrom(this)
+  },
 }

@@ -4,7 +4,7 @@
 
 import type { Json } from '../codec/value'
 import type { LocalHandle } from '../guarantees/eventual/handle'
-import type { Path } from '../replica/places'
+import type { Path } from '../replica/cursors'
 import type { AnyCrdt } from '../types/contract'
 import type {
   CaretRenderer,

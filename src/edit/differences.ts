@@ -2,10 +2,9 @@
  * Compares two values of a field.
  */
 
-import { isDate } from '../codec/date-values'
-import { valuesEqual } from '../codec/value'
+import { isDate, valuesEqual } from '../codec/value'
 import type { Scalar } from '../core/collections/key'
-import type { Path } from '../replica/places'
+import type { Path } from '../replica/cursors'
 import { replacements } from '../types/sequences/myers'
 
 /**

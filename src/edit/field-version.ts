@@ -4,12 +4,12 @@
 
 import { invariant } from '../core/base/error'
 import type { StoreField } from '../guarantees/eventual/handle'
+import { versionsOf } from '../open/versions'
 import { decode } from '../replica/encode'
 import type { Delta } from '../replica/replica'
 import { makeDelta } from '../replica/replica'
 import { encode } from '../replica/verbs'
 import { withCode } from '../store/lazy'
-import { versionsOf } from '../store/versions'
 import { type AnyCrdt, fieldView } from '../types/contract'
 import { namedForm } from '../types/named-fields'
 import type { StructState } from '../types/struct'

@@ -7,7 +7,7 @@
 import { invariant, show } from '../core/base/error'
 import { type StoreField, storeFields } from '../guarantees/eventual/handle'
 import { shownOf } from '../node/outbox/context'
-import type { Path } from '../replica/places'
+import type { Path } from '../replica/cursors'
 import { type AnyCrdt, type Scope, shownState, shownType } from '../types/contract'
 import { reasonsOf } from '../types/reasons'
 import { isStruct } from '../types/shape'

@@ -9,7 +9,7 @@
 import type { Dot } from '../clocks/dot'
 import { invariant, show } from '../core/base/error'
 import type { StoreField } from '../guarantees/eventual/handle'
-import type { Path } from '../replica/places'
+import type { Path } from '../replica/cursors'
 import { type Cursor, cursorOf, indexBeside } from '../types/sequences/cursor'
 import { isLineStart } from '../types/sequences/text/pairs'
 import type { TextEdit } from '../types/sequences/text/text'

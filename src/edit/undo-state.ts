@@ -3,7 +3,7 @@
 import { type CausalContext, hasSeen, highestOf, rangeContext } from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'
 import type { Json } from '../codec/value'
-import type { OperationId } from '../core/base/operation-id'
+import type { OperationId } from '../core/base/outcome'
 import type { Ledger } from '../node/outbox/ledger'
 import type { Delta } from '../replica/replica'
 import type { Direction, RestoredDots } from '../replica/restored'

@@ -6,9 +6,11 @@
 
 export {
   type BTree,
+  type BTreeEditor,
   type BTreeReading,
   bTree,
   bTreeConcat,
+  bTreeEditor,
   bTreeGet,
   bTreeInsert,
   bTreeRemove,
@@ -18,7 +20,6 @@ export {
   bTreeSplice,
 } from '../core/collections/b-tree'
 export { type BTreeChange, bTreeDiff } from '../core/collections/b-tree-diff'
-export { type BTreeEditor, bTreeEditor } from '../core/collections/b-tree-editor'
 export type { BTreeNode, Measure } from '../core/collections/b-tree-node'
 export {
   bTreeBisect,

@@ -14,8 +14,8 @@ export {
   joinDottedValues,
   writeDotted,
 } from '../clocks/dotted-values'
-export { type Machine, runMachine, type Step } from '../core/base/machine'
 export type { Moment, Protocol, ProtocolEffect, ProtocolEvent, Self } from '../core/base/protocol'
+export { type Machine, runMachine, type Step } from '../core/base/protocol'
 export {
   type Draw,
   type Random,
@@ -57,14 +57,16 @@ export {
   type ScalabilityPoint,
   throughputOf,
 } from '../quorum/estimates/scalability'
-export { nonMonotonicReadProbability, type ReplicaCounts, staleReadProbability } from '../quorum/estimates/staleness'
 export {
   freshProbability,
+  nonMonotonicReadProbability,
   quantileOf,
+  type ReplicaCounts,
   type StalenessEstimate,
   staleness,
+  staleReadProbability,
   type WarsLatencies,
-} from '../quorum/estimates/wars'
+} from '../quorum/estimates/staleness'
 export { type KvBackend, memoryBackend } from '../quorum/kv/backend'
 export type { KvCallOptions, QuorumKv, QuorumKvOptions } from '../quorum/kv/client'
 export {
@@ -86,6 +88,7 @@ export {
   type AbdReplicaState,
   abdReplica,
 } from '../quorum/protocols/abd-replica'
+export type { Ballot } from '../quorum/protocols/acceptor'
 export { type AcceptorAnswer, type AcceptorAsk, type AcceptorState, acceptor } from '../quorum/protocols/acceptor'
 export {
   type AcceptorFloor,
@@ -96,7 +99,6 @@ export {
   type RegisterAnswer,
   type RegisterAsk,
 } from '../quorum/protocols/acceptors'
-export type { Ballot } from '../quorum/protocols/ballot'
 export type { CasAnswer, CasHint, CasOperation, CasOperationState, CasOptions } from '../quorum/protocols/cas-operation'
 export { casChange, casDelete, casIfVersion, casInit, casPut, casRead } from '../quorum/protocols/cas-paxos'
 export { type CasRemoval, casRemove } from '../quorum/protocols/cas-removal'
@@ -135,7 +137,7 @@ export { type QuorumReadOptions, quorumRead } from '../quorum/protocols/quorum-r
 export { type QuorumReplicaOptions, type QuorumReplicaState, quorumReplica } from '../quorum/protocols/quorum-replica'
 export type { QuorumOperation, QuorumState, Slot } from '../quorum/protocols/quorum-state'
 export { type QuorumWriteOptions, quorumWrite } from '../quorum/protocols/quorum-write'
-export type { Round } from '../quorum/protocols/round'
+export type { Round } from '../quorum/protocols/rounds'
 export { type AbortSignalLike, type RunOptions, type RunOutcome, runOperation } from '../quorum/protocols/run-operation'
 export type {
   AnyOperation,
@@ -176,18 +178,6 @@ export {
   settledConfiguration,
   standingOf,
 } from '../quorum/systems/configuration'
-export {
-  counts,
-  grid,
-  type Hierarchy,
-  hierarchy,
-  joint,
-  type MajorityOptions,
-  majorities,
-  majorityOf,
-  type ReadWrite,
-  weights,
-} from '../quorum/systems/counts'
 export { disjointQuorums, flexible, intersects, minimalQuorums } from '../quorum/systems/intersection'
 export { type Level, type LevelOptions, levelOf, type QuorumLevel } from '../quorum/systems/level'
 export {
@@ -208,3 +198,15 @@ export {
   quorumMembersMax,
   quorumsOf,
 } from '../quorum/systems/quorums'
+export {
+  counts,
+  grid,
+  type Hierarchy,
+  hierarchy,
+  joint,
+  type MajorityOptions,
+  majorities,
+  majorityOf,
+  type ReadWrite,
+  weights,
+} from '../quorum/systems/standard'

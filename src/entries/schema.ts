@@ -26,4 +26,4 @@ export {
   type WithGuarantee,
   withGuarantee,
 } from '../schema/migrate/steps'
-export type { RowOptions } from '../types/conflict-rule'
+export type { RowOptions } from '../types/row-marks'

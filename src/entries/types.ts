@@ -17,6 +17,7 @@ export type { ClassOf, FieldsOf, NamesOf } from '../schema/schema'
 export type { AddWinsSetState } from '../types/add-wins-set'
 export type { BoundedCounterRow, BoundedCounterState } from '../types/bounded-counter'
 export type { CausalLengthSetState } from '../types/causal-length-set'
+export type { BlankOf, RebaseOf, Rejectable } from '../types/contract'
 export {
   type AnyCausalCrdt,
   type Crdt,
@@ -85,7 +86,6 @@ export type { PnCounterState } from '../types/pn-counter'
 export type { PresenceState } from '../types/presence'
 export { type ProductParts, type ProductState, partScope, productParts } from '../types/product'
 export type { RegisterState } from '../types/register'
-export type { BlankOf, RebaseOf, Rejectable } from '../types/rejectable'
 export type { RemoveWinsSetState } from '../types/remove-wins-set'
 export type { ResettableCounterState } from '../types/resettable-counter'
 export type { SchemaIssue, SchemaResult } from '../types/schema'

@@ -3,7 +3,7 @@
 import { isPlainObject } from '../codec/value'
 import { invariant, show } from '../core/base/error'
 import type { RoomClientVerbs, RoomPath, WatchedRoom } from '../rooms/client/types'
-import type { StoreStatus } from '../store/status/status'
+import type { StoreStatus } from '../store/status'
 import type { Subscribe } from '../store/watchers'
 
 /**

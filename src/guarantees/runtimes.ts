@@ -3,9 +3,9 @@
  */
 
 import type { Guarantee } from '../schema/catalog'
+import type { Runtime } from '../store/context'
 import type { Lazy } from '../store/lazy'
 import { lazy, present } from '../store/lazy'
-import type { Runtime } from '../store/runtime'
 import { localRuntime } from './eventual/handle'
 
 /** The facts about a guarantee that a store needs before its code is loaded. */

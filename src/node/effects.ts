@@ -1,7 +1,6 @@
 /** The helpers with which parts add effects to a step: messages, writes, replies and timers. */
 
-import type { OperationId } from '../core/base/operation-id'
-import type { Outcome } from '../core/base/outcome'
+import type { OperationId, Outcome } from '../core/base/outcome'
 import type { Moment } from '../core/base/protocol'
 import type { NodeReply } from './node-event'
 import type { ClassMessage, MembersMessage, NodeMessage } from './node-message'

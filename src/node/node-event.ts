@@ -1,7 +1,7 @@
 /** The events, requests, replies and effects of a node. They extend `core/base/protocol.ts` with connections. */
 
 import type { CausalContext } from '../clocks/causal-context'
-import type { OperationId } from '../core/base/operation-id'
+import type { OperationId } from '../core/base/outcome'
 import type { Moment, ProtocolEffect, ProtocolEvent } from '../core/base/protocol'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt, Edit } from '../types/contract'

@@ -2,7 +2,7 @@
  * The messages that every node knows: those of replicated data and of members. Other parts declare their own, and
  * `wire/` encodes them.
  */
-import type { OperationId } from '../core/base/operation-id'
+import type { OperationId } from '../core/base/outcome'
 import type { Members } from './members'
 import type { SyncMessage } from './sync/sync-message'
 

@@ -3,11 +3,10 @@
  */
 
 import { emptyContext } from '../clocks/causal-context'
-import type { Machine } from '../core/base/machine'
 import { memoByIdentity } from '../core/base/memo'
 import type { Outcome } from '../core/base/outcome'
 import { unknown } from '../core/base/outcome'
-import type { Moment, Self } from '../core/base/protocol'
+import type { Machine, Moment, Self } from '../core/base/protocol'
 import { newInstanceId, partFor, releaseAnswers, reply } from './effects'
 import { noMembers } from './members'
 import type {

@@ -3,8 +3,7 @@
  */
 
 import type { Limits } from '../codec/format'
-import type { OperationId } from '../core/base/operation-id'
-import type { Outcome } from '../core/base/outcome'
+import type { OperationId, Outcome } from '../core/base/outcome'
 import type { Moment } from '../core/base/protocol'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'

@@ -1,12 +1,39 @@
-/** Computes the status of a node and its peers on demand, as plain data. */
+/** Computes the status of a node, its peers and its receipts on demand, as plain data. */
 
-import { type CausalContext, countDots, subtractContexts } from '../clocks/causal-context'
+import { type CausalContext, countDots, subtractContexts, versionOf } from '../clocks/causal-context'
+import { type ReplicaId, replicaIdParts } from '../clocks/replica-id'
+import { getOf } from '../clocks/replica-map'
+import { type OperationId, operationIdParts } from '../core/base/outcome'
 import { votersOf } from './members'
 import { classes, type DataClass } from './node-message'
 import type { NodeState } from './node-state'
-import { shownOf } from './outbox/context'
+import { savedOf, shownOf } from './outbox/context'
 import { knownBy } from './outbox/queries'
 import { copyFor, peersOf } from './replicated/partial-state'
+import { type ReceiptState, receiptOf } from './replicated/receipt-level'
+
+/** The writer id in an operation id has an even incarnation for eventual data, and an odd one for causal data. */
+export function classOfOperation(operation: OperationId): DataClass {
+  return replicaIdParts(operationIdParts(operation).replica as ReplicaId).incarnation % 2 === 0 ? 'eventual' : 'causal'
+}
+
+/**
+ * Returns the replicas known to have saved a change. Only the members' reports of the current epoch count.
+ *
+ * @param operation as the change was answered with; it names the last dot of the change.
+ */
+export function receiptIn(state: NodeState, operation: OperationId): ReceiptState {
+  const { members } = state
+  const of = classOfOperation(operation)
+  const { matrix } = state[of].sync
+  const { replica, number } = operationIdParts(operation)
+  const dot = { id: replica as ReplicaId, counter: number }
+  return receiptOf(dot, {
+    own: versionOf(savedOf(state, of)),
+    members: votersOf(members),
+    savedBy: member => (matrix.epoch === members.epoch ? getOf(matrix.rows, member as ReplicaId) : undefined),
+  })
+}
 
 export interface NodeStatus {
   readonly epoch: number

@@ -2,7 +2,7 @@
 
 import { stampMax } from '../clocks/hlc'
 import type { Moment } from '../core/base/protocol'
-import type { Span } from './sync/rejection'
+import type { Span } from './sync/sync'
 
 export interface SteadyClock {
   /** The time by which peers have found the wall clock to be ahead. */

@@ -20,7 +20,7 @@ import {
   type ReplicaMap,
 } from '../clocks/replica-map'
 import { InvariantError } from '../core/base/error'
-import { countLeading, sameItems, spliced } from '../core/collections/search'
+import { countLeading, sameItems, spliced } from '../core/collections/arrays'
 
 /** A checkpoint for fork detection: the last counter, the 42-bit chain hash and the stamp of one change. */
 export interface Mark {

@@ -13,8 +13,7 @@ import { hashChange } from '../codec/hash-writer'
 import { InvariantError } from '../core/base/error'
 import type { AnyCrdt, Edit, Scope, State } from '../types/contract'
 import { extendMarks, type Mark, retain } from './chain'
-import { type Delta, emptyDelta, logAfter, makeDelta, makeReplica, type Replica } from './replica'
-import { seedingOf } from './seeding'
+import { type Delta, emptyDelta, logAfter, makeDelta, makeReplica, type Replica, seedingOf } from './replica'
 
 /** Options for {@link change}. */
 export interface ChangeOptions {

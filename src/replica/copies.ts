@@ -7,8 +7,8 @@
  */
 
 import { copyBytes, isBytes } from '../codec/byte-values'
-import { frozenDate, isDate } from '../codec/date-values'
 import type { DotWithStamp, Reader, Writer } from '../codec/format'
+import { frozenDate, isDate } from '../codec/value'
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import { mapFields } from '../core/base/objects'

@@ -3,7 +3,7 @@
  */
 
 import { arrayIndex } from '../core/base/objects'
-import { countLeading } from '../core/collections/search'
+import { countLeading } from '../core/collections/arrays'
 import type { Piece, PieceTable, Trace } from '../types/sequences/list/list-pieces'
 import {
   checkOpen,

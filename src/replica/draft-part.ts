@@ -4,9 +4,9 @@
  * A draft reads from a view and records what the recipe writes. The draft of a child is created on first read.
  */
 
-import { withPrototype } from '../core/base/prototype'
+import { withPrototype } from '../core/base/objects'
 import type { Scalar } from '../core/collections/key'
-import { sourceOf, withSource } from '../types/view-source'
+import { sourceOf, withSource } from '../types/carried'
 
 /** Immer knows its drafts by this property. */
 export const immerState: symbol = /* @__PURE__ */ Symbol.for('immer-state')

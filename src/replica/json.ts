@@ -1,7 +1,7 @@
 /** Encodes replicas and deltas as canonical JSON, a readable form of their bytes (`encode.ts`). */
 
-import { DecodeError } from '../codec/decode-error'
 import type { Limits } from '../codec/format'
+import { DecodeError } from '../codec/format'
 import { jsonReader, jsonWriter } from '../codec/json'
 import { holdsBytes, withBytes, withoutBytes } from '../codec/json-bytes'
 import type { AnyCrdt } from '../types/contract'

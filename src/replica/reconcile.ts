@@ -1,6 +1,6 @@
 /** Turns a plain next value into the edits that produce it. */
 
-import { fromBase64Url } from '../codec/base64url'
+import { fromBase64Url } from '../codec/byte-values'
 import { bytesLookalikes, isPlainObject, valueDepthMax, valueSizeMax } from '../codec/value'
 import { named, pathText } from '../core/base/error'
 import type { AnyCrdt, KeyOf, Scope } from '../types/contract'

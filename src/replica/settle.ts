@@ -24,8 +24,7 @@ import { without } from '../types/settle/dot-stores'
 import { rebasing } from '../types/settle/rebase'
 import { cellOf, isDotStore, mapParts, partsOf } from '../types/settle/structure'
 import { origin, rebuiltState, usable } from './copies'
-import { type Delta, makeDelta } from './replica'
-import { type Seed, seedingOf } from './seeding'
+import { type Delta, makeDelta, type Seed, seedingOf } from './replica'
 import { merge } from './verbs'
 
 /** No counter or length is this large, so an equal number is the stamp itself. It is a time in January 1970. */

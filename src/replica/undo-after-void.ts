@@ -6,20 +6,18 @@
  */
 
 import { hashWriter } from '../codec/hash-writer'
-import { type CarriedField, compareFields } from '../types/carried'
+import { type CarriedField, compareFields, hiddenIn } from '../types/carried'
 import type { AnyCrdt, Restored } from '../types/contract'
 import { facetsOf } from '../types/facets'
 import { attempt } from '../types/record-fields'
-import { hasSameKeys, onlyAdds } from '../types/settle/harmless-undo'
-import { hasPlainWrites } from '../types/settle/last-writes'
+import { hasPlainWrites, hasSameKeys, onlyAdds } from '../types/settle/harmless-undo'
 import { mapParts, somePart } from '../types/settle/structure'
 import { showsSame } from '../types/shows-same'
-import { hiddenIn } from '../types/view-source'
 import { type Delta, emptyDeltaLog, replicaOf } from './replica'
 import { authorOf } from './settle'
 import { changeInScope } from './verbs'
 
-export { replacesVoidWrite, withLastWrites } from '../types/settle/last-writes'
+export { replacesVoidWrite, withLastWrites } from '../types/settle/harmless-undo'
 
 /** The versions of a record around one change. */
 type Around = readonly [before: Delta<AnyCrdt>, after: Delta<AnyCrdt>]

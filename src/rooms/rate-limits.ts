@@ -6,8 +6,8 @@
  */
 
 import type { Connection } from '../store/adapter'
+import { Queue } from '../store/collections'
 import type { Clock } from '../store/platform'
-import { Queue } from '../store/queue'
 
 /** A sustained rate. One second's worth may arrive at once. */
 export interface RateLimit {

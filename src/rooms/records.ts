@@ -6,12 +6,12 @@
  */
 
 import { concatBytes, isBytes } from '../codec/byte-values'
-import { DecodeError } from '../codec/decode-error'
+import { DecodeError } from '../codec/format'
 import { checked, opened, readText, writeText } from '../node/wire/blobs'
 import { bytes, type Format, listOf, optional, recordOf } from '../node/wire/formats'
 import type { RecordChange } from '../store/adapter'
 import { textRecord } from '../store/persistence/disk'
-import { generationMark, roomKey } from '../store/persistence/own-room'
+import { generationMark, roomKey } from '../store/persistence/identity'
 
 /** The records of a room, by key. */
 export type Records = Map<string, Uint8Array>

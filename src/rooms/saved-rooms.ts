@@ -2,10 +2,10 @@
 
 import { isBytes } from '../codec/byte-values'
 import { invariant, show } from '../core/base/error'
+import type { CheckedSchema } from '../open/store'
 import type { Schema } from '../schema/schema'
 import type { Storage } from '../store/adapter'
-import type { CheckedSchema } from '../store/checked-schema'
-import { roomKey } from '../store/persistence/own-room'
+import { roomKey } from '../store/persistence/identity'
 import { systemClock } from '../store/platform'
 import { fieldValue, openCopy, savedFields } from './feeds/content'
 import { checkRoomName, streamPrefix } from './names'

@@ -7,7 +7,7 @@
 import { isBytes } from '../codec/byte-values'
 import { show } from '../core/base/error'
 import { decodeAcceptor } from '../guarantees/strong/codec'
-import { isSameState } from '../guarantees/strong/round'
+import { isSameState } from '../guarantees/strong/state-diff'
 import { parseRecord, votePrefix } from '../guarantees/strong/vote-records'
 import { emptyCasState } from '../quorum/protocols/cas-state'
 import type { RecordChange, Storage, StorageError, StorageSession } from '../store/adapter'

@@ -4,9 +4,11 @@
  */
 
 import { highestOf } from '../clocks/causal-context'
-import { operationId } from '../core/base/operation-id'
+import { operationId } from '../core/base/outcome'
 import { classes } from '../node/node-message'
 import { shownOf } from '../node/outbox/context'
+import { type Opened, openWithParts } from '../open/open'
+import type { Store } from '../open/store'
 import { eventual } from '../schema/fields/eventual'
 import {
   type CloseCode,
@@ -17,9 +19,7 @@ import {
 } from '../store/adapter'
 import type { StoreContext } from '../store/context'
 import { propertiesOf } from '../store/made-when-read'
-import { type Opened, openWithParts } from '../store/open'
 import { afterTurn } from '../store/platform'
-import type { Store } from '../store/store'
 import { type AddWinsSetEdit, addWinsSet } from '../types/add-wins-set'
 import { storageFailure } from './errors'
 import type { RoomKind } from './local-room'

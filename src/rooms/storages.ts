@@ -1,10 +1,10 @@
 /** The backends that store rooms: memory, a storage, or `load` and `save`. `cluster/` has the fourth, an engine. */
 
-import { DecodeError } from '../codec/decode-error'
+import { DecodeError } from '../codec/format'
 import { duration } from '../core/base/duration'
 import { type Storage, StorageError } from '../store/adapter'
 import { showUncalled } from '../store/options'
-import { roomRecord } from '../store/persistence/own-room'
+import { roomRecord } from '../store/persistence/identity'
 import type { Clock } from '../store/platform'
 import { checkArgument } from './errors'
 import { isRoomName, tombstoneOf } from './names'

@@ -6,19 +6,26 @@
  */
 
 import type { IncomingHttpHeaders } from 'node:http'
-import { DecodeError } from '../codec/decode-error'
+import { DecodeError } from '../codec/format'
 import { isPlainObject, valuesEqual } from '../codec/value'
 import { invariant, show } from '../core/base/error'
-import type { Actions } from '../guarantees/actions/declared'
+import { features } from '../open/features'
+import type { Actions } from '../store/action-types'
 import type { CloseCode, Connection, ConnectionHandlers } from '../store/adapter'
 import { FrameReader } from '../store/connections/frame'
-import { isRefusal, type Permissions, type Refusal } from '../store/connections/grant'
-import { decodeHello, type Hello, protocol, type RoomHello } from '../store/connections/hello'
-import type { LinksLimits } from '../store/connections/link-limits'
+import {
+  decodeHello,
+  type Hello,
+  isRefusal,
+  type Permissions,
+  protocol,
+  type Refusal,
+  type RoomHello,
+} from '../store/connections/handshake'
+import type { LinksLimits } from '../store/connections/link-options'
 import type { PendingPeer, PendingPeers } from '../store/connections/pending-peers'
-import { features } from '../store/features'
 import type { RefusalCause } from '../store/observer'
-import { otherRoom, roomNameIn } from '../store/persistence/own-room'
+import { otherRoom, roomNameIn } from '../store/persistence/identity'
 import type { Plan } from '../store/plan'
 import type { Clock } from '../store/platform'
 import { type MemoryBudget, outOfMemory } from './memory-budget'

@@ -4,13 +4,12 @@
  */
 
 import { duration } from '../core/base/duration'
-import { type OperationId, operationId } from '../core/base/operation-id'
-import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
+import { failed, type OperationId, type Outcome, ok, operationId, unknown } from '../core/base/outcome'
 import { votersOf } from '../node/members'
 import type { NodeReply, NodeRequest } from '../node/node-event'
 import type { Unreachable } from '../schema/facts'
+import { FewMap } from './collections'
 import type { StoreContext } from './context'
-import { FewMap } from './few'
 import type { ReplyListener } from './host'
 import { soon } from './platform'
 import type { AskOptions } from './receipt'

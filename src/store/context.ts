@@ -8,20 +8,23 @@
 import type { CausalContext } from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'
 import { InvariantError, invariant, show } from '../core/base/error'
-import type { OperationId } from '../core/base/operation-id'
-import type { Outcome } from '../core/base/outcome'
+import type { OperationId, Outcome } from '../core/base/outcome'
 import type { Moment } from '../core/base/protocol'
 import type { NodeReply, NodeRequest, ReplicatedRequest } from '../node/node-event'
 import type { DataClass } from '../node/node-message'
-import type { NodeState } from '../node/node-state'
+import type { NodeOptions, NodeState } from '../node/node-state'
+import type { Part } from '../node/part'
+import type { Groups } from '../node/replicated/partial-state'
+import type { Guaranteed } from '../schema/catalog'
 import type { Preview } from './access/rule-check'
 import type { Peers } from './connections/peers'
 import type { StrongEngine } from './engine-adapter'
 import type { StoreHost } from './host'
 import type { Disk, UndoRecords } from './persistence/disk'
+import type { Field, Plan } from './plan'
 import type { AskOptions, ReachedOptions } from './receipt'
 import type { Shell } from './shell'
-import type { RelayStatus } from './status/status'
+import type { RelayStatus } from './status'
 import type { Wait, Waiters } from './waiters'
 import type { Watchers } from './watchers'
 
@@ -146,4 +149,16 @@ export function checkFunction(call: string, given: unknown): void {
       `${call} needs a function, such as ${call}(${call.endsWith('change') ? 'edit' : 'value'} => …), ` +
       `got ${show(given)}.`,
   )
+}
+
+/** The code that a store loads for the fields of one guarantee. */
+export interface Runtime<Declaration = Guaranteed> {
+  /** Throws `InvariantError` for fields that cannot keep the guarantee. `members` are those that `open` was given. */
+  check?(fields: readonly Field<Declaration>[], plan: Plan, members: readonly string[]): void
+  /** Creates its node part. `fields` is empty if only peers have such fields. `name` selects one of several parts. */
+  part?(fields: readonly Field<Declaration>[], options: NodeOptions, name?: string): Part
+  /** Creates the part that notifies subscribers, for data that the members store. */
+  livePart?(keys: readonly string[], groups: Groups): Part
+  /** Makes the handle of a field. */
+  handle(context: StoreContext, field: Field<Declaration>): object
 }

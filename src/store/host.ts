@@ -1,16 +1,14 @@
 /** The services that a store keeps across restarts of its node. `open/open-store.ts` implements them. */
 
-import type { OperationId } from '../core/base/operation-id'
-import type { Outcome } from '../core/base/outcome'
+import type { OperationId, Outcome } from '../core/base/outcome'
 import type { NodeEffect, NodeReply } from '../node/node-event'
 import type { NodeMessage } from '../node/node-message'
 import type { Rights } from './access/access'
 import type { Refusals } from './connections/refusals'
 import type { StoreObserver } from './observer'
 import type { StoreOptions } from './options'
-import type { PageEvents } from './persistence/page-events'
 import type { Plan } from './plan'
-import type { Clock } from './platform'
+import type { Clock, PageEvents } from './platform'
 
 export interface StoreHost {
   readonly plan: Plan

@@ -5,7 +5,7 @@
  * to OpenTelemetry.
  */
 import type { Guarantee } from '../schema/catalog'
-import type { StoreStatus } from './status/status'
+import type { StoreStatus } from './status'
 
 /** The field that was read or changed. */
 export interface ObservedData {

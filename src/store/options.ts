@@ -2,19 +2,17 @@
 
 import { isReplicaId } from '../clocks/replica-id'
 import { explained, invariant, show } from '../core/base/error'
-import type { Actions } from '../guarantees/actions/declared'
-
 import type { IncomingChange } from '../node/change-filter'
 import type { NodeSyncOptions, StoreLimits } from '../node/node-state'
 import { quorumMembersMax } from '../quorum/systems/quorums'
 import type { Rejection, Rules } from './access/rule-check'
+import type { Actions } from './action-types'
 import type { Connection, Storage, Transport } from './adapter'
-import type { Hello } from './connections/hello'
-import type { Admission } from './connections/link-events'
-import type { LinksLimits } from './connections/link-limits'
+import type { Hello } from './connections/handshake'
+import type { Admission, LinksLimits } from './connections/link-options'
 import type { Engines, RelayOptions } from './engine-adapter'
 import type { StoreObserver } from './observer'
-import type { PageEvents } from './persistence/page-events'
+import type { PageEvents } from './platform'
 import { type Clock, logWarning } from './platform'
 
 export type { StoreLimits }

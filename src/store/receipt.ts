@@ -1,7 +1,6 @@
 /** The receipt of a change, and the options of operations that wait. */
 import type { Duration } from '../core/base/duration'
-import type { OperationId } from '../core/base/operation-id'
-import type { Outcome } from '../core/base/outcome'
+import type { OperationId, Outcome } from '../core/base/outcome'
 import type { ReceiptLevel, ReceiptState } from '../node/replicated/receipt-level'
 import type { AbortSignalLike } from '../quorum/protocols/run-operation'
 

@@ -4,13 +4,20 @@ import { type CausalContext, hasSeen, rangeContext } from '../clocks/causal-cont
 import type { Dot } from '../clocks/dot'
 import { isReplicaId, type ReplicaId, replicaIdParts } from '../clocks/replica-id'
 import { invariant, show } from '../core/base/error'
-import { type OperationId, operationIdParts, parseOperationId } from '../core/base/operation-id'
-import { failed, type Outcome, ok, unknown } from '../core/base/outcome'
+import {
+  failed,
+  type OperationId,
+  type Outcome,
+  ok,
+  operationIdParts,
+  parseOperationId,
+  unknown,
+} from '../core/base/outcome'
 import { votersOf } from '../node/members'
 import { savedOf } from '../node/outbox/context'
 import { awaitsServer, type Fate, fateIn } from '../node/outbox/queries'
 import { isReached, type ReceiptLevel, type ReceiptState } from '../node/replicated/receipt-level'
-import { classOfOperation, receiptIn } from '../node/replicated/receipts'
+import { classOfOperation, receiptIn } from '../node/status'
 import type { StoreContext } from './context'
 import { soon } from './platform'
 import type { ReachedOptions, Receipt } from './receipt'

@@ -7,19 +7,19 @@
  */
 
 import { InvariantError } from '../core/base/error'
-import { type OperationId, operationId } from '../core/base/operation-id'
 import type { Outcome } from '../core/base/outcome'
+import { type OperationId, operationId } from '../core/base/outcome'
 import type { NodeMachine } from '../node/node'
 import type { NodeEffect, NodeEvent, NodeReply, NodeRequest } from '../node/node-event'
 import type { NodeMessage } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import type { Mutable, Part } from '../node/part'
 import type { PeerEvent } from '../node/peer-event'
+import { Queue } from './collections'
 import type { StoreHost } from './host'
 import { NotLoadedError, type Suspended, suspended } from './lazy'
 import type { Disk } from './persistence/disk'
 import { afterTurn, type Clock, logWarning, soon } from './platform'
-import { Queue } from './queue'
 import { Timers } from './timers'
 
 /**

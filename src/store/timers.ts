@@ -5,7 +5,7 @@
 
 import { memoByIdentity } from '../core/base/memo'
 import { sharedListener } from '../core/base/shared-listener'
-import { FewMap } from './few'
+import { FewMap } from './collections'
 import type { Clock } from './platform'
 
 interface Running {

@@ -4,11 +4,11 @@
  */
 
 import { type Duration, duration } from '../core/base/duration'
-import type { OperationId } from '../core/base/operation-id'
+import type { OperationId } from '../core/base/outcome'
 import { failed, type Outcome, unknown } from '../core/base/outcome'
 import { sharedListener } from '../core/base/shared-listener'
 import type { AbortSignalLike } from '../quorum/protocols/run-operation'
-import { FewMap, FewSet } from './few'
+import { FewMap, FewSet } from './collections'
 import type { Clock } from './platform'
 
 export interface Wait<T> {

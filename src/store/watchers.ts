@@ -2,7 +2,7 @@
  * The subscriptions of a store. A listener is called once after each batch of events that changed its value. With
  * `flush: 'sync'`, it is also called during the first local change of the batch.
  */
-import { FewSet } from './few'
+import { FewSet } from './collections'
 
 /** Options of `subscribe`. */
 export interface SubscribeOptions {

@@ -8,7 +8,7 @@ import { champEntries } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import type { Scalar } from '../core/collections/key'
 import type { AddWinsSet, AddWinsSetState } from './add-wins-set'
-import { type CarriedField, carriedIn, combineCarried } from './carried'
+import { type CarriedField, carriedIn, combineCarried, sourceOf } from './carried'
 import { type CausalLengthSet, type CausalLengthSetState, incrementLength, isOdd, lengths } from './causal-length-set'
 import {
   type AnyCausalCrdt,
@@ -24,10 +24,20 @@ import {
 } from './contract'
 import { dotEntry, removeLive } from './dot-fun'
 import { checkKey, keyScope } from './dot-map'
-import { addedDeletions, isBuiltOn, isRevocation, keepingNames, type RowUndo, revokeDeletion } from './facets-rows'
-import { dotMapInverse, type EditFacets, holds, productFacets, restore } from './facets-shared'
+import {
+  addedDeletions,
+  dotMapInverse,
+  type EditFacets,
+  holds,
+  isBuiltOn,
+  isRevocation,
+  keepingNames,
+  productFacets,
+  type RowUndo,
+  restore,
+  revokeDeletion,
+} from './facets-shared'
 import type { GrowOnlySet, GrowOnlySetState } from './grow-only-set'
-import { outlineOf } from './layout'
 import type { LwwMap, LwwMapState } from './lww-map'
 import type { MvMap, MvMapState } from './mv-map'
 import { childAt, type OrMap, type OrMapState, type SlotType } from './or-map'
@@ -44,9 +54,8 @@ import {
 import { partScope } from './product'
 import { attempt, carriedScope, copyState } from './record-fields'
 import { contentOf, deletionMarks, isCreated, isMarked, isPresent, marksOf, type Row } from './row-marks'
-import { isStruct } from './shape'
+import { isStruct, outlineOf } from './shape'
 import type { Fields, StructState, StructValue } from './struct'
-import { sourceOf } from './view-source'
 
 /** One key, with its row before and after the change. */
 interface KeyUndo extends RowUndo {

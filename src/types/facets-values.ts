@@ -19,8 +19,7 @@ import {
   noRow,
 } from './counter-rows'
 import type { DotSet } from './dot-fun'
-import { keepingNames } from './facets-rows'
-import { dotFunFacets, type EditFacets, restore } from './facets-shared'
+import { dotFunFacets, type EditFacets, keepingNames, restore } from './facets-shared'
 import type { LwwRegister, LwwRegisterState } from './lww-register'
 import type { MaxRegisterEdit } from './max-register'
 import type { MinRegisterEdit } from './min-register'

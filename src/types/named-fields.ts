@@ -11,8 +11,8 @@ import type { RecordWriter, Writer } from '../codec/format'
 import { memoByIdentity } from '../core/base/memo'
 import { carriedIn, compareFields, type FieldState } from './carried'
 import type { AnyCrdt } from './contract'
-import { outlineOf } from './layout'
 import type { ProductState } from './product'
+import { outlineOf } from './shape'
 
 /** The name of a field that no program has. */
 export const namedMark = '\u0001'

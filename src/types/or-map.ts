@@ -2,7 +2,6 @@
 
 import { emptyContext } from '../clocks/causal-context'
 import { mapView } from './champ-view'
-import { type ConflictRule, conflictRule, type RowOptions } from './conflict-rule'
 import {
   type AnyCausalCrdt,
   type Crdt,
@@ -17,6 +16,8 @@ import { dotEntry, emptyDotFun, replacing } from './dot-fun'
 import { checkKey, type DotMap, keyedType, keyScope, textMapParts, withSize } from './dot-map'
 import { type ProductState, productParts } from './product'
 import {
+  type ConflictRule,
+  conflictRule,
   deletionMarks,
   editing,
   isCreated,
@@ -26,6 +27,7 @@ import {
   type Mark,
   marksOf,
   marksType,
+  type RowOptions,
 } from './row-marks'
 
 /** The state of an `orMap`: for each key, a pair of its creation dots and the child's state. */

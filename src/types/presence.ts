@@ -3,13 +3,21 @@
 import { hlcTick, type Stamp, stamp } from '../clocks/hlc'
 import type { ReplicaId } from '../clocks/replica-id'
 import { checkValue } from '../codec/check-value'
-import { frozenMap } from '../codec/frozen-map'
 import type { Json, Storable } from '../codec/value'
+import { frozenMap } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
-import { countLeading } from '../core/collections/search'
+import { countLeading } from '../core/collections/arrays'
 import { type Crdt, childScope, emitClear, type Scope } from './contract'
-import { type DotFun, dotFunType, isLive, liveEntries, overwrite, plainValues, removeLive } from './dot-fun'
-import { joinLongDotFuns } from './long-dot-fun'
+import {
+  type DotFun,
+  dotFunType,
+  isLive,
+  joinLongDotFuns,
+  liveEntries,
+  overwrite,
+  plainValues,
+  removeLive,
+} from './dot-fun'
 
 /** The state of `presence`: the filled slots, each with the timestamp of its last write. */
 export type PresenceState<T> = DotFun<T>

@@ -6,14 +6,20 @@ import type { Reader } from '../codec/format'
 import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import type { CarriedField } from './carried'
-import { admitCarried, carriedIn, carryingParts, withCarried, writeIfNamed } from './carried'
+import {
+  admitCarried,
+  carriedIn,
+  carryingParts,
+  type ViewSource,
+  withCarried,
+  withSource,
+  writeIfNamed,
+} from './carried'
 import type { FieldReader, Schemas } from './contract'
 import { type AnyCausalCrdt, type AnyCrdt, type Crdt, checkType, type Edit, type Scope, type Value } from './contract'
-import { isFieldName } from './layout'
 import { dateField, dateMark, namedMark } from './named-fields'
 import { type ProductState, partScope, productParts } from './product'
-import { fingerprintOf, shapeOf } from './shape'
-import { type ViewSource, withSource } from './view-source'
+import { fingerprintOf, isFieldName, shapeOf } from './shape'
 
 /** The state of a `struct`: the states of its fields, sorted by name. */
 export type StructState = ProductState

@@ -8,9 +8,8 @@
 import { valuesEqual } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
 import { isObject } from '../core/base/objects'
-import { mayCarry } from './carried'
+import { hiddenIn, mayCarry } from './carried'
 import type { AnyCrdt, Crdt, Edit, Facets, State, Value } from './contract'
-import { hiddenIn } from './view-source'
 
 /** The type that {@link upcast} returns. */
 export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Edit<T>, T['kind']> {}

@@ -2,9 +2,8 @@
 import type { Scalar } from '../core/collections/key'
 import type { AnyCrdt, Value } from '../types/contract'
 import { count, type Fold, fold, sum } from './fold'
-import { groupBy } from './group-by'
+import { groupBy, join } from './group-by'
 import type { Entries, KeyOfEntries } from './incremental'
-import { join } from './join'
 import { filter, mapValues } from './map-values'
 import { type Rank, type Sorted, type SortOptions, sortBy } from './sort-by'
 

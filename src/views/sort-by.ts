@@ -7,8 +7,7 @@
 
 import { invariant } from '../core/base/error'
 import { type Facade, facadeMaker, source } from '../core/base/facade'
-import { type BTree, bTree, bTreeGet } from '../core/collections/b-tree'
-import { bTreeEditor } from '../core/collections/b-tree-editor'
+import { type BTree, bTree, bTreeEditor, bTreeGet } from '../core/collections/b-tree'
 import { bTreeBisect, bTreeItems } from '../core/collections/b-tree-search'
 import { type AnyChamp, type Champ, champEach, champGet, emptyChamp } from '../core/collections/champ'
 import { compareKeys, type Scalar } from '../core/collections/key'

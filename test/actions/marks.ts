@@ -2,8 +2,7 @@
 // backup.
 
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
-import { decodeReport, encodeReport } from '../../src/guarantees/recovery/codec'
-import { type Mark, noWrites } from '../../src/guarantees/recovery/history'
+import { decodeReport, encodeReport, type Mark, noWrites } from '../../src/guarantees/recovery/report'
 import { witnessedRecord } from '../../src/guarantees/recovery/witnesses'
 
 export async function storageWith(records: Iterable<readonly [string, Uint8Array]>): Promise<MemoryStorage> {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { escapeControls } from '../../src/core/base/escape'
+import { escapeControls } from '../../src/core/base/log-text'
 
 test('controls, line separators and changes of the writing direction become visible', () => {
   expect(escapeControls('a\nb\r\tc\u001b[31m\u0000\u007f\u009b')).toBe(

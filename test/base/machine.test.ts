@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { type Machine, runMachine } from '../../src/core/base/machine'
+import { type Machine, runMachine } from '../../src/core/base/protocol'
 
 const adder: Machine<number, number, string> = {
   initial: 0,

@@ -1,8 +1,17 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { InvariantError } from '../../src/core/base/error'
-import { type OperationId, operationId, operationIdParts, parseOperationId } from '../../src/core/base/operation-id'
-import { failed, mapOutcome, type Outcome, ok, unknown } from '../../src/core/base/outcome'
+import {
+  failed,
+  mapOutcome,
+  type OperationId,
+  type Outcome,
+  ok,
+  operationId,
+  operationIdParts,
+  parseOperationId,
+  unknown,
+} from '../../src/core/base/outcome'
 
 describe('an outcome', () => {
   const operation = operationId('alice', 3)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { publicAddress } from '../../src/core/base/public-address'
+import { publicAddress } from '../../src/core/base/log-text'
 
 test.each([
   ['ws://ann:secret@host:80/path?token=secret', 'ws://host:80/path'],

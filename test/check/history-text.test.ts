@@ -3,7 +3,7 @@
 import { DecodeError, InvariantError } from 'meldkit'
 import { checkRegister, type History, historyRecorder, historyText, parseHistory } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
-import { wellFormed } from '../../src/lab/check/completeness'
+import { wellFormed } from '../../src/lab/check/validation'
 import { diceFrom, seed } from './support/dice'
 import { randomHistory, runs } from './support/register-histories'
 

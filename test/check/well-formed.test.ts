@@ -3,8 +3,8 @@
 import { InvariantError } from 'meldkit'
 import type { Operation } from 'meldkit/check'
 import { expect, test } from 'vitest'
-import { wellFormed } from '../../src/lab/check/completeness'
 import { byCall } from '../../src/lab/check/history'
+import { wellFormed } from '../../src/lab/check/validation'
 
 const read: Operation = { process: 'a', key: 'x', name: 'read', output: 0, outcome: 'ok', call: 1, return: 2 }
 

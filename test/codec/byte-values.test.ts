@@ -19,7 +19,7 @@ import {
 } from 'meldkit'
 import { checkLinearizable, checkRegister, historyText, parseHistory, registerModel } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
-import { toBase64Url } from '../../src/codec/base64url'
+import { toBase64Url } from '../../src/codec/byte-values'
 import { decodeFault, headerSize, resealed } from './support'
 
 const Note = lwwRegister<Json>(null)

@@ -2,9 +2,7 @@
 
 import { change, type Edit, lwwMap, pnCounter, type ReplicaId, removeWinsSet, replica, struct, text } from 'meldkit'
 import { expect, test } from 'vitest'
-import { collectIds } from '../../src/codec/id-collector'
-import { removesOnly } from '../../src/codec/removal-writer'
-import { sizeOfValue, sizeWriter } from '../../src/codec/size-writer'
+import { collectIds, removesOnly, sizeOfValue, sizeWriter } from '../../src/codec/size-writer'
 
 const Doc = struct({ map: lwwMap(), set: removeWinsSet<string>(), body: text(), likes: pnCounter() })
 type Recipe = (doc: Edit<typeof Doc>) => unknown

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
-import { patchedArray } from '../../src/core/collections/patched-array'
-import { bisect, countLeading, sameItems, spliced } from '../../src/core/collections/search'
+import { bisect, countLeading, patchedArray, sameItems, spliced } from '../../src/core/collections/arrays'
 
 test('both binary searches find every boundary', () => {
   const items = [0, 1, 2, 3, 4]

@@ -4,6 +4,7 @@ import {
   type BTree,
   bTree,
   bTreeConcat,
+  bTreeEditor,
   bTreeGet,
   bTreeInsert,
   bTreeRemove,
@@ -13,7 +14,6 @@ import {
   bTreeSplice,
 } from '../../src/core/collections/b-tree'
 import { bTreeDiff } from '../../src/core/collections/b-tree-diff'
-import { bTreeEditor } from '../../src/core/collections/b-tree-editor'
 import type { BTreeNode, Measure } from '../../src/core/collections/b-tree-node'
 import {
   bTreeBisect,

@@ -13,7 +13,7 @@ import {
   sortedEntries,
 } from '../../src/core/collections/champ'
 import { champFrom } from '../../src/core/collections/champ-build'
-import { champSlice } from '../../src/core/collections/champ-part'
+import { champSlice } from '../../src/core/collections/champ-join'
 import { compareKeys, type Scalar } from '../../src/core/collections/key'
 import { byDepth } from '../support/depth'
 import { doubleFlood, expectCanonical, flood, hardKeys, shape, slotMates } from './champ-support'

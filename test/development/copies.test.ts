@@ -6,7 +6,7 @@ import { afterAll, beforeEach, expect, test, vi } from 'vitest'
 import { root } from '../support/source'
 
 type Main = typeof import('../../src/index')
-type Store = typeof import('../../src/store/index')
+type Store = typeof import('../../src/open/index')
 
 const warn = vi.spyOn(console, 'warn')
 beforeEach(() => void warn.mockReset().mockImplementation(() => {}))

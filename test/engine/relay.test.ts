@@ -5,7 +5,7 @@ import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'
 import { open, type StoreOptions } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { decodePart } from '../../src/guarantees/eventual/engine-chunks'
-import { isLayoutPart } from '../../src/guarantees/eventual/engine-layouts'
+import { isLayoutPart } from '../../src/guarantees/eventual/engine-codec'
 
 const schema = { tags: eventual(addWinsSet<string>()), likes: eventual(pnCounter()), notes: causal(text()) }
 

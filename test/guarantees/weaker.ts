@@ -6,7 +6,7 @@ import { casRegisterModel, checkLinearizable } from 'meldkit/check'
 import { type AnyScenario, usualFaults } from 'meldkit/simulate'
 import { clientCluster } from '../node/support/client-cluster'
 import type { Policy } from '../node/support/client-data'
-import { guaranteeCheckers } from '../node/support/judges'
+import { guaranteeCheckers } from '../node/support/guarantee-checkers'
 import { quorumCluster } from '../node/support/quorum-cluster'
 
 export interface Weaker {

@@ -24,7 +24,7 @@ import {
 } from 'meldkit'
 import { plainOf } from 'meldkit/laws'
 import { expect, test } from 'vitest'
-import type { Seeding } from '../../src/replica/seeding'
+import type { Seeding } from '../../src/replica/replica'
 import { seeding } from '../../src/schema/initial/seeding'
 import { shownState } from '../../src/types/contract'
 import { shapeOf } from '../../src/types/shape'

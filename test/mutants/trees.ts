@@ -11,10 +11,17 @@ import {
 } from 'meldkit'
 import { champEach, champGet, champSingle, champUpdate, emptyChamp } from '../../src/core/collections/champ'
 import { type TreeRules, treeWith } from '../../src/types/sequences/tree/tree'
-import { isWithin, type MoveLog, opsOf, type Placed, placedBy, replay } from '../../src/types/sequences/tree/tree-log'
 import { compareOps, type NodeId, type Op, type ParentRef } from '../../src/types/sequences/tree/tree-moves'
 import { makeStep, type Position, positionBetween } from '../../src/types/sequences/tree/tree-position'
-import { movesIn } from '../../src/types/sequences/tree/tree-shape'
+import {
+  isWithin,
+  type MoveLog,
+  movesIn,
+  opsOf,
+  type Placed,
+  placedBy,
+  replay,
+} from '../../src/types/sequences/tree/tree-shape'
 import { lwwFixture } from '../arbitraries/registers'
 import { treeFixture } from '../arbitraries/tree'
 import { broken, type Mutant, mutant } from './mutant'

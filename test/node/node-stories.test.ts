@@ -15,8 +15,7 @@ import {
 import { describe, expect, test } from 'vitest'
 import { valueIn, withChange } from '../../src/guarantees/strong/field-data'
 import type { NodeReply } from '../../src/node/node-event'
-import { receiptIn } from '../../src/node/replicated/receipts'
-import { status } from '../../src/node/status'
+import { receiptIn, status } from '../../src/node/status'
 import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 

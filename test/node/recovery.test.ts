@@ -3,8 +3,15 @@
 import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { expect, test } from 'vitest'
-import { decodeReport, encodeReport } from '../../src/guarantees/recovery/codec'
-import { includes, instancesMax, type Mark, noWrites, withWrite } from '../../src/guarantees/recovery/history'
+import {
+  decodeReport,
+  encodeReport,
+  includes,
+  instancesMax,
+  type Mark,
+  noWrites,
+  withWrite,
+} from '../../src/guarantees/recovery/report'
 import { decodeMessage, encodeMessage } from './support/full-node'
 
 /** How many writes each start makes. */

@@ -10,7 +10,7 @@ import { attemptOnRows } from '../../src/guarantees/strong/row-attempt'
 import type { StrongAcceptor } from '../../src/guarantees/strong/state'
 import { diffOf, idsIn, withDiffs } from '../../src/guarantees/strong/state-diff'
 import { nothingSaved, readRegister, recordsByKey, writeRegister } from '../../src/guarantees/strong/vote-records'
-import { ballotOf } from '../../src/quorum/protocols/ballot'
+import { ballotOf } from '../../src/quorum/protocols/acceptor'
 import { applyOnce, type CasState, emptyCasState } from '../../src/quorum/protocols/cas-state'
 import { decodeMessage, encodeMessage, type NodeEffect, node } from './support/full-node'
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest'
 import { emptyContext, rangeContext } from '../../src/clocks/causal-context'
-import { mustWait, type Turns, withOldHold, withTurn } from '../../src/guarantees/eventual/engine-holds'
+import { mustWait, type Turns, withOldHold, withTurn } from '../../src/guarantees/eventual/engine-notices'
 import { story, variants } from './stories'
 
 const dotsOf = (writer: string) => ({ eventual: rangeContext(writer as never, 1, 1), causal: emptyContext() })

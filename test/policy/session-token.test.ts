@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { contextOf, DecodeError, joinTokens, joinVersions, replicaId, sessionToken, versionVector } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { fromBase64Url, toBase64Url } from '../../src/codec/base64url'
+import { fromBase64Url, toBase64Url } from '../../src/codec/byte-values'
 import { tokenOf, writersMissing } from '../../src/schema/fields/session-token'
 
 const counterMost = 2 ** 50 - 1

@@ -4,7 +4,7 @@
 import { type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, randomInt } from 'meldkit'
 import type { Operation } from 'meldkit/check'
 import { type Scenario, usualFaults } from 'meldkit/simulate'
-import { isWriteName } from '../../src/lab/check/completeness'
+import { isWriteName } from '../../src/lab/check/validation'
 import type { Dice } from '../check/support/dice'
 import type { NaiveObject } from '../check/support/naive-objects'
 

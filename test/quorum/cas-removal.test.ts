@@ -14,7 +14,7 @@ import { casChange, casDelete, casPut, casRead } from '../../src/quorum/protocol
 import { casRemove } from '../../src/quorum/protocols/cas-removal'
 import type { CasChange } from '../../src/quorum/protocols/cas-state'
 import { type KeyedAsk, keyedOperation } from '../../src/quorum/protocols/wrappers'
-import { joint } from '../../src/quorum/systems/counts'
+import { joint } from '../../src/quorum/systems/standard'
 import { byDepth, isLong } from '../support/depth'
 import { removalMutants, removalSafe } from './mutants/cas-removal'
 import { type Played, play, table } from './support/by-hand'

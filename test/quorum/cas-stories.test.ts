@@ -7,8 +7,8 @@ import type { CasAnswer, CasOptions } from '../../src/quorum/protocols/cas-opera
 import { casChange, casRead } from '../../src/quorum/protocols/cas-paxos'
 import { type CasChange, type CasState, emptyCasState } from '../../src/quorum/protocols/cas-state'
 import { fencedOperation, fencedReplica } from '../../src/quorum/protocols/wrappers'
-import { joint } from '../../src/quorum/systems/counts'
 import { pairOf, type QuorumSystem } from '../../src/quorum/systems/quorums'
+import { joint } from '../../src/quorum/systems/standard'
 import { play, table } from './support/by-hand'
 import { counted } from './support/systems'
 

@@ -1,7 +1,7 @@
 // The pure rules behind strong and quorum fields, at boundaries that tests with whole stores rarely reach.
 
 import { describe, expect, test } from 'vitest'
-import { operationId } from '../../src/core/base/operation-id'
+import { operationId } from '../../src/core/base/outcome'
 import { abstains, capSize } from '../../src/guarantees/membership/operations'
 import {
   answerWaitMs,
@@ -23,7 +23,7 @@ import { repeats } from '../../src/guarantees/strong/messages'
 import { classifyProposal } from '../../src/guarantees/strong/permissions'
 import type { RegisterValue } from '../../src/guarantees/strong/register-value'
 import { digestOf, keepRuns, takeRuns, withDigest, withinBytes } from '../../src/guarantees/strong/results'
-import { isSameState } from '../../src/guarantees/strong/round'
+import { isSameState } from '../../src/guarantees/strong/state-diff'
 import { membersOf } from '../../src/node/members'
 import type { CasState } from '../../src/quorum/protocols/cas-state'
 

@@ -14,7 +14,7 @@ import {
   text,
   tree,
 } from 'meldkit'
-import type { RowOptions } from '../../src/types/conflict-rule'
+import type { RowOptions } from '../../src/types/row-marks'
 import type { Settled } from './settle-histories'
 
 // biome-ignore lint/suspicious/noExplicitAny: the mutators and views of all types pass through here

@@ -34,10 +34,10 @@ import {
 import { evolve, renamed } from 'meldkit/schema'
 import { memoryStorage } from 'meldkit/storage/memory'
 import { describe, expect, test } from 'vitest'
-import { removesOnly } from '../../src/codec/removal-writer'
+import { removesOnly } from '../../src/codec/size-writer'
 import { treeWith } from '../../src/types/sequences/tree/tree'
-import { replay } from '../../src/types/sequences/tree/tree-log'
 import { positionBetween } from '../../src/types/sequences/tree/tree-position'
+import { replay } from '../../src/types/sequences/tree/tree-shape'
 import { withVersions } from '../schema/support'
 import { containers, Row, type Rows, undoReloaded, write } from './row-histories'
 

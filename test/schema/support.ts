@@ -3,7 +3,7 @@
 import { open, type Store, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect } from 'vitest'
-import { features } from '../../src/store/features'
+import { features } from '../../src/open/features'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 
 function versionsIn(time: VirtualTime) {

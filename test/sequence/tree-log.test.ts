@@ -4,9 +4,9 @@ import fc from 'fast-check'
 import { change, merge, type Replica, replica, type TreeNode, tree, view } from 'meldkit'
 import { expect, test } from 'vitest'
 import { treeWith } from '../../src/types/sequences/tree/tree'
-import { isWithin, opsOf, parentIn, placedBy, replay } from '../../src/types/sequences/tree/tree-log'
 import { compareOps, type Op } from '../../src/types/sequences/tree/tree-moves'
 import { positionBetween } from '../../src/types/sequences/tree/tree-position'
+import { isWithin, opsOf, parentIn, placedBy, replay } from '../../src/types/sequences/tree/tree-shape'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const nodes = ['1@a', '2@a', '3@a', '4@a', '5@a', '6@a', '7@a']

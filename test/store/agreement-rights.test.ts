@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { type Outcome, pnCounter, quorum, register, type Schema, strong } from '../../src/index'
 import type { IncomingChange } from '../../src/node/change-filter'
-import { open, type Store, type StoreOptions } from '../../src/store/index'
+import { open, type Store, type StoreOptions } from '../../src/open/index'
 import { quick } from './support'
 
 const Shop = {

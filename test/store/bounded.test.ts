@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from 'vitest'
 import { bounded, eventual, lwwRegister, pnCounter } from '../../src/index'
-import { type Clock, open } from '../../src/store/index'
+import { type Clock, open } from '../../src/open/index'
 import { ownTime, storeGroup, until } from './support'
 
 const schema = {

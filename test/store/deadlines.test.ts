@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { quorum, register } from '../../src/index'
-import { open } from '../../src/store/index'
+import { open } from '../../src/open/index'
 import { ownTime, quick, shopGroup } from './support'
 
 test('a deadline counts from the call, also while the store does not know the members yet', async () => {

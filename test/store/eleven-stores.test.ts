@@ -10,7 +10,7 @@ import { broadcastChannel } from '../../src/adapters/transport/broadcast-channel
 import { webSocket } from '../../src/adapters/transport/websocket'
 import { webSocketServer } from '../../src/adapters/transport/websocket-server'
 import { eventual, pnCounter } from '../../src/index'
-import { open, type Store, type StoreOptions } from '../../src/store/index'
+import { open, type Store, type StoreOptions } from '../../src/open/index'
 import { pause, until } from './support'
 
 const schema = { visits: eventual(pnCounter()) }

@@ -1,11 +1,10 @@
 // The store's logic for engines, against stubs.
 
 import { expect, test } from 'vitest'
-import { operationId } from '../../src/core/base/operation-id'
+import { operationId } from '../../src/core/base/outcome'
 import { assembly, cut, decodePart } from '../../src/guarantees/eventual/engine-chunks'
 import { copyReader } from '../../src/guarantees/strong/engine-copies'
-import { runUpdate } from '../../src/guarantees/strong/engine-operation'
-import { bytesOfRegister, changed, registerOf } from '../../src/guarantees/strong/engine-registers'
+import { bytesOfRegister, changed, registerOf, runUpdate } from '../../src/guarantees/strong/engine-operation'
 import { ok, unknown } from '../../src/index'
 import { withBlobs } from '../../src/node/wire/blobs'
 import type { EngineCopies } from '../../src/store/engine-adapter'

@@ -21,7 +21,7 @@ import {
   tree,
   weak,
 } from '../../src/index'
-import { open } from '../../src/store/index'
+import { open } from '../../src/open/index'
 
 afterEach(() => void vi.restoreAllMocks())
 

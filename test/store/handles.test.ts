@@ -2,7 +2,7 @@
 
 import { describe, expect, test, vi } from 'vitest'
 import { eventual, InvariantError, lwwRegister, pnCounter, register, strong, text } from '../../src/index'
-import { open, type StoreOptions } from '../../src/store/index'
+import { open, type StoreOptions } from '../../src/open/index'
 import { closedAfterEach, pause, Shop, type ShopStore, settled } from './support'
 
 const opened = closedAfterEach()

@@ -2,8 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { type FrameKind, FrameWriter } from '../../src/store/connections/frame'
-import { encodeGrant, encodeWelcome } from '../../src/store/connections/grant'
-import { encodeHello } from '../../src/store/connections/hello'
+import { encodeGrant, encodeHello, encodeWelcome } from '../../src/store/connections/handshake'
 import type { NodeLinks } from '../../src/store/connections/links'
 import { nodeLinks, publicLinks } from '../../src/store/connections/standalone-links'
 import { connect, hello, pump, type TestNode, testEnd, testTimers } from './wires'

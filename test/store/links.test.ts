@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { FrameWriter } from '../../src/store/connections/frame'
-import { decodeHello, encodeHello, type Hello } from '../../src/store/connections/hello'
+import { decodeHello, encodeHello, type Hello } from '../../src/store/connections/handshake'
 import { links } from '../../src/store/connections/standalone-links'
 import { connect, hello, pump, type TestNode, testEnd, testNode, testTimers } from './wires'
 

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { register, strong } from '../../src/index'
-import { open } from '../../src/store/index'
+import { open } from '../../src/open/index'
 
 const schema = { stock: strong(register(10)) }
 const members = ['server', 'till-1', 'till-2']

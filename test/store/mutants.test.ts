@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { type Watched, Watchers } from '../../src/store/watchers'
 
-type Listeners = Pick<Watchers, 'watch' | 'tell'>
+type Listeners = Pick<Watchers, 'watch' | 'notify'>
 
 /** Checks the rules for listeners on any implementation, and returns the first violation. */
 function complaintAbout(make: (onError: (error: unknown) => void) => Listeners): string | undefined {

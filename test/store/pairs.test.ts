@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { boundedCounter, lwwMap, orMap, presence, quorum, register, strong, struct } from '../../src/index'
-import { open } from '../../src/store/index'
+import { open } from '../../src/open/index'
 
 test.each([
   ['strong presence', strong(presence<string>()), 'Use weak(presence()), or strong(lwwMap())'],

@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
 import { FrameWriter } from '../../src/store/connections/frame'
-import { encodeHello, type Hello } from '../../src/store/connections/hello'
+import { encodeHello, type Hello } from '../../src/store/connections/handshake'
 import { PendingPeers } from '../../src/store/connections/pending-peers'
 import { hello, type TestNode, testEnd, testNode } from './wires'
 

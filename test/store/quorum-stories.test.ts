@@ -13,7 +13,7 @@ import {
   type Schema,
   strong,
 } from '../../src/index'
-import { open, type Store, type StoreOptions } from '../../src/store/index'
+import { open, type Store, type StoreOptions } from '../../src/open/index'
 import { pause, quick, until } from './support'
 
 const Board = {

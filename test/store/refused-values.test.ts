@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { eventual, lwwMap, presence, quorum, register, session, strong, weak } from '../../src/index'
-import { open } from '../../src/store/index'
+import { open } from '../../src/open/index'
 import { closedAfterEach } from './support'
 
 const schema = {

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { DecodeError, type OperationId } from '../../src/index'
-import { open } from '../../src/store/index'
+import { open } from '../../src/open/index'
 import { systemClock } from '../../src/store/platform'
 import { pause, Shop, shopGroup, until } from './support'
 

@@ -4,7 +4,7 @@
 import { describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { addWinsSet, causal, eventual, InvariantError, lwwRegister, pnCounter } from '../../src/index'
-import { open, type Rejection } from '../../src/store/index'
+import { open, type Rejection } from '../../src/open/index'
 import { quick, settled, shopGroup, until } from './support'
 
 describe('two stores', () => {

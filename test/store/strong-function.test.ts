@@ -16,7 +16,7 @@ import {
   strong,
   weak,
 } from '../../src/index'
-import { open, type StoreObserver } from '../../src/store/index'
+import { open, type StoreObserver } from '../../src/open/index'
 
 const schema = {
   signal: weak(lwwRegister(1)),

@@ -1,8 +1,7 @@
 // The outcome of a strong update whose function throws in some runs only.
 
 import { expect, test } from 'vitest'
-import { operationId } from '../../src/core/base/operation-id'
-import { type Outcome, ok, unknown } from '../../src/core/base/outcome'
+import { type Outcome, ok, operationId, unknown } from '../../src/core/base/outcome'
 import { registerHandle } from '../../src/guarantees/strong/handle'
 import type { RegisterChange } from '../../src/guarantees/strong/messages'
 import { register, strong } from '../../src/index'

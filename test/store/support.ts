@@ -16,7 +16,7 @@ import {
   text,
   weak,
 } from '../../src/index'
-import { type Clock, open, type PageEvent, type PageEvents, type Store, type StoreOptions } from '../../src/store/index'
+import { type Clock, open, type PageEvent, type PageEvents, type Store, type StoreOptions } from '../../src/open/index'
 
 export const Shop = {
   cart: eventual(addWinsSet<string>()),

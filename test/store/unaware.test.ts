@@ -5,7 +5,7 @@ import { open, type Rejection, type StoreOptions, type Transport } from 'meldkit
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
 import { FrameWriter } from '../../src/store/connections/frame'
-import { encodeWelcome } from '../../src/store/connections/grant'
+import { encodeWelcome } from '../../src/store/connections/handshake'
 import { closedAfterEach, localFields, pause, quick, until } from './support'
 
 const schema = {

@@ -2,7 +2,7 @@
 
 import { open, type Store, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { features } from '../../src/store/features'
+import { features } from '../../src/open/features'
 import { type Loadable, loadAll } from '../../src/store/lazy'
 import type { VirtualTime } from '../support/virtual-time'
 

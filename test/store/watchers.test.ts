@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { eventual, lwwRegister, presence, text, weak } from '../../src/index'
-import { open } from '../../src/store/index'
+import { open } from '../../src/open/index'
 
 const schema = { title: eventual(lwwRegister('')), note: eventual(text()), here: weak(presence<string>()) }
 

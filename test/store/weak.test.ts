@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { eventual, type InvariantError, lwwRegister, pnCounter, presence, register, weak } from '../../src/index'
-import { open, type Store, type StoreOptions } from '../../src/store/index'
+import { open, type Store, type StoreOptions } from '../../src/open/index'
 import { closedAfterEach, ownTime, pause, settled, until } from './support'
 
 type Point = {

@@ -1,9 +1,8 @@
 // Manually driven connections. Sent frames wait until the test delivers them, and can be altered first.
 
 import type { Connection, ConnectionHandlers } from '../../src/store/adapter'
-import type { Hello } from '../../src/store/connections/hello'
-import type { LinkEvents } from '../../src/store/connections/link-events'
-import type { LinksLimits } from '../../src/store/connections/link-limits'
+import type { Hello } from '../../src/store/connections/handshake'
+import type { LinkEvents, LinksLimits } from '../../src/store/connections/link-options'
 import { type Links, type LinksOptions, links } from '../../src/store/connections/standalone-links'
 import { repeating } from '../../src/store/timers'
 

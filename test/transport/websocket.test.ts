@@ -10,7 +10,7 @@ import { type WebSocketServerOptions, webSocketServer } from 'meldkit/transport/
 import { afterEach, describe, expect, test } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { FrameWriter } from '../../src/store/connections/frame'
-import { encodeHello } from '../../src/store/connections/hello'
+import { encodeHello } from '../../src/store/connections/handshake'
 import { systemClock } from '../../src/store/platform'
 import { repeating } from '../../src/store/timers'
 import { hello, type TestNode, testNode, testTimers } from '../store/wires'

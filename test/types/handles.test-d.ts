@@ -37,7 +37,7 @@ import type {
   StrongRegisterHandle,
   TooStale,
   WeakHandle,
-} from '../../src/store/index'
+} from '../../src/open/index'
 
 interface Point {
   readonly x: number

@@ -15,7 +15,7 @@ import {
   strong,
   weak,
 } from '../../src/index'
-import type { BoundedRead, Store, StoreStatus } from '../../src/store/index'
+import type { BoundedRead, Store, StoreStatus } from '../../src/open/index'
 
 const schema = {
   where: weak(presence<number>()),

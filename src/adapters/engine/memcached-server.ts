@@ -7,7 +7,7 @@
  */
 import { Client, Server, Utils } from 'memjs'
 import { InvariantError, show } from '../../core/base/error'
-import { publicAddress } from '../../core/base/public-address'
+import { publicAddress } from '../../core/base/log-text'
 
 interface Login {
   readonly username?: string | undefined

@@ -5,7 +5,7 @@
  * has no `listen` and stores poll it.
  */
 import { InvariantError, show } from '../../core/base/error'
-import { publicAddress } from '../../core/base/public-address'
+import { publicAddress } from '../../core/base/log-text'
 import { placement, replicasOf } from '../../quorum/systems/placement'
 import type { CacheEngine } from '../../store/engine-adapter'
 import { type MemcachedServer, memcachedServer } from './memcached-server'

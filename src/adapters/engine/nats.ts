@@ -4,7 +4,7 @@
  * Both rely on JetStream's acknowledgements, which a server sends before the message is on its disk. See the caveats in
  * docs/engines/nats.md.
  */
-import { publicAddress } from '../../core/base/public-address'
+import { publicAddress } from '../../core/base/log-text'
 import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
 import { type NatsOptions, natsLink } from './nats-link'
 import { relayOver } from './nats-relay'

@@ -4,7 +4,7 @@
  * They need a single primary. Users, backups and failover are up to the operator.
  */
 import { invariant, kindOf } from '../../core/base/error'
-import { publicAddress } from '../../core/base/public-address'
+import { publicAddress } from '../../core/base/log-text'
 import { sharedListener } from '../../core/base/shared-listener'
 import type { RelayEngine, StrongEngine } from '../../store/engine-adapter'
 import { relayOver } from './postgres-relay'

@@ -5,7 +5,7 @@
  * of the remaining members. The new member then refuses all ballots up to the highest one seen, plus a margin.
  */
 import { InvariantError } from '../../core/base/error'
-import { counts, majorityOf } from '../../quorum/systems/counts'
+import { counts, majorityOf } from '../../quorum/systems/standard'
 import type { EngineOutcome } from '../../store/engine-adapter'
 import type { RedisAddress, RedisArgument, RedisLink, RedisReply } from './redis-link'
 import { redisLink } from './redis-link'

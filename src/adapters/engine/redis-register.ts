@@ -1,8 +1,8 @@
 /** Linearizable registers on a majority of Redis servers: the acceptor and the proposer of CASPaxos. */
 
-import { type OperationId, operationId } from '../../core/base/operation-id'
+import { type OperationId, operationId } from '../../core/base/outcome'
 import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/protocols/acceptor'
-import { type Ballot, ballotOf, noBallot } from '../../quorum/protocols/ballot'
+import { type Ballot, ballotOf, noBallot } from '../../quorum/protocols/acceptor'
 import type { CasAnswer, CasHint, CasOperation, CasOptions } from '../../quorum/protocols/cas-operation'
 import { casChange, casRead } from '../../quorum/protocols/cas-paxos'
 import type { CasChange, CasState } from '../../quorum/protocols/cas-state'

@@ -5,7 +5,7 @@
  * number, so those of an earlier connection are ignored. Received bytes are acknowledged, for backpressure. After a
  * disconnect, each end ignores `open` during its backoff, so the one with the longer delay reconnects.
  */
-import { escapeControls } from '../../core/base/escape'
+import { escapeControls } from '../../core/base/log-text'
 import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../../store/adapter'
 import { type Backoff, backoffMs, stableMsDefault } from './backoff'
 

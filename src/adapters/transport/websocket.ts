@@ -5,8 +5,7 @@
  * server learns only the client's HTTP request and handshake.
  */
 import { InvariantError, show } from '../../core/base/error'
-import { escapeControls } from '../../core/base/escape'
-import { publicAddress } from '../../core/base/public-address'
+import { escapeControls, publicAddress } from '../../core/base/log-text'
 import type {
   CloseCode,
   Connection,

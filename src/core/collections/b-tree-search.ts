@@ -5,9 +5,9 @@
  * items cannot be searched.
  */
 
+import { bisect } from './arrays'
 import { type BTreeReading, requireRange } from './b-tree'
 import { type BTreeNode, leafAt, type Measure } from './b-tree-node'
-import { bisect } from './search'
 
 /** The result of `bTreeSearch`: an item, its index, and the sum of the items before it. */
 export interface Found<Item, Sum> {

@@ -4,6 +4,7 @@
  * The cost is O(d log n) for d differing entries with shared structure, and O(n) without. The result reuses the nodes
  * of `a` wherever possible, so a merge preserves local references.
  */
+
 import {
   type AnyChamp,
   type Champ,
@@ -158,7 +159,7 @@ function joinAlike(a: AnyChamp, b: AnyChamp, level: number, cases: Cases): AnyCh
  * Rebuilds a node from edited copies of its slots. It drops entries whose value is undefined and empty sub-nodes, and
  * inlines sub-nodes with one entry.
  */
-export function canonicalNode(shape: AnyChamp, slots: readonly unknown[]): AnyChamp {
+function canonicalNode(shape: AnyChamp, slots: readonly unknown[]): AnyChamp {
   const draft: Draft = { dataMap: 0, nodeMap: 0, data: [], nodes: [], size: 0 }
   let dataAt = 0
   let nodeAt = dataLength(shape)
@@ -241,4 +242,33 @@ function reuse(node: AnyChamp, draft: Draft): AnyChamp | undefined {
   for (let i = 0; i < data; i++) if (node.slots[i] !== draft.data[i]) return undefined
   for (let i = 0; i < draft.nodes.length; i++) if (node.slots[data + i] !== draft.nodes[i]) return undefined
   return node
+}
+
+/**
+ * Returns the entries with indexes in `[from, upTo)`, in hash order, as a map that shares nodes with the original.
+ * O(log n).
+ */
+export function champSlice<Key extends Scalar, Value>(
+  map: Champ<Key, Value>,
+  from: number,
+  upTo: number,
+): Champ<Key, Value> {
+  if (from <= 0 && upTo >= map.size) return map
+  if (upTo <= 0 || from >= map.size) return emptyChamp()
+  const slots = map.slots.slice()
+  const data = dataLength(map)
+  // A node's own entries come before those of its sub-nodes.
+  let index = 0
+  for (; 2 * index < data; index++) if (index < from || index >= upTo) slots[2 * index + 1] = undefined
+  for (let i = data; i < slots.length; i++) {
+    const child = slots[i] as AnyChamp
+    slots[i] = champSlice(child, from - index, upTo - index)
+    index += child.size
+  }
+  return canonicalNode(map, slots) as Champ<Key, Value>
+}
+
+/** Returns the possibly empty node of the entries whose hashes start with `prefix`, in digits of five bits. */
+export function champUnder(map: AnyChamp, prefix: readonly number[]): AnyChamp {
+  return prefix.reduce((node, digit, level) => childAt(node, 1 << digit, level), map)
 }

@@ -9,7 +9,7 @@
  */
 
 import { invariant, show } from '../base/error'
-import { bisect } from './search'
+import { bisect } from './arrays'
 
 /** An immutable list that grows at the end and can drop entries at the start. */
 export interface Log<Entry> {

@@ -4,7 +4,7 @@
  *
  * To set one of n values costs O(log n). To add or remove a name also copies the list of names.
  */
-import { withPrototype } from '../base/prototype'
+import { withPrototype } from '../base/objects'
 import { type Champ, champDelete, champGet, champUpdate, emptyChamp } from './champ'
 import { eachDifference } from './champ-diff'
 

@@ -5,7 +5,7 @@
  * its first edit splits it. No node but the root is empty, and an inner root has at least two children. So `length` is
  * 0 or 1 exactly if the list has that many items. Nodes split but never join. Items must not be arrays.
  */
-import { countLeading, spliced } from './search'
+import { countLeading, spliced } from './arrays'
 
 /** The items of a leaf, or the children of an inner node. All leaves have the same depth. */
 export type Sorted<Item> = readonly Item[] | readonly Sorted<Item>[]

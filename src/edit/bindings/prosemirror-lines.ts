@@ -3,7 +3,7 @@
  */
 
 import type { Fragment, Node } from 'prosemirror-model'
-import { countLeading } from '../../core/collections/search'
+import { countLeading } from '../../core/collections/arrays'
 import type { Block } from '../blocks'
 import { type Line, lineOf } from '../blocks-lines'
 import { linesOf, type Tree } from '../blocks-tree'

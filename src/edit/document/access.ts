@@ -5,7 +5,7 @@
 import { isPlainObject } from '../../codec/value'
 import { invariant, pathText, show } from '../../core/base/error'
 import type { StoreField } from '../../guarantees/eventual/handle'
-import type { Path } from '../../replica/places'
+import type { Path } from '../../replica/cursors'
 import type { Receipt } from '../../store/receipt'
 import { receiptFor } from '../../store/receipts'
 import type { TextEdit } from '../../types/sequences/text/text'

@@ -6,7 +6,7 @@
  */
 
 import { contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import { champEntries, champGet, emptyChamp } from '../../core/collections/champ'
 import { cancelTimer, send, setTimer } from '../../node/effects'
 import { classes } from '../../node/node-message'

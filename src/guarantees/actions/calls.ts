@@ -1,7 +1,7 @@
 /** The calls of a store, in the order in which it made them, and the records of those that survive a reload. */
 
 import { emptyContext } from '../../clocks/causal-context'
-import { type OperationId, operationIdParts } from '../../core/base/operation-id'
+import { type OperationId, operationIdParts } from '../../core/base/outcome'
 import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'

@@ -3,7 +3,7 @@
  */
 
 import type { Json } from '../../codec/value'
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import { type Champ, champEntries, emptyChamp } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'

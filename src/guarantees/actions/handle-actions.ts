@@ -2,10 +2,10 @@
 
 import { isPlainObject } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
+import type { Action, Actions } from '../../store/action-types'
 import { lazy } from '../../store/lazy'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
 import type { StandardSchema } from '../../types/schema'
-import type { Action, Actions } from './declared'
 import { isActionName } from './handle'
 
 type Usable<S> = {

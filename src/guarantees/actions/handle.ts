@@ -3,17 +3,15 @@
 import { checkValue } from '../../codec/check-value'
 import { invariant, named, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
-import type { OperationId } from '../../core/base/operation-id'
-import type { Outcome } from '../../core/base/outcome'
+import type { OperationId, Outcome } from '../../core/base/outcome'
+import type { Action, Actions, CallOptions, PendingCall } from '../../store/action-types'
 import { type StoreContext, storeContexts } from '../../store/context'
 import type { ReachedOptions } from '../../store/receipt'
-import type { StoreStatus } from '../../store/status/status'
+import type { StoreStatus } from '../../store/status'
 import { notStarted } from '../../store/waiters'
 import type { Subscribe } from '../../store/watchers'
 import { callsCode } from '../runtimes'
-import type { Action, Actions } from './declared'
 import type { Caller } from './handle-caller'
-import type { CallOptions, PendingCall } from './handle-options'
 
 type ArgsOf<A> = A extends Action<never, infer Args, unknown> ? Args : never
 type ResultOf<A> = A extends Action<never, unknown, infer Result> ? Result : never

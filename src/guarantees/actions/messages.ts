@@ -1,12 +1,11 @@
 /** Call ids, the messages between a caller (`calls`) and its server (`actions`), and their checksummed records. */
 
 import type { CausalContext } from '../../clocks/causal-context'
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { readContext, writeContext } from '../../codec/replica-map'
 import { sizeOfValue } from '../../codec/size-writer'
 import type { Json } from '../../codec/value'
-import { type OperationId, operationId } from '../../core/base/operation-id'
-import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
+import { failed, type OperationId, type Outcome, ok, operationId, unknown } from '../../core/base/outcome'
 import { send } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
 import type { DataClass } from '../../node/node-message'

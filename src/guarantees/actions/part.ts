@@ -1,6 +1,6 @@
 /** The part that runs actions on a server. It comes before the replicated part, whose writes it shares. */
 
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import { champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { setTimer } from '../../node/effects'
 import type { Mutable, Part } from '../../node/part'

@@ -4,7 +4,7 @@
  * Each result is a separate record, so the cost of a call does not grow with the number of callers or earlier calls.
  */
 
-import { type OperationId, operationIdParts } from '../../core/base/operation-id'
+import { type OperationId, operationIdParts } from '../../core/base/outcome'
 import {
   type Champ,
   champDelete,

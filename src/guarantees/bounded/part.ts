@@ -18,18 +18,20 @@ import { hasIn, sessionOf } from '../../node/sync/queries'
 import type { BlobReader, BlobWriter } from '../../node/wire/blobs'
 import { readFlag } from '../../node/wire/blobs'
 import { askFor } from '../membership/part'
-import { ageIn, isSetBack, othersIn } from './age'
 import {
   type AgeContext,
   type AgeMessage,
   type AgeState,
+  ageIn,
   type Bounds,
   emptyAge,
+  isSetBack,
+  othersIn,
   type WithAges,
   withAnswer,
   withGrowth,
   withPoll,
-} from './state'
+} from './age'
 
 /** The longest polling interval while the data is stale. */
 const stalePollMs = 1000

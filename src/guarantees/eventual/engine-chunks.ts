@@ -7,8 +7,7 @@
  */
 
 import { concatBytes } from '../../codec/byte-values'
-import { DecodeError } from '../../codec/decode-error'
-import { sizeMaxDefault } from '../../codec/format'
+import { DecodeError, sizeMaxDefault } from '../../codec/format'
 import { type BlobReader, type BlobWriter, readBlobs, readText, withBlobs, writeText } from '../../node/wire/blobs'
 import { bytes as blob, type Format, listOf, recordOf, number as uint } from '../../node/wire/formats'
 

@@ -6,22 +6,21 @@
  * closed, and duplicates are harmless.
  */
 
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { InvariantError } from '../../core/base/error'
 import type { ChangeFilter } from '../../node/change-filter'
-import { backOffMs } from '../../quorum/protocols/round'
+import { backOffMs } from '../../quorum/protocols/rounds'
 import type { RelayStream, StoreContext } from '../../store/context'
 import type { EnginePosition, RelayEngine, RelaySnapshot } from '../../store/engine-adapter'
 import { engineName } from '../../store/engine-adapter'
 import { fieldsWith } from '../../store/plan'
 import { afterTurn, momentOf, sleep } from '../../store/platform'
-import type { RelayStatus } from '../../store/status/status'
+import type { RelayStatus } from '../../store/status'
 import { alarm } from '../../store/timers'
 import type { Translator } from '../../types/versions/version-reader'
 import type { Now } from '../bounded/age'
 import { assembly, cut, decodePart, type Part } from './engine-chunks'
-import { isDamage, problemOf, streamCodec } from './engine-codec'
-import { isLayoutPart, streamLayouts } from './engine-layouts'
+import { isDamage, isLayoutPart, problemOf, streamCodec, streamLayouts } from './engine-codec'
 import { isNoticePart, streamNotices } from './engine-notices'
 import {
   countOf,

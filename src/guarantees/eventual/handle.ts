@@ -8,19 +8,20 @@ import { shownOf } from '../../node/outbox/context'
 import type { RowFilter } from '../../node/rows/filter'
 import { why } from '../../replica/why'
 import type { Guarantee } from '../../schema/catalog'
-import type { StoreContext } from '../../store/context'
-import { checkFunction } from '../../store/context'
+import type { Runtime } from '../../store/context'
+import { checkFunction, type StoreContext } from '../../store/context'
+import { lazy } from '../../store/lazy'
 import { madeWhenRead } from '../../store/made-when-read'
 import type { LocalField } from '../../store/plan'
 import type { Receipt } from '../../store/receipt'
 import { receiptFor } from '../../store/receipts'
 import type { Rows, RowsHandle } from '../../store/rows'
-import { rowsCode } from '../../store/rows-code'
-import type { Runtime } from '../../store/runtime'
 import type { Subscribe } from '../../store/watchers'
-import type { AnyCrdt, Edit, Explanation, Value } from '../../types/contract'
-import { fieldView } from '../../types/contract'
+import { type AnyCrdt, type Edit, type Explanation, fieldView, type Value } from '../../types/contract'
 import type { StructState } from '../../types/struct'
+
+/** The code for single rows of eventual and causal maps. */
+export const rowsCode = /* @__PURE__ */ lazy('rows', () => import('../../store/rows'))
 
 /**
  * The handle of an eventual or causal field. `_G` only makes the guarantee visible in editor tooltips.

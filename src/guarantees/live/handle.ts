@@ -1,7 +1,9 @@
 /** The live value of a strong or quorum field. It is read again after each sign that it may be outdated. */
 
+import { DecodeError } from '../../codec/format'
+import { InvariantError } from '../../core/base/error'
 import { failed, mapOutcome, type Outcome } from '../../core/base/outcome'
-import { votersOf } from '../../node/members'
+import { isAlone, votersOf } from '../../node/members'
 import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
 import type { AskOptions } from '../../store/receipt'
@@ -9,9 +11,39 @@ import { repeating } from '../../store/timers'
 import type { Subscribe } from '../../store/watchers'
 import { answerWaitMs } from '../membership/round-trips'
 import type { EngineStrong } from '../strong/engine'
-import { isSaved, type Saveable, savedValue } from './handle-saved'
-import type { KeepRequest } from './last-values'
+import type { RegisterValue } from '../strong/register-value'
+import { type KeepRequest, lastValueOf, type WithLastValues } from './last-values'
 import { isWatching, type LiveRequest, type WithLive } from './part'
+
+/** A field's value as entries that can be saved. */
+export interface Saveable<V> {
+  readonly read: (options: AskOptions) => Promise<Outcome<RegisterValue>>
+  /** Throws if the entries are of another type. */
+  readonly show: (data: RegisterValue) => V
+}
+
+/** Returns true if the last value of a field is saved. A sole member can always read its own data. */
+export function isSaved(context: StoreContext, field: Field): boolean {
+  const isInEngine = context.strong !== undefined && field.datum.guarantee === 'strong'
+  return (
+    !context.isClosed && context.currentNode().disk.found !== undefined && (isInEngine || !isAlone(context.state()))
+  )
+}
+
+/** Returns the value that was saved before a reload; undefined if there is none that this schema can read. */
+function savedValue<V>(
+  context: StoreContext,
+  field: Field,
+  { show }: Saveable<V>,
+): { readonly kind: 'stale'; readonly value: V } | undefined {
+  const data = lastValueOf(context.state<WithLastValues>(), field.name)
+  try {
+    return data && { kind: 'stale', value: show(data) }
+  } catch (error) {
+    if (error instanceof InvariantError || error instanceof DecodeError) return undefined
+    throw error
+  }
+}
 
 // Members or an engine send a notice when the data may have changed. Silence proves nothing, so a quiet source is
 // pinged. If it does not answer, the value becomes stale within ten seconds.

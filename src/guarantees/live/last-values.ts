@@ -6,17 +6,17 @@
  * bytes.
  */
 
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import type { OrderedMap } from '../../core/collections/ordered-map'
 import { persist } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import type { NodeStart } from '../../node/node-event'
 import type { StepContext } from '../../node/part'
-import { ballotOf } from '../../quorum/protocols/ballot'
+import { ballotOf } from '../../quorum/protocols/acceptor'
 import { emptyCasState } from '../../quorum/protocols/cas-state'
 import { mapOf, type RegisterValue } from '../strong/register-value'
-import { changedData } from '../strong/round'
 import type { SavedRegister, StrongAcceptor } from '../strong/state'
+import { changedData } from '../strong/state-diff'
 import { nothingSaved, readRegister, recordsByKey, topOf, withoutDiffs, writeRegister } from '../strong/vote-records'
 
 /** The subscribers of a field have received this value. */

@@ -5,8 +5,7 @@
 
 import type { ChangeFilter } from '../../node/change-filter'
 import { note, partFor, persistVote } from '../../node/effects'
-import { formQuorums } from '../../node/member-quorums'
-import { type Members, membersRecord, votersOf } from '../../node/members'
+import { formQuorums, type Members, membersRecord, votersOf } from '../../node/members'
 import type { MembersMessage, NodeMessage } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
 import { peersOf } from '../../node/replicated/partial-state'

@@ -6,8 +6,8 @@ import { show } from '../../core/base/error'
 import type { NodeState } from '../../node/node-state'
 import { versionOfPeer } from '../../node/schema/state'
 import type { AnyCrdt } from '../../types/contract'
-import type { Layout } from '../../types/layout'
-import { layoutOf, outlineOf, outlineText } from '../../types/layout'
+import type { Layout } from '../../types/shape'
+import { layoutOf, outlineOf, outlineText } from '../../types/shape'
 
 /** A field with the name under which its data is stored. */
 export interface TypedField {

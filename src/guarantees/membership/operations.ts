@@ -6,8 +6,7 @@
  */
 
 import { show } from '../../core/base/error'
-import { type OperationId, operationId } from '../../core/base/operation-id'
-import { failed, type Outcome, unknown } from '../../core/base/outcome'
+import { failed, type OperationId, type Outcome, operationId, unknown } from '../../core/base/outcome'
 import type { ChangeFilter } from '../../node/change-filter'
 import { cancelTimer, note, persist, reply, send, setTimer, votingWith } from '../../node/effects'
 import { votersOf } from '../../node/members'

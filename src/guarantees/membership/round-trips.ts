@@ -10,7 +10,7 @@ import { votersOf } from '../../node/members'
 import type { AskName } from '../../node/node-message'
 import type { NodeState, PeerTiming } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
-import { majorityOf } from '../../quorum/systems/counts'
+import { majorityOf } from '../../quorum/systems/standard'
 import { connectionOf, isVoter, setVoting, timeOf } from './operations'
 
 /** A request or other work whose caller may have a deadline. `askMembers` sets it. */

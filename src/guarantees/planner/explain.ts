@@ -5,10 +5,10 @@
  */
 
 import { checkNumber, checkThat, checkWhole } from '../../quorum/systems/checks'
-import { majorityOf, type ReadWrite } from '../../quorum/systems/counts'
+import { majorityOf, type ReadWrite } from '../../quorum/systems/standard'
 import type { Guaranteed } from '../../schema/catalog'
 import type { Quorum } from '../../schema/fields/quorum'
-import { quorumLevel, sizeAmong } from '../../schema/fields/quorum-level'
+import { quorumLevel, sizeAmong } from '../../schema/fields/quorum'
 import type { Strong } from '../../schema/fields/strong'
 import type { AnyCrdt } from '../../types/contract'
 import type { CrashLosses, Explained, ExplainedFacts, InSplit, Split, SplitSide, Staleness } from './explained'

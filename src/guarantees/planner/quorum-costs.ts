@@ -5,10 +5,10 @@
  * repair one.
  */
 
-import { freshProbability, type StalenessEstimate, staleness } from '../../quorum/estimates/wars'
-import { counts, majorityOf, type ReadWrite } from '../../quorum/systems/counts'
+import { freshProbability, type StalenessEstimate, staleness } from '../../quorum/estimates/staleness'
+import { counts, majorityOf, type ReadWrite } from '../../quorum/systems/standard'
 import type { Quorum } from '../../schema/fields/quorum'
-import { sizeAmong } from '../../schema/fields/quorum-level'
+import { sizeAmong } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
 import type { OperationCost, Staleness } from './explained'
 import { type Deployment, type Pair, pairsOf } from './topology'

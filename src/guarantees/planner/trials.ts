@@ -2,7 +2,7 @@
 import { ln } from '../../core/base/math'
 import { type Random, randomFraction, randomFrom } from '../../core/base/random'
 import { drawLatency, type Latency } from '../../quorum/estimates/latency'
-import { quantileOf } from '../../quorum/estimates/wars'
+import { quantileOf } from '../../quorum/estimates/staleness'
 import type { Deployment } from './topology'
 
 /** The 50th, 99th and 99.9th percentiles of a time, in milliseconds. */

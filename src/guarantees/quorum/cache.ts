@@ -6,7 +6,7 @@
  */
 
 import { contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { memoByIdentity } from '../../core/base/memo'
 import { champSet } from '../../core/collections/champ'
 import { votersOf } from '../../node/members'

@@ -3,11 +3,11 @@
  * any copies as opaque bytes. `copy.ts` decodes those with the field's type.
  */
 
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import type { AskName, DeniedMessage } from '../../node/node-message'
 import type { MessageCodec } from '../../node/part'
-import { readName, writeName } from '../../node/wire/ask-name'
 import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from '../../node/wire/blobs'
+import { readName, writeName } from '../../node/wire/formats'
 import { isQuorumSize, type QuorumSize } from '../../schema/fields/quorum'
 import { readChoice } from '../membership/operations'
 

@@ -4,7 +4,7 @@
  * A snapshot replaces the log once that costs as much, so a change saves about twice its own size.
  */
 
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { champGet, champSet } from '../../core/collections/champ'
 import { persist, persistVote } from '../../node/effects'
 import { schemasOf } from '../../node/schema/state'

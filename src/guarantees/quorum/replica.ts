@@ -5,8 +5,8 @@
  */
 
 import { contextsDisjoint, emptyContext, joinContexts } from '../../clocks/causal-context'
-import { DecodeError } from '../../codec/decode-error'
 import type { Limits } from '../../codec/format'
+import { DecodeError } from '../../codec/format'
 import { invariant } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { champDelete, champGet, champSet } from '../../core/collections/champ'
@@ -18,7 +18,7 @@ import { hiddenFor } from '../../node/replicated/partial-state'
 import { schemasOf } from '../../node/schema/state'
 import { messageBytesDefault } from '../../node/sync/item-size'
 import { ForkedReplicaError } from '../../replica/chain'
-import { sizeAmong } from '../../schema/fields/quorum-level'
+import { sizeAmong } from '../../schema/fields/quorum'
 import { typeConflict } from '../membership/field-types'
 import {
   abstains,

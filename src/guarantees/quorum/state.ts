@@ -2,7 +2,7 @@
 
 import type { Dot } from '../../clocks/dot'
 import { once } from '../../core/base/memo'
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import { type Champ, champGet, emptyChamp } from '../../core/collections/champ'
 import type { AskName } from '../../node/node-message'
 import type { StepContext } from '../../node/part'

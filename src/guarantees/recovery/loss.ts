@@ -10,9 +10,9 @@ import { show } from '../../core/base/error'
 import { cancelTimer, note, partFor, setTimer } from '../../node/effects'
 import { isAlone, votersOf } from '../../node/members'
 import { isReachable } from '../../node/sync/queries'
-import { majorityOf } from '../../quorum/systems/counts'
+import { majorityOf } from '../../quorum/systems/standard'
 import { setVoting } from '../membership/operations'
-import type { Loss } from './codec'
+import type { Loss } from './report'
 import { otherMembers, type RecoveryContext, saveNext, sendReport, update } from './state'
 
 /** How often it tries again to catch up. */

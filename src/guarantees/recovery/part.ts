@@ -15,17 +15,22 @@ import type { NodeOptions, NodeState } from '../../node/node-state'
 import type { Part } from '../../node/part'
 import { unlessDamaged } from '../../node/wire/members-codec'
 import { hasVote, isVoter, setVoting } from '../membership/operations'
+import { catchUp, catchUpTimer, dropVotes, endIfCaughtUp, lose, setLoss, voteAgain, warn } from './loss'
 import {
+  countOf,
   decodeReport,
   encodeReport,
+  includes,
+  isSameWrite,
+  lastMark,
+  type Mark,
   type RecoveryMessage,
   type Report,
   recoveryCodec,
   reportOfMarks,
   reportRecord,
-} from './codec'
-import { countOf, includes, isSameWrite, lastMark, type Mark, withAllBefore } from './history'
-import { catchUp, catchUpTimer, dropVotes, endIfCaughtUp, lose, setLoss, voteAgain, warn } from './loss'
+  withAllBefore,
+} from './report'
 import {
   emptyRecovery,
   noMarks,

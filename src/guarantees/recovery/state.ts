@@ -6,8 +6,18 @@ import { type Champ, emptyChamp } from '../../core/collections/champ'
 import { persist, send } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { StepContext } from '../../node/part'
-import { encodeReport, type Loss, type RecoveryMessage, type Report, reportOfMarks, reportRecord } from './codec'
-import { type Mark, noWrites, type WriteHistory, withWrite } from './history'
+import {
+  encodeReport,
+  type Loss,
+  type Mark,
+  noWrites,
+  type RecoveryMessage,
+  type Report,
+  reportOfMarks,
+  reportRecord,
+  type WriteHistory,
+  withWrite,
+} from './report'
 
 /**
  * `history` includes writes that are not on disk yet. `marks` includes this member itself if the storage is a backup,

@@ -15,9 +15,19 @@ import type { NodeOptions, NodeState } from '../../node/node-state'
 import { keysChangedIn } from '../../node/part'
 import { fieldsIn } from '../../node/replicated/partial-state'
 import { changeBy, connectionOf, hasVote, sendRefusal } from '../membership/operations'
-import { encodeReport, type RecoveryMessage, type Report, reportOfMarks } from './codec'
-import { includes, isSameWrite, lastMark, type Mark, type Prover, withFloor } from './history'
 import { lose, setLoss } from './loss'
+import {
+  encodeReport,
+  includes,
+  isSameWrite,
+  lastMark,
+  type Mark,
+  type Prover,
+  type RecoveryMessage,
+  type Report,
+  reportOfMarks,
+  withFloor,
+} from './report'
 import { noMarks, type RecoveryContext, saveMs, saveNext, update, type WithRecovery } from './state'
 
 /** The record of a client. It holds a report with only marks. */

@@ -10,8 +10,8 @@
 import { note, send, setTimer } from '../../node/effects'
 import { type Members, membersKey } from '../../node/members'
 import type { AskName } from '../../node/node-message'
-import { isSameAsk } from '../../node/wire/ask-name'
-import { ballotOf } from '../../quorum/protocols/ballot'
+import { isSameAsk } from '../../node/wire/formats'
+import { ballotOf } from '../../quorum/protocols/acceptor'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import { capSize, timeOf } from '../membership/operations'
 import { roundTripMs } from '../membership/round-trips'
@@ -34,7 +34,6 @@ import { enqueueOwn, isOwnChange, receiveStrong, startNext } from './proposer'
 import { leaderAfterRound, leadMs, restMs, slowTurnMsMax } from './proxies'
 import type { RegisterValue } from './register-value'
 import { queuedNoticeMs } from './retries'
-import { isSameState } from './round'
 import {
   acceptorOf,
   agreedState,
@@ -55,6 +54,7 @@ import {
   turnTimes,
   workOn,
 } from './state'
+import { isSameState } from './state-diff'
 
 /** How often a busy queue is checked. */
 const checkMs = 50

@@ -5,7 +5,7 @@
 import { copyBytes } from '../../codec/byte-values'
 import { recordOf } from '../../codec/value'
 import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from '../../node/wire/blobs'
-import { type Ballot, ballotOf } from '../../quorum/protocols/ballot'
+import { type Ballot, ballotOf } from '../../quorum/protocols/acceptor'
 import { type CasRow, type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { appended, LogTail, logAt, ownTail, RowLog } from '../rows/row-log'
 import { namesMax, type RegisterEntry, type RegisterValue } from './register-value'

@@ -5,7 +5,7 @@
  * starts. So direct changes take turns with reads, rounds and clients.
  */
 
-import { ballotOf } from '../../quorum/protocols/ballot'
+import { ballotOf } from '../../quorum/protocols/acceptor'
 import { type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { storeVote } from './acceptor'
 import { advance, refuse, resetQueueState } from './client-queue'

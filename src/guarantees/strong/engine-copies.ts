@@ -9,7 +9,7 @@ import { failed, type Outcome, ok } from '../../core/base/outcome'
 import type { EngineCopies, EnginePosition } from '../../store/engine-adapter'
 import type { ReachedOptions } from '../../store/receipt'
 import type { Waiters } from '../../store/waiters'
-import { dataOf, registerOf } from './engine-registers'
+import { dataOf, registerOf } from './engine-operation'
 import type { RegisterValue } from './register-value'
 
 /** Reads the register of a key. */

@@ -5,8 +5,8 @@
 
 import { duration } from '../../core/base/duration'
 import type { InvariantError } from '../../core/base/error'
-import { type OperationId, operationId } from '../../core/base/operation-id'
 import type { Outcome } from '../../core/base/outcome'
+import { type OperationId, operationId } from '../../core/base/outcome'
 import type { NodeReply } from '../../node/node-event'
 import {
   type EngineDeadline,
@@ -21,8 +21,16 @@ import type { AskOptions } from '../../store/receipt'
 import type { Waiters } from '../../store/waiters'
 import { capSize } from '../membership/operations'
 import { type CopyReader, copyReader } from './engine-copies'
-import { ended, type Registers, type Running, runRead, runUpdate } from './engine-operation'
-import { dataOf, type Register, registerOf } from './engine-registers'
+import {
+  dataOf,
+  ended,
+  type Register,
+  type Registers,
+  type Running,
+  registerOf,
+  runRead,
+  runUpdate,
+} from './engine-operation'
 import { conflictIn, type OtherVersions } from './field-data'
 import type { RegisterChange } from './messages'
 

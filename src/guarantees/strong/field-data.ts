@@ -7,14 +7,16 @@
  */
 
 import { uint32At } from '../../codec/checksum'
-import { DecodeError } from '../../codec/decode-error'
 import { isWhole } from '../../codec/envelope'
+import { DecodeError } from '../../codec/format'
 import { type Json, valuesEqual } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
 import { memoByIdentity, once } from '../../core/base/memo'
+import type { Scalar } from '../../core/collections/key'
 import type { NodeState } from '../../node/node-state'
-import { layoutOfAll, parseDescription } from '../../node/schema/description'
+import { layoutOfAll, parseDescription } from '../../node/schema/state'
 import { messageBytesDefault } from '../../node/sync/item-size'
+import { withBlobs } from '../../node/wire/blobs'
 import { change } from '../../replica/change'
 import { decode, encode } from '../../replica/encode'
 import {
@@ -24,29 +26,39 @@ import {
   type Replica,
   replica,
   replicaOf,
+  seedingOf,
   withoutHistory,
 } from '../../replica/replica'
-import { seedingOf } from '../../replica/seeding'
 import type { AnyCrdt } from '../../types/contract'
-import { isLayout, type Layout, layoutOf, outlineOf, outlineText } from '../../types/layout'
 import type { RegisterEdit } from '../../types/register'
-import { fingerprintOf } from '../../types/shape'
+import { fingerprintOf, isLayout, type Layout, layoutOf, outlineOf, outlineText } from '../../types/shape'
 import { schemasWith, type Translator } from '../../types/versions/version-reader'
 import { view } from '../../views/view'
 import { hasRecords, layoutAt, registerOutline, type TypedField, typeConflict } from '../membership/field-types'
-import { compacted, patchBetween, type Rows, type RowType, rowsOfLog, strongWriter } from '../rows/patch'
-import { appended, isOvergrown, logOf, RowLog } from '../rows/row-log'
+import {
+  compacted,
+  digestOfRows,
+  patchBetween,
+  type Rows,
+  type RowType,
+  rowsOfLog,
+  someRows,
+  strongWriter,
+} from '../rows/patch'
+import { appended, idAfter, isOvergrown, logOf, RowLog } from '../rows/row-log'
 import { hasRows } from '../rows/used-keys'
-import type { RegisterEntry, RegisterValue } from './register-value'
 import {
   bytesOfAll,
   entryIn,
   fieldOfEntry,
+  isBytesOrLog,
   isPlainType,
   layoutEntry,
   namesMax,
   plainChange,
   plainView,
+  type RegisterEntry,
+  type RegisterValue,
 } from './register-value'
 
 /** Reads the data of other schema versions. */
@@ -340,4 +352,26 @@ export function withShortLogs(
     else if (isOvergrown(log, 2)) return undefined
   }
   return next
+}
+
+const hashOfValue = (value: unknown): number =>
+  idAfter(
+    1,
+    withBlobs(to => to.head.value(value)),
+  )
+
+/** Equal for types that encode rows alike. It is never 0. */
+export const layoutHash: (type: AnyCrdt) => number = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
+  hashOfValue(layoutText(type)),
+)
+
+/** Returns the id of a whole field's version, or 0 if it has no data. */
+export function digestOfWhole(entry: RegisterEntry | undefined): number {
+  if (entry === undefined) return 0
+  return isBytesOrLog(entry) ? logOf(entry).last.id : hashOfValue(entry)
+}
+
+/** Returns a hash of some rows. With a random salt, nobody can prepare a row that passes for another. */
+export function digestOfKeys({ type }: TypedField, rows: Rows, keys: readonly Scalar[], salt: number): number {
+  return digestOfRows(type, someRows(rows, keys).state, salt)
 }

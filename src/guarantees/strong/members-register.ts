@@ -4,8 +4,7 @@
  */
 
 import { type Json, valuesEqual } from '../../codec/value'
-import { jointMembers, settledMembers, unlessInvalid } from '../../node/member-quorums'
-import { type Members, membersOf } from '../../node/members'
+import { jointMembers, type Members, membersOf, settledMembers, unlessInvalid } from '../../node/members'
 import type { CasChange } from '../../quorum/protocols/cas-state'
 import type { RegisterValue } from './register-value'
 import type { StrongWork } from './state'

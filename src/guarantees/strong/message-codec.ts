@@ -6,8 +6,8 @@
 import { holdsBytes, holdsDate } from '../../codec/json-bytes'
 import type { AskName } from '../../node/node-message'
 import type { MessageCodec } from '../../node/part'
-import { readName, writeName } from '../../node/wire/ask-name'
 import { type BlobReader, type BlobWriter, readFlag, readText, writeText } from '../../node/wire/blobs'
+import { readName, writeName } from '../../node/wire/formats'
 import { readChoice } from '../membership/operations'
 import { readKeys } from '../rows/patch'
 import {

@@ -2,14 +2,14 @@
  * The messages and requests of strong data.
  */
 
-import { operationIdParts } from '../../core/base/operation-id'
+import { operationIdParts } from '../../core/base/outcome'
 import type { Scalar } from '../../core/collections/key'
 import { note, send } from '../../node/effects'
 import type { MembersRequest } from '../../node/node-event'
 import type { AskName, DeniedMessage } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
 import type { AcceptorAnswer, AcceptorAsk } from '../../quorum/protocols/acceptor'
-import { type Ballot, noBallot } from '../../quorum/protocols/ballot'
+import { type Ballot, noBallot } from '../../quorum/protocols/acceptor'
 import type { CasRow, CasState } from '../../quorum/protocols/cas-state'
 import type { Unreachable } from '../../schema/facts'
 import type { TypedField } from '../membership/field-types'

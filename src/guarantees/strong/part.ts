@@ -27,7 +27,6 @@ import {
 } from './proposer'
 import { carried, endReconfiguration, isTooEarly, renew, settleEnded, startTransfers } from './reconfigure'
 import { memoryOf, selectionsPart } from './register-value'
-import { changedData } from './round'
 import { callTimer, cancelCall, dropCopies, findMembers, receivesForCall, requestsRows } from './row-client'
 import type { WithRowGuard } from './row-server'
 import { completeMessage, shortenSent } from './short-votes'
@@ -41,6 +40,7 @@ import {
   setStrong,
   type WithStrong,
 } from './state'
+import { changedData } from './state-diff'
 
 type StrongTimer =
   | RunTimer

@@ -15,8 +15,8 @@ import { conflictIn, isReadable, versionsKnownTo } from './field-data'
 import { isNextEpoch } from './members-register'
 import { rowOf, type StrongMessage } from './messages'
 import { entryIn, fieldOfEntry, fieldsOfEntries, memoryOf, type RegisterValue } from './register-value'
-import { changedData } from './round'
 import { acceptorOf, type StrongContext, type StrongSettings } from './state'
+import { changedData } from './state-diff'
 
 // Authorizes a client's write to a strong register, by comparing it with the state that the client was given.
 //

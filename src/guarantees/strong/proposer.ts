@@ -4,19 +4,18 @@
  * A member proposes directly. A client has no vote, so it uses a member as its proxy (`clients.ts`).
  */
 
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import { failed, mapOutcome, type Outcome, ok, unknown } from '../../core/base/outcome'
 import { orderedMap } from '../../core/collections/ordered-map'
 import { cancelTimer, note, reply, setTimer } from '../../node/effects'
-import { configurationOf } from '../../node/member-quorums'
-import { membersKey, votersOf } from '../../node/members'
+import { configurationOf, membersKey, votersOf } from '../../node/members'
 import type { NodeReply, RequestEvent } from '../../node/node-event'
 import type { AskName } from '../../node/node-message'
-import { type Ballot, isSameBallot, noBallot } from '../../quorum/protocols/ballot'
+import { type Ballot, isSameBallot, noBallot } from '../../quorum/protocols/acceptor'
 import { type CasAnswer, type CasEvent, type CasOptions, casStateWith } from '../../quorum/protocols/cas-operation'
 import { casChange, casPrepared, casRead } from '../../quorum/protocols/cas-paxos'
 import { type CasChange, emptyCasState } from '../../quorum/protocols/cas-state'
-import { counts } from '../../quorum/systems/counts'
+import { counts } from '../../quorum/systems/standard'
 import {
   admissionProblem,
   answeredRun,
@@ -61,7 +60,6 @@ import {
   reasonToGiveUp,
   retriesForever,
 } from './retries'
-import { isSameState } from './round'
 import {
   asksAll,
   type Ended,
@@ -78,6 +76,7 @@ import {
   setStrong,
   type WaitingOperation,
 } from './state'
+import { isSameState } from './state-diff'
 
 /** Queues a request. One operation per key runs at a time, and repeated requests get a single reply. */
 export function requestStrong(

@@ -6,7 +6,7 @@
 import { orderedMap } from '../../core/collections/ordered-map'
 import { votersOf } from '../../node/members'
 import { isReachable } from '../../node/sync/queries'
-import { ballotOf } from '../../quorum/protocols/ballot'
+import { ballotOf } from '../../quorum/protocols/acceptor'
 import type { CasHint } from '../../quorum/protocols/cas-operation'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import { connectionOf, hasVote, isVoter, timeOf } from '../membership/operations'

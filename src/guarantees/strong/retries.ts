@@ -5,7 +5,7 @@
 
 import { votersOf } from '../../node/members'
 import { casStateWith } from '../../quorum/protocols/cas-operation'
-import { majorityOf } from '../../quorum/systems/counts'
+import { majorityOf } from '../../quorum/systems/standard'
 import { timeOf } from '../membership/operations'
 import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from '../membership/round-trips'
 import {

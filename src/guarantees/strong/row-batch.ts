@@ -5,7 +5,7 @@
  * rows that it used.
  */
 
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { InvariantError } from '../../core/base/error'
 import { applyOnce, type CasRow, type CasState } from '../../quorum/protocols/cas-state'
 import { encodeQuickly } from '../../replica/encode'
@@ -14,7 +14,18 @@ import { rejectedBy } from '../membership/operations'
 import { decodePatch, fits, someRows } from '../rows/patch'
 import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
 import { hasRows } from '../rows/used-keys'
-import { decoded, isReadable, layoutText, rowTypeOf, versionsKnownTo, withEntry, withPatch } from './field-data'
+import {
+  decoded,
+  digestOfKeys,
+  digestOfWhole,
+  isReadable,
+  layoutHash,
+  layoutText,
+  rowTypeOf,
+  versionsKnownTo,
+  withEntry,
+  withPatch,
+} from './field-data'
 import { type FieldUse, type RowsAnswer, type RowsWrite, writerOf } from './messages'
 import { checkChange, type Decider } from './permissions'
 import {
@@ -27,7 +38,6 @@ import {
   type RegisterValue,
 } from './register-value'
 import { trimRows, writersMax } from './results'
-import { digestOfKeys, digestOfWhole, layoutHash } from './row-digest'
 import type { RowRequest } from './row-state'
 import type { StrongSettings } from './state'
 import { type Entries, entriesFrom, shortened } from './state-diff'

@@ -6,7 +6,7 @@
  * release 0.1 do not know these messages, so their clients take turns with whole values (`proposer.ts`).
  */
 
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
 import { orderedMap } from '../../core/collections/ordered-map'
 import { cancelTimer, reply, setTimer } from '../../node/effects'

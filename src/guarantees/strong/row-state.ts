@@ -1,7 +1,7 @@
 /** A node's state for operations on maps and sets, as a member and as a client. */
 
-import { DecodeError } from '../../codec/decode-error'
-import type { OperationId } from '../../core/base/operation-id'
+import { DecodeError } from '../../codec/format'
+import type { OperationId } from '../../core/base/outcome'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { TypedField } from '../membership/field-types'
 import { shareRows } from '../rows/patch'

@@ -5,7 +5,7 @@
  * A client's hashes are compared only with the rows that it may read, so they cannot confirm a guess.
  */
 
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { valuesEqual } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
 import { type AnyChamp, champEach } from '../../core/collections/champ'
@@ -15,11 +15,19 @@ import { connectionOf, deny } from '../membership/operations'
 import { decodePatch, type Rows } from '../rows/patch'
 import { LogTail } from '../rows/row-log'
 import { entryFor, type Reader, selectionOf, storedRows, withChanges } from '../rows/selection'
-import { decoded, isReadable, layoutText, rowTypeOf, versionsKnownTo } from './field-data'
+import {
+  decoded,
+  digestOfKeys,
+  digestOfWhole,
+  isReadable,
+  layoutHash,
+  layoutText,
+  rowTypeOf,
+  versionsKnownTo,
+} from './field-data'
 import { type FieldUse, type RowsAnswer, writerOf } from './messages'
 import { entryIn, layoutEntry, mapOf, type RegisterValue } from './register-value'
 import { dataFor, denial, type Served, type Verdict, verdictOn } from './row-batch'
-import { digestOfKeys, digestOfWhole, layoutHash } from './row-digest'
 import type { RowRequest } from './row-state'
 import { changedRows, filtersMax, mapNamed, selectorOf, setSelector, startSelecting } from './selection-server'
 import { readersOf, type SelectionContext } from './selection-state'

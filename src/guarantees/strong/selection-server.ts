@@ -27,7 +27,6 @@ import { hasRows } from '../rows/used-keys'
 import { decoded, isReadable, versionsKnownTo } from './field-data'
 import type { StrongMessage } from './messages'
 import { type RegisterValue, selectionsPart } from './register-value'
-import { changedData } from './round'
 import {
   type Interests,
   readersOf,
@@ -37,6 +36,7 @@ import {
   sendSelection,
 } from './selection-state'
 import { acceptedValue, acceptorOf, type StrongSettings } from './state'
+import { changedData } from './state-diff'
 
 type Fields = StrongSettings['fields']
 

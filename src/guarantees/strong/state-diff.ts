@@ -6,7 +6,14 @@
 import { recordOf, valuesEqual } from '../../codec/value'
 import { type CasRow, type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { extended, LogTail, logOf, RowLog, recentIds, tailSince } from '../rows/row-log'
-import { entryIn, isBytesOrLog, isSameEntry, type RegisterEntry, type RegisterValue } from './register-value'
+import {
+  entryIn,
+  fieldsOfEntries,
+  isBytesOrLog,
+  isSameEntry,
+  type RegisterEntry,
+  type RegisterValue,
+} from './register-value'
 
 type State = CasState<RegisterValue>
 
@@ -82,7 +89,7 @@ function changedRows(before: readonly CasRow[], { rows, dropped }: State): reado
   return gone.every(isReplaced) && before.slice(at).every(isReplaced) ? changed : undefined
 }
 
-export const isSameRow = (a: CasRow, b: CasRow | undefined): boolean =>
+const isSameRow = (a: CasRow, b: CasRow | undefined): boolean =>
   a === b || (a.place === b?.place && valuesEqual({ ...a } as never, { ...b } as never))
 
 /**
@@ -123,4 +130,22 @@ export function withDiffs(
       .sort((a, b) => a.place - b.place)
   const value = isChanged ? last.value && entriesFrom(entries) : start.value
   return { value: value as RegisterValue | undefined, version, places, dropped, rows }
+}
+
+/** Returns true if two states are interchangeable, including their recorded operations. */
+export function isSameState(a: CasState<RegisterValue>, b: CasState<RegisterValue>): boolean {
+  if (a === b) return true
+  return (
+    a.places === b.places &&
+    a.version === b.version &&
+    a.rows.length === b.rows.length &&
+    a.rows.every((row, at) => isSameRow(row, b.rows[at])) &&
+    changedData(a.value, b.value).length === 0
+  )
+}
+
+/** The fields whose data or layout differs between two values of a register. */
+export function changedData(before: RegisterValue = {}, after: RegisterValue = {}): readonly string[] {
+  const names = new Set([...Object.keys(before), ...Object.keys(after)])
+  return fieldsOfEntries([...names].filter(name => !isSameEntry(entryIn(before, name), entryIn(after, name))))
 }

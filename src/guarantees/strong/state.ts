@@ -4,14 +4,12 @@
  */
 
 import { once } from '../../core/base/memo'
-import type { OperationId } from '../../core/base/operation-id'
-import type { Outcome } from '../../core/base/outcome'
+import type { OperationId, Outcome } from '../../core/base/outcome'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { ChangeFilter } from '../../node/change-filter'
 import type { AskName } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
-import type { AcceptorState } from '../../quorum/protocols/acceptor'
-import type { Ballot } from '../../quorum/protocols/ballot'
+import type { AcceptorState, Ballot } from '../../quorum/protocols/acceptor'
 import type { CasAnswer, CasHint, CasOperation } from '../../quorum/protocols/cas-operation'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import type { TypedField } from '../membership/field-types'

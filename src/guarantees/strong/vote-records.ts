@@ -5,9 +5,9 @@
  * holds ballots that are newer than the last difference, so that reads add no records.
  */
 
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { checked, opened, readFlag } from '../../node/wire/blobs'
-import { isBelow, isSameBallot } from '../../quorum/protocols/ballot'
+import { isBelow, isSameBallot } from '../../quorum/protocols/acceptor'
 import { decodeAcceptor, encodeAcceptor, readBallot, readDiff, writeBallot, writeDiff, writeOptional } from './codec'
 import type { SavedRegister, StrongAcceptor } from './state'
 import { diffOf, type StateDiff, withDiffs } from './state-diff'

@@ -5,7 +5,7 @@
  * Delivery is best effort: nothing is stored or acknowledged.
  */
 
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import { failed, ok } from '../../core/base/outcome'
 import { champDelete, champEach } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../node/change-filter'

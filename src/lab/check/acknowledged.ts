@@ -1,9 +1,9 @@
 /** Checks durability: acknowledged writes survive and, optionally, are visible to every later read. */
 
 import { getOrAdd } from './collections'
-import { isReadName, refuseNoDots, requireDots, wellFormed } from './completeness'
 import { endOf, type History, type Operation, operationText } from './history'
 import { dotText, hasSeen } from './seen'
+import { isReadName, refuseNoDots, requireDots, wellFormed } from './validation'
 import { type Anomaly, anomaly, type Verdict, vacuous, verdictOf } from './verdict'
 
 /** The version vector of a replica at the end of a run. */

@@ -1,9 +1,9 @@
 /** The built-in models: registers, a key-value store, a set, a queue and an append-only list. */
 
 import { compare } from './collections'
-import { inputOf, resultOf } from './completeness'
 import { isRead, isWrite, type Operation } from './history'
 import { answerOf, illegal, type Model, sameValue, unsupported, valueText } from './model'
+import { inputOf, resultOf } from './validation'
 
 // Herlihy and Wing, "Linearizability: a correctness condition for concurrent objects" (TOPLAS 1990), section 2. A step
 // is O(size of the value).

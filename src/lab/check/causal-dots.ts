@@ -6,9 +6,9 @@
 import { jsonText } from '../../codec/byte-values'
 import { show } from '../../core/base/error'
 import { unique } from './collections'
-import { isReadName, requireDots, resultOf, wellFormed } from './completeness'
 import { byProcess, type History, type Operation, operationText } from './history'
 import { countOf, dotText, firstMissing, gapFinder, hasDots, hasSeen, type SeenDot } from './seen'
+import { isReadName, requireDots, resultOf, wellFormed } from './validation'
 import { satisfied, type Verdict, violation } from './verdict'
 
 /**

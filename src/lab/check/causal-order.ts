@@ -7,8 +7,8 @@
 import { jsonText } from '../../codec/byte-values'
 import { show } from '../../core/base/error'
 import { entryOf, groupBy, groupsOf } from './collections'
-import { requireValue, wellFormed } from './completeness'
 import { type History, isOk, isRead, isWrite, type Operation, operationText, refuse } from './history'
+import { requireValue, wellFormed } from './validation'
 
 // Turns a register history into the graph of the causal checkers: program order, and the write that each read returns.
 //

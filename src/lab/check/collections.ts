@@ -1,6 +1,6 @@
 /** Small helpers that all of `lab/` shares, mostly for arrays, maps and records. */
 
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 
 /** Returns the value of a key, and creates it if it is missing. */
 export function getOrAdd<Key, Value>(map: Map<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {

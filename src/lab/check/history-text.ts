@@ -1,11 +1,11 @@
 /** Reads and writes histories as JSON. The parser also pairs invoke and outcome events into operations. */
 
 import { jsonText } from '../../codec/byte-values'
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { isPlainObject, valuesEqual } from '../../codec/value'
 import { defined, isCount } from './collections'
-import { extraFields, isReadName, isWriteName, misnamedField, operationFields } from './completeness'
 import type { History, Operation } from './history'
+import { extraFields, isReadName, isWriteName, misnamedField, operationFields } from './validation'
 
 /** One JSON record. `refuse` throws an error with its line number. */
 interface Line {

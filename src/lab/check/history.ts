@@ -2,7 +2,7 @@
 
 import { jsonText } from '../../codec/byte-values'
 import { InvariantError } from '../../core/base/error'
-import { escapeControls } from '../../core/base/escape'
+import { escapeControls } from '../../core/base/log-text'
 import { compare, groupsOf } from './collections'
 
 /** One operation of a process on an object, from call to return. */

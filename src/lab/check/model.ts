@@ -1,7 +1,7 @@
 /** Sequential specifications, against which the searching checkers test an order of operations. */
 
 import { isBytes, jsonOfBytes } from '../../codec/byte-values'
-import { isDate } from '../../codec/date-values'
+import { isDate } from '../../codec/value'
 import { isObject } from './collections'
 import { type Operation, operationText, refuse } from './history'
 

@@ -2,8 +2,8 @@
 
 import { checkValue } from '../../codec/check-value'
 import { getOrAdd, isObject } from './collections'
-import { requireValue, wellFormed } from './completeness'
 import { type History, isRead, type Operation, operationText, refuse } from './history'
+import { requireValue, wellFormed } from './validation'
 
 /** Options of the register checkers. */
 export interface RegisterOptions {

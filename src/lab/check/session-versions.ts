@@ -1,11 +1,11 @@
 /** Checks the four session guarantees from the versions of keys. Reports only definite violations. */
 
 import { getOrAdd, times, unique } from './collections'
-import { refuseIncomplete, wellFormed } from './completeness'
 import { byCall, type History, isOk, isRead, isWrite, type Operation, operationText } from './history'
 import { sameValue } from './model'
 import { checkGuarantees, type SessionGuarantee, sessionGuarantees } from './sessions'
 import { smallestPart } from './shrink-history'
+import { refuseIncomplete, wellFormed } from './validation'
 import { anomaly, satisfied, type Verdict, violation } from './verdict'
 
 /** The minimum version of a key that must be visible. `by` and `earlier` link the operations that imply it. */

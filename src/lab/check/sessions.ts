@@ -5,10 +5,10 @@
 
 import { show } from '../../core/base/error'
 import { firstOf, unique } from './collections'
-import { requireDots, wellFormed } from './completeness'
 import { byCall, byProcess, type History, type Operation, operationText, refuse } from './history'
 import { covers, type Dependent, dotText, gapFinder, hasDots, hasSeen, raiseTo, type Seen, type SeenDot } from './seen'
 import { smallestPart } from './shrink-history'
+import { requireDots, wellFormed } from './validation'
 import { satisfied, type Verdict, type Violation } from './verdict'
 
 /**

@@ -6,9 +6,9 @@
  */
 
 import { entryOf } from './collections'
-import { refuseNoOutput, wellFormed } from './completeness'
 import { type History, isOk, type Operation } from './history'
 import { illegal, type Model } from './model'
+import { refuseNoOutput, wellFormed } from './validation'
 
 /**
  * Returns the operations that constrain the search, sorted by call time.

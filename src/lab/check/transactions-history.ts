@@ -6,9 +6,9 @@
 
 import { show } from '../../core/base/error'
 import { entryOf, getOrAdd } from './collections'
-import { refuseNoOutput, wellFormed } from './completeness'
 import { type History, isOk, type Operation, operationText, refuse, spanText } from './history'
 import { valueKey } from './register-history'
+import { refuseNoOutput, wellFormed } from './validation'
 import { type Anomaly, anomaly } from './verdict'
 
 /**

@@ -1,6 +1,6 @@
 /** The result of a checker. It is not a boolean, because an undecided search must not pass as a success. */
 
-import { escapeControls } from '../../core/base/escape'
+import { escapeControls } from '../../core/base/log-text'
 import { unique } from './collections'
 import { byCall, type History, isOk, type Operation } from './history'
 

@@ -1,12 +1,12 @@
 /** `meldkit check`: checks recorded histories against a guarantee. */
 
 import { join } from 'node:path'
-import { escapeControls } from '../../core/base/escape'
-import { isReadName } from '../check/completeness'
+import { escapeControls } from '../../core/base/log-text'
 import { byKey, byProcess, type History, type Operation, operationText } from '../check/history'
 import { historyHtml } from '../check/history-html'
 import { stepsMaxDefault } from '../check/linear-search'
 import { countText, numberText } from '../check/report-text'
+import { isReadName } from '../check/validation'
 import { undecided, type Verdict, verdictText } from '../check/verdict'
 import { oneOf, optional, parseCommand, wholeNumber } from './arguments'
 import {

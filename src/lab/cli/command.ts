@@ -1,6 +1,6 @@
 /** Dispatches to a command, prints its help, and reports its errors. */
 
-import { escapeControls } from '../../core/base/escape'
+import { escapeControls } from '../../core/base/log-text'
 import { type Question, questions } from '../../guarantees/planner/questions'
 import { faultNames } from '../simulate/fault'
 import { checkCommand } from './check-command'

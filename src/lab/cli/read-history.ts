@@ -1,9 +1,9 @@
 /** Detects the format of a history file, and parses it. */
 
 import { isRecord, times } from '../check/collections'
-import { isReadName, isWriteName } from '../check/completeness'
 import type { History, Operation } from '../check/history'
 import { eventTypes, parseHistory } from '../check/history-text'
+import { isReadName, isWriteName } from '../check/validation'
 import { usageError } from './shell'
 
 // Parses the subset of EDN, Clojure's data notation, that recorded histories use. Tags, characters and ratios are not

@@ -3,7 +3,7 @@
  * `node-shell.ts` has the real one.
  */
 
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { InvariantError } from '../../core/base/error'
 import { defined } from '../check/collections'
 

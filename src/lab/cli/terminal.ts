@@ -1,6 +1,6 @@
 /** Terminal output: tables, durations, escaping and the progress bar. */
 
-import { escapeControls } from '../../core/base/escape'
+import { escapeControls } from '../../core/base/log-text'
 import { times } from '../check/collections'
 import { cutText, numberText } from '../check/report-text'
 import type { Shell } from './shell'

@@ -4,10 +4,9 @@ import { emptyDelta } from '../../replica/replica'
 import { isObject, times, tryDecode } from '../check/collections'
 import { opsOf, type World } from './interpret'
 import { differing, diffText, joinText, type Law, law, sameBytes } from './law'
-import { applyOps, decodedCopy, diffOf, jsonOf, mergeAll, replicaFor } from './subject'
+import type { AnyDelta } from './subject'
+import { applyOps, decodedCopy, diffOf, jsonOf, mergeAll, replicaFor, shown } from './subject'
 import { labeled, type Point, type Trial, valuesIn } from './trial'
-import type { AnyDelta } from './verbs'
-import { shown } from './view-text'
 
 export const codecLaws: readonly Law[] = [
   law(

@@ -13,6 +13,8 @@ import { checkFastCheck } from './check'
 import { replicaNames } from './history'
 import { cellMax, type SyncMethod, syncs } from './interpret'
 import {
+  type AnyDelta,
+  type AnyReplica,
   type AnySubject,
   applyOp,
   bytesText,
@@ -21,10 +23,11 @@ import {
   opsText,
   replicaFor,
   type Subject,
+  shown,
+  standardVerbs,
+  type Verbs,
   type Write,
 } from './subject'
-import { type AnyDelta, type AnyReplica, standardVerbs, type Verbs } from './verbs'
-import { shown } from './view-text'
 
 // The replicas of a model-based test, and the model that tracks which edits each has seen.
 //

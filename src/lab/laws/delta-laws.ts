@@ -17,9 +17,9 @@ import {
 } from '../../clocks/causal-context'
 import { getOrAdd, unique } from '../check/collections'
 import { diffText, joinText, type Law, law, pairs, sameBytes } from './law'
+import type { AnyReplica } from './subject'
 import { diffOf, isEmpty, mergeAll } from './subject'
 import { deltaPoint, fresh, labeled, mergedPoint, type Point, valuesIn } from './trial'
-import type { AnyReplica } from './verbs'
 
 export const deltaLaws: readonly Law[] = [
   law(

@@ -6,10 +6,9 @@ import { InvariantError } from '../../core/base/error'
 import { blankDelta, rebaseDelta } from '../../replica/settle'
 import { type Change, interpret, opsOf, type World } from './interpret'
 import { failureText, type Law, law, sameBytes, sameView } from './law'
-import { applyOp, applyOps, bytesText, decodedCopy, isEmpty, mergeAll, opsText, replicaFor } from './subject'
+import type { AnyReplica } from './subject'
+import { applyOp, applyOps, bytesText, decodedCopy, isEmpty, mergeAll, opsText, replicaFor, shown } from './subject'
 import { fresh, labeled, type Trial, trialOf } from './trial'
-import type { AnyReplica } from './verbs'
-import { shown } from './view-text'
 
 /** These explain a history in which a step threw. */
 export const failureLaws: readonly Law[] = [

@@ -54,6 +54,6 @@ export type {
 export type { Law } from './law'
 export { type Broken, brokenLaws, laws } from './laws'
 export type { AnySubject, Subject, Write } from './subject'
+export { type AnyDelta, type AnyReplica, standardVerbs, type Verbs } from './subject'
 export { type Point, type Trial, trialOf } from './trial'
-export { type AnyDelta, type AnyReplica, standardVerbs, type Verbs } from './verbs'
 export { twoVersions } from './version-law'

@@ -13,22 +13,26 @@ import { compare, defined, unique } from '../check/collections'
 import { cutText } from '../check/report-text'
 import { type History, replicaNames, type Step } from './history'
 import {
+  type AnyDelta,
+  type AnyReplica,
   type AnySubject,
   applyOps,
   bytesText,
   decodedCopy,
   diffOf,
+  freezingVerbs,
   groupOf,
   isEmpty,
   mergeAll,
   opsText,
   replicaFor,
   type Subject,
+  shown,
+  standardVerbs,
   type Tested,
+  type Verbs,
   type Write,
 } from './subject'
-import { type AnyDelta, type AnyReplica, freezingVerbs, standardVerbs, type Verbs } from './verbs'
-import { shown } from './view-text'
 
 /** One change of a history. `delta` is undefined if the change was a no-op. */
 export interface Change {

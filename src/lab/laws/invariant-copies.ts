@@ -1,12 +1,12 @@
 /** One replica's copies of all fields: reading them, running an operation on them, and merging writes into them. */
 
 import { checkValue } from '../../codec/check-value'
-import { frozenMap } from '../../codec/frozen-map'
 import type { Json } from '../../codec/value'
+import { frozenMap } from '../../codec/value'
 import { InvariantError, show } from '../../core/base/error'
-import { escapeControls } from '../../core/base/escape'
+import { escapeControls } from '../../core/base/log-text'
 import type { Delta, Replica } from '../../replica/replica'
-import { seedingOf } from '../../replica/seeding'
+import { seedingOf } from '../../replica/replica'
 import { changeInScope, merge, replica } from '../../replica/verbs'
 import { refusePromise } from '../../store/context'
 import type { AnyCrdt, Scope } from '../../types/contract'

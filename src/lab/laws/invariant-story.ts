@@ -3,7 +3,7 @@
 import * as fc from 'fast-check'
 import { textOf } from '../../codec/plain'
 import { pathText } from '../../core/base/error'
-import { escapeControls } from '../../core/base/escape'
+import { escapeControls } from '../../core/base/log-text'
 import { type Breach, errorText } from './invariant-copies'
 import { mapLeaves } from './invariant-inputs'
 import { type Field, isRegister, type Model } from './invariant-model'

@@ -1,7 +1,7 @@
 /** Tests a rule of an application against the guarantees of its schema. See docs/internals/laws.md for the design. */
 
 import { InvariantError } from '../../core/base/error'
-import { escapeControls } from '../../core/base/escape'
+import { escapeControls } from '../../core/base/log-text'
 import type { Schema } from '../../schema/schema'
 import { containsType } from '../../store/plan'
 import { breachOf, errorText, mistake } from './invariant-copies'

@@ -9,9 +9,9 @@ import { contextLeq, countDots, emptyContext, joinContexts } from '../../clocks/
 import { emptyDelta } from '../../replica/replica'
 import type { World } from './interpret'
 import { joinText, type Law, law, pairs, sameBytes } from './law'
+import type { AnyDelta } from './subject'
 import { mergeAll } from './subject'
 import { deltaPoint, fresh, type Point } from './trial'
-import type { AnyDelta } from './verbs'
 
 export const joinLaws: readonly Law[] = [
   law('commutative', 'Merging a into b produces the same bytes as merging b into a.', function* (trial) {

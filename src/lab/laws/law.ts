@@ -4,9 +4,9 @@ import { textOf } from '../../codec/plain'
 import { firstOf } from '../check/collections'
 import { cutText } from '../check/report-text'
 import { type Change, type World, writesOf } from './interpret'
+import type { AnyDelta } from './subject'
 import { type AnySubject, jsonOf } from './subject'
 import type { Point, Trial } from './trial'
-import type { AnyDelta } from './verbs'
 
 /** A property that every replicated data type must have. */
 export interface Law {

@@ -11,10 +11,9 @@ import { isStruct } from '../../types/shape'
 import { cutText } from '../check/report-text'
 import { interpret, stableFor, stampSeen, type World } from './interpret'
 import { joinText, type Law, law, onlyFor, oracleProblem, type Problems, sameBytes, sameView, short } from './law'
-import { mergeAll } from './subject'
+import type { AnyDelta, AnyReplica } from './subject'
+import { mergeAll, shown } from './subject'
 import { labeled, type Trial, valuesIn } from './trial'
-import type { AnyDelta, AnyReplica } from './verbs'
-import { shown } from './view-text'
 
 // The laws of the optional operations (facets) `reconcile` and `inverse`.
 //

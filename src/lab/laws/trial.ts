@@ -9,9 +9,8 @@ import { randomFrom, randomShuffle } from '../../core/base/random'
 import type { State } from '../../types/contract'
 import { getOrAdd } from '../check/collections'
 import { type Change, hasDelta, type Version, type World } from './interpret'
-import { bytesText, groupOf, mergeAll, replicaFor } from './subject'
-import type { AnyDelta, AnyReplica } from './verbs'
-import { shown } from './view-text'
+import type { AnyDelta, AnyReplica } from './subject'
+import { bytesText, groupOf, mergeAll, replicaFor, shown } from './subject'
 
 /** A sample value from a history, with the numbers of the changes that it contains. */
 export interface Point {

@@ -1,6 +1,6 @@
 /** Formats a run as a text table, with one column per client and node. */
 
-import { escapeControls } from '../../core/base/escape'
+import { escapeControls } from '../../core/base/log-text'
 import { groupsOf } from '../check/collections'
 import { countText, cutText, durationText, numberText } from '../check/report-text'
 import type { Run, TraceEntry } from './run'

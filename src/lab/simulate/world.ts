@@ -1,7 +1,7 @@
 /** The mutable state of one run. It never escapes from `runSchedule`. */
-import type { Machine } from '../../core/base/machine'
-import type { OperationId } from '../../core/base/operation-id'
-import type { ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
+
+import type { OperationId } from '../../core/base/outcome'
+import type { Machine, ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
 import type { Operation } from '../check/history'
 import type { Verdict } from '../check/verdict'
 import { type FaultKind, faultNames } from './fault'

@@ -52,11 +52,10 @@ import { endLink, endLinks, follow, setUpstream, stopSync } from './follow'
 import { hasDots, withVoids } from './ledger'
 import type { Hello, Role, Terms } from './messages'
 import { emptyOutbox, endOf, entriesOf, type Page, pageEntries } from './pages'
-import { isDecided, pendingOf } from './pending'
 import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
 import { hasSecondServer, isSecondServer } from './several-sources'
-import { setReplica, startFollower } from './shown'
+import { isDecided, pendingOf, setReplica, startFollower } from './shown'
 import { type Contact, newContact } from './state'
 
 /** Among stores that know of no server, an outbox holds this many dots at most. */

@@ -31,15 +31,15 @@ import { showsSame } from '../../types/shows-same'
 import { timeSpan } from '../steady-clock'
 import { latestStampIn } from '../sync/change-filter'
 import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
-import type { Rejection } from '../sync/rejection'
+import type { Rejection } from '../sync/sync'
 import { isConnected, isUpstream, keepReasons, ledgerIn, ownerOf, post } from './context'
 import type { Entry } from './entry'
 import type { Confirmed } from './field-join'
 import { checkedDots, growthProblem, limitError, typeOf } from './incoming'
 import { commonDots, hasDots, hasMissing, type Ledger, missingIn } from './ledger'
-import { replicaWithout } from './pending'
 import type { Inbound } from './settings'
 import { needsLost, needsVoid } from './settle-step'
+import { replicaWithout } from './shown'
 
 type Version = Replica<AnyCrdt>
 

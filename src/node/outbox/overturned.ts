@@ -15,7 +15,7 @@ import {
   subtractContexts,
 } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { collectIds } from '../../codec/id-collector'
+import { collectIds } from '../../codec/size-writer'
 import { merge } from '../../replica/merge'
 import { type Delta, makeDelta } from '../../replica/replica'
 import { authorOf, hasTotals, rebaseDelta } from '../../replica/settle'

@@ -21,7 +21,7 @@ import type { OfNode } from './context'
 import { allContacts, confirmedOf, hasUpstream, isFollower, shownOf, unknownReason } from './context'
 import { hasDots, missingAnywhere, unionOf } from './ledger'
 import { endOf } from './pages'
-import { pendingDots, pendingOf } from './pending'
+import { pendingDots, pendingOf } from './shown'
 
 export type Types = Pick<NodeOptions, DataClass>
 

@@ -13,7 +13,7 @@ import {
   sameContexts,
   subtractContexts,
 } from '../../clocks/causal-context'
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { ForkedReplicaError } from '../../replica/chain'
 import { type ClassMessage, classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'

@@ -10,7 +10,7 @@
  */
 
 import { type CausalContext, emptyContext, subtractContexts } from '../../clocks/causal-context'
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { readContext, writeContext } from '../../codec/replica-map'
 import { InvariantError } from '../../core/base/error'
 import { logItems } from '../../core/collections/log'

@@ -37,8 +37,8 @@ import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { lacksOf } from '../replicated/partial-state'
 import { withMarkedMaps, withoutMarkers } from '../rows/markers'
-import { newsFor } from '../sync/apply-delta'
 import { leafAlong, namesHeld, withLeafField } from '../sync/leaf-fields'
+import { newsFor } from '../sync/receive-changes'
 import {
   haveSameMissing,
   haveSameVerdicts,
@@ -75,12 +75,12 @@ import { hasEqualServers, isTrusted, nowMs } from './holds'
 import { decodeDelta, refuseForged, typeOf } from './incoming'
 import { commonDots, filterWriters, hasDots, type Ledger, missingAnywhere, missingIn, voidsOnlyIn } from './ledger'
 import type { Reason, Repair } from './messages'
-import { rebuildShown } from './pending'
 import { guarded, showJoined } from './receive'
 import { arrange, isFollowing } from './roles'
 import { otherVoters } from './saved-reports'
 import type { Inbound, OutboxSettings } from './settings'
 import { needsLost } from './settle-step'
+import { rebuildShown } from './shown'
 import { answerFollow, canAnswer, isAhead, lacksFor, publishVoids } from './source'
 
 const allFields: FieldSet = { names: /* @__PURE__ */ new Set(), isInverse: true }

@@ -55,11 +55,10 @@ import { commonDots, emptyLedger, filterWriters, hasDots, hasMissing, type Ledge
 import type { BodyOf } from './messages'
 import { hasTotalsOf, namesWriter } from './overturned'
 import type { Outbox } from './pages'
-import { rebuildShown } from './pending'
 import { arrange, isFollowing } from './roles'
 import type { Base, OutboxSettings } from './settings'
 import { currentBase, isOwnWriter, settleAfterReset } from './settle'
-import { startNewWriter } from './shown'
+import { rebuildShown, startNewWriter } from './shown'
 import type { Reset } from './state'
 
 /**

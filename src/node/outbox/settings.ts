@@ -7,8 +7,7 @@
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
-import type { Delta, Replica } from '../../replica/replica'
-import type { Seed } from '../../replica/seeding'
+import type { Delta, Replica, Seed } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { FieldSet } from '../field-set'
 import type { ClassMessage, DataClass } from '../node-message'

@@ -28,7 +28,7 @@ import { fieldsAcross } from '../sync/leaf-fields'
 import { type SharedVersions, startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
 import { dotsOf, dotsOfAll, type Entry } from './entry'
 import { hasDots, hasMissing, type Ledger, missingIn } from './ledger'
-import { isDecided, withoutDots } from './pending'
+import { isDecided, withoutDots } from './shown'
 
 export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends SharedVersions {
   readonly now: Version

@@ -47,8 +47,8 @@ import { commonDots, hasDots, missingAnywhere } from './ledger'
 import { outboxBody } from './message-codec'
 import type { Body } from './messages'
 import { endOf, entriesOf, joinOf, type Page, standingDots } from './pages'
-import { isDecided } from './pending'
 import type { OutboxSettings } from './settings'
+import { isDecided } from './shown'
 
 /** Longer messages travel in chunks of this size, so that other messages can pass. */
 const chunkBytesMax = 64 * 1024

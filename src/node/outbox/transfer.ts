@@ -44,10 +44,9 @@ import {
 import { dotsOf, type Entry, type Exported } from './entry'
 import { commonDots, hasDots, hasMissing, type Ledger } from './ledger'
 import { allEntries, emptyOutbox, endOf, type Outbox, standingDots, withEntry } from './pages'
-import { rebuildShown } from './pending'
 import { awaitsServer } from './queries'
 import type { OutboxSettings } from './settings'
-import { setReplica } from './shown'
+import { rebuildShown, setReplica } from './shown'
 
 const isEmptyLedger = (ledger: Ledger): boolean => !hasDots(ledger.voids) && !hasMissing(ledger)
 

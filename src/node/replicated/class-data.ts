@@ -7,6 +7,7 @@ import { carriedIn } from '../../types/carried'
 import type { AnyCrdt } from '../../types/contract'
 import type { StructState } from '../../types/struct'
 import { note, persist, send, setTimer } from '../effects'
+import { withoutFields } from '../field-set'
 import { votersOf } from '../members'
 import type { DataClass } from '../node-message'
 import { confirmedOf, isServer, markDirty, setFollower } from '../outbox/context'
@@ -19,7 +20,6 @@ import type { ClassState } from './disk'
 import { emptyDisk, gather, nextRecord, recordKey, rewritten, savedAt, writingOf, written } from './disk'
 import { load } from './load'
 import { lacksOf, partialWith } from './partial-state'
-import { withoutFields } from './without-fields'
 
 /** A sync event without its clock readings and random number. */
 export type SyncInput =

@@ -9,8 +9,7 @@ import { type ChangeFilter, incomingOf, onlyOf } from '../change-filter'
 import type { DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import { bytesOf } from '../sync/item-size'
-import type { Rejected, Rejection } from '../sync/rejection'
-import type { SyncMachine, SyncOptions, Versions } from '../sync/sync'
+import type { Rejected, Rejection, SyncMachine, SyncOptions, Versions } from '../sync/sync'
 
 const smallBytes = 1024
 

@@ -3,9 +3,9 @@
  * damaged.
  */
 
-import { DecodeError } from '../../codec/decode-error'
 import { isWhole } from '../../codec/envelope'
 import type { Limits } from '../../codec/format'
+import { DecodeError } from '../../codec/format'
 import { invariant, show } from '../../core/base/error'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'

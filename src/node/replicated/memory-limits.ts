@@ -8,7 +8,7 @@
 
 import { type CausalContext, emptyContext, type Runs } from '../../clocks/causal-context'
 import { countReplicas, foldReplicasOnce } from '../../clocks/replica-map'
-import { removesOnly } from '../../codec/removal-writer'
+import { removesOnly } from '../../codec/size-writer'
 import { show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
@@ -23,7 +23,7 @@ import type { HeldLimits } from '../node-state'
 import { shownOf } from '../outbox/context'
 import type { StepContext } from '../part'
 import type { KnownVersion } from '../schema/state'
-import type { Room } from '../sync/decode-limit'
+import type { Room } from '../sync/item-size'
 import { bytesOf } from '../sync/item-size'
 import { carries, eachLeaf, fieldsAcross } from '../sync/leaf-fields'
 

@@ -7,13 +7,14 @@
 
 import { highestOf } from '../../clocks/causal-context'
 import { explained } from '../../core/base/error'
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
 import { attest, change } from '../../replica/change'
 import { merge } from '../../replica/merge'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { note, reply, setTimer } from '../effects'
+import { heldOf } from '../field-set'
 import { votersOf } from '../members'
 import type { NodeEffect, NodeReply, NodeStart, ReplicatedRequest, RequestEvent } from '../node-event'
 import { type ClassMessage, classes, type DataClass } from '../node-message'
@@ -43,7 +44,6 @@ import { elsewhere, memoryFor, sizeProblem } from './memory-limits'
 import { copyFor, emptyPartial, hiddenFor, hidesAll, lacksOf } from './partial-state'
 import type { Replicated } from './peers'
 import type { ReplicatedSettings } from './settings'
-import { heldOf } from './without-fields'
 
 // Changes and imports that the application asks for. Each one is applied whole or not at all, in the step of its
 // request.

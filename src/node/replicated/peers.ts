@@ -10,9 +10,8 @@ import type { ClassSettings } from './class-settings'
 import { filterDelta, reportRejection } from './class-settings'
 import { compactClass } from './compaction'
 import type { offerAgain } from './offer'
-import { growCopies, joinCopy, notifyCopy } from './partial-copies'
+import { growCopies, joinCopy, needsReset, notifyCopy } from './partial-copies'
 import type { ReplicatedSettings } from './settings'
-import { needsReset } from './visible-news'
 
 export const peers = {
   compactClass,

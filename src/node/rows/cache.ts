@@ -25,14 +25,13 @@ import { confirmedOf, followerOf } from '../outbox/context'
 import { dotsOf } from '../outbox/entry'
 import { commonDots, hasDots } from '../outbox/ledger'
 import { entriesOf, type Outbox } from '../outbox/pages'
-import { pendingOf } from '../outbox/pending'
-import { startNewWriter } from '../outbox/shown'
+import { pendingOf, startNewWriter } from '../outbox/shown'
 import { schemasOf } from '../schema/state'
-import { contentOf } from './cells'
 import {
   addWriters,
   bucketOf,
   cellsIn,
+  contentOf,
   eachCell,
   hasMap,
   mapsOf,

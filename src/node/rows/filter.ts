@@ -2,9 +2,8 @@
  * Filters, which select some rows of a map. They are plain data, so a server can run those of its clients.
  */
 
-import { isDate } from '../../codec/date-values'
-import { DecodeError } from '../../codec/decode-error'
-import { isPlainObject } from '../../codec/value'
+import { DecodeError } from '../../codec/format'
+import { isDate, isPlainObject } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
 import type { Scalar } from '../../core/collections/key'
 

@@ -8,10 +8,10 @@
  * | `rows/<class>/position` | the position of the last patch |
  */
 
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 import { champEntries, champOf } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
-import { champUnder } from '../../core/collections/champ-part'
+import { champUnder } from '../../core/collections/champ-join'
 import { hashKey } from '../../core/collections/key'
 import { decode, encodeQuickly } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'

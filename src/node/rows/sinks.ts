@@ -17,7 +17,7 @@ import {
 import { commonDots } from '../outbox/ledger'
 import type { Follow } from '../outbox/messages'
 import { fieldsOf, hiddenFor, lacksOf, syncWith } from '../replicated/partial-state'
-import { withoutOutbox } from '../sync/without-past'
+import { withoutOutbox } from '../sync/queries'
 import { dotsBy, mapsOf, type RowMap, type RowsSettings } from './fields'
 import { type Filter, type Filters, filterOf } from './filter'
 import { markedMaps, withMarkedMaps } from './markers'

@@ -12,7 +12,7 @@ import type { DataClass } from '../node-message'
 import type { NodeOptions } from '../node-state'
 import { shownOf } from '../outbox/context'
 import type { StepContext } from '../part'
-import { parseDescription } from './description'
+import { parseDescription } from './state'
 
 /**
  * Checks a node that has just read its records.

@@ -12,9 +12,8 @@ import { persist, send } from '../effects'
 import type { MessageCodec, Part, StepContext } from '../part'
 import { numbersOf } from '../replicated/load'
 import { checked, opened, readFlag, tryDecode } from '../wire/blobs'
-import type { Description } from './description'
-import { descriptionMax, layoutOfAll, parseDescription, withoutNames } from './description'
-import type { KnownVersion, PeerVersion, SchemaState } from './state'
+import type { Description, KnownVersion, PeerVersion, SchemaState } from './state'
+import { descriptionMax, layoutOfAll, parseDescription, withoutNames } from './state'
 
 interface SchemaMessage {
   readonly to: 'schema'

@@ -5,15 +5,15 @@
 import { memoByIdentity } from '../../core/base/memo'
 import { sortedEntries } from '../../core/collections/champ'
 import { carriedIn } from '../../types/carried'
-import { layoutOf } from '../../types/layout'
+import { layoutOf } from '../../types/shape'
 import type { StructState } from '../../types/struct'
 import type { Translator } from '../../types/versions/version-reader'
 import type { DataClass } from '../node-message'
 import { classes } from '../node-message'
 import type { NodeOptions, NodeState } from '../node-state'
 import { shownOf } from '../outbox/context'
-import { hasMoreFields, layoutOfAll, withoutNames } from './description'
 import type { PeerVersion, SchemaState } from './state'
+import { hasMoreFields, layoutOfAll, withoutNames } from './state'
 
 /** The schema versions of a store and its peers. */
 export interface SchemaStatus {

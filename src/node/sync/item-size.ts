@@ -4,13 +4,72 @@
  * Maps, structs, texts and lists are split into fragments, so only an item that cannot be split can be too large.
  */
 
-import type { DotWithStamp, Writer } from '../../codec/format'
+import {
+  DecodeError,
+  type DotWithStamp,
+  type Limits,
+  type Memory,
+  type MemoryLimits,
+  type Writer,
+} from '../../codec/format'
 import { sizeWriter } from '../../codec/size-writer'
 import { explained, show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
+import { withPrototype } from '../../core/base/objects'
 import { type AnyChamp, champEntries, champSet, emptyChamp } from '../../core/collections/champ'
-import type { AnyCrdt } from '../../types/contract'
+import type { AnyCrdt, Schemas } from '../../types/contract'
 import { eachLeaf } from './leaf-fields'
+
+// Limits the memory that decoding a message may take. A message that does not fit is refused before the memory is
+// allocated.
+
+/** The memory that is available for a message. */
+export interface Room {
+  readonly bytes: number
+  /** The name of the option that sets the limit, for error messages. */
+  readonly option: string
+}
+
+interface Limited {
+  readonly limits: Limits
+  readonly room?: Room | undefined
+  readonly schemas?: Schemas | undefined
+}
+
+/** The limits for one message. */
+export function limitsOf({ limits, room, schemas }: Limited): MemoryLimits {
+  if (room === undefined && schemas === undefined) return limits
+  const { sizeMax, depthMax, stampMax } = limits
+  return { sizeMax, depthMax, stampMax, schemas, memory: room && memoryIn(room) } as MemoryLimits
+}
+
+function memoryIn({ bytes, option }: Room): Memory {
+  return new MemoryRecord(bytes, bytes, option) as unknown as Memory
+}
+
+const methods: Memory & ThisType<{ left: number; bytes: number; option: string; name: string | undefined }> = {
+  take(more) {
+    this.left -= more
+    if (this.left >= 0) return
+    const what = this.name === undefined ? 'the change' : show(this.name)
+    throw new DecodeError('limit', 0, `${what} to take at most ${this.bytes} bytes of memory (${this.option})`, 'more')
+  },
+  field(name) {
+    this.name = name
+  },
+}
+
+const MemoryRecord = /* @__PURE__ */ withPrototype(
+  class {
+    constructor(
+      public left: number,
+      readonly bytes: number,
+      readonly option: string,
+      public name: string | undefined = undefined,
+    ) {}
+  },
+  methods,
+)
 
 /** All releases accept messages of 16 MiB. This leaves room for headers. */
 export const messageBytesDefault = 16 * 1024 * 1024 - 64 * 1024

@@ -5,14 +5,13 @@
  */
 
 import { memoByIdentity } from '../../core/base/memo'
-import { countLeading } from '../../core/collections/search'
+import { countLeading } from '../../core/collections/arrays'
 import type { CarriedField, FieldKey } from '../../types/carried'
 import { carriedIn, combineCarried, compareFields, withCarried } from '../../types/carried'
 import { carriedField } from '../../types/carried-field'
 import type { AnyCrdt } from '../../types/contract'
-import { outlineOf } from '../../types/layout'
 import type { ProductState } from '../../types/product'
-import { isStruct } from '../../types/shape'
+import { isStruct, outlineOf } from '../../types/shape'
 
 /** A leaf field of a struct, or the whole state of any other type. */
 export interface LeafField {

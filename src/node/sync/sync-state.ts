@@ -12,9 +12,8 @@ import type { AnyCrdt } from '../../types/contract'
 import type { Assembly, Fragments, PartialFragment, PartProgress } from './fragments/fragment'
 import type { Outbox } from './outbox'
 import type { RangeAsker } from './ranges/range-comparison'
-import type { Barred, Copied } from './rejection'
 import { copyStream, type Draft, type Inbox, type OutStream, type SharedStream } from './stream'
-import type { PeerKnowledge, SyncView } from './sync'
+import type { Barred, Copied, PeerKnowledge, SyncView } from './sync'
 import type { MessageOf, SyncSession } from './sync-message'
 
 // A transfer serves a peer that the outbox cannot bring up to date.

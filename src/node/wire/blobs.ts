@@ -8,9 +8,9 @@ import { type ByteReader, readerLender } from '../../codec/byte-reader'
 import { concatBytes, partOfBytes } from '../../codec/byte-values'
 import { type ByteWriter, byteWriter } from '../../codec/byte-writer'
 import { checksum, putUint32, uint32At } from '../../codec/checksum'
-import { DecodeError } from '../../codec/decode-error'
 import { checkInput } from '../../codec/envelope'
 import type { Limits } from '../../codec/format'
+import { DecodeError } from '../../codec/format'
 
 export interface BlobWriter {
   readonly head: ByteWriter

@@ -4,12 +4,12 @@
  * A server "counts" unless it was emptied and may have forgotten a vote (see `server.ts`). An attempt needs a quorum of
  * servers that count, or else every server. "Healing" restores the key on an emptied server.
  */
-import { operationId } from '../../core/base/operation-id'
+import { operationId } from '../../core/base/outcome'
 import type { AcceptorAnswer, AcceptorAsk } from '../protocols/acceptor'
-import { type Ballot, ballotOf } from '../protocols/ballot'
+import { type Ballot, ballotOf } from '../protocols/acceptor'
 import { casPrepared } from '../protocols/cas-paxos'
 import { type AbortSignalLike, runOperation } from '../protocols/run-operation'
-import { counts } from '../systems/counts'
+import { counts } from '../systems/standard'
 import type { KvBackend } from './backend'
 import { type Cluster, deferred, pause } from './backend'
 import { type Markers, TooFewMarkers } from './markers'

@@ -4,7 +4,7 @@
  * A proposal that seemed to fail may still be the base of later ones. So each proposal has a number, which it stores
  * in the client's row of the register. The next proposal reads that row to learn which calls are already applied.
  */
-import { operationId } from '../../core/base/operation-id'
+import { operationId } from '../../core/base/outcome'
 import { applyOnce } from '../protocols/cas-state'
 import type { Register } from './record'
 

@@ -1,6 +1,6 @@
 /** Runs one client's calls on one key: attempts, backoff and taking turns, until no call is waiting. */
 
-import { isBelow, isSameBallot, noBallot } from '../protocols/ballot'
+import { isBelow, isSameBallot, noBallot } from '../protocols/acceptor'
 import { type Attempt, type AttemptListener, type Setback, startAttempt } from './attempt'
 import type { KvBackend } from './backend'
 import { type Cluster, deferred, timeoutError } from './backend'

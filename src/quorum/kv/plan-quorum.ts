@@ -3,9 +3,9 @@
 import { type Duration, duration } from '../../core/base/duration'
 import { availability, failuresTolerated } from '../estimates/availability'
 import { checkLatency, type Latency, latencySampler } from '../estimates/latency'
-import { ascending, quantileOf, type WarsLatencies } from '../estimates/wars'
+import { ascending, quantileOf, type WarsLatencies } from '../estimates/staleness'
 import { checkNumber, checkThat, checkWhole } from '../systems/checks'
-import { counts } from '../systems/counts'
+import { counts } from '../systems/standard'
 
 /** The round-trip time of one request to a server, or the four one-way latencies that `staleness` takes. */
 export type ServerLatency = Latency | WarsLatencies

@@ -7,8 +7,7 @@
 import { checkValue } from '../../codec/check-value'
 import { withBytes, withoutBytes } from '../../codec/json-bytes'
 import { show } from '../../core/base/error'
-import { type AcceptorState, acceptor } from '../protocols/acceptor'
-import { ballotOf } from '../protocols/ballot'
+import { type AcceptorState, acceptor, ballotOf } from '../protocols/acceptor'
 import type { CasRow, CasState } from '../protocols/cas-state'
 
 /** A register whose value is JSON text, so that no two callers share an object. */

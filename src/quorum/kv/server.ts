@@ -8,8 +8,7 @@
  * missing or provisional record counts only if the server's marker, read afterwards, vouches for it. A confirmed record
  * counts by itself. Only the client that wrote a provisional text confirms it, so that text cannot be written again.
  */
-import { type AcceptorAnswer, type AcceptorAsk, acceptor } from '../protocols/acceptor'
-import { type Ballot, isBelow, noBallot } from '../protocols/ballot'
+import { type AcceptorAnswer, type AcceptorAsk, acceptor, type Ballot, isBelow, noBallot } from '../protocols/acceptor'
 import type { KvBackend } from './backend'
 import type { Markers } from './markers'
 import { decodeRecord, encodeRecord, isConfirmed, type KvRecord, type Register, recordKey } from './record'

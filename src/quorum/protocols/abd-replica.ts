@@ -4,7 +4,7 @@
  * It also remembers the ids of some overwritten writes, which proves that an `unknown` write took effect. A missing id
  * proves nothing.
  */
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import type { ReplicaFunction } from './operation'
 import { firstTag, isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
 

@@ -6,12 +6,22 @@
  * docs/internals/quorum.md explains why, and how a write is resumed.
  */
 
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import type { Configuration } from '../systems/configuration'
 import type { AbdAnswer, AbdAsk } from './abd-replica'
 import { failureOf, type Operation } from './operation'
-import { type Round, roundOf, setOf } from './round'
-import { broadcast, giveUp, type RoundRun, type Rounds, roundStep, succeed, type Transition } from './rounds'
+import {
+  broadcast,
+  giveUp,
+  type Round,
+  type RoundRun,
+  type Rounds,
+  roundOf,
+  roundStep,
+  setOf,
+  succeed,
+  type Transition,
+} from './rounds'
 import { isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
 
 // The two phases of a register operation: query a read quorum, then store the result on a write quorum.

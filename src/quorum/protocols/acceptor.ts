@@ -1,6 +1,31 @@
 /** The replica of CASPaxos. It promises to reject smaller ballots, and treats the value as opaque. */
-import { type Ballot, isBelow, isSameBallot, noBallot } from './ballot'
+
 import type { ReplicaFunction, Replied } from './operation'
+
+// Ballots order all proposals, and the larger one wins. A ballot identifies one value only because proposer names are
+// unique.
+
+/** A proposal number of CASPaxos, ordered by counter and then by proposer in UTF-16 code units. */
+export interface Ballot {
+  readonly counter: number
+  readonly proposer: string
+}
+
+/** Below every ballot that is proposed. */
+export const noBallot: Ballot = /* @__PURE__ */ ballotOf(0, '')
+
+/** Creates all ballots, so that they share one hidden class. */
+export function ballotOf(counter: number, proposer: string): Ballot {
+  return { counter, proposer }
+}
+
+export function isBelow(a: Ballot, b: Ballot): boolean {
+  return a.counter < b.counter || (a.counter === b.counter && a.proposer < b.proposer)
+}
+
+export function isSameBallot(a: Ballot, b: Ballot): boolean {
+  return a.counter === b.counter && a.proposer === b.proposer
+}
 
 /** The state that an `acceptor` must persist. `accepted` is at most `promised`. */
 export interface AcceptorState<Value> {

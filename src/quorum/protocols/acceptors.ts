@@ -6,8 +6,16 @@
  * `cas-removal.ts` decides when to erase.
  */
 import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
-import { type AcceptorAnswer, type AcceptorAsk, type AcceptorState, acceptor } from './acceptor'
-import { type Ballot, isBelow, isSameBallot, noBallot } from './ballot'
+import {
+  type AcceptorAnswer,
+  type AcceptorAsk,
+  type AcceptorState,
+  acceptor,
+  type Ballot,
+  isBelow,
+  isSameBallot,
+  noBallot,
+} from './acceptor'
 import type { CasRow, CasState } from './cas-state'
 import type { ReplicaFunction } from './operation'
 import type { KeyedAsk } from './wrappers'

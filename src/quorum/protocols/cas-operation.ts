@@ -1,12 +1,12 @@
 /** The options, state and results of CASPaxos operations. `cas-proposal.ts` has their steps. */
-import type { Step } from '../../core/base/machine'
-import type { OperationId } from '../../core/base/operation-id'
+
+import type { OperationId } from '../../core/base/outcome'
+import type { Step } from '../../core/base/protocol'
 import type { QuorumSystem } from '../systems/quorums'
-import type { AcceptorAnswer, AcceptorAsk } from './acceptor'
-import type { Ballot } from './ballot'
+import type { AcceptorAnswer, AcceptorAsk, Ballot } from './acceptor'
 import type { CasChange, CasState } from './cas-state'
 import type { Operation, OperationEffect, OperationEvent } from './operation'
-import type { Round } from './round'
+import type { Round } from './rounds'
 
 /** State that one operation passes to the proposer's next one, to save a round trip. */
 export interface CasHint<Value> {

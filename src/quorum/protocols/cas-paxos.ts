@@ -6,15 +6,14 @@
  * left to the caller.
  */
 
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import type { AcceptorAnswer } from './acceptor'
-import { noBallot } from './ballot'
+import { noBallot } from './acceptor'
 import type { CasHint, CasOperation, CasOperationState, CasOptions, CasRun } from './cas-operation'
 import { proposer } from './cas-proposal'
 import type { CasChange, CasState } from './cas-state'
 import type { Operation } from './operation'
-import { roundOf } from './round'
-import { type Rounds, roundStep } from './rounds'
+import { type Rounds, roundOf, roundStep } from './rounds'
 
 /**
  * Returns a change for `casChange` that sets the value unconditionally.

@@ -1,11 +1,21 @@
 /** The steps of a CASPaxos proposer: prepare, accept, and retries after refusals and timeouts. */
 
 import type { AcceptorAnswer, AcceptorAsk } from './acceptor'
-import { type Ballot, ballotOf, isBelow, isSameBallot, noBallot } from './ballot'
+import { type Ballot, ballotOf, isBelow, isSameBallot, noBallot } from './acceptor'
 import { type CasAnswer, type CasOperationState, type CasRun, casStateWith } from './cas-operation'
 import { applyOnce, type CasState, emptyCasState } from './cas-state'
-import { backOffMs, counted, type Round, roundOf, setOf } from './round'
-import { broadcast, giveUp, type Rounds, succeed, type Transition } from './rounds'
+import {
+  backOffMs,
+  broadcast,
+  counted,
+  giveUp,
+  type Round,
+  type Rounds,
+  roundOf,
+  setOf,
+  succeed,
+  type Transition,
+} from './rounds'
 
 type State<Value> = CasOperationState<Value>
 type Next<Value, Result> = Transition<State<Value>, CasAnswer<Value, Result>>

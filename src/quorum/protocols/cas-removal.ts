@@ -5,15 +5,14 @@
  * register, unless it has accepted something since. The floor in `acceptors.ts` makes the second step invisible.
  */
 
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import { pairOf, quorumsOf } from '../systems/quorums'
 import type { RegisterAnswer, RegisterAsk } from './acceptors'
 import type { CasOperationState, CasOptions, CasRun } from './cas-operation'
 import { casOperation } from './cas-paxos'
 import { proposer } from './cas-proposal'
 import type { Operation } from './operation'
-import { roundOf } from './round'
-import { broadcast, giveUp, type Rounds, succeed } from './rounds'
+import { broadcast, giveUp, type Rounds, roundOf, succeed } from './rounds'
 
 type State<Value> = CasOperationState<Value>
 

@@ -4,7 +4,7 @@
  * A proposer or client that retries may find its own change in the register. So the register stores each writer's last
  * operation and its result beside the value. Reads are not recorded.
  */
-import { type OperationId, operationIdParts } from '../../core/base/operation-id'
+import { type OperationId, operationIdParts } from '../../core/base/outcome'
 
 /** The last operation of a writer. */
 export interface CasRow {

@@ -6,11 +6,20 @@
  * are bounded.
  */
 
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import type { QuorumSystem, Quorums } from '../systems/quorums'
 import type { Operation, ReplicaFunction } from './operation'
-import { type Round, roundOf, setOf } from './round'
-import { broadcast, giveUp, type Rounds, roundStep, succeed, type Transition } from './rounds'
+import {
+  broadcast,
+  giveUp,
+  type Round,
+  type Rounds,
+  roundOf,
+  roundStep,
+  setOf,
+  succeed,
+  type Transition,
+} from './rounds'
 
 /** A request to a `latticeReplica`. */
 export type LatticeAsk<Value> =

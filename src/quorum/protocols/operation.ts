@@ -5,10 +5,8 @@
  * can run concurrently, on a node or in a browser. Transport and storage are left to the caller.
  */
 
-import type { Machine } from '../../core/base/machine'
-import type { OperationId } from '../../core/base/operation-id'
-import type { Outcome } from '../../core/base/outcome'
-import type { Moment } from '../../core/base/protocol'
+import type { OperationId, Outcome } from '../../core/base/outcome'
+import type { Machine, Moment } from '../../core/base/protocol'
 
 /** An input to an `Operation`. */
 export type OperationEvent<Answer> = Moment &

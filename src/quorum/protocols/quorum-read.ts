@@ -1,6 +1,6 @@
 /** A quorum read: joins the values of a read quorum, and repairs stale replicas as the plan specifies. */
 
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import { quorumOperation } from './quorum-operation'
 import type { QuorumPlan } from './quorum-plan'
 import { requestAt, requestEnough, standIn } from './quorum-requests'

@@ -1,5 +1,5 @@
 /** A quorum write: sends a versioned value to all members, and waits for a write quorum. */
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import { quorumOperation, storeEverywhere } from './quorum-operation'
 import type { QuorumPlan } from './quorum-plan'
 import type { QuorumOperation, Work } from './quorum-state'

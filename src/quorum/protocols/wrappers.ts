@@ -1,6 +1,6 @@
 /** Wrappers that add epochs or keys to any protocol. */
 
-import type { Step } from '../../core/base/machine'
+import type { Step } from '../../core/base/protocol'
 import { type Champ, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { failureOf, type Operation, type OperationEffect, type OperationEvent, type ReplicaFunction } from './operation'
 

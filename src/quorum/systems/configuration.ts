@@ -12,8 +12,8 @@
 
 import { invariant, show } from '../../core/base/error'
 import { checkWhole } from './checks'
-import { joint } from './counts'
 import { type MemberSet, type QuorumRule, type QuorumSystem, systemOf } from './quorums'
+import { joint } from './standard'
 
 /** A quorum system with its epoch, a version number that grows when the members change. */
 export interface Configuration {

@@ -9,9 +9,9 @@
  * "Linearizable State Machine Replication of State-Based CRDTs without Logs" (PODC 2019) for joins.
  */
 
-import { bothRules } from './counts'
 import { disjointQuorums, intersects } from './intersection'
 import { type QuorumSystem, type Quorums, quorumsOf } from './quorums'
+import { bothRules } from './standard'
 
 /**
  * The consistency levels of quorums, from weakest to strongest. Each includes the previous ones, and "newer" is by

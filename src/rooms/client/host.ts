@@ -4,9 +4,17 @@ import type { BroadcastChannelLike, BroadcastChannelOptions } from '../../adapte
 import type { LivenessLocks } from '../../adapters/transport/liveness-lock'
 import { once } from '../../core/base/memo'
 import type { Storage } from '../../store/adapter'
-import { newName } from '../../store/persistence/own-name'
-import { type PageEvent, type PageEvents, pageEvents } from '../../store/persistence/page-events'
-import { type Clock, quietly, reportError, systemClock, systemRandom } from '../../store/platform'
+import { newName } from '../../store/persistence/identity'
+import {
+  type Clock,
+  type PageEvent,
+  type PageEvents,
+  pageEvents,
+  quietly,
+  reportError,
+  systemClock,
+  systemRandom,
+} from '../../store/platform'
 import type { AnyOptions } from './options'
 import type { RoomAddress } from './types'
 

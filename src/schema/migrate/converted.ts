@@ -3,14 +3,12 @@
 import { emptyContext } from '../../clocks/causal-context'
 import { replicaId } from '../../clocks/replica-id'
 import { checkValue } from '../../codec/check-value'
-import { isDate } from '../../codec/date-values'
-import { frozenMap } from '../../codec/frozen-map'
-import { isPlainObject, valuesEqual } from '../../codec/value'
+import { frozenMap, isDate, isPlainObject, valuesEqual } from '../../codec/value'
 import { InvariantError, show } from '../../core/base/error'
 import { type AnyCrdt, type Contribution, emitClear, type Scope, shownType } from '../../types/contract'
 import { facetsOf } from '../../types/facets'
-import { layoutOf, outlineOf } from '../../types/layout'
 import { refuse, storedValue } from '../../types/plain'
+import { layoutOf, outlineOf } from '../../types/shape'
 import { memoIfObject } from '../../views/view'
 import {
   copyInstead,

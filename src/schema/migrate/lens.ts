@@ -6,16 +6,14 @@
 import { valuesEqual } from '../../codec/value'
 import { InvariantError } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
-import { carriedIn } from '../../types/carried'
+import { carriedIn, sourceOf, type ViewSource, withSource } from '../../types/carried'
 import { carriedField } from '../../types/carried-field'
 import type { AnyCrdt, FacetsOf, Lens, Scope } from '../../types/contract'
-import { layoutOf } from '../../types/layout'
 import { readStruct, reconcilePart } from '../../types/plain'
 import { partScope } from '../../types/product'
 import { attempt, copyState } from '../../types/record-fields'
-import { isStruct } from '../../types/shape'
+import { isStruct, layoutOf } from '../../types/shape'
 import { editOf, type StructState, struct } from '../../types/struct'
-import { sourceOf, type ViewSource, withSource } from '../../types/view-source'
 import type { Guaranteed } from '../catalog'
 
 type Surface = Required<Pick<AnyCrdt, 'view' | 'edit' | 'facetsFrom'>>

@@ -3,9 +3,9 @@
  * used.
  */
 
-import type { OperationId } from '../../core/base/operation-id'
+import type { OperationId } from '../../core/base/outcome'
 import type { DataClass } from '../../node/node-message'
-import type { Grant } from '../connections/grant'
+import type { Grant } from '../connections/handshake'
 import type { Plan } from '../plan'
 
 /**

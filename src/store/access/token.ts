@@ -5,13 +5,13 @@
  * docs/security.md#sign-in-providers.
  */
 
-import { fromBase64Url, toBase64Url } from '../../codec/base64url'
+import { fromBase64Url, toBase64Url } from '../../codec/byte-values'
 import { type Duration, duration } from '../../core/base/duration'
 import { invariant, show } from '../../core/base/error'
-import type { Hello } from '../connections/hello'
-import type { Admission } from '../connections/link-events'
+import type { Hello } from '../connections/handshake'
+import type { Admission } from '../connections/link-options'
 import { checkNames } from '../options'
-import { isNameOf } from '../persistence/own-name'
+import { isNameOf } from '../persistence/identity'
 
 /** The claims of a token: the registered JWT claims, with times in seconds, and your own. */
 export interface TokenClaims {

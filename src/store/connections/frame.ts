@@ -8,7 +8,7 @@
  */
 import { partOfBytes } from '../../codec/byte-values'
 import { checksum, putUint32, uint32At } from '../../codec/checksum'
-import { DecodeError } from '../../codec/decode-error'
+import { DecodeError } from '../../codec/format'
 
 export type FrameKind = (typeof frameKinds)[number]
 

@@ -6,11 +6,11 @@
 
 import type { Connection } from '../adapter'
 import { isThenable } from '../context'
-import { roomNameIn } from '../persistence/own-room'
-import { encodeGrant, everything, type Grant, grantOf, isRefusal } from './grant'
-import type { Hello } from './hello'
+import { roomNameIn } from '../persistence/identity'
+import type { Hello } from './handshake'
+import { encodeGrant, everything, type Grant, grantOf, isRefusal } from './handshake'
 import type { Gate, Link } from './link'
-import type { Admission } from './link-events'
+import type { Admission } from './link-options'
 import type { NodeLinks } from './links'
 
 /** Without `authorize`, every peer is accepted, and only `permit` restricts it. */

@@ -7,18 +7,27 @@
  * to one peer.
  */
 
-import { DecodeError } from '../../codec/decode-error'
-import { escapeControls } from '../../core/base/escape'
+import { DecodeError } from '../../codec/format'
+import { escapeControls } from '../../core/base/log-text'
 import type { ConnectionCodec, Tables } from '../../node/wire/connection-codec'
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
-import { type OwnRoom, otherRoom } from '../persistence/own-room'
+import { Queue } from '../collections'
+import { type OwnRoom, otherRoom } from '../persistence/identity'
 import { afterTurn, soon } from '../platform'
-import { Queue } from '../queue'
 import { type FrameKind, FrameReader, FrameWriter, frameHeaderBytes, type Received } from './frame'
-import { checkedRoom, decodeGrant, decodeWelcome, encodeWelcome, type Grant, roomLengthMax } from './grant'
-import { decodeHello, encodeHello, type Hello, helloBytesMax } from './hello'
-import type { LinkEnd, LinkEvents, LinkedPeer } from './link-events'
-import type { LinksLimits } from './link-limits'
+import {
+  checkedRoom,
+  decodeGrant,
+  decodeHello,
+  decodeWelcome,
+  encodeHello,
+  encodeWelcome,
+  type Grant,
+  type Hello,
+  helloBytesMax,
+  roomLengthMax,
+} from './handshake'
+import type { LinkEnd, LinkEvents, LinkedPeer, LinksLimits } from './link-options'
 import { type Later, OutboundQueue, slowBytes } from './outbound-queue'
 import type { PendingPeer } from './pending-peers'
 

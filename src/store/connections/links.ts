@@ -7,9 +7,9 @@
  */
 
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
-import { FewMap, FewSet } from '../few'
+import { FewMap, FewSet } from '../collections'
 import { Link, type LinkOwner, type LinkSetup } from './link'
-import type { LinkEnd, LinkedPeer } from './link-events'
+import type { LinkEnd, LinkedPeer } from './link-options'
 import { PendingPeers } from './pending-peers'
 
 /** Processes the input of links round robin. Together they get `bytesMax` per turn of the event loop. */

@@ -7,7 +7,7 @@
  */
 import type { NodeMessage } from '../../node/node-message'
 import type { Connection } from '../adapter'
-import { Queue } from '../queue'
+import { Queue } from '../collections'
 
 /** A one-shot timer. */
 export interface Later {

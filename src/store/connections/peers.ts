@@ -4,22 +4,21 @@
  * Events wait in the inbound queue of `shell.ts`. `links.ts` manages the connections themselves.
  */
 
-import { DecodeError } from '../../codec/decode-error'
-import { type Limits, sizeMaxDefault } from '../../codec/format'
+import { DecodeError, type Limits, sizeMaxDefault } from '../../codec/format'
 import { explained } from '../../core/base/error'
 import type { NodeEffect } from '../../node/node-event'
 import type { NodeMessage } from '../../node/node-message'
 import type { ConnectionCodec } from '../../node/wire/connection-codec'
 import { type Access, deniedBy, hiddenOf } from '../access/access'
 import type { Connection, TransportHost } from '../adapter'
-import { FewMap, FewSet, setNewest } from '../few'
+import { FewMap, FewSet, setNewest } from '../collections'
 import type { StoreHost } from '../host'
 import { NotLoadedError } from '../lazy'
 import type { StoreLimits } from '../options'
 import type { OutsideEvent, Shell, ShellPeers } from '../shell'
-import { includes } from './grant'
+import { includes } from './handshake'
 import type { Link } from './link'
-import type { LinkEnd, LinkEvents, LinkedPeer } from './link-events'
+import type { LinkEnd, LinkEvents, LinkedPeer } from './link-options'
 import type { NodeLinks } from './links'
 
 /** The end of the last connection to a peer. */

@@ -3,7 +3,7 @@
  *
  * Each has a small allowance. Anything beyond it, such as long credentials, comes out of a shared budget.
  */
-import { FewMap } from '../few'
+import { FewMap } from '../collections'
 
 /** Counts the bytes that one peer sends before it is authorized. */
 export interface PendingPeer {

@@ -6,13 +6,13 @@
  */
 
 import { explained } from '../../core/base/error'
-import { escapeControls } from '../../core/base/escape'
+import { escapeControls } from '../../core/base/log-text'
 import type { Rejection } from '../access/rule-check'
 import type { Connection } from '../adapter'
-import { FewMap, FewSet } from '../few'
+import { FewMap, FewSet } from '../collections'
 import type { StoreOptions } from '../options'
 import { type Clock, logWarning, quietly } from '../platform'
-import type { LinkEnd } from './link-events'
+import type { LinkEnd } from './link-options'
 
 export interface RefusalsHost {
   readonly clock: Clock

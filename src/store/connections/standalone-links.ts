@@ -1,14 +1,13 @@
 /** The connection layer without a store, for testing transports. It is bundled only when used. */
 import { connectionCodec, lastShort } from '../../node/wire/connection-codec'
 import type { Connection, ConnectionHandlers } from '../adapter'
-import type { OwnRoom } from '../persistence/own-room'
+import type { OwnRoom } from '../persistence/identity'
 import { systemClock } from '../platform'
 import { repeating } from '../timers'
 import { gateOf, permit } from './gate'
-import type { Grant } from './grant'
-import type { Hello } from './hello'
-import type { Admission, LinkEvents, LinkedPeer } from './link-events'
-import { type LinksLimits, linkLimits } from './link-limits'
+import type { Grant, Hello } from './handshake'
+import type { Admission, LinkEvents, LinkedPeer } from './link-options'
+import { type LinksLimits, linkLimits } from './link-options'
 import { NodeLinks } from './links'
 import type { Later } from './outbound-queue'
 

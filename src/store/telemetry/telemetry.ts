@@ -17,7 +17,7 @@ import type {
 import * as api from '@opentelemetry/api'
 import { checkPeer } from '../../core/base/peer-version'
 import type { ObservedData, RefusalCause, RoomsStatus, StoreObserver } from '../observer'
-import type { StoreStatus } from '../status/status'
+import type { StoreStatus } from '../status'
 import { counterOf, gaugeOf, histogramOf, totalOf } from './instruments'
 
 /** The OpenTelemetry providers to write to. Default: the globally registered ones. */

@@ -1,5 +1,5 @@
 /** Array helpers that the sequence types share. */
-import { countLeading } from '../../core/collections/search'
+import { countLeading } from '../../core/collections/arrays'
 
 /**
  * Returns the indices of a longest strictly increasing subsequence: the most items that need not move. O(n log n).

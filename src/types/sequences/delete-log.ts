@@ -9,7 +9,7 @@
 import type { CollectedDots, Runs } from '../../clocks/causal-context'
 import { collectDot } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { withShapeKept } from '../../core/base/prototype'
+import { withShapeKept } from '../../core/base/objects'
 import {
   firstOf,
   itemsOf,

@@ -11,7 +11,7 @@ import { compareDots, type Dot } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { getOf } from '../../clocks/replica-map'
 import type { VersionVector } from '../../clocks/version-vector'
-import { countLeading, spliced } from '../../core/collections/search'
+import { countLeading, spliced } from '../../core/collections/arrays'
 import { sameItems } from './arrays'
 import { type Content, concatenated } from './span'
 

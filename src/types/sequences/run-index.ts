@@ -5,7 +5,7 @@
  * appending a run is O(1) and does not affect older versions. A late run is inserted into a copy of its chunk. Run
  * lengths are kept in the span tree, not here.
  */
-import { countLeading } from '../../core/collections/search'
+import { countLeading } from '../../core/collections/arrays'
 import type { Run } from './run'
 
 /** Runs by ascending start. */

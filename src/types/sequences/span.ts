@@ -1,7 +1,7 @@
 /**
  * Spans: visible or deleted pieces of one run, with their content.
  */
-import { withShapeKept } from '../../core/base/prototype'
+import { withShapeKept } from '../../core/base/objects'
 import type { Run } from './run'
 
 /** The content of a sequence: a string, or an array with an entry for each element. */

@@ -25,7 +25,7 @@ import {
 } from '../../clocks/replica-map'
 import type { VersionVector } from '../../clocks/version-vector'
 import { sharedBy } from '../../core/base/memo'
-import { withShapeKept } from '../../core/base/prototype'
+import { withShapeKept } from '../../core/base/objects'
 import type { Sorted } from '../../core/collections/sorted'
 import {
   collectDeleted,

@@ -11,7 +11,7 @@ import {
 } from '../../clocks/causal-context'
 import { compareDots } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
-import { countLeading, spliced } from '../../core/collections/search'
+import { countLeading, spliced } from '../../core/collections/arrays'
 import { type Editor, edit, logIn, markDeleted, replacePart } from './editor'
 import { findRun, nextStart } from './run-index'
 import type { Content, Span } from './span'

@@ -1,15 +1,52 @@
 /** Recognizes common changes whose undo cannot restore rejected content, which saves a trial undo. */
 
+import type { CausalContext } from '../../clocks/causal-context'
 import { countReplicas, everyReplica } from '../../clocks/replica-map'
 import type { AnyCrdt } from '../contract'
 import type { CounterState } from '../counter-rows'
-import { type DotFun, isLive } from '../dot-fun'
+import { type DotFun, emptyDotFun, isLive } from '../dot-fun'
 import type { Row } from '../row-marks'
+import { hasDot } from '../sequences/dots'
 import { isEmptyTree } from '../sequences/span-tree'
 import type { SequenceState } from '../sequences/state'
 import { isStruct } from '../shape'
 import { isRow } from './rows'
-import { cellOf, isCounter, isDotStore, isSequence, itemTypeOf, somePart } from './structure'
+import {
+  cellOf,
+  hasParts,
+  isCounter,
+  isDotStore,
+  isSequence,
+  itemTypeOf,
+  joinDeltas,
+  mapParts,
+  somePart,
+} from './structure'
+
+// Tracks the pending writes to registers that keep only their winner, such as `register`. A concurrent write erases a
+// rejected one there without a trace, but the undo history of the next writer still has it.
+
+const keepsOnlyWinner = (type: AnyCrdt): boolean => type.bottom === emptyDotFun() && !isDotStore(type)
+
+function writesIn(type: AnyCrdt, state: unknown): unknown {
+  return keepsOnlyWinner(type) ? state : hasParts(type) ? mapParts(type, state, [], writesIn) : type.bottom
+}
+
+/** Returns true if a delta writes to such a register. */
+export function hasPlainWrites(type: AnyCrdt, delta: unknown): boolean {
+  return keepsOnlyWinner(type) || somePart(type, delta, [], hasPlainWrites)
+}
+
+/** Adds the writes of a delta to the last ones, which start as `type.bottom`. */
+export function withLastWrites(type: AnyCrdt, last: unknown, delta: unknown): unknown {
+  return joinDeltas(type, last, writesIn(type, delta))
+}
+
+/** Returns true if a delta writes to a register whose last write was rejected. */
+export function replacesVoidWrite(type: AnyCrdt, delta: unknown, last: unknown, voids: CausalContext): boolean {
+  if (keepsOnlyWinner(type)) return (last as DotFun<unknown>).some(dot => hasDot(voids, dot))
+  return somePart(type, delta, [last], (child, part, [before]) => replacesVoidWrite(child, part, before, voids))
+}
 
 /**
  * Returns true if a delta only inserts, counts, or writes where it replaces nothing in either version. Its undo

@@ -6,8 +6,7 @@
  */
 
 import { isOdd, lengths } from '../causal-length-set'
-import type { AnyCrdt, State } from '../contract'
-import type { RebaseOf } from '../rejectable'
+import type { AnyCrdt, RebaseOf, State } from '../contract'
 import type { SequenceState } from '../sequences/state'
 import { isBounded, rebaseBounded, rebaseCounter } from './counters'
 import { rebaseDotStore, withoutRejected } from './dot-stores'

@@ -8,8 +8,7 @@ import { type Json, valuesEqual } from '../../codec/value'
 import { type AnyCrdt, emitClear } from '../contract'
 import type * as lattices from '../lattice'
 import type { Lattice } from '../lattice'
-import { isFieldName, recordOutline } from '../layout'
-import { shapeOf } from '../shape'
+import { isFieldName, recordOutline, shapeOf } from '../shape'
 import { openStruct } from '../struct'
 
 /** The types that can be made without an argument. */

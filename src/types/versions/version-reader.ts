@@ -9,8 +9,8 @@ import { show } from '../../core/base/error'
 import { hashKey } from '../../core/collections/key'
 import { admitCarried, type CarriedField, compareFields, type FieldKey, withCarried } from '../carried'
 import type { AnyCrdt, FieldReader, Schemas, VersionReader } from '../contract'
-import { isFieldName, type Layout, outlineOf, outlineText, recordDepthMax, recordOutline } from '../layout'
 import { dateField, namedMark } from '../named-fields'
+import { isFieldName, type Layout, outlineOf, outlineText, recordDepthMax, recordOutline } from '../shape'
 import { declaredField, readOpen, refuseUnknown, type StructState } from '../struct'
 
 /**

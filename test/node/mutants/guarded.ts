@@ -3,7 +3,7 @@
 import { valuesEqual } from '../../../src/codec/value'
 import type { StrongAsk, StrongMessage } from '../../../src/guarantees/strong/messages'
 import type { StrongAcceptor } from '../../../src/guarantees/strong/state'
-import { isBelow } from '../../../src/quorum/protocols/ballot'
+import { isBelow } from '../../../src/quorum/protocols/acceptor'
 import type { NodeEvent, NodeMachine, NodeState } from '../support/full-node'
 import { attacking, guardedMembers, isReader } from '../support/guarded'
 import type { ClusterMachine, ClusterOptions } from '../support/node-cluster'

@@ -2,7 +2,7 @@
 
 import { operationId, operationIdParts, type ReceiptState } from 'meldkit'
 import { writersRecord } from '../../../src/node/replicated/handover'
-import { receiptIn } from '../../../src/node/replicated/receipts'
+import { receiptIn } from '../../../src/node/status'
 import type { NodeEffect } from '../support/full-node'
 import { handing } from '../support/handing'
 import type { ClusterEvent, ClusterMachine, ClusterOptions, Parts } from '../support/node-cluster'

@@ -4,7 +4,7 @@ import { emptyReplicaMap } from 'meldkit'
 import { tokenIn } from '../../../src/guarantees/session/frontier'
 import { tokenOf } from '../../../src/schema/fields/session-token'
 import type { ClientOptions } from '../support/client-cluster'
-import { guaranteeCheckers } from '../support/judges'
+import { guaranteeCheckers } from '../support/guarantee-checkers'
 
 export interface SessionMutant extends ClientOptions {
   readonly name: string

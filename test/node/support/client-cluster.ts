@@ -20,7 +20,7 @@ import { checkedWire } from './checked-wire'
 import { type ClientData, clientData, Last, type Policy } from './client-data'
 import type { NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
 import { node } from './full-node'
-import type { GuaranteeChecker } from './judges'
+import type { GuaranteeChecker } from './guarantee-checkers'
 import { connection } from './node-cluster'
 
 type ClientRequest = { readonly write: number } | { readonly read: true }

@@ -15,7 +15,7 @@ import { missingIn, tokenIn } from '../../../src/guarantees/session/frontier'
 import type { FieldState } from '../../../src/guarantees/weak/state'
 import { shownOf } from '../../../src/guarantees/weak/state'
 import type { DataClass } from '../../../src/node/node-message'
-import { receiptIn } from '../../../src/node/replicated/receipts'
+import { receiptIn } from '../../../src/node/status'
 import type { NodeOptions, NodeRequest, NodeState } from './full-node'
 
 /** All guarantees share one type, so that they differ only in their promise. */

@@ -16,10 +16,9 @@ import {
   view,
 } from 'meldkit'
 import { hasSeen } from '../../../src/clocks/causal-context'
-import { fieldSet } from '../../../src/node/field-set'
+import { fieldSet, withoutFields } from '../../../src/node/field-set'
 import type { DataClass } from '../../../src/node/node-message'
 import { shownOf } from '../../../src/node/outbox/context'
-import { withoutFields } from '../../../src/node/replicated/without-fields'
 import { type connections, dataClasses } from './connections'
 
 const common = { likes: pnCounter(), note: text(), tasks: orMap(struct({ votes: pnCounter() })) }

@@ -18,7 +18,7 @@ import {
 import { casRegisterModel, checkLinearizable } from 'meldkit/check'
 import { type FaultKind, type Scenario, usualFaults } from 'meldkit/simulate'
 import type { NodeReply } from '../../../src/node/node-event'
-import { receiptIn } from '../../../src/node/replicated/receipts'
+import { receiptIn } from '../../../src/node/status'
 import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
 import { Causal, Eventual, plainReply, type Request, requestOf, type State } from './cluster-request'

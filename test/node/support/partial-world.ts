@@ -2,9 +2,8 @@
 // Every word names its field, so that messages can be searched for leaks.
 
 import { addWinsSet, encode, lwwMap, openStruct, text, view } from 'meldkit'
-import { fieldSet } from '../../../src/node/field-set'
+import { fieldSet, withoutFields } from '../../../src/node/field-set'
 import { shownOf } from '../../../src/node/outbox/context'
-import { withoutFields } from '../../../src/node/replicated/without-fields'
 import type { NodeMachine } from './full-node'
 import { asClient } from './full-node'
 import { type Network, network, textOf } from './pair'

@@ -18,7 +18,7 @@ import { lossy } from '../../support/lossy'
 import { checkedWire } from './checked-wire'
 import type { NodeEvent, NodeMachine, NodeMessage, NodeState } from './full-node'
 import { node } from './full-node'
-import type { AgeBound } from './judges'
+import type { AgeBound } from './guarantee-checkers'
 
 const times = { expireMs: 400, gatherMs: 5, writersMax: 100 }
 /** Presence, a register, and positions that are never refreshed. */

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { WebSocket } from 'ws'
 import { FrameReader, FrameWriter } from '../../../src/store/connections/frame'
-import { encodeHello, type Hello } from '../../../src/store/connections/hello'
+import { encodeHello, type Hello } from '../../../src/store/connections/handshake'
 import type { NodeMessage } from '../../node/support/full-node'
 import { decodeMessage, encodeMessage } from '../../node/support/full-node'
 

@@ -3,8 +3,7 @@
 
 import { ok } from 'meldkit'
 import { usualFaults } from 'meldkit/simulate'
-import { acceptor } from '../../../src/quorum/protocols/acceptor'
-import { type Ballot, isBelow, isSameBallot } from '../../../src/quorum/protocols/ballot'
+import { acceptor, type Ballot, isBelow, isSameBallot } from '../../../src/quorum/protocols/acceptor'
 import type { CasAnswer, CasEffect, CasEvent, CasStep } from '../../../src/quorum/protocols/cas-operation'
 import { isDeep } from '../../support/depth'
 import {

@@ -1,13 +1,13 @@
 // Mutants of the removal of CASPaxos registers. The floor is an acceptor's summary of its erased registers.
 
 import { champGet } from '../../../src/core/collections/champ'
+import { ballotOf, isBelow } from '../../../src/quorum/protocols/acceptor'
 import {
   type AcceptorFloor,
   type AcceptorsState,
   acceptors,
   type RegisterAsk,
 } from '../../../src/quorum/protocols/acceptors'
-import { ballotOf, isBelow } from '../../../src/quorum/protocols/ballot'
 import { casRemove } from '../../../src/quorum/protocols/cas-removal'
 import type { OperationEffect } from '../../../src/quorum/protocols/operation'
 import type { RemovalClusterOptions, RemovalReplica } from '../support/removal-cluster'

@@ -18,8 +18,8 @@ import {
   fencedOperation,
   fencedReplica,
 } from '../../../src/quorum/protocols/wrappers'
-import { joint } from '../../../src/quorum/systems/counts'
 import type { QuorumSystem } from '../../../src/quorum/systems/quorums'
+import { joint } from '../../../src/quorum/systems/standard'
 import { type Cas, changeOf } from './cas-cluster'
 import { type HostMessage, type HostState, host } from './host'
 import { resuming } from './resuming'

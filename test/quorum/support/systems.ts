@@ -1,7 +1,7 @@
 // Quorums by count, majorities if left out.
 
-import { counts } from '../../../src/quorum/systems/counts'
 import type { QuorumSystem } from '../../../src/quorum/systems/quorums'
+import { counts } from '../../../src/quorum/systems/standard'
 
 export function counted(members: readonly string[], read?: number, write?: number): QuorumSystem {
   const majority = Math.floor(members.length / 2) + 1

@@ -13,8 +13,8 @@ import { memoByIdentity } from '../../../core/base/memo'
 import { type AnyChamp, champNode, childAt, dataLength } from '../../../core/collections/champ'
 import type { Scalar } from '../../../core/collections/key'
 import type { AnyCrdt } from '../../../types/contract'
-import { layoutOf } from '../../../types/layout'
 import { namedForm } from '../../../types/named-fields'
+import { layoutOf } from '../../../types/shape'
 import { leafFieldsOf, leafId, nonEmptyLeaves } from '../leaf-fields'
 
 /** 64 bits as two halves. */

@@ -2,7 +2,7 @@
 
 import type { Limits } from '../../../codec/format'
 import { type AnyChamp, champDelete, champEntries, champOf, champSet } from '../../../core/collections/champ'
-import { champUnder } from '../../../core/collections/champ-part'
+import { champUnder } from '../../../core/collections/champ-join'
 import type { Scalar } from '../../../core/collections/key'
 import { decode } from '../../../replica/encode'
 import { type Delta, deltaOf } from '../../../replica/replica'

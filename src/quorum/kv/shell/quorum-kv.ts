@@ -1,5 +1,5 @@
 /** `quorumKv` with this machine's clock, timers and random ids. */
-import { toBase64Url } from '../../../codec/base64url'
+import { toBase64Url } from '../../../codec/byte-values'
 import type { Json } from '../../../codec/value'
 import type { KvBackend } from '../backend'
 import { kvClient, type QuorumKv, type QuorumKvOptions } from '../client'

@@ -6,10 +6,9 @@
 
 import { textOf } from '../../../codec/plain'
 import { isPlainObject, valuesEqual } from '../../../codec/value'
-import { countLeading } from '../../../core/collections/search'
-import { mayCarry } from '../../carried'
+import { countLeading } from '../../../core/collections/arrays'
+import { hiddenIn, mayCarry, sourceOf } from '../../carried'
 import type { AnyCrdt, KeyOf } from '../../contract'
-import { hiddenIn, sourceOf } from '../../view-source'
 import { longestIncreasing, pushTo } from '../arrays'
 import { replacements } from '../myers'
 import type { PieceHint, Trace } from './list-pieces'

@@ -1,13 +1,12 @@
 /** Reconcile, undo and `why` for lists of nested CRDTs. */
 
 import type { Dot } from '../../../clocks/dot'
-import { mayCarry } from '../../carried'
+import { hiddenIn, mayCarry } from '../../carried'
 import type { AnyCrdt, Facets, FacetsOf, KeyOf, Restored, Scope } from '../../contract'
-import { isBuiltOn } from '../../facets-rows'
+import { isBuiltOn } from '../../facets-shared'
 import { reconcilePart, refuse } from '../../plain'
 import { attempt, copyState, hasRemovable } from '../../record-fields'
 import { showsSame } from '../../shows-same'
-import { hiddenIn } from '../../view-source'
 import { isIndex } from '../arrays'
 import { openRevocation, revivalAt, revocationIn } from '../revival'
 import { dotAtIndex, mapVisible, type Node } from '../span-tree'

@@ -1,8 +1,8 @@
 /** The `list` factory, which picks the implementation for plain values or for nested CRDTs. */
 
 import type { Json } from '../../../codec/value'
-import { conflictRule, type RowOptions } from '../../conflict-rule'
 import { type AnyCausalCrdt, type AnyCrdt, checkType } from '../../contract'
+import { conflictRule, type RowOptions } from '../../row-marks'
 import { type ListOf, listOfChildren } from './list-of'
 import { type List, listOfValues } from './list-values'
 import { type MovableListOf, movableList } from './movable-list'

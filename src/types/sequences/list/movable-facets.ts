@@ -15,8 +15,7 @@ import {
   liveEntries,
   removeLive,
 } from '../../dot-fun'
-import { isBuiltOn, isRevocation, keepingNames, revokeDeletion } from '../../facets-rows'
-import { holds } from '../../facets-shared'
+import { holds, isBuiltOn, isRevocation, keepingNames, revokeDeletion } from '../../facets-shared'
 import { reconcilePart, refuse } from '../../plain'
 import { attempt, copyState } from '../../record-fields'
 import { isCreated, isPresent, marksOf, type Row } from '../../row-marks'

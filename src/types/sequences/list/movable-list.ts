@@ -5,11 +5,10 @@
 import { checkValue } from '../../../codec/check-value'
 import type { Json } from '../../../codec/value'
 import { attached } from '../../../core/base/attached'
+import { isWorthPatching, patchedArray } from '../../../core/collections/arrays'
 import { champGet } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
-import { isWorthPatching, patchedArray } from '../../../core/collections/patched-array'
 import { unsharedItems } from '../../../core/collections/sorted'
-import { type ConflictRule, conflictRule, type RowOptions } from '../../conflict-rule'
 import {
   type AnyCausalCrdt,
   type Crdt,
@@ -21,6 +20,7 @@ import {
 } from '../../contract'
 import { dotEntry } from '../../dot-fun'
 import { lwwRegister } from '../../lww-register'
+import { type ConflictRule, conflictRule, type RowOptions } from '../../row-marks'
 import { checkIndex, checkRange, type Extending } from './list-edit'
 import { keysOfValue } from './list-view'
 import {

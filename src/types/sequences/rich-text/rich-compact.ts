@@ -9,8 +9,8 @@
 
 import type { CausalContext } from '../../../clocks/causal-context'
 import { type Dot, dotText } from '../../../clocks/dot'
+import { countLeading } from '../../../core/collections/arrays'
 import { champDelete } from '../../../core/collections/champ'
-import { countLeading } from '../../../core/collections/search'
 import { compactSequence } from '../compact'
 import { isSettled } from '../dots'
 import type { Extent } from './mark-layout'

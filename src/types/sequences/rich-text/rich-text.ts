@@ -2,7 +2,7 @@
 
 import { InvariantError, show } from '../../../core/base/error'
 import { memoByIdentity } from '../../../core/base/memo'
-import { champSlice } from '../../../core/collections/champ-part'
+import { champSlice } from '../../../core/collections/champ-join'
 import type { Crdt, Cutting } from '../../contract'
 import { productParts } from '../../product'
 import { textCutting } from '../cut'

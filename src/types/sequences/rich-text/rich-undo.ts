@@ -7,8 +7,8 @@
  */
 
 import { compareDots, dotText } from '../../../clocks/dot'
+import { countLeading } from '../../../core/collections/arrays'
 import { eachDifference } from '../../../core/collections/champ-diff'
-import { countLeading } from '../../../core/collections/search'
 import type { Restored, Scope } from '../../contract'
 import { isLive } from '../../dot-fun'
 import { dotAtIndex } from '../span-tree'

@@ -4,9 +4,8 @@
 
 import { type Json, valuesEqual } from '../../../codec/value'
 import { type BTree, type BTreeNode, bTree, bTreeGet, type Measure, treeOf } from '../../../core/collections/b-tree'
-import { rootOf } from '../../../core/collections/b-tree-node'
+import { rootOf, spliceNode } from '../../../core/collections/b-tree-node'
 import { bTreeSearch, type Found } from '../../../core/collections/b-tree-search'
-import { spliceNode } from '../../../core/collections/b-tree-splice'
 import { lazyArray } from '../../../core/collections/lazy-array'
 import { viewText } from '../text/text'
 import { textBetween } from '../text/text-value'

@@ -6,7 +6,7 @@
 
 import type { ReplicaId } from '../../../clocks/replica-id'
 import type { Writer } from '../../../codec/format'
-import { withPrototype } from '../../../core/base/prototype'
+import { withPrototype } from '../../../core/base/objects'
 import { firstOf } from '../../../core/collections/sorted'
 import { textContent } from '../content'
 import { type Deletion, deletionsOf } from '../delete-log'

@@ -9,7 +9,7 @@
 import type { ReplicaId } from '../../../clocks/replica-id'
 import { setOf } from '../../../clocks/replica-map'
 import { heapPart } from '../../../core/base/heap-size'
-import { withPrototype } from '../../../core/base/prototype'
+import { withPrototype } from '../../../core/base/objects'
 import { addDeletion, append, type Deletion, deletionOf, grow } from '../delete-log'
 import { edit, finish, insertAtStart, putSpan, spanAfterPath } from '../editor'
 import { right } from '../run'

@@ -6,21 +6,22 @@ import { dotText } from '../../../clocks/dot'
 import { InvariantError, show } from '../../../core/base/error'
 import { bTreeGet, bTreeSize } from '../../../core/collections/b-tree'
 import { champGet, champSingle, champUpdate, emptyChamp } from '../../../core/collections/champ'
-import { type ConflictRule, marking } from '../../conflict-rule'
 import { type AnyCausalCrdt, type Crdt, emitClear, type Scope } from '../../contract'
 import { dotEntry, removeLive, replacing } from '../../dot-fun'
 import { keyScope } from '../../dot-map'
 import { partScope } from '../../product'
+import { type ConflictRule, marking } from '../../row-marks'
 import { isIndex } from '../arrays'
-import { isWithin, parentIn } from './tree-log'
 import { isKeepMark, keepMark, type Moves, makeMove, type NodeId, type Op, type ParentRef } from './tree-moves'
 import type { Position, positionBetween } from './tree-position'
 import {
   childrenOf,
   indexIn,
   isVisible,
+  isWithin,
   moveOf,
   movesIn,
+  parentIn,
   rowOf,
   type Shape,
   type Shapes,

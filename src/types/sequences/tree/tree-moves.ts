@@ -17,9 +17,9 @@ import {
   emptyDotFun,
   hasLive,
   isLive,
+  joinLongDotFuns,
   removeLive,
 } from '../../dot-fun'
-import { joinLongDotFuns } from '../../long-dot-fun'
 import { makeStep, type Position, type Step } from './tree-position'
 
 /** The id of a tree node, such as `3@alice`. */

@@ -11,15 +11,24 @@ import { bTreeBisect } from '../../../core/collections/b-tree-search'
 import { champGet } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import type { FacetsOf, Restored, Scope } from '../../contract'
-import { isBuiltOn, keepingNames } from '../../facets-rows'
-import { holds } from '../../facets-shared'
+import { holds, isBuiltOn, keepingNames } from '../../facets-shared'
 import { copyState } from '../../record-fields'
 import { dotOnly } from '../dots'
 import { contentScope, deleteNode, placeBetween, removeMoves, type TreeKind } from './tree-edit'
-import { isWithin, parentIn } from './tree-log'
 import { compareMoves, compareOps, isKeepMark, type NodeId, type Op } from './tree-moves'
 import { comparePositions, positionAfter } from './tree-position'
-import { childrenOf, indexIn, isVisible, moveOf, movesIn, rowOf, type Shape, type TreeState } from './tree-shape'
+import {
+  childrenOf,
+  indexIn,
+  isVisible,
+  isWithin,
+  moveOf,
+  movesIn,
+  parentIn,
+  rowOf,
+  type Shape,
+  type TreeState,
+} from './tree-shape'
 
 /** Undoes those effects of a change that have not been overridden since. */
 export function undoTree(

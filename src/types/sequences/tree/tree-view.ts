@@ -1,12 +1,11 @@
 /** The value of a tree: frozen objects. Only changed nodes and their ancestors are rebuilt for a new version. */
 
+import { isWorthPatching, patchedArray } from '../../../core/collections/arrays'
 import { bTreeSize } from '../../../core/collections/b-tree'
 import { type Champ, champGet, champUpdate, emptyChamp } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
-import { isWorthPatching, patchedArray } from '../../../core/collections/patched-array'
 import type { AnyCausalCrdt } from '../../contract'
 import { pushTo, sameItems } from '../arrays'
-import { type Placed, parentIn } from './tree-log'
 import type { NodeId, Op, ParentRef } from './tree-moves'
 import {
   type Children,
@@ -15,6 +14,8 @@ import {
   isVisible,
   makeShapes,
   moveOf,
+  type Placed,
+  parentIn,
   type Replay,
   rowOf,
   type Shape,

@@ -6,7 +6,6 @@ import { type CausalContext, emptyContext } from '../../../clocks/causal-context
 import { compareDots, dotText } from '../../../clocks/dot'
 import { bTreeSize } from '../../../core/collections/b-tree'
 import { type Champ, champEach, champEntries, champGet, champUpdate } from '../../../core/collections/champ'
-import { type ConflictRule, conflictRule, type RowOptions } from '../../conflict-rule'
 import {
   type AnyCausalCrdt,
   type Contribution,
@@ -22,14 +21,25 @@ import {
 import { liveEntries } from '../../dot-fun'
 import { dotMapParts } from '../../dot-map'
 import { productParts } from '../../product'
+import { type ConflictRule, conflictRule, type RowOptions } from '../../row-marks'
 import { pushTo, sameItems } from '../arrays'
 import { isSettled, without } from '../dots'
 import { type TreeEdit, type TreeKind, treeEdit } from './tree-edit'
-import { opsOf, parentIn, placedBy, replay } from './tree-log'
 import { isNodeId, type Move, movesType, type NodeId, type Op, type ParentRef, topFinder } from './tree-moves'
 import { positionBetween } from './tree-position'
 import { reconcileTree } from './tree-reconcile'
-import { isVisible, movesIn, type Replay, rowOf, type TreeSlot, type TreeState } from './tree-shape'
+import {
+  isVisible,
+  movesIn,
+  opsOf,
+  parentIn,
+  placedBy,
+  type Replay,
+  replay,
+  rowOf,
+  type TreeSlot,
+  type TreeState,
+} from './tree-shape'
 import { undoTree } from './tree-undo'
 import { makeView, type TreeView } from './tree-view'
 

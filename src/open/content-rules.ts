@@ -1,0 +1,248 @@
+/**
+ * Rules about the content of fields. A server enforces them (`rules.ts`), and a client previews them on its own
+ * changes.
+ */
+
+import { isPlainObject } from '../codec/value'
+import { InvariantError, invariant, show } from '../core/base/error'
+import { eachDifference } from '../core/collections/champ-diff'
+import { contentOf, isMap, whyNoRows } from '../node/rows/fields'
+import type { Guaranteed } from '../schema/catalog'
+import {
+  type Preview,
+  type PreviewHost,
+  type Rejection,
+  type RuledChange,
+  type Rules,
+  ruledChange,
+  type TimedChange,
+} from '../store/access/rule-check'
+import { refusePromise } from '../store/context'
+import { shownFields } from '../store/plan'
+import { behindView } from '../types/champ-view'
+import { fieldView, type Scope } from '../types/contract'
+import { looksSame } from '../types/looks-same'
+import { type StructState, scopeOf } from '../types/struct'
+import type { ChangedValues } from './store'
+
+/** The argument of a read rule. */
+export interface RowRead<Row, User> {
+  /** The `user` that `authorize` returned for the reader. */
+  readonly user: User
+  readonly key: string
+  readonly row: Row
+}
+
+/** The argument of a write rule. `before` is undefined for a new row, and `after` for a deleted one. */
+export interface RowChange<Row, User> extends RuledChange<Row | undefined, User> {
+  readonly key: string
+  /** The server's time, in milliseconds since 1970. */
+  readonly now: number
+}
+
+/**
+ * The rules for the rows of a map.
+ *
+ * @see docs/rows.md#rules-per-row
+ */
+export interface RowRules<Row, User> {
+  /** Returns true if a user may read a row. It must depend only on its argument. Default: all rows are readable. */
+  readonly read?: (row: RowRead<Row, User>) => boolean
+  /**
+   * Returns `true` to allow a change of a row, or the reason to reject it. Changing an existing row also needs `read`.
+   */
+  readonly write?: (change: RowChange<Row, User>) => boolean | string
+}
+
+/** @throws InvariantError `argument` */
+function checkRowRules(field: string, { type, guarantee }: Guaranteed, rules: object): void {
+  for (const [name, rule] of Object.entries(rules))
+    invariant((name === 'read' || name === 'write') && typeof rule === 'function', 'argument', () => {
+      return `rulesOf: the rules of ${field} must be the functions read and write, got ${show(name)} as ${show(rule)}.`
+    })
+  const isWritable = isMap(type) && guarantee !== 'weak'
+  const problem = 'read' in rules ? whyNoRows(type, guarantee) : isWritable ? undefined : 'it is not a map'
+  invariant(
+    problem === undefined,
+    'argument',
+    () => `rulesOf: ${field} cannot have these row rules, because ${problem}.`,
+  )
+}
+
+type Rows = ReadonlyMap<string, unknown>
+
+/** Returns the first answer of the rules about a change that is not `true`. */
+function answerOfRows(
+  { read, write }: RowRules<unknown, unknown>,
+  { guarantee }: Guaranteed,
+  change: TimedChange,
+): unknown {
+  const [before, after] = [change.before, change.after] as [Rows, Rows]
+  const old = behindView(before)
+  for (const [key, cell] of changedCells(before, after, guarantee === 'strong' || guarantee === 'quorum')) {
+    const was = before.get(key)
+    // A strong change replaces the whole cell, so it cannot show deleted content again.
+    const row = guarantee === 'strong' ? was : old && contentOf(old.show, key, cell)
+    if (row === undefined && change.isPartial) continue
+    // This comes first, because the reason of a write rule could quote the row.
+    if (read !== undefined && row !== undefined && read({ user: change.user, key, row }) !== true)
+      return 'There is no permission to change this row.'
+    if (write === undefined || (was === undefined && !after.has(key))) continue
+    const answer = write({
+      key,
+      before: was,
+      after: after.get(key),
+      get user() {
+        return change.user
+      },
+      get now() {
+        return change.now as number
+      },
+    })
+    if (answer !== true) return answer
+  }
+  return true
+}
+
+/**
+ * Returns the keys that a change has written, with their cells before it. A write that loses to a concurrent one counts
+ * too.
+ *
+ * @param mayBeCopies True if equal cells need not be identical, because the two versions may have been decoded
+ * separately.
+ */
+function changedCells(before: Rows, after: Rows, mayBeCopies: boolean): (readonly [key: string, cell: unknown])[] {
+  const [a, b] = [behindView(before), behindView(after)]
+  const cells = new Map<string, unknown>()
+  const isShared = a !== undefined && a.show === b?.show
+  if (isShared) eachDifference(a.map, b.map, (key, cell) => cells.set(key as string, cell))
+  else for (const key of [...before.keys(), ...after.keys()]) cells.set(key, undefined)
+  return [...cells].filter(([key]) => (isShared && !mayBeCopies) || !looksSame(before.get(key), after.get(key)))
+}
+
+/** Content rules by field name. A rule returns `true` to allow a change, or the reason to reject it. */
+export type FieldRules<S, User> = {
+  readonly [Name in keyof S]?: (change: RuledChange<Required<ChangedValues<S>>[Name], User>) => boolean | string
+}
+
+/** Rules by field name: a function for the whole field, or `{ read, write }` for each row of a map. */
+export type SchemaRules<S, User> = {
+  readonly [Name in keyof S]?:
+    | NonNullable<FieldRules<S, User>[Name]>
+    | (Required<ChangedValues<S>>[Name] extends ReadonlyMap<string, infer Row> ? RowRules<Row, User> : never)
+}
+
+type AnyRule = ((change: RuledChange<unknown, unknown>) => unknown) | RowRules<unknown, unknown>
+
+/**
+ * Declares rules that validate changes to fields. Pass them as `rules` to the server to enforce them, and to clients to
+ * fail early.
+ *
+ * @throws InvariantError `argument` if a rule is invalid, or its field is not in the schema.
+ *
+ * @example
+ * ```ts
+ * import { addWinsSet, eventual } from 'meldkit'
+ * import { open, rulesOf } from 'meldkit/store'
+ *
+ * const schema = { cart: eventual(addWinsSet<string>()) }
+ * const rules = rulesOf(schema, { cart: ({ after }) => after.size <= 1 || 'The cart is full' })
+ * const shop = await open(schema, { rules })
+ * shop.cart.change(cart => cart.add('milk'))
+ * shop.cart.change(cart => cart.add('tea')) // => throws rule
+ * ```
+ *
+ * @see docs/security.md#content-rules
+ */
+export function rulesOf<S extends object, User = unknown>(schema: S, rules: SchemaRules<S, User>): Rules<User> {
+  invariant(
+    isPlainObject(rules),
+    'argument',
+    () =>
+      'rulesOf: expected a function for each field, such as { cart: ({ after }) => after.size <= 50 }, ' +
+      `got ${show(rules)}.`,
+  )
+  const byField = new Map(Object.entries(rules) as [string, AnyRule][])
+  const declared = (field: string): Guaranteed => Reflect.get(schema, field) as Guaranteed
+  for (const [field, rule] of byField) {
+    invariant(Object.hasOwn(schema, field), 'argument', () => {
+      return `rulesOf: the schema has no field ${show(field)}. Its fields are ${Object.keys(schema).join(', ')}.`
+    })
+    invariant(typeof rule === 'function' || isPlainObject(rule), 'argument', () => {
+      return `rulesOf: the rule of ${field} must be a function, or { read, write } for a map, got ${show(rule)}.`
+    })
+    if (typeof rule !== 'function') checkRowRules(field, declared(field), rule)
+  }
+  const check: Rules<User>['check'] = (field, change) => {
+    const rule = byField.get(field)
+    if (rule === undefined) return undefined
+    const answer = typeof rule === 'function' ? rule(change) : answerOfRows(rule, declared(field), change)
+    refusePromise(
+      answer,
+      `The rule of ${field} returned a promise. Rules must be synchronous. ` +
+        'Load the data in authorize and return it in user.',
+    )
+    if (answer === true) return undefined
+    return typeof answer === 'string' && answer !== ''
+      ? answer.slice(0, reasonLengthMax)
+      : 'A rule forbids this change.'
+  }
+  const all = [...byField]
+  return Object.freeze<Rules<User>>({
+    check,
+    byField: new Map(all.map(([field, rule]) => [field, typeof rule === 'function' ? rule : Object.entries(rule)])),
+    readers: new Map(
+      all.flatMap(([field, rule]) => ('read' in rule && rule.read ? [[field, rule.read] as const] : [])),
+    ),
+    preview: (context, rejected) => previewOf(check, context, rejected),
+  })
+}
+
+/** A reason must fit into the message that carries it. */
+const reasonLengthMax = 500
+
+/**
+ * Ends a rule that asks for the server's time, or for the user before a server has named one. The server decides then.
+ */
+const onlyOnServer = Symbol('only on the server')
+
+function previewOf(reasonOf: Rules['check'], context: PreviewHost, rejected: (rejection: Rejection) => void): Preview {
+  const { plan, rights, options } = context
+  const user = (): unknown => {
+    if (rights.grant === undefined) throw onlyOnServer
+    return rights.grant.user
+  }
+  const now = (): number => {
+    throw onlyOnServer
+  }
+  const check: Preview['check'] = (field, before, after) => {
+    try {
+      const reason = reasonOf(field, ruledChange(user, before, after, now, options.onDemand?.includes(field)))
+      if (reason === undefined) return
+      const rejection: Rejection = { by: context.self(), data: [field], reason }
+      throw new InvariantError('rule', `${field}: ${reason}`, rejection)
+    } catch (error) {
+      if (error !== onlyOnServer) throw error
+    }
+  }
+  return {
+    check,
+    checked: (of, recipe) => edit => {
+      const scope: Scope<StructState> = Reflect.get(edit, scopeOf)
+      const before = scope.read()
+      const result = recipe(edit)
+      const after = scope.read()
+      for (const field of shownFields(plan.local)) {
+        if (field.of !== of || before[field.at] === after[field.at]) continue
+        const shown = (state: StructState) => () => fieldView(plan[of], state, field.at)
+        check(field.label, shown(before), shown(after))
+      }
+      return result
+    },
+    report(error) {
+      const isOfRule = error instanceof InvariantError && error.code === 'rule'
+      if (isOfRule) rejected(error.detail as Rejection)
+      return isOfRule
+    },
+  }
+}

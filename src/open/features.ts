@@ -1,0 +1,37 @@
+/**
+ * The code that a store loads only when an option or an event needs it. That of guarantees is listed in
+ * `guarantees/runtimes.ts`.
+ */
+
+import { rowsCode } from '../guarantees/eventual/handle'
+import { callsCode } from '../guarantees/runtimes'
+import { lazy } from '../store/lazy'
+
+const settling = /* @__PURE__ */ lazy('rejected changes', () => import('../store/rejected-change'))
+
+export const features = {
+  // Loaded by `open`, with their option or fields
+  engines: /* @__PURE__ */ lazy('engines', () => import('./engines')),
+  observer: /* @__PURE__ */ lazy('observers', () => import('./observed')),
+  rules: /* @__PURE__ */ lazy('authorize and canApply', () => import('./rules')),
+  recovery: /* @__PURE__ */ lazy('members that lost data', () => import('../guarantees/recovery/part')),
+  // Loaded by their store method
+  rows: rowsCode,
+  backup: /* @__PURE__ */ lazy('backups', () => import('../store/persistence/backup')),
+  offer: /* @__PURE__ */ lazy('offer', () => import('../node/replicated/offer')),
+  members: /* @__PURE__ */ lazy('members', () => import('../guarantees/membership/handle')),
+  calls: callsCode,
+  // Loaded by the step of a node
+  translator: /* @__PURE__ */ lazy('other schema versions', () => import('./type-code')),
+  ranges: /* @__PURE__ */ lazy('comparing large replicas', () => import('../node/sync/ranges/ranges')),
+  fragments: /* @__PURE__ */ lazy('large transfers', () => import('../node/sync/fragments/fragments')),
+  sending: /* @__PURE__ */ lazy('sending to peers', () => import('../node/sync/sending')),
+  peers: /* @__PURE__ */ lazy('syncing with peers', () => import('../node/replicated/peers')),
+  epochs: /* @__PURE__ */ lazy('changes of members', () => import('../guarantees/membership/epochs')),
+  serving: /* @__PURE__ */ lazy('serving other stores', () => import('../node/outbox/serving')),
+  deciding: /* @__PURE__ */ lazy('deciding about changes', () =>
+    settling.load().then(() => settling.get().loadDeciding()),
+  ),
+  settling,
+  oldStorage: /* @__PURE__ */ lazy('storages of release 0.1', () => import('../node/old-storage/old-storage')),
+} as const

@@ -1,0 +1,192 @@
+/**
+ * Assembles the node of a store from the parts that its schema needs.
+ */
+
+import type { Self } from '../core/base/protocol'
+import { membershipPart } from '../guarantees/membership/part'
+import { runtimeOf, runtimes } from '../guarantees/runtimes'
+import type { ChangeFilter } from '../node/change-filter'
+import type { NodeMachine, OwnPart } from '../node/node'
+import { node } from '../node/node'
+import type { NodeOptions } from '../node/node-state'
+import { outboxCodec } from '../node/outbox/message-codec'
+import type { OutboxCode } from '../node/outbox/settings'
+import type { Topology } from '../node/outbox/state'
+import type { MessageCodec, Part } from '../node/part'
+import type { ReplicatedCode } from '../node/replicated/peers'
+import { schemaPart } from '../node/schema/part'
+import { messageBytesDefault } from '../node/sync/item-size'
+import type { Codecs } from '../node/wire/wire'
+import type { Guarantee } from '../schema/catalog'
+import { linkLimits } from '../store/connections/link-options'
+import type { StoreOptions } from '../store/options'
+import type { Plan } from '../store/plan'
+import { fieldsWith, keysOf } from '../store/plan'
+import { features } from './features'
+import { hasSame } from './make-plan'
+import { versionsOf } from './versions'
+
+/** The settings that stores must have in common to share a node machine. */
+type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> &
+  Topology & {
+    readonly isVolatile: boolean
+    readonly isFiltered: boolean
+    readonly fitting: number
+    /** As JSON, so that equal lists are equal. */
+    readonly onDemand: string | undefined
+  }
+
+/** Nodes of one plan differ only in their names and change filters, so they share their parts. */
+const makers = /* @__PURE__ */ new WeakMap<Plan, { readonly how: NodeLimits; readonly make: NodeMaker }>()
+
+/** The change filter of the node whose step is running. */
+let stepping: ChangeFilter | undefined
+const steppingFilter: ChangeFilter = (change, isOfRights) => (stepping as ChangeFilter)(change, isOfRights)
+
+/** Makes nodes, and encodes their messages. */
+export interface NodeMaker {
+  readonly node: (self: Self, own?: OwnPart) => NodeMachine
+  readonly codecs: Codecs
+}
+
+/** The code of the plan's guarantees must be loaded. */
+export function nodeMaker(
+  plan: Plan,
+  options: StoreOptions,
+  isVolatile: boolean,
+  changeFilter: ChangeFilter | undefined,
+): NodeMaker {
+  const { sync, limits, connections } = options
+  // Leaves a sixteenth for the envelope of a message.
+  const fitting = Math.floor({ ...linkLimits, ...connections }.messageBytesMax * (15 / 16))
+  const how: NodeLimits = {
+    isVolatile,
+    isFiltered: changeFilter !== undefined,
+    fitting,
+    onDemand: JSON.stringify(options.onDemand),
+    ...topologyOf(options),
+    ...(sync && { sync }),
+    ...(limits && { limits }),
+  }
+  const last = makers.get(plan)
+  const known = last !== undefined && hasSame(last.how, how) ? last : { how, make: makerOf(plan, how) }
+  makers.set(plan, known)
+  return changeFilter
+    ? { ...known.make, node: (self, own) => filtered(known.make.node(self, own), changeFilter) }
+    : known.make
+}
+
+/** Derives the role of a store from its options. */
+export function topologyOf({ peers = [], authorize, canApply, engine, actions }: StoreOptions): Topology {
+  return {
+    decides: Boolean(authorize || canApply || actions) || peers.some(({ role }) => role === 'server'),
+    authorizes: authorize !== undefined,
+    dials: peers.filter(({ role }) => role === 'client').length,
+    mayDial: peers.some(({ role }) => role === undefined),
+    isRelayed: engine?.relay !== undefined,
+    hasPeers: peers.length > 0,
+  }
+}
+
+function filtered(machine: NodeMachine, changeFilter: ChangeFilter): NodeMachine {
+  return {
+    initial: machine.initial,
+    partsIn: machine.partsIn,
+    step(state, event) {
+      // A filter may change another store.
+      const outer = stepping
+      stepping = changeFilter
+      try {
+        return machine.step(state, event)
+      } finally {
+        stepping = outer
+      }
+    },
+  }
+}
+
+function makerOf(plan: Plan, how: NodeLimits): NodeMaker {
+  const changeFilter = how.isFiltered ? steppingFilter : undefined
+  const options = nodeOptions(plan, how, changeFilter)
+  const { description, translator } = versionsOf(plan)
+  const schema = schemaPart(description, translator, how.isVolatile)
+  const made = new Map<string, Part>([[schema.name, schema]])
+  function makePart(name: string): Part | undefined {
+    if (name === 'recovery') return features.recovery.get().recoveryPart(options, keysOf(plan.agreed))
+    if (name === 'rows') return features.rows.get().rowsPartOf(plan, how.onDemand, options, replicatedCode)
+    if (name === 'calls' || name === 'actions') return features.calls.get().partOf(name, options)
+    const owner = name === 'strong rows' ? 'strong' : name
+    const guarantee = (Object.keys(runtimes) as Guarantee[]).find(each => runtimes[each].part === owner)
+    return guarantee && runtimeOf(guarantee).part?.(fieldsWith(plan, guarantee), options, name)
+  }
+
+  function findPart(name: string): Part | undefined {
+    const known = made.get(name)
+    if (known !== undefined) return known
+    const part = makePart(name)
+    if (part !== undefined) made.set(name, part)
+    return part
+  }
+  const own = plan.guarantees.flatMap(name => runtimes[name].part ?? []).flatMap(name => findPart(name) ?? [])
+  const parts = [membershipPart(options.sync?.isReliable === true, changeFilter, epochs), ...own]
+  const { datum } = plan.agreed[0] ?? {}
+  const live = datum && runtimeOf(datum.guarantee).livePart?.(keysOf(plan.agreed), options.groups ?? {})
+  if (live !== undefined) {
+    made.set(live.name, live)
+    parts.push(live, findPart('recovery') as Part)
+  }
+  if (how.onDemand) parts.push(findPart('rows') as Part)
+  return {
+    node: node(options, { ...replicatedCode, ...outboxCode, schema, parts, findPart }),
+    codecs(name) {
+      return name === 'outbox' ? (outboxCodec as MessageCodec) : findPart(name)?.codec
+    },
+  }
+}
+
+const epochs = () => features.epochs.get().epochs
+
+const outboxCode: OutboxCode = {
+  serving: () => features.serving.get().serving,
+  deciding: () => features.deciding.get().deciding,
+  settling: () => features.settling.get().rejected.settling,
+}
+
+const replicatedCode: ReplicatedCode = {
+  oldStorage: () => features.oldStorage.get().oldStorage,
+  offer: () => features.offer.get().offerAgain,
+  peers: () => features.peers.get().peers,
+  sync: {
+    receiving: () => features.peers.get().peers.receiving,
+    ranges: () => features.ranges.get().ranges,
+    fragments: () => features.fragments.get().fragments,
+    sending: () => features.sending.get().sending,
+    isLoaded: name => features[name].isLoaded(),
+  },
+}
+
+function nodeOptions(
+  plan: Plan,
+  { isVolatile, fitting, sync, limits, ...topology }: NodeLimits,
+  changeFilter: ChangeFilter | undefined,
+): NodeOptions {
+  const grouped = plan.fields.filter(({ name, key }) => key !== name)
+  const namesOf = (key: string) => grouped.filter(field => field.key === key).map(({ name }) => name)
+  return {
+    eventual: plan.eventual,
+    causal: plan.causal,
+    isOrdered: plan.isOrdered,
+    topology,
+    groups: Object.fromEntries(keysOf(grouped).map(key => [key, namesOf(key)])),
+    isVolatile,
+    ...(limits && { limits }),
+    sync: {
+      isReliable: true,
+      clockAheadMs: 300_000,
+      messageBytes: Math.min(messageBytesDefault, fitting),
+      ...sync,
+      ...(limits && { limits }),
+    },
+    ...(changeFilter && { changeFilter }),
+  }
+}

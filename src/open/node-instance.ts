@@ -1,0 +1,183 @@
+/**
+ * Assembles one instance of a store's node, with a fixed name and storage session. `supervisor.ts` starts and replaces
+ * it.
+ */
+
+import { type CausalContext, contextLeq, countDots, joinContexts, subtractContexts } from '../clocks/causal-context'
+import { explained, invariant, show } from '../core/base/error'
+import type { OwnPart } from '../node/node'
+import { classes } from '../node/node-message'
+import type { NodeState } from '../node/node-state'
+import { savedOf, shownOf } from '../node/outbox/context'
+import { awaitsServer, heldElsewhere } from '../node/outbox/queries'
+import { namesHeld } from '../node/sync/leaf-fields'
+import { connectionCodec, lastShort } from '../node/wire/connection-codec'
+import type { Codecs } from '../node/wire/wire'
+import { loggedChanges } from '../replica/diff'
+import { loggedDeltas } from '../replica/replica'
+import { type Connection, StorageError, type StorageSession } from '../store/adapter'
+import { protocol } from '../store/connections/handshake'
+import type { LinkSetup } from '../store/connections/link'
+import { linkLimits } from '../store/connections/link-options'
+import { NodeLinks } from '../store/connections/links'
+import { Peers } from '../store/connections/peers'
+import type { NodeInstance } from '../store/context'
+import type { StoreHost } from '../store/host'
+import type { CredentialsSource } from '../store/options'
+import { Disk, type DiskHost, recordsOf } from '../store/persistence/disk'
+import type { OwnRoom } from '../store/persistence/identity'
+import { membersFor } from '../store/persistence/identity'
+import { labelOf, type Plan } from '../store/plan'
+import { afterTurn, logWarning } from '../store/platform'
+import { Shell } from '../store/shell'
+import type { StorageStatus } from '../store/status'
+import { repeating } from '../store/timers'
+import { features } from './features'
+import { nodeMaker } from './make-node'
+import { versionsOf } from './versions'
+
+/**
+ * Returns the error that a closing store reports for unsaved changes, or undefined if there are none.
+ *
+ * @param elsewhere the dots of each class that other stores had before the connections closed.
+ */
+export function unsavedError(
+  plan: Plan,
+  { name, shell: { state }, disk }: NodeInstance,
+  storage: StorageStatus,
+  elsewhere: readonly CausalContext[],
+): Error | undefined {
+  if (storage.kind === 'memory' && !awaitsServer(state)) return undefined
+  let writes = 0
+  const names: string[] = []
+  let isElsewhere = true
+  for (const [i, of] of classes.entries()) {
+    const replica = shownOf(state, of)
+    const known = joinContexts(heldElsewhere(state, plan, of), elsewhere[i] as CausalContext)
+    // Without a storage the node treats everything as saved, but only changes that other stores have are safe.
+    const missing = subtractContexts(
+      replica.seen,
+      disk.found === undefined || storage.kind === 'waiting' ? known : savedOf(state, of),
+    )
+    const count = countDots(missing)
+    if (count === 0) continue
+    writes += count
+    isElsewhere &&= contextLeq(missing, known)
+    const pages = state.outbox[of].follower?.outbox.pages ?? []
+    const log = [...loggedDeltas(replica.log), ...pages.map(page => page.delta)]
+    const { delta } = loggedChanges(plan[of], replica, subtractContexts(replica.seen, missing), log)
+    names.push(...namesHeld(plan[of], delta.state).map(field => show(labelOf(plan, field))))
+  }
+  if (writes === 0) return undefined
+  return new StorageError(
+    'failed',
+    explained(
+      isElsewhere ? 'unsaved-but-sent' : 'unsaved',
+      `Store ${show(name)} was closed before ${writes === 1 ? 'a change was' : `${writes} changes were`} saved, ` +
+        `in ${names.join(', ')}: ${reasonOf(storage)}. ${
+          isElsewhere
+            ? 'Other stores have them, so the next sync restores them.'
+            : 'Unsaved changes are lost when this process ends. To keep them, ' +
+              'save what export() of the closed store returns, and import() it into the store that you open next.'
+        }`,
+      show(name),
+      writes,
+      ...names,
+      ...Object.values(storage),
+    ),
+  )
+}
+
+function reasonOf(storage: StorageStatus): string {
+  if (storage.kind === 'memory') return 'it has no storage, and the server has not received them'
+  if (storage.kind === 'failing') {
+    const { label, reason } = storage
+    // Most storages name themselves in their errors.
+    return reason.startsWith(`The storage ${label} `)
+      ? reason.replace(/^The/, 'the').replace(/\.$/, '')
+      : `the storage ${label} failed with "${reason}"`
+  }
+  return storage.kind === 'waiting'
+    ? `another tab or process holds the storage ${storage.label}`
+    : `the storage ${storage.label} did not answer in time`
+}
+
+/** Starts a node with the records of a storage, or with none. Its connections begin with `peers.start`. */
+export function startInstance(
+  host: StoreHost,
+  name: string,
+  session: StorageSession | undefined,
+  supervisor: DiskHost & OwnRoom,
+  previous?: NodeState,
+): NodeInstance {
+  const { options, plan } = host
+  const shell = new Shell(host)
+  const peers = new Peers(host, shell)
+  const disk = new Disk(session, shell, supervisor)
+  if (options.authorize || options.canApply)
+    peers.access = new (features.rules.get().RuledAccess)(host, peers, versionsOf(plan))
+  const { node, codecs } = nodeMaker(plan, options, session === undefined, peers.access?.changeFilter)
+  peers.links = new NodeLinks(linkSetup(host, name, shell, peers, codecs, supervisor))
+  const members = membersFor(plan, options, name)
+  const actions = options.actions?.serve({ host, name, shell, peers, disk }) as OwnPart | undefined
+  shell.start(node({ id: name }, actions), peers, disk, { members, epoch: 0, previous, ...recordsOf(session) })
+  return { name, shell, peers, disk }
+}
+
+/** A broadcast reaches all its connections before the next one starts, so all stores share this. */
+const last = /* @__PURE__ */ lastShort()
+
+function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, codecs: Codecs, own: OwnRoom): LinkSetup {
+  const { options, clock, random } = host
+  const { store = 'meldkit', credentials = '', connections } = options
+  return {
+    // The random part distinguishes two stores that share a name by mistake and start in the same millisecond.
+    self: { protocol, store, name, life: clock.wallMs() * 1024 + (random() % 1024) },
+    own,
+    events: peers,
+    gate: peers.access?.gate,
+    limits: connections ? { ...linkLimits, ...connections } : linkLimits,
+    codec: (isShort, tables) => connectionCodec(isShort, last, codecs, tables),
+    credentials: connection =>
+      typeof credentials === 'string' ? credentials : credentialsFor(connection, credentials, host),
+    timers: {
+      after: (ms, run) => clock.after(ms, run, false),
+      every: (ms, run) => repeating(clock, ms, run),
+      nowMs: clock.monotonicMs,
+      // More is read once the node has processed what was read.
+      soon: run => shell.inbound.idle(() => afterTurn(run)),
+    },
+  }
+}
+
+/**
+ * Calls the `credentials` option. If it fails, no hello is sent to a server, which might admit the client as a guest
+ * and reject all its pending changes.
+ */
+async function credentialsFor(
+  { label, isIncoming }: Connection,
+  credentials: CredentialsSource,
+  { refusals, onError, options }: StoreHost,
+): Promise<string> {
+  try {
+    const text: unknown = await credentials({ refusal: refusals.reasons[label] })
+    invariant(
+      typeof text === 'string',
+      'argument',
+      () => `Store: credentials must return a string, got ${typeof text}.`,
+    )
+    return text
+  } catch (error) {
+    // Failing is normal offline, so it must not look like an uncaught error.
+    if (options.onError) onError(error)
+    else logWarning(error)
+    if (isIncoming === false) throw error
+    return ''
+  }
+}
+
+/** Writes pending data until none is left or the disk fails. */
+export async function saved({ shell, disk }: NodeInstance): Promise<void> {
+  // Queued messages may reach the node during a write, so it is flushed after each one.
+  for (shell.write(); !disk.isIdle(); shell.write()) await disk.writing
+}

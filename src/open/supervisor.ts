@@ -1,0 +1,394 @@
+/**
+ * Starts a store's node, and replaces it with a new instance when a locked storage becomes free or a failed one
+ * recovers.
+ *
+ * While another store holds the storage, this one works in memory under a temporary name, because two nodes must never
+ * share one. Each new instance merges the previous instance's state with the stored data.
+ */
+
+import { invariant } from '../core/base/error'
+import type { NodeRequest } from '../node/node-event'
+import { classes } from '../node/node-message'
+import { heldElsewhere } from '../node/outbox/queries'
+import type { StorageSession, WaitingForLock } from '../store/adapter'
+import type { NodeInstance } from '../store/context'
+import type { StoreHost } from '../store/host'
+import { withCode } from '../store/lazy'
+import { isVote, messageOf, trialKey } from '../store/persistence/disk'
+import {
+  checkMembership,
+  earlyRoom,
+  isEarly,
+  keepName,
+  nameBeside,
+  newName,
+  type OwnRoom,
+  roomNameIn,
+  roomRecord,
+  storedName,
+  storedRoom,
+} from '../store/persistence/identity'
+import type { PageEvent } from '../store/platform'
+import { afterTurn, soon } from '../store/platform'
+import type { StorageStatus } from '../store/status'
+import { features } from './features'
+import { saved, startInstance, unsavedError } from './node-instance'
+
+/** How long closing waits for a disk. */
+const diskMsMax = 10_000
+/** The initial and the maximum backoff for reopening a storage or restarting transports. */
+const retryMsMin = 100
+const retryMsMax = 30_000
+
+export class Supervisor implements OwnRoom {
+  /** The instance that runs now. It is set once `begin` has resolved. */
+  instance!: NodeInstance
+  room: string | undefined
+  /** True after the user has left the page, perhaps permanently. Nothing is opened then. */
+  #isAway = false
+  /** The requests that restore the presence that was removed on leaving the page. */
+  #withdrawn: readonly NodeRequest[] | undefined
+  /** The name of this store once it is known: without `replica` the storage may have one. */
+  #own: string | undefined
+  #waiting: WaitingForLock | undefined
+  /** Serializes the starts and replacements of instances. */
+  #changing = Promise.resolve()
+  #retryMs = retryMsMin
+  #cancelRetry = nothing
+  #cancelConnect = nothing
+  #isEnding = false
+  #isOver = false
+  /** True if the storage has data of release 0.1. That belongs to a room without a generation. */
+  #isEarly = false
+  /** The reason why the storage could not be used after it became free, or could not be reopened. */
+  #refused: string | undefined
+  readonly #unsubscribe: () => void
+  readonly #host: StoreHost
+
+  constructor(host: StoreHost) {
+    this.#host = host
+    this.#own = host.options.replica
+    this.#unsubscribe = host.page.subscribe(event => this.#followPage(event))
+  }
+
+  /**
+   * Opens the storage or queues for its lock, and connects. A room's own store passes its `room`.
+   *
+   * If the storage becomes free or fails meanwhile, that is handled afterwards.
+   */
+  async begin(room?: string): Promise<void> {
+    this.room = room
+    const begun = this.#changing.then(async () => {
+      await this.#startOrClose(await this.#take())
+      await this.instance.peers.start()
+    })
+    this.#changing = begun.catch(nothing)
+    try {
+      await begun
+    } catch (error) {
+      await this.end()
+      throw error
+    }
+  }
+
+  /** Saves as much as possible, and closes the connections and the storage. */
+  async end(): Promise<void> {
+    const { plan, onError } = this.#host
+    this.#isEnding = true
+    this.#unsubscribe()
+    this.#cancelRetry()
+    this.#cancelConnect()
+    this.#waiting?.cancel()
+    // A storage that is opened again may never answer.
+    await this.#atMost(this.#changing)
+    if (this.instance === undefined) return
+    const { peers, shell } = this.instance
+    shell.quit()
+    if (shell.suspended !== undefined) await this.#atMost(shell.suspended.settled())
+    // Not every transport sends what waits before it closes.
+    await new Promise<void>(afterTurn)
+    const elsewhere = classes.map(of => heldElsewhere(shell.state, plan, of))
+    await peers.stop('closed')
+    await this.#atMost(saved(this.instance))
+    if (this.storage().kind === 'failing' || this.#waiting !== undefined) {
+      await this.#atMost(this.#lastTry().catch(nothing))
+      await this.#atMost(saved(this.instance))
+    }
+    this.#isOver = true
+    const last = this.instance
+    last.shell.stop()
+    const unsaved = unsavedError(plan, last, this.storage(), elsewhere)
+    if (unsaved !== undefined) onError(unsaved)
+    await this.#atMost(closeQuietly(last.disk))
+  }
+
+  storage(): StorageStatus {
+    const { storage } = this.#host.options
+    if (storage === undefined) return { kind: 'memory' }
+    const { label } = storage
+    if (this.#waiting !== undefined) return { kind: 'waiting', label }
+    const reason = this.#refused ?? this.instance?.disk.failure
+    return reason === undefined ? { kind: 'open', label } : { kind: 'failing', label, reason }
+  }
+
+  /** A write failed. The instance goes on in memory until the storage takes writes again. */
+  failed(): void {
+    this.#host.settled()
+    if (this.#isResting()) return
+    this.#cancelRetry()
+    this.#cancelRetry = this.#host.clock.after(this.#retryMs, () => this.#enqueue(() => this.#regain()), false)
+    this.#retryMs = Math.min(this.#retryMs * 2, retryMsMax)
+  }
+
+  /** A client must not bind its server to a room. An edge does follow its clients, because it passes their data on. */
+  adopt(room: string, isFromClient: boolean): void {
+    if (isFromClient && !this.#dials()) return
+    this.room = this.#isEarly ? roomNameIn(room) : room
+    this.instance.disk.keep(roomRecord(this.room))
+  }
+
+  #dials(): boolean | undefined {
+    return this.#host.options.peers?.some(({ role }) => role === 'client')
+  }
+
+  #enqueue(run: () => Promise<void>): void {
+    this.#changing = this.#changing.then(run).catch(this.#host.onError)
+  }
+
+  /**
+   * When the user leaves the page, the store removes its presence, sends and saves pending changes, and closes its
+   * connections and storage. An open WebSocket, channel, lock or database would block the back/forward cache, and
+   * another tab may need the storage. A restored page reopens them all. Workers receive no such events.
+   */
+  #followPage(event: PageEvent): void {
+    const { shell, peers, disk }: Partial<NodeInstance> = this.instance ?? {}
+    const isLeaving = event === 'hide' && !this.#isAway
+    if (isLeaving) {
+      this.#isAway = true
+      // This is synchronous, because the page may never run again.
+      this.#withdrawn = shell?.resumeRequests()
+      shell?.quit()
+      void peers?.pause()
+      // The final write is only assumed to succeed, so it must not be acknowledged to peers.
+      peers?.mute()
+      this.#enqueue(() => this.#release())
+    }
+    if (isLeaving || (event === 'freeze' && this.#isAway)) {
+      // This may be the last code to run. Unwritten data would be lost, and the frozen page would keep the lock.
+      this.#stopWaiting()
+      disk?.closeNow(() => shell?.write())
+    } else if (event === 'show' && this.#isAway) {
+      this.#isAway = false
+      for (const request of this.#withdrawn ?? []) shell?.request(request)
+      this.#enqueue(() => this.#resume())
+    }
+  }
+
+  /** Closes whatever could not be closed synchronously when the page was left. */
+  async #release(): Promise<void> {
+    const { instance } = this
+    if (!this.#isAway || instance === undefined) return
+    this.#stopWaiting()
+    await instance.peers.pause()
+    await saved(instance)
+    if (this.#isAway) await instance.disk.close()
+  }
+
+  /** Reopens the storage of a restored page, and reconnects. */
+  async #resume(): Promise<void> {
+    const before = this.instance
+    this.#stopWaiting()
+    if (this.#host.options.storage !== undefined) await this.#regain(true)
+    // Without a storage, or while it cannot be had, the same instance goes on.
+    if (before === this.instance) await this.#connect(before, retryMsMin)
+  }
+
+  /** Returns true while nothing may be opened. */
+  #isResting(): boolean {
+    return this.#isEnding || this.#isAway
+  }
+
+  /** Limits the wait for a disk that does not respond. */
+  #atMost(work: Promise<void> | undefined): Promise<void> {
+    let cancel = nothing
+    const late = new Promise<void>(resolve => {
+      cancel = this.#host.clock.after(diskMsMax, resolve, true)
+    })
+    return Promise.race([work, late]).finally(cancel)
+  }
+
+  #stopWaiting(): void {
+    this.#waiting?.cancel()
+    this.#waiting = undefined
+  }
+
+  /** Returns the name of the next instance, which is temporary while another store holds the storage. */
+  #nameOf(session: StorageSession | undefined): string {
+    const { plan, options, random } = this.#host
+    const { replica, members = [] } = options
+    if (this.#waiting !== undefined) return this.#own === undefined ? newName(random) : nameBeside(this.#own, random)
+    const stored = session && (storedName(session) ?? this.#own ?? memberName(session, members))
+    this.#own = replica ?? stored ?? this.#own ?? newName(random)
+    checkMembership(plan, options, this.#own)
+    return this.#own
+  }
+
+  /** Starts an instance, which replaces the current one. */
+  #start(session: StorageSession | undefined): void {
+    const { instance } = this
+    const host = this.#host
+    const stored = session && storedRoom(session, this.room, host.options)
+    const name = this.#nameOf(session)
+    const next = startInstance(host, name, session, this, instance?.shell.state)
+    // This comes after the start, so that a storage with an incompatible schema stays untouched.
+    if (session !== undefined && this.#own !== undefined) keepName(session, this.#own)
+    this.#refused = undefined
+    this.room ??= stored
+    this.#isEarly ||= Boolean(session && this.#dials() && isEarly(session))
+    const room = this.room ?? (this.#isEarly ? earlyRoom : undefined)
+    if (room !== undefined && stored === undefined) {
+      // A new room's first changes must not queue behind this write, which `save` delays.
+      if (instance === undefined) session?.write([roomRecord(room)]).catch(nothing)
+      else next.disk.keep(roomRecord(room))
+    }
+    if (instance === undefined) this.instance = next
+    else this.#handOver(instance, next)
+  }
+
+  /** Ends an instance, and passes on what only it knows. */
+  #handOver({ name, shell, peers }: NodeInstance, next: NodeInstance): void {
+    const withdrawn = shell.resumeRequests()
+    // Removes the old name's presence, or the user would appear twice. The next instance sends both updates in one
+    // message.
+    if (name !== next.name) {
+      peers.mute()
+      shell.quit()
+    }
+    const nowMs = this.#host.clock.monotonicMs()
+    const known = shell.parts().flatMap(part => part.handOver?.(shell.state, nowMs) ?? [])
+    shell.stop()
+    this.instance = next
+    for (const request of [...known, ...withdrawn]) next.shell.request(request)
+    this.#host.questions?.ended('The store restarted. Retry with the same operation id.')
+  }
+
+  /** Releases the storage if the instance cannot start. */
+  async #startOrClose(session: StorageSession | undefined): Promise<void> {
+    try {
+      await withCode(() => {
+        // The store may have been closed while code was loaded for these records.
+        invariant(!this.#isOver, 'closed', () => 'The store was closed before it could use its storage.')
+        this.#start(session)
+      })
+    } catch (error) {
+      await closeQuietly(session)
+      throw error
+    }
+    const { shell, disk } = this.instance
+    if (shell.state.handover?.found === undefined) return
+    // The node can continue as its previous writer only once this write is saved.
+    await new Promise<void>(soon)
+    await this.#atMost(disk.writing)
+  }
+
+  async #replace(session: StorageSession | undefined): Promise<void> {
+    const before = this.instance
+    await this.#startOrClose(session)
+    await before.peers.stop('restarting')
+    await this.#connect(this.instance, retryMsMin)
+  }
+
+  /** Starts the transports of a later instance, and retries with backoff. The store works offline meanwhile. */
+  async #connect(next: NodeInstance, againMs: number): Promise<void> {
+    if (this.#isResting() || next !== this.instance) return
+    try {
+      await next.peers.start()
+    } catch (error) {
+      // Reports only the first failure.
+      if (againMs === retryMsMin) this.#host.onError(error)
+      const again = () => this.#enqueue(() => this.#connect(next, Math.min(againMs * 2, retryMsMax)))
+      this.#cancelConnect = this.#host.clock.after(againMs, again, false)
+    }
+  }
+
+  /** Opens the storage, or queues for its lock and returns undefined. */
+  async #take(): Promise<StorageSession | undefined> {
+    const opened = await this.#host.options.storage?.open(session => this.#enqueue(() => this.#freed(session)))
+    if (opened === undefined || 'records' in opened) return opened
+    this.#waiting = opened
+    return undefined
+  }
+
+  async #freed(session: StorageSession): Promise<void> {
+    if (this.#isResting()) return session.close()
+    this.#waiting = undefined
+    try {
+      await this.#replace(session)
+    } catch (error) {
+      this.#refuse(error)
+      this.#host.settled()
+    }
+  }
+
+  /** Reports why the storage cannot be used. `onError` is called once, until the storage has worked again. */
+  #refuse(error: unknown): void {
+    const isNew = this.#refused === undefined
+    this.#refused = messageOf(error)
+    if (isNew) this.#host.onError(error)
+  }
+
+  /** @param isRestored true after a page's return. No write has failed then, so only this can report the problem. */
+  async #regain(isRestored = false): Promise<void> {
+    if (this.#isResting()) return
+    this.#cancelRetry()
+    await closeQuietly(this.instance.disk)
+    try {
+      const session = await this.#take()
+      if (session !== undefined) await tryOut(session)
+      this.#retryMs = retryMsMin
+      if (this.#isEnding) await session?.close()
+      else await this.#replace(session)
+    } catch (error) {
+      if (isRestored || this.#refused !== undefined) this.#refuse(error)
+      this.failed()
+    }
+  }
+
+  /**
+   * Tries the storage once more while closing. It does not wait for the lock, and releases a session that opens too
+   * late.
+   */
+  async #lastTry(): Promise<void> {
+    await this.instance.disk.close()
+    const session = await this.#host.options.storage?.open()
+    if (session === undefined || !('records' in session)) return
+    if (this.#isOver) {
+      await session.close()
+      return
+    }
+    await tryOut(session)
+    this.#waiting = undefined
+    await this.#startOrClose(session)
+  }
+}
+
+const nothing = (): void => {}
+
+const closeQuietly = (open: Pick<StorageSession, 'close'> | undefined) => open?.close().catch(nothing)
+
+/**
+ * Only members keep votes. Any other storage loses nothing under a new name, since changes are found by their own ids.
+ */
+const memberName = (session: StorageSession, members: readonly string[]): string | undefined =>
+  [...session.records.keys()].some(isVote) ? features.members.get().memberName(session, members) : undefined
+
+/** Makes a trial write. If it fails, this closes the session and throws. */
+async function tryOut(session: StorageSession): Promise<void> {
+  try {
+    await session.write([{ key: trialKey, value: new Uint8Array(1) }])
+    await session.write([{ key: trialKey, value: undefined }])
+  } catch (error) {
+    await closeQuietly(session)
+    throw error
+  }
+}
