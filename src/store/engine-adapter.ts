@@ -11,7 +11,6 @@
  * - It serves one store, which closes it. A client that the application passed in stays open.
  * - After `close`, which may be called twice, every call is `failed` and no listener is called.
  */
-import { utf8Length } from '../codec/value-writer'
 import { invariant, show } from '../core/base/error'
 import type { Failed, Ok } from '../core/base/outcome'
 
@@ -285,7 +284,7 @@ export interface Engines {
 export function engineName(store: string, part: 'strong' | 'stream' | 'weak', name = ''): string {
   const key = name === '' ? `${store}/${part}` : `${store}/${part}/${name}`
   invariant(
-    utf8Length(key) <= engineKeyBytesMax,
+    new TextEncoder().encode(key).length <= engineKeyBytesMax,
     'argument',
     () =>
       `Engine: the store name and the field name can have at most ${engineKeyBytesMax - 10} bytes together, ` +

@@ -120,7 +120,7 @@ function arrived(context: StoreContext, token: SessionToken, options: ReachedOpt
       checked = seen
       return missing === 0 ? ok(undefined) : undefined
     },
-    over: reason => failed(`${textOf(missing)} ${reason}`),
+    over: reason => failed(`${textOf(missingIn(context.state(), token))} ${reason}`),
     bound: sessionReads,
   })
 }

@@ -61,7 +61,7 @@ export function checkAcknowledged(
 
 function lostUpdate(acknowledged: History, seenAtEnd: readonly FinalSeen[]): Anomaly | undefined {
   for (const update of acknowledged) {
-    const lacking = seenAtEnd.find(({ seen }) => !hasSeen(seen, update.dot!))
+    const lacking = seenAtEnd.find(({ seen }) => !Object.hasOwn(seen, update.dot![0]) || !hasSeen(seen, update.dot!))
     if (lacking === undefined) continue
     const why =
       `At the end, ${lacking.replica} has not seen ${dotText(update.dot!)}, ` +

@@ -56,7 +56,7 @@ export function shrinkSchedule(
   const fates = fatesOf(scenario, best)
   if (adopt({ rates: { ...best.rates, ...noFaults }, fates }))
     fewest(Object.entries(fates), entries => adopt({ fates: Object.fromEntries(entries) }))
-  // 3. With rest message faults, more actions may be unnecessary.
+  // 3. With fewer message faults, more actions may be unnecessary.
   removeActions()
   return best
 }

@@ -137,8 +137,10 @@ export function settledConfiguration(current: Configuration, transferred: Member
 export function replacedConfiguration(current: Configuration, lost: string, fresh: string): Configuration {
   const { members, reads, writes } = current.system
   invariant(members.includes(lost) && !members.includes(fresh), 'argument', () => {
-    const given = `${show(lost)} and ${show(fresh)}`
-    return `Configuration: expected to replace one of ${show(members)} by another, got ${given}.`
+    return (
+      `Configuration: expected to replace one of ${show(members)} by another, ` +
+      `got ${show(lost)} and ${show(fresh)}.`
+    )
   })
   const renamed = (rule: QuorumRule): QuorumRule => {
     if (typeof rule !== 'string') return { ...rule, of: rule.of.map(renamed) }
@@ -182,8 +184,10 @@ export function standingOf({ epoch, system }: Configuration, from: string, their
 export function newerConfiguration(ours: Configuration, theirs: Configuration): Configuration {
   if (ours.epoch !== theirs.epoch) return ours.epoch < theirs.epoch ? theirs : ours
   invariant(ruleText(ours) === ruleText(theirs), 'argument', () => {
-    const both = `${ruleText(ours)} and ${ruleText(theirs)}`
-    return `Configuration: epoch ${ours.epoch} has two definitions: ${both}. Let one process assign all epochs.`
+    return (
+      `Configuration: epoch ${ours.epoch} has two definitions: ${ruleText(ours)} and ${ruleText(theirs)}. ` +
+      'Let one process assign all epochs.'
+    )
   })
   return ours
 }

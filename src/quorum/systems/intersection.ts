@@ -99,8 +99,10 @@ export function disjointQuorums(
 export function flexible({ reads, writes }: { readonly reads: Quorums; readonly writes: Quorums }): QuorumSystem {
   const missed = disjointQuorums({ reads, writes })
   invariant(missed === undefined, 'argument', () => {
-    const found = `${missed?.read.join(', ')} and ${missed?.write.join(', ')} do not`
-    return `Quorums: expected every read (phase 1) to overlap every write (phase 2), but ${found}. Use larger quorums.`
+    return (
+      'Quorums: expected every read (phase 1) to overlap every write (phase 2), ' +
+      `but ${missed?.read.join(', ')} and ${missed?.write.join(', ')} do not. Use larger quorums.`
+    )
   })
   return pairOf(reads, writes)
 }
