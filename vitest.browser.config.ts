@@ -4,7 +4,7 @@ import { launchOptions } from './scripts/chromium.mjs'
 import { firefox, firefoxOptions } from './scripts/firefox.mjs'
 import { alias } from './vitest.config.ts'
 
-// Tests that need a browser: IndexedDB, Web Locks and channels between tabs. Run `npm run test:browser`.
+// Tests that need a browser: IndexedDB, Web Locks and channels between tabs. Run `npm test -- --browser`.
 export default defineConfig({
   resolve: { alias },
   // Found only while the tests run, they would make the browser load its page again.

@@ -3,8 +3,10 @@
  * with private rows. The server and each new client have their own processes, and talk over WebSockets.
  * `MELDKIT_BENCH_SCALE=10` multiplies the sizes.
  */
+
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
+import { performance } from 'node:perf_hooks'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { eventual, type LwwMapEdit, lwwMap, strong } from 'meldkit'
 import { rooms } from 'meldkit/rooms'

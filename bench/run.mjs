@@ -20,6 +20,7 @@ else if (['store', 'load', 'rooms', 'growth', 'views'].includes(names[0])) await
 else if (names[0] === 'summary') await runSummary()
 else if (names[0] === 'all') process.exitCode = runAll(args.filter(arg => arg !== 'all'))
 else if (['engines', 'tickets'].includes(names[0])) process.exitCode = await runTs(`bench/${names[0]}/main.ts`, args)
+else if (names[0] === 'editors') process.exitCode = await runTs('test/editors/bench.ts', args.slice(1))
 else if (files.length === 0) await runTable()
 else await runFiles()
 
@@ -106,7 +107,7 @@ async function runBundles(files, command) {
   }
 }
 
-/** `npm run check:bench`: the types of all here, for which the libraries have to be installed. */
+/** `npm run bench -- --check`: the types of all here, for which the libraries have to be installed. */
 function checkTypes() {
   installPeers()
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc')

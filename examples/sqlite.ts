@@ -1,4 +1,5 @@
-// The code of the section on SQLite in docs/storage.md. `npm run check:runtimes` runs such a server on each driver.
+// The code of the section on SQLite in docs/storage.md. `node scripts/check/runtimes.mjs` runs such a server on each
+// driver.
 
 import { addWinsSet, eventual } from 'meldkit'
 

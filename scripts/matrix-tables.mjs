@@ -1,5 +1,5 @@
-// The tables of the guarantee matrix, from the data that a run of `npm run simulate -- nodes` gives: for its page and for the
-// screen.
+// The tables of the guarantee matrix, from the data that a run of `npm run simulate -- nodes` gives: for its page and
+// for the screen.
 
 /**
  * Rows of cells by the name of their table. `links` makes links of names; by default there are none.

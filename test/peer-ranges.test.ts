@@ -1,5 +1,5 @@
 // Optional peer dependencies: package.json, the table in docs/imports.md, the checks in src/ and scripts/peers.mjs must
-// agree. `npm run check:peers` runs the versions of scripts/peers.mjs.
+// agree. `node scripts/check/peers.mjs` runs the versions of scripts/peers.mjs.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'

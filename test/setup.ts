@@ -1,5 +1,5 @@
 // Runs before every test file: one seed for all properties, so that a run can be repeated. `npm test` takes the fixed
-// one, `npm run test:random` a random one that it prints, and MELDKIT_SEED any.
+// one, `npm test -- --random` a random one that it prints, and MELDKIT_SEED any.
 
 import { appendFileSync } from 'node:fs'
 import fc from 'fast-check'

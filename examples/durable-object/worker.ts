@@ -1,5 +1,5 @@
-// A Cloudflare Worker with one Durable Object per document: see docs/runtimes.md. `npm run check:runtimes` runs it on
-// workerd.
+// A Cloudflare Worker with one Durable Object per document: see docs/runtimes.md. `node scripts/check/runtimes.mjs`
+// runs it on workerd.
 
 import { type SqliteDatabase, sqliteStorage } from 'meldkit/storage/sqlite'
 import { checkToken, open } from 'meldkit/store'

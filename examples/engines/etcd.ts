@@ -1,4 +1,4 @@
-// Strong data in etcd. `npm run test:servers` runs it on three real servers.
+// Strong data in etcd. `npm test -- --servers` runs it on three real servers.
 
 // #region store
 import { register, strong } from 'meldkit'

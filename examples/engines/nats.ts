@@ -1,4 +1,4 @@
-// Eventual and strong data over NATS JetStream. `npm run test:servers` runs it on three real servers.
+// Eventual and strong data over NATS JetStream. `npm test -- --servers` runs it on three real servers.
 
 // #region store
 import { addWinsSet, eventual, register, strong } from 'meldkit'

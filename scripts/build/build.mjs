@@ -1,8 +1,8 @@
 // `npm run build`: makes dist/, which users import, for the entry points of scripts/entries.mjs.
 //
 // - The code is published as ES modules (scripts/build/link.mjs), for bundlers and for Node (*.node.js, dist/node/).
-//   `require` gets the same modules (scripts/build/common-js.cjs), so that a program that uses both has one copy of each
-//   class.
+//   `require` gets the same modules (scripts/build/common-js.cjs), so that a program that uses both has one copy of
+//   each class.
 // - The declarations are published once, as CommonJS: an ES module may import those, and TypeScript before 5.8 refuses
 //   the opposite.
 

@@ -1,7 +1,7 @@
-// `node scripts/check/peers.mjs`: no optional peer dependency blocks an install, the built package works with the oldest
-// supported version of each, and it explains an unsupported one. `--deep` adds versions in between, and the two largest
-// packages: etcd3 and Monaco. The Lexical binding runs its tests without a DOM with the oldest Lexical, and under
-// `--deep` with every minor version. It skips servers that are not installed, unless REQUIRE_SERVERS=1.
+// `node scripts/check/peers.mjs`: no optional peer dependency blocks an install, the built package works with the
+// oldest supported version of each, and it explains an unsupported one. `--deep` adds versions in between, and the two
+// largest packages: etcd3 and Monaco. The Lexical binding runs its tests without a DOM with the oldest Lexical, and
+// under `--deep` with every minor version. It skips servers that are not installed, unless REQUIRE_SERVERS=1.
 
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,6 @@
-// Runs plain clients of a released version against today's servers over WebSockets. Part of `node scripts/check/released.mjs`.
-// `released-updates.mjs` has the reverse, where the clients wait for the server's update.
+// Runs plain clients of a released version against today's servers over WebSockets. Part of
+// `node scripts/check/released.mjs`. `released-updates.mjs` has the reverse, where the clients wait for the server's
+// update.
 
 import { deepStrictEqual, match } from 'node:assert'
 import { WebSocket } from 'ws'

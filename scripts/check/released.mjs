@@ -1,6 +1,6 @@
-// `node scripts/check/released.mjs`: programs written for each released version (a folder in test/released, named after its
-// commit) work with dist/. Takes the version from git, imports every name that it exported, compiles its examples, and
-// runs them with their `// =>` values. Its stores also sync with today's (released-mix.mjs).
+// `node scripts/check/released.mjs`: programs written for each released version (a folder in test/released, named after
+// its commit) work with dist/. Takes the version from git, imports every name that it exported, compiles its examples,
+// and runs them with their `// =>` values. Its stores also sync with today's (released-mix.mjs).
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,5 +1,5 @@
-// `node scripts/check/runtimes.mjs [-- NAME…]`, after `npm run build`: runs dist/ on Bun, Deno and workerd, and on Node with
-// better-sqlite3. It tests what docs/runtimes.md lists.
+// `node scripts/check/runtimes.mjs [-- NAME…]`, after `npm run build`: runs dist/ on Bun, Deno and workerd, and on Node
+// with better-sqlite3. It tests what docs/runtimes.md lists.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'

@@ -1,6 +1,6 @@
-// `node scripts/check/typescript.mjs`: the type tests of test/types, as a user's project that has installed the package, under
-// each TypeScript that we promise and the settings that change what types mean. Compilers other than the project's own
-// come from npm, into .generated/.
+// `node scripts/check/typescript.mjs`: the type tests of test/types, as a user's project that has installed the
+// package, under each TypeScript that we promise and the settings that change what types mean. Compilers other than the
+// project's own come from npm, into .generated/.
 
 import { spawn } from 'node:child_process'
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,5 @@
-// `npm run check:wording [-- path…]`: fails on the phrases, names and long lines that scripts/check/wording-rules.mjs finds.
+// `npm run check:wording [-- path…]`: fails on the phrases, names and long lines that scripts/check/wording-rules.mjs
+// finds.
 
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'

@@ -1,4 +1,5 @@
 // Compression round-trips, is deterministic, and safely refuses hostile input.
+// @module-tag deep
 
 import { deflateRawSync } from 'node:zlib'
 import fc from 'fast-check'

@@ -1,4 +1,4 @@
-// `npm run bench:editors [name…] [-- --keys 200 --kb 100,1000]`: milliseconds per keystroke in Chromium, for each
+// `npm run bench -- editors [name…] [-- --keys 200 --kb 100,1000]`: milliseconds per keystroke in Chromium, for each
 // driver.
 //
 // Both figures are CPU time of the page's main thread, from a trace. "Script" is all code outside of animation frames:

@@ -1,4 +1,5 @@
-// `npm run docs:screenshots [name…]`: writes docs/editors/<name>.png from the pages of examples/editors/.
+// `node scripts/run-ts.mjs test/editors/screenshots.ts [name…]`: writes docs/editors/<name>.png from the pages of
+// examples/editors/.
 
 import { editors } from '../../examples/editors/notes/server'
 import { closeBrowsers } from './support/browser'

@@ -4,20 +4,15 @@ import { readFileSync } from 'node:fs'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { engineLaws } from 'meldkit/laws'
 import { expect, test } from 'vitest'
-import {
-  type Conformance,
-  conformanceRows,
-  properties,
-  readConformance,
-  triedEngines,
-  withReport,
-} from '../../scripts/conformance.mjs'
+import { conformanceRows, properties, readConformance, triedEngines, withReport } from '../../scripts/conformance.mjs'
 import { root } from '../support/source'
 
 const { cache, relay, strong, ...faults } = memoryEngine()
 const lawsOf = (subject: Parameters<typeof engineLaws>[0]) => engineLaws(subject).map(({ name }) => name)
 const all = lawsOf({ cache, relay, strong, faults })
-const again = 'npm run test:servers -- --write'
+type Conformance = Record<string, { version: string; results: Record<string, 'passed' | 'failed'> }>
+
+const again = 'npm test -- --servers --write'
 
 test('the table has every engine except the in-memory one', () => {
   const { exports } = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as { readonly exports: object }

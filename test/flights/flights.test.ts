@@ -1,4 +1,5 @@
 // The flights example end to end on a part of the records, and that its check can fail.
+// @module-tag deep
 
 import { describe, expect, test } from 'vitest'
 import { readRegions } from '../../examples/flights/airports'

@@ -7,7 +7,7 @@ import { cellsWrong, effectsMin, type Matrix, namesWrong } from './matrix'
 
 const matrix = JSON.parse(readFileSync(`${root}test/guarantees/matrix.json`, 'utf8')) as Matrix
 
-test('it has exactly the guarantees, faults and checkers of the code (npm run check:nodes -- --write)', () => {
+test('it has exactly the guarantees, faults and checkers of the code (npm run simulate -- nodes --write)', () => {
   expect(namesWrong(matrix)).toEqual([])
 })
 

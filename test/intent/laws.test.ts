@@ -1,4 +1,5 @@
 // @vitest-environment happy-dom
+// @module-tag deep
 
 import { richDocument } from 'meldkit'
 import { describe, expect, test } from 'vitest'

@@ -1,7 +1,7 @@
 // Every change counts exactly once, in seeded schedules of real stores with all features and faults at once.
 //
 // `MELDKIT_OUTBOX_SEED=7` prints the story of one seed, shrunk if it is wrong.
-// `npm run soak:outbox` searches for longer.
+// `npm run simulate -- outbox` searches for longer.
 
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import * as pages from '../../src/node/outbox/pages'

@@ -1,4 +1,4 @@
-// `npm run soak:outbox`: schedules of the model until the time is up. Fails if one goes wrong.
+// `npm run simulate -- outbox`: schedules of the model until the time is up. Fails if one goes wrong.
 // `--write` runs the schedules of the guarantee matrix instead, and saves their numbers. With `--from 2000001`, it
 // renews only those about rows.
 

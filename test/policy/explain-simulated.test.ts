@@ -1,4 +1,5 @@
 // Compares the predictions of `explain` with simulated quorums and nodes.
+// @module-tag deep
 
 import {
   bounded,

@@ -1,5 +1,6 @@
-// `npm run check:protocols` and `npm run soak`: simulates the protocols of quorum/ under many schedules, on two cores.
-// It passes if no schedule fails, each rare state is reached often enough, and each mutant is caught within its budget.
+// `npm run simulate -- protocols` and `npm run simulate -- protocols --minutes 10`: simulates the protocols of quorum/
+// under many schedules, on two cores. It passes if no schedule fails, each rare state is reached often enough, and each
+// mutant is caught within its budget.
 
 import { parseArgs } from 'node:util'
 import { isMainThread, parentPort } from 'node:worker_threads'

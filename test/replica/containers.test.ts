@@ -1,4 +1,5 @@
 // The recipes of docs/containers.md, with the real packages.
+// @module-tag deep
 
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'

@@ -1,5 +1,6 @@
 // Replays editing traces: a short generated one, and long real ones if ../shared/traces or MELDKIT_TRACES has them.
 // After changing the generator, run this file with `MELDKIT_UPDATE_GOLDEN=1` to record its trace again.
+// @module-tag deep
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,5 +1,5 @@
 // A real PostgreSQL server keeps the laws of engines, while its connections break and its answers are lost.
-// `npm run test:servers` runs it; `npm test` tries PGlite instead.
+// `npm test -- --servers` runs it; `npm test` tries PGlite instead.
 
 import { register, strong } from 'meldkit'
 import { postgresRelay, postgresStrong } from 'meldkit/engine/postgres'

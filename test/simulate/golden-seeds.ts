@@ -1,5 +1,5 @@
 // A thousand runs whose traces must be identical on every JavaScript engine and across refactorings.
-// Regenerate them with `npm run check:engines -- --update`.
+// Regenerate them with `node scripts/check/golden-seeds.mjs --update`.
 
 import { addWinsSet, lwwMap, text } from 'meldkit'
 import { type AnyScenario, gossipScenario, runSchedule, scheduleOf } from 'meldkit/simulate'

@@ -1,4 +1,5 @@
-// Checks every tenth golden seed. `npm run check:engines` checks all of them, on several JavaScript engines.
+// Checks every tenth golden seed. `node scripts/check/golden-seeds.mjs` checks all of them, on several JavaScript
+// engines.
 
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'

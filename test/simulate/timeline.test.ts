@@ -1,5 +1,6 @@
 // The page and the text of a run: everything of the trace is in the picture once, and the marked operations are those
 // of the verdict.
+// @module-tag deep
 
 import { Window } from 'happy-dom'
 import { type Run, runText, simulate, type TraceEntry, timelineHtml } from 'meldkit/simulate'

@@ -1,4 +1,5 @@
 // Every built-in type converges under every kind of fault. A long run prints how often each kind took effect.
+// @module-tag deep
 
 import { change, emptyContext, replica } from 'meldkit'
 import type { AnySubject } from 'meldkit/laws'

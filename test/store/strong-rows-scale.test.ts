@@ -1,4 +1,5 @@
 // The cost of rules and filters in a large strong map with many clients, in bytes and in rule calls.
+// @module-tag deep
 
 import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'

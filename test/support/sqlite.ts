@@ -1,4 +1,5 @@
-// Real SQLite (sql.js) behind the interface of each driver. `npm run check:runtimes` tests the drivers themselves.
+// Real SQLite (sql.js) behind the interface of each driver. `node scripts/check/runtimes.mjs` tests the drivers
+// themselves.
 
 import { createRequire } from 'node:module'
 import type { SqliteDatabase } from 'meldkit/storage/sqlite'

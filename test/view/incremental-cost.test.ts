@@ -1,4 +1,5 @@
 // A new version runs the user's callbacks only for changed entries, however large the map is.
+// @module-tag deep
 
 import { describe, expect, test } from 'vitest'
 import {

@@ -4,7 +4,7 @@ import { emptyContext } from 'meldkit'
 import { ageIn, othersIn } from '../../../src/guarantees/bounded/age'
 import type { DataClass } from '../../../src/node/node-message'
 import { sessionOf } from '../../../src/node/sync/queries'
-import { isDeep } from '../../support/depth'
+import { byDepth } from '../../support/depth'
 import type { AgingOptions } from '../support/age-cluster'
 import type { NodeState } from '../support/full-node'
 import type { ClusterEvent, ClusterMachine, Parts } from '../support/node-cluster'
@@ -168,7 +168,7 @@ export const ageMutants: readonly AgeMutant[] = [
     ...agingMembers,
     name: 'future members are not asked',
     within: 3000,
-    ...(isDeep ? {} : { isRare: true }),
+    isRare: byDepth(true, false, false),
     mayStall: true,
     ageIn: (state, of, now) => {
       const { members } = state

@@ -17,7 +17,7 @@ import {
   ok,
 } from 'meldkit'
 import { usualFaults } from 'meldkit/simulate'
-import { isDeep } from '../../support/depth'
+import { byDepth } from '../../support/depth'
 import {
   type AbdScenarioOptions,
   type Operate,
@@ -39,7 +39,7 @@ export interface AbdMutant {
   /** In how many schedules it must be found. */
   readonly within: number
   /** So rare that it is left to `check:protocols` and long runs. */
-  readonly isLong?: true
+  readonly isLong?: boolean
 }
 
 /** Alters the events or effects of an operation. `memory` lasts for one attempt. */
@@ -169,7 +169,7 @@ export const abdMutants: readonly AbdMutant[] = [
     story: 'The network doubles an acknowledgement, and one replica is counted as two.',
     known: 334,
     within: 8000,
-    ...(isDeep ? {} : { isLong: true }),
+    isLong: byDepth(true, false, false),
     options: {
       operate: bent<readonly string[]>((_, members) => ({
         start: [],
@@ -195,7 +195,7 @@ export const abdMutants: readonly AbdMutant[] = [
     story: 'One read meets a write that has reached a single replica; the next one asks the others.',
     known: 1500,
     within: 20000,
-    ...(isDeep ? {} : { isLong: true }),
+    isLong: byDepth(true, false, false),
     options: {
       operate: bent(request => ({
         start: null,

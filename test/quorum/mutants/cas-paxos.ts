@@ -5,7 +5,7 @@ import { ok } from 'meldkit'
 import { usualFaults } from 'meldkit/simulate'
 import { acceptor, type Ballot, isBelow, isSameBallot } from '../../../src/quorum/protocols/acceptor'
 import type { CasAnswer, CasEffect, CasEvent, CasStep } from '../../../src/quorum/protocols/cas-operation'
-import { isDeep } from '../../support/depth'
+import { byDepth } from '../../support/depth'
 import {
   type AnyCasOperation,
   type Cas,
@@ -21,7 +21,7 @@ export interface CasMutant extends CasClusterOptions {
   /** The number of schedules within which it must be caught. */
   readonly within: number
   /** Needs so many that it is left to `check:protocols` and long runs. */
-  readonly isRare?: true
+  readonly isRare?: boolean
 }
 
 type Effect = CasEffect<number, unknown>
@@ -149,7 +149,7 @@ export const casMutants: readonly CasMutant[] = [
     name: 'an acceptor loses its state and keeps its name',
     known: 260,
     within: 3000,
-    ...(isDeep ? {} : { isRare: true }),
+    isRare: byDepth(true, false, false),
     faults: [...usualFaults, 'amnesia-same-id'],
   },
   {

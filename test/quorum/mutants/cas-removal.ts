@@ -18,7 +18,7 @@ export interface RemovalMutant extends RemovalClusterOptions {
   /** The number of schedules within which it must be caught. */
   readonly within: number
   /** Needs so many that it is left to `check:protocols` and long runs. */
-  readonly isRare?: true
+  readonly isRare?: boolean
 }
 
 type State = AcceptorsState<number>

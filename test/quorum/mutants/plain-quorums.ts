@@ -1,6 +1,6 @@
 // Mutants of plain quorum reads and writes, and guarantees that plain quorums lack.
 
-import { isDeep } from '../../support/depth'
+import { byDepth } from '../../support/depth'
 import { isLinearizable, isMonotonic } from '../support/plain-checks'
 import type { PlainOptions } from '../support/plain-register'
 
@@ -11,7 +11,7 @@ export interface PlainMutant {
   /** In how many schedules it must be found. */
   readonly within: number
   /** So rare that it is left to `check:protocols` and long runs. */
-  readonly isRare?: true
+  readonly isRare?: boolean
   readonly options: PlainOptions
 }
 
@@ -58,7 +58,7 @@ export const plainMutants: readonly PlainMutant[] = [
   {
     name: 'hints are replayed in order of arrival',
     within: 4000,
-    ...(isDeep ? {} : { isRare: true }),
+    isRare: byDepth(true, false, false),
     options: { bug: 'hints are replayed in order of arrival', ...withStandIns },
   },
   {
