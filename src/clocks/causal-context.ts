@@ -211,6 +211,8 @@ export function uniteRuns(a: Runs, b: Runs): Runs {
     grown[last] = b[1] as number
     return grown
   }
+  // Fast path: two versions without gaps, as in most acknowledgements.
+  if (b.length === 2 && last === 1 && b[0] === a[0]) return (b[1] as number) > (a[1] as number) ? b : a
   return combineNearby(a, b, uniteAllRuns)
 }
 

@@ -13,7 +13,6 @@ import type { AcceptorState, Ballot } from '../../quorum/protocols/acceptor'
 import type { CasAnswer, CasHint, CasOperation } from '../../quorum/protocols/cas-operation'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import type { TypedField } from '../membership/field-types'
-import { operationsIn } from '../membership/operations'
 import type { RowsAsk, StrongRequest } from './messages'
 import type { RegisterValue } from './register-value'
 import type { RowCall, RowCopy, RowQueue } from './row-state'
@@ -149,9 +148,10 @@ export const runningOn = (context: StrongContext, key: string): RunningOperation
 
 /** Returns the work of a register's running and waiting operations. */
 export function workOn(context: StrongContext, key: string): readonly StrongWork[] {
-  return operationsIn(context.strong)
-    .filter(each => each.key === key)
-    .map(each => each.work)
+  const found: StrongWork[] = []
+  for (const each of context.strong.running) if (each.key === key) found.push(each.work)
+  for (const each of context.strong.waiting) if (each.key === key) found.push(each.work)
+  return found
 }
 
 export function mapOperations(context: StrongContext, change: <O extends WaitingOperation>(each: O) => O): void {
