@@ -90,7 +90,7 @@ test('docs/drafts.md: a bundle includes Immer only for draft and editing', async
   expect(await hasImmer("export { draft } from './src/index'")).toBe(true)
   expect(await hasImmer("export { editing } from './src/edit/index'")).toBe(true)
   const rest = "export { text, change } from './src/index'; export { undoOf } from './src/edit/index'"
-  expect(await hasImmer(`${rest}; export { open } from './src/store/index'`)).toBe(false)
+  expect(await hasImmer(`${rest}; export { open } from './src/open/index'`)).toBe(false)
 })
 
 describe('docs/store.md: handles', () => {

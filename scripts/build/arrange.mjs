@@ -19,17 +19,16 @@ const order = [
   ...['types/', 'replica/', 'views/'],
   ...inFolder(
     'types/sequences/',
-    'columns deletion-columns read-tree write read revival-codec * compact history drop state join pending since',
-    'revi tombstones revoke undo cut run span editor integrate text/ delete-log',
+    'columns deletion-columns write read revival-codec * compact history drop state join pending since',
+    'revi tombstones undo cut run span editor integrate text/ delete-log',
   ),
   ...['node/sync/', 'node/wire/'],
-  ...inFolder('node/outbox/', 'message-codec entry contacts queries state context shown stall records *'),
-  ...inFolder('node/outbox/', 'submit receive part takeover transfer'),
+  ...inFolder('node/outbox/', 'message-codec entry roles queries state context shown records *'),
+  ...inFolder('node/outbox/', 'submit receive part transfer'),
   ...['node/replicated/', 'node/', 'schema/', 'guarantees/'],
-  ...inFolder(
-    'store/',
-    'status/report receipts verbs persistence/exported make- * connections/ supervisor connections/link',
-  ),
+  ...['open/status-report', 'store/receipts'],
+  ...inFolder('open/', 'verbs exported make- *'),
+  ...['store/', 'store/connections/', 'open/supervisor', 'store/connections/link'],
 ].map(start => start.replace('*', ''))
 
 const rankOf = ({ source }) =>

@@ -48,7 +48,7 @@ async function warningsOf({ open }: Store): Promise<number> {
 }
 
 test('`assume` of one copy silences another', async () => {
-  expect(await warningsOf(await copyOf('store/index.ts', { env: {} }))).toBe(1)
+  expect(await warningsOf(await copyOf('open/index.ts', { env: {} }))).toBe(1)
 })
 
 test.each([
@@ -58,12 +58,12 @@ test.each([
   ['is silent in production', { env: { NODE_ENV: 'production' } }, undefined, 0],
 ])('it %s', async (_, process, mode, warnings) => {
   const define = mode === undefined ? {} : { 'process.env.NODE_ENV': mode }
-  expect(await warningsOf(await copyOf('store/index.ts', process, define))).toBe(warnings)
+  expect(await warningsOf(await copyOf('open/index.ts', process, define))).toBe(warnings)
 })
 
 test('reads in the store of another copy are reported, too', async () => {
   const { eventual, pnCounter, register, strong } = main
-  const [one, other] = await Promise.all([0, 1].map(() => copyOf<Store>('store/index.ts', { env: {} })))
+  const [one, other] = await Promise.all([0, 1].map(() => copyOf<Store>('open/index.ts', { env: {} })))
   const likes = await other!.open({ likes: eventual(pnCounter()) }, { replica: 'page-1' })
   const shop = await one!.open({ stock: strong(register(1)) }, { replica: 'till-1', members: ['till-1'] })
   await shop.stock.update(n => n + likes.likes.value)

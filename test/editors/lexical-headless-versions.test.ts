@@ -1,4 +1,4 @@
-// The version check of the Lexical binding must agree with the versions that scripts/check-peers.mjs runs.
+// The version check of the Lexical binding must agree with the versions that scripts/check/peers.mjs runs.
 
 import { createEditor, type LexicalEditor } from 'lexical'
 import { causal, text } from 'meldkit'

@@ -27,7 +27,7 @@ function handleAfter(values: readonly number[], answer: (results: readonly unkno
       strong: { ask },
       clock: { monotonicMs: () => 0 },
       assertOpen() {},
-      watchers: { tell() {} },
+      watchers: { notify() {} },
     } as unknown as StoreContext,
     stock,
   )
