@@ -1,6 +1,7 @@
 // Every `@example` in src/ runs, and its `// => value` comments hold. Each one is written to a file of its own below
 // .generated/, where vitest treats it as any module: `meldkit` means src/, and support/claims.ts checks the comments.
 // `npm run check:package` checks their types.
+// @module-tag slow
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'

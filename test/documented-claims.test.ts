@@ -21,6 +21,7 @@ import {
 import { open } from 'meldkit/store'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { systemClock } from '../src/store/platform'
+import { slow } from './support/depth'
 import { root } from './support/source'
 
 describe('docs/types/README.md: bytes per character', () => {
@@ -80,7 +81,7 @@ describe.each([
   })
 })
 
-test('docs/drafts.md: a bundle includes Immer only for draft and editing', async () => {
+test('docs/drafts.md: a bundle includes Immer only for draft and editing', slow, async () => {
   async function hasImmer(contents: string): Promise<boolean> {
     const stdin = { contents, resolveDir: root }
     const { metafile } = await build({ stdin, bundle: true, format: 'esm', write: false, metafile: true })

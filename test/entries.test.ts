@@ -4,9 +4,10 @@ import { spawnSync } from 'node:child_process'
 import * as main from 'meldkit'
 import { expect, test } from 'vitest'
 import { entries, moved } from '../scripts/entries.mjs'
+import { slow } from './support/depth'
 import { root } from './support/source'
 
-test('package.json and tsconfig.json have the entry points of the list', () => {
+test('package.json and tsconfig.json have the entry points of the list', slow, () => {
   const { status, stderr } = spawnSync(process.execPath, [`${root}scripts/entries-sync.mjs`, '--check'], {
     encoding: 'utf8',
   })

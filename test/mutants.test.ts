@@ -1,4 +1,5 @@
 // Broken types and broken verbs: the law kit catches each of them, and each law catches at least one.
+// @module-tag slow
 
 import { checkLaws, type Law, laws } from 'meldkit/laws'
 import { afterAll, describe, expect, test } from 'vitest'

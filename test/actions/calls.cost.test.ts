@@ -1,4 +1,5 @@
 // A call costs the same steps and bytes in a small and a large shop, and many calls share a storage write.
+// @module-tag slow
 
 import { operationId } from 'meldkit'
 import { action, actionsOf, callsOf, type Storage, type StoreOptions } from 'meldkit/store'

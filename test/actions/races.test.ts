@@ -1,5 +1,6 @@
 // Clients race for seats in virtual time, while the server crashes, its disk stalls and fails, clients reload and links
 // are cut.
+// @module-tag slow
 
 import type { OperationId, Outcome } from 'meldkit'
 import { type Actions, action, actionsOf, callsOf, rulesOf } from 'meldkit/store'

@@ -11,6 +11,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
 import { systemClock } from '../../src/store/platform'
 import { deadline, gate, pause, revisionTable, socketTo, until, urlOf } from '../rooms/support'
+import { slow } from '../support/depth'
 import { A1, actions, callsTo, contentOf, oneSale, queue, type Shop, schema, type User } from './shop'
 
 type Options = RoomServerOptions<typeof schema, User>
@@ -70,7 +71,7 @@ test.each<[string, () => Options]>([
   ['a storage', () => ({ storage: disks().storage })],
   ['load and save, which does not wait for saveAfter', () => ({ ...revisionTable().hooks, saveAfter: '1m' })],
   ['an engine', () => ({ engine: memoryEngine().relay() })],
-])('a room in %s runs calls and follow-ups, also after it has closed', async (_, options) => {
+])('a room in %s runs calls and follow-ups, also after it has closed', slow, async (_, options) => {
   const opened: string[] = []
   const { server, join, orders } = await serve({ ...options(), idle: 0, onOpen: ({ room }) => opened.push(room) })
   const { store, calls } = await join('jazz')
@@ -192,7 +193,7 @@ describe('the due rooms', () => {
     expect([...(await app.client('jazz')).orders.value]).toEqual(['ann late'])
   })
 
-  test('get a restored and a copied room, and a deleted one stays deleted', async () => {
+  test('get a restored and a copied room, and a deleted one stays deleted', slow, async () => {
     const { storage, keys } = disks()
     const { server, orders } = await serve({ storage, list: () => ['jazz', 'copy', 'restored'] })
     const store = await server.open('jazz')
@@ -206,7 +207,7 @@ describe('the due rooms', () => {
   })
 })
 
-test('a feed gets all edits of an action in one batch, and a report reads them', async () => {
+test('a feed gets all edits of an action in one batch, and a report reads them', slow, async () => {
   const { hooks } = revisionTable()
   const batches: string[][] = []
   let position: string | undefined
@@ -237,7 +238,7 @@ test('a feed gets all edits of an action in one batch, and a report reads them',
   expect([value.seats.size, value.revenue, value.orders.length]).toEqual([20, 200, 20])
 })
 
-test('rate limits count each call', async () => {
+test('rate limits count each call', slow, async () => {
   const { server, join } = await serve({ rateLimits: { user: { messages: 20 } } })
   const { calls } = await join('jazz')
   for (let i = 0; i < 300; i++) void calls.restock()
@@ -248,7 +249,7 @@ test('rate limits count each call', async () => {
 })
 
 describe('two processes', () => {
-  test('deliver follow-ups and calls of the server to the owner of a room', async () => {
+  test('deliver follow-ups and calls of the server to the owner of a room', slow, async () => {
     const engine = memoryEngine()
     const [a, b] = [await serve({ engine: engine.relay() }), await serve({ engine: engine.relay() })]
     const [jazz, fest] = [await a.join('jazz'), await b.join('fest')]
@@ -260,7 +261,7 @@ describe('two processes', () => {
     expect([a.server.openRooms(), [...remote.orders.value]]).toEqual([['jazz'], ['ann A1', 'bank paid']])
   })
 
-  test('run each call once while the owner changes', async () => {
+  test('run each call once while the owner changes', slow, async () => {
     const engine = memoryEngine()
     const [a, b] = [await serve({ engine: engine.relay() }), await serve({ engine: engine.relay() })]
     await (await a.join('jazz')).calls.plan([noteIn(300)])

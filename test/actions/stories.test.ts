@@ -117,6 +117,7 @@ describe('a call', () => {
 
   test(
     'is one of more than a window holds, which run in order and leave one record',
+    { tags: ['slow'] },
     withShop(async shop => {
       const { server, calls } = await connected(shop)
       const texts = Array.from({ length: 600 }, (_, i) => String(i))
@@ -141,7 +142,7 @@ test(
   }),
 )
 
-test('a call that would make a strong field too large fails alone', async () => {
+test('a call that would make a strong field too large fails alone', { tags: ['slow'] }, async () => {
   const large = actionsOf(schema)({
     put: action(z.tuple([z.string(), z.number()]), ({ edit }, [seat, length]) => {
       edit.revenue.increment()
@@ -700,6 +701,7 @@ describe('a follow-up', () => {
 
 test(
   'calls, reads and updates of one register take turns, and none is lost',
+  { tags: ['slow'] },
   withShop(async shop => {
     const { server, calls } = await connected(shop)
     const [bob, cat] = [await shop.client('bob'), await shop.client('cat')]

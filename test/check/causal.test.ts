@@ -2,6 +2,7 @@
 
 import { type CausalLevel, causalReport, checkCausal, type Operation } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { causalMutants } from './mutants/causal'
 import { naivePatterns, naiveVerdict, rightRules } from './naive-causal'
 import { levelsByDefinition, posets } from './posets'
@@ -50,7 +51,10 @@ describe('against the definition', () => {
     expect(orders).toHaveLength(4231)
   })
 
-  test('random histories of five operations have the levels that the definition gives them', () => {
+  test('random histories of five operations have the levels that the definition gives them', {
+    ...slow,
+    timeout: 300_000,
+  }, () => {
     const roll = dice(seed)
     const counts = { CC: 0, CM: 0, CCv: 0 }
     for (let i = 0; i < times(3000, 60_000); i++) {
@@ -61,7 +65,7 @@ describe('against the definition', () => {
     }
     // The comparison is only meaningful with enough histories of each kind.
     expect(Math.min(...Object.values(counts))).toBeGreaterThan(times(500, 500))
-  }, 300_000)
+  })
 
   function defined(text: string) {
     return levelsByDefinition(registerHistory(text), orders)
@@ -90,6 +94,7 @@ describe('against the reference implementation', () => {
 
   test.each(causalMutants.map(mutant => [mutant.name, mutant] as const))(
     'detects a faulty reference: %s',
+    slow,
     (_, mutant) => {
       const rules = { ...rightRules, ...mutant.broken }
       const roll = dice(seed + 2)

@@ -1,4 +1,5 @@
 // Checkers of long histories take steps in proportion to their length.
+// @module-tag slow
 
 import {
   casRegisterModel,

@@ -1,4 +1,5 @@
 // The test histories detect known checker bugs: each makes a checker disagree with brute force, or much slower.
+// @module-tag slow
 
 import { checkLinearizable, illegal, type Model, queueModel, registerModel } from 'meldkit/check'
 import { expect, test } from 'vitest'

@@ -16,7 +16,7 @@ import { describe, expect, test } from 'vitest'
 import { type AbdBug, abdScenario } from '../protocols/abd'
 import { type CacheBug, cacheScenario, fetchedMs, lastsMs } from '../protocols/cache'
 import { type NotesBug, type NotesState, notesScenario, observationsOf, seenOf } from '../protocols/notes'
-import { byDepth, isLong } from '../support/depth'
+import { byDepth, isLong, slow } from '../support/depth'
 
 const rightSeeds = byDepth(80, 400, 10_000)
 const wrongSeeds = byDepth(600, 3000, 20_000)
@@ -62,7 +62,7 @@ describe('a register on a majority', () => {
 
   test('is linearizable', () => expectRight(linearizable()))
 
-  test.each(isLong ? [...abdBugs, ...rareBugs] : abdBugs)('is not when there is this mistake: %s', bug => {
+  test.each(isLong ? [...abdBugs, ...rareBugs] : abdBugs)('is not when there is this mistake: %s', slow, bug => {
     expectFound(linearizable(bug), ['stale read', 'new-old inversion', 'two values alternate', disagreement])
   })
 

@@ -1,4 +1,5 @@
 // The oracles detect each buggy checker, so the real checkers do not pass by chance.
+// @module-tag slow
 
 import { describe, expect, test } from 'vitest'
 import { registerMutants } from './mutants/register-mutants'

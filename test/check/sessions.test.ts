@@ -9,6 +9,7 @@ import {
   sessionGuarantees,
 } from 'meldkit/check'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { sessionMutants } from './mutants/sessions'
 import { naiveSessions, possibleSessions, rightSessionRules } from './naive-sessions'
 import { dice, seed, times } from './registers'
@@ -77,6 +78,7 @@ describe('from vectors', () => {
 
   test.each(sessionMutants.map(mutant => [mutant.name, mutant] as const))(
     'detects a faulty reference: %s',
+    slow,
     (_, mutant) => {
       const roll = dice(seed + 1)
       const rules = { ...rightSessionRules, ...mutant.broken }

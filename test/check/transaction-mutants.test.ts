@@ -1,4 +1,5 @@
 // The test histories detect known bugs of transaction checkers.
+// @module-tag slow
 
 import { type History, type IsolationLevel, isolationLevels } from 'meldkit/check'
 import { expect, test } from 'vitest'

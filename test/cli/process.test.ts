@@ -65,7 +65,7 @@ test('finds its version', async () => {
   expect(await meldkit(['--version'])).toEqual({ code: 0, out: `${version}\n`, err: '' })
 })
 
-test('a problem: files are written, and the written schedule shows it again', async () => {
+test('a problem: files are written, and the written schedule shows it again', { tags: ['slow'] }, async () => {
   const { code, out } = await meldkit(['simulate', fixture('scenarios.mjs'), '--export', 'forgetful', '--out', 'found'])
   expect(code).toBe(1)
   const names = readdirSync(join(folder, 'found')).sort()

@@ -1,4 +1,5 @@
 // Runs the command on recorded histories, and compares its exit codes with their published verdicts.
+// @module-tag slow
 
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'

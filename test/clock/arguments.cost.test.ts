@@ -1,4 +1,5 @@
 // The checks in the public functions do not change their complexity on clocks that the library made.
+// @module-tag slow
 
 import * as clocks from 'meldkit/clocks'
 import { expect, test } from 'vitest'

@@ -18,6 +18,7 @@ import {
 } from '../../src/clocks/causal-context'
 import { counterMax, type Dot, dotText } from '../../src/clocks/dot'
 import { replicaId } from '../../src/clocks/replica-id'
+import { slow } from '../support/depth'
 
 const ids = ['alice', 'bob', '__proto__'].map(name => replicaId(name))
 const dots: fc.Arbitrary<readonly Dot[]> = fc.array(
@@ -49,7 +50,7 @@ function expectCanonical(context: CausalContext): void {
 }
 
 describe('a causal context', () => {
-  test('is a set of dots: join, difference, inclusion and disjointness are those of sets', () => {
+  test('is a set of dots: join, difference, inclusion and disjointness are those of sets', slow, () => {
     fc.assert(
       fc.property(dots, dots, (listA, listB) => {
         const [a, b] = [contextFrom(listA), contextFrom(listB)]

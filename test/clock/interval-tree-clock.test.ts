@@ -14,6 +14,7 @@ import {
   itcText,
   parseItc,
 } from '../../src/clocks/interval-tree-clock'
+import { slow } from '../support/depth'
 import { deepFreeze, orderOf } from './history'
 
 interface Holder {
@@ -144,7 +145,7 @@ describe('an interval tree clock', () => {
     expect(() => itcEvent(itcPeek(itcSeed))).toThrow(expect.objectContaining({ code: 'argument' }))
   })
 
-  test('forking one half again and again ends with an error, and all operations work up to there', () => {
+  test('forking one half again and again ends with an error, and all operations work up to there', slow, () => {
     let [deep] = itcFork(itcSeed)
     for (let i = 1; i < 1000; i++) deep = itcFork(deep)[i % 2]!
     expect(() => itcFork(deep)).toThrow(expect.objectContaining({ code: 'clock-exhausted' }))

@@ -3,7 +3,7 @@
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { decode } from '../../src/index'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { bytesOf, goldenTypes, typeOf } from './golden'
 import { readGoldens } from './golden-file'
 import { decodeFault, headerSize, resealed } from './support'
@@ -38,7 +38,7 @@ afterAll(() => {
 })
 
 describe('a damaged message', () => {
-  test.each(goldenTypes)('of %s, cut anywhere, is refused', name => {
+  test.each(goldenTypes)('of %s, cut anywhere, is refused', slow, name => {
     const type = typeOf(name)
     for (const bytes of of(name)) {
       for (let length = 0; length < bytes.length; length++) {
@@ -61,19 +61,23 @@ describe('a damaged message', () => {
     }
   })
 
-  test.each(goldenTypes)('of %s, with one bit flipped and a right checksum, is refused or another valid one', name => {
-    const type = typeOf(name)
-    for (const bytes of of(name)) {
-      for (const flipped of flips(bytes, headerSize)) {
-        const fault = decodeFault(type, resealed(flipped))
-        counts.flips++
-        if (fault === undefined) counts.accepted++
-        // A value that became bytes needs a newer format version, which stands in the header.
-        else if (fault.code === 'non-canonical' && fault.offset === 1) continue
-        else if (!inner.test(fault.code) || !isWithin(fault.offset, bytes) || fault.expected === '') throw fault
+  test.each(goldenTypes)(
+    'of %s, with one bit flipped and a right checksum, is refused or another valid one',
+    slow,
+    name => {
+      const type = typeOf(name)
+      for (const bytes of of(name)) {
+        for (const flipped of flips(bytes, headerSize)) {
+          const fault = decodeFault(type, resealed(flipped))
+          counts.flips++
+          if (fault === undefined) counts.accepted++
+          // A value that became bytes needs a newer format version, which stands in the header.
+          else if (fault.code === 'non-canonical' && fault.offset === 1) continue
+          else if (!inner.test(fault.code) || !isWithin(fault.offset, bytes) || fault.expected === '') throw fault
+        }
       }
-    }
-  })
+    },
+  )
 
   test('of one type is refused by every other', () => {
     const first = goldenTypes.map(name => of(name)[0] as Uint8Array)

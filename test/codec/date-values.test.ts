@@ -32,6 +32,7 @@ import type { Storable } from 'meldkit/rows'
 import { portableCodec } from 'meldkit/schema'
 import { expect, test, vi } from 'vitest'
 import { z } from 'zod'
+import { slow } from '../support/depth'
 import { decodeFault, headerSize, resealed } from './support'
 
 const Note = lwwRegister<Storable>(null)
@@ -72,7 +73,7 @@ test('dates are the same after bytes, JSON and a structured clone', () => {
   )
 })
 
-test('a list of dates and bytes obeys the laws', () => {
+test('a list of dates and bytes obeys the laws', slow, () => {
   const type = movableList<Storable>()
   assertLaws({ name: 'dates', type, edits: value, apply: (items, item) => items.insert(0, item) }, { histories: 8 })
 })

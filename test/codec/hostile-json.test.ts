@@ -16,7 +16,7 @@ import {
   toJson,
   view,
 } from '../../src/index'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { goldenTypes, typeOf } from './golden'
 import { readGoldens } from './golden-file'
 
@@ -106,7 +106,7 @@ afterAll(() => {
 })
 
 describe('canonical JSON', () => {
-  test.each(goldenTypes)('of %s, with any part of the wrong kind, is refused or valid', name => {
+  test.each(goldenTypes)('of %s, with any part of the wrong kind, is refused or valid', slow, name => {
     const type = typeOf(name)
     // The shortest few that hold something.
     const jsons = readGoldens()

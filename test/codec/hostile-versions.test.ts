@@ -36,7 +36,7 @@ import { commonLeaf, commonShapes, containerTags, rebuild } from '../../src/type
 import { knownLayouts, translatorOf } from '../../src/types/versions/translator'
 import { schemasWith } from '../../src/types/versions/version-reader'
 import { fixtures } from '../arbitraries'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const numRuns = byDepth(2000, 3000, 200_000)
@@ -70,7 +70,7 @@ test('the catalog has every exported type and lattice', () => {
   expect(found.filter(outline => rebuilt(outline) === undefined)).toEqual([])
 })
 
-test('damaged bytes of another version are refused, or can be merged and forwarded', () => {
+test('damaged bytes of another version are refused, or can be merged and forwarded', slow, () => {
   const samples = fixtures.flatMap(({ type, edits, apply }) =>
     versionPairs(type).flatMap(({ wide, narrow, position }) => {
       const [made] = change(wide.type, replica(wide.type, 'a'), edit => {

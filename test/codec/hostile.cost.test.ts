@@ -1,4 +1,5 @@
 // Large messages that are designed to be slow or to expand. Steps and memory must be bounded by their size.
+// @module-tag slow
 
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'

@@ -1,4 +1,5 @@
 // Packing takes steps in proportion to the size, also of what repeats.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import { pack } from '../../src/codec/pack'

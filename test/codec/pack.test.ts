@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { codeLengths, greedyParse, hashChains, optimalParse, pack } from '../../src/codec/pack'
 import { unpack } from '../../src/codec/unpack'
-import { byDepth, isDeep } from '../support/depth'
+import { byDepth, isDeep, slow } from '../support/depth'
 import { column, noise, prose, random, repeated } from './pack-samples'
 
 class Refused extends Error {}
@@ -84,14 +84,14 @@ describe('packing', () => {
     expectRefused(Uint8Array.from([...packed, 0]))
   })
 
-  test('round-trips the final literals, however many the last read decodes', () => {
+  test('round-trips the final literals, however many the last read decodes', slow, () => {
     const next = noise(1)
     const of = Uint8Array.from({ length: 4160 }, () => 97 + (next() % 26))
     for (let size = 4096; size <= of.length; size++)
       expect(read(pack(of.subarray(0, size)))).toEqual(of.subarray(0, size))
   })
 
-  test('round-trips long inputs, which decode several literals at a time', () => {
+  test('round-trips long inputs, which decode several literals at a time', slow, () => {
     const kind = fc.record({ letters: fc.integer({ min: 1, max: 256 }), repeated: fc.nat(100), size: fc.nat(3000) })
     const long = fc.tuple(fc.array(kind, { minLength: 1, maxLength: 4 }), fc.nat())
     fc.assert(
@@ -136,7 +136,7 @@ describe('packing', () => {
     }
   })
 
-  test('packs long bytes quickly, and about as short as a quick deflate', () => {
+  test('packs long bytes quickly, and about as short as a quick deflate', slow, () => {
     for (const of of [prose(300_000), column(300_000)]) {
       expect(read(pack(of))).toEqual(of)
       expect(pack(of).length).toBeLessThan(1.1 * deflateRawSync(of, { level: 1 }).length)
@@ -154,7 +154,7 @@ describe('packing', () => {
     expect(read(pack(twice))).toEqual(twice)
   })
 
-  test('does not mistake a hash collision for a match', () => {
+  test('does not mistake a hash collision for a match', slow, () => {
     // Far more distinct sequences than hashes, between runs that continue at the same distance.
     const next = noise(3)
     const of = Uint8Array.from({ length: byDepth(100_000, 300_000, 300_000) }, (_, i) =>

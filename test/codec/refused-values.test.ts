@@ -18,6 +18,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 
 const Any = lwwMap<never>()
 const empty = replica(Any, 'alice')
@@ -92,7 +93,7 @@ test.each<[what: string, value: unknown, message: string]>([
   expect(messageOf(() => set(value))).toBe(`Cannot save ${message} Nothing was written.`)
 })
 
-test('a value that is too deep or too large gets a message of bounded length', () => {
+test('a value that is too deep or too large gets a message of bounded length', slow, () => {
   expect(messageOf(() => set(deep))).toMatch(/^Cannot save more than 64 levels of nesting in `a\.a\./)
   let wide: unknown = 1
   for (let i = 0; i < 60; i++) wide = [wide, wide]

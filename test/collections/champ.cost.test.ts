@@ -1,4 +1,5 @@
 // The cost of joins and of colliding keys, in nodes and steps.
+// @module-tag slow
 
 import { describe, expect, test } from 'vitest'
 import { type Champ, champDelete, champGet, champOf, champSet, champUpdate } from '../../src/core/collections/champ'

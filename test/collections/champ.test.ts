@@ -15,7 +15,7 @@ import {
 import { champFrom } from '../../src/core/collections/champ-build'
 import { champSlice } from '../../src/core/collections/champ-join'
 import { compareKeys, type Scalar } from '../../src/core/collections/key'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { doubleFlood, expectCanonical, flood, hardKeys, shape, slotMates } from './champ-support'
 
 type Numbers = Champ<Scalar, number>
@@ -94,7 +94,7 @@ describe('a champ', () => {
     )
   })
 
-  test('built at once is the map that its entries make one by one', () => {
+  test('built at once is the map that its entries make one by one', slow, () => {
     const floods = [flood(5), doubleFlood(4)]
     const someKeys = fc.oneof(
       fc.uniqueArray(key, { maxLength: 40, comparator: 'SameValueZero' }),

@@ -1,4 +1,5 @@
 // Counts the steps that bulk writes and the key sort save.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import { champOf, sortedEntries } from '../../src/core/collections/champ'

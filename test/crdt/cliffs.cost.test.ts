@@ -1,4 +1,5 @@
 // An operation that changes little takes about as many steps in a document of six times the size.
+// @module-tag slow
 
 import {
   type AnyCrdt,

@@ -4,6 +4,7 @@ import { type BlocksEdit, changeBlocks, type DocumentBlock, getBlocks } from 'me
 import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { editing } from 'meldkit/edit'
 import { expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { pageOf } from './support'
 
 const at = (page: BlocksEdit, type: string, text?: string) =>
@@ -126,7 +127,7 @@ test('with a version, the recipe sees that version, and later changes are kept',
   expect(getMarkdown(page)).toBe('Intro\n\n- ab!\n- y\n- z\n- xcd\n')
 })
 
-test('after any operations, the stored blocks are those that the recipe saw last', () => {
+test('after any operations, the stored blocks are those that the recipe saw last', slow, () => {
   const all = (blocks: readonly DocumentBlock[]): DocumentBlock[] =>
     blocks.flatMap(block => [block, ...all(block.children)])
   const types = [

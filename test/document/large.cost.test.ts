@@ -1,4 +1,5 @@
 // Steps in src/ only: the parsers are not counted.
+// @module-tag slow
 
 import { changeBlocks } from 'meldkit/document'
 import { editing } from 'meldkit/edit'

@@ -6,29 +6,32 @@ import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { type DefaultTreeAdapterMap, parseFragment } from 'parse5'
 import { describe, expect, test } from 'vitest'
 import { isScriptUrl } from '../../src/edit/blocks'
+import { slow } from '../support/depth'
 import { contentOf, formats, knownBlocks, linesAt, pageWith, storedBlocks } from './support'
 
 const documents = storedBlocks.map(contentOf)
 
 describe.each(formats)('$name', ({ name, get, set }) => {
-  test('setting what was read writes nothing', () =>
+  test('setting what was read writes nothing', slow, () =>
     fc.assert(
       fc.asyncProperty(documents, async content => {
         const page = await pageWith(content)
         expect(set(page, get(page)).operation, get(page)).toBeUndefined()
       }),
-    ))
+    ),
+  )
 
-  test('a new document reads as it was set', () =>
+  test('a new document reads as it was set', slow, () =>
     fc.assert(
       fc.asyncProperty(documents, async content => {
         const [source, page] = [get(await pageWith(content)), await pageWith()]
         set(page, source)
         expect(get(page)).toBe(source)
       }),
-    ))
+    ),
+  )
 
-  test('an edited document reads as it was set', () =>
+  test('an edited document reads as it was set', slow, () =>
     fc.assert(
       fc.asyncProperty(knownBlocks, knownBlocks, knownBlocks, async (shared, older, newer) => {
         // In Tiptap's schema, code hides other marks. They are kept, so they show again without it.
@@ -42,9 +45,10 @@ describe.each(formats)('$name', ({ name, get, set }) => {
         set(page, source)
         expect(get(page)).toBe(source)
       }),
-    ))
+    ),
+  )
 
-  test('a new paragraph leaves all stored text and marks alone', () =>
+  test('a new paragraph leaves all stored text and marks alone', slow, () =>
     fc.assert(
       fc.asyncProperty(documents, async content => {
         const page = await pageWith([['First\n'], ...content])
@@ -53,7 +57,8 @@ describe.each(formats)('$name', ({ name, get, set }) => {
         set(page, get(await pageWith([['New\nFirst\n'], ...content])))
         expect(spans(), name).toEqual([{ text: 'New', marks: {} }, ...before])
       }),
-    ))
+    ),
+  )
 })
 
 function expectSafe(html: string): void {
@@ -76,7 +81,7 @@ function expectSafe(html: string): void {
 test('hostile text adds no element, attribute or script URL to the HTML', () =>
   fc.assert(fc.asyncProperty(documents, async content => expectSafe(getHtml(await pageWith(content))))))
 
-test('malformed stored values are read safely, and kept', () => {
+test('malformed stored values are read safely, and kept', slow, () => {
   const names = ['level', 'language', 'start', 'checked', 'colspan', 'rowspan', 'align', 'src', 'alt', 'href', 'title']
   const value = fc.oneof(fc.jsonValue({ maxDepth: 1 }), fc.constantFrom('" onload="a', ['javascript:a'], 3, '/a'))
   const attrs = fc.dictionary(fc.constantFrom(...names), value, { noNullPrototype: true })
@@ -108,7 +113,7 @@ test('malformed stored values are read safely, and kept', () => {
   )
 })
 
-test('any text is valid Markdown and HTML', () => {
+test('any text is valid Markdown and HTML', slow, () => {
   const parts = [
     '<table>',
     '<tr>',

@@ -4,6 +4,7 @@ import fc from 'fast-check'
 import { getMarkdown, setMarkdown } from 'meldkit/document/markdown'
 import { editing } from 'meldkit/edit'
 import { expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { linesAt, pageOf } from './support'
 
 async function merged(base: string, user: string, script: string) {
@@ -32,7 +33,7 @@ test.each([
   expect(getMarkdown(await merged(base, other, one))).toBe(`${expected}\n`)
 })
 
-test('new text stays, and never enters another block', () => {
+test('new text stays, and never enters another block', slow, () => {
   const edits = fc.array(fc.constantFrom('keep', 'delete', 'type', 'add', 'restyle'), { minLength: 4, maxLength: 4 })
   const sourceOf = (prefix: string, kinds: readonly string[], side: string) =>
     `${kinds

@@ -10,6 +10,7 @@ import { codeMirror } from 'meldkit/editor/codemirror'
 import { open } from 'meldkit/store'
 import { expect, onTestFinished, test } from 'vitest'
 import { caretDecorations } from '../../src/edit/bindings/codemirror-carets'
+import { slow } from '../support/depth'
 
 const schema = { note: causal(text()), likes: causal(pnCounter()) }
 const tick = () => new Promise(resolve => setTimeout(resolve))
@@ -189,7 +190,7 @@ test('the selection of another user covers its characters, with the caret at its
   expect(view.contentDOM.querySelector('.cm-line > :last-child')?.textContent).toMatch(/^\|?tea$/)
 })
 
-test('two views that edit before they are updated end equal', async () => {
+test('two views that edit before they are updated end equal', slow, async () => {
   const { store, view, holds } = await editorWith('')
   const second = new EditorView({ extensions: codeMirror(store.note) })
   const part = fc.tuple(fc.nat(), fc.nat(3), fc.constantFrom('', 'a', 'tea', '\n', '\r\n', '😀', '\uDE01'))

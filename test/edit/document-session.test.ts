@@ -6,7 +6,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { rulesOf } from 'meldkit/store'
 import { expect, test } from 'vitest'
 import { withVersions } from '../schema/support'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { modelEditor } from './model-editor'
 
 const schema = { page: causal(richDocument()) }
@@ -58,7 +58,7 @@ test(
   }),
 )
 
-test('all editors end equal, and text that was accepted stays unless it was deleted', async () => {
+test('all editors end equal, and text that was accepted stays unless it was deleted', slow, async () => {
   const session = withVersions(async (tools, actions: [number, number, number][]) => {
     const { server, users } = await team(tools)
     const kept = new Set<string>()

@@ -6,7 +6,7 @@ import { type Changes, carets } from 'meldkit/edit'
 import { expect, test } from 'vitest'
 import { transformed } from '../../src/edit/changes'
 import { withVersions } from '../schema/support'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { after, modelEditor } from './model-editor'
 
 const schema = {
@@ -231,29 +231,34 @@ test.each([
   ['page', undefined, awkward],
   ['page', known, letters],
   ['page', known, awkward],
-] as const)('after any session an editor shows what a new one shows: %s, marks %j, %j', async (name, marks, texts) => {
-  const session = withVersions(async (tools, actions: [number, number, number[][]][]) => {
-    const { a, b, settle } = await pair(tools)
-    const editors = [a, a, b].map(store => modelEditor(store[name], { marks }))
-    for (const [who, action, drawn] of actions) {
-      const editor = editors[who]!
-      if (action < 2) editor.compose(action === 0)
-      else if (action < 4) await tools.pass(action === 2 ? 1 : 600)
-      else if (action < 6) editor[action === 4 ? 'undo' : 'redo']()
-      else if (action === 6) b[name].change(edit => edit.insert(drawn[0]![2]! % (edit.length + 1), texts.at(-1 - who)!))
-      else if (action === 7 && marks)
-        editor.type({ retain: editor.units().length - 1 }, { retain: 1, marks: { block: who || null } })
-      else editor.type(...stepsOf(drawn, Math.max(0, editor.units().length - (marks ? 1 : 0)), texts, !!marks))
-    }
-    for (const editor of editors) editor.compose(false)
-    await settle()
-    const fresh = modelEditor(b[name], { marks })
-    fresh.pull()
-    for (const editor of editors) expect(editor.units()).toEqual(fresh.units())
-  })
-  const actions = fc.array(fc.tuple(fc.nat(2), fc.nat(13), draws), { maxLength: 40, size: 'max' })
-  await fc.assert(fc.asyncProperty(actions, session), {
-    numRuns: sessions.length + byDepth(25, 100, 3000),
-    examples: sessions,
-  })
-})
+] as const)(
+  'after any session an editor shows what a new one shows: %s, marks %j, %j',
+  slow,
+  async (name, marks, texts) => {
+    const session = withVersions(async (tools, actions: [number, number, number[][]][]) => {
+      const { a, b, settle } = await pair(tools)
+      const editors = [a, a, b].map(store => modelEditor(store[name], { marks }))
+      for (const [who, action, drawn] of actions) {
+        const editor = editors[who]!
+        if (action < 2) editor.compose(action === 0)
+        else if (action < 4) await tools.pass(action === 2 ? 1 : 600)
+        else if (action < 6) editor[action === 4 ? 'undo' : 'redo']()
+        else if (action === 6)
+          b[name].change(edit => edit.insert(drawn[0]![2]! % (edit.length + 1), texts.at(-1 - who)!))
+        else if (action === 7 && marks)
+          editor.type({ retain: editor.units().length - 1 }, { retain: 1, marks: { block: who || null } })
+        else editor.type(...stepsOf(drawn, Math.max(0, editor.units().length - (marks ? 1 : 0)), texts, !!marks))
+      }
+      for (const editor of editors) editor.compose(false)
+      await settle()
+      const fresh = modelEditor(b[name], { marks })
+      fresh.pull()
+      for (const editor of editors) expect(editor.units()).toEqual(fresh.units())
+    })
+    const actions = fc.array(fc.tuple(fc.nat(2), fc.nat(13), draws), { maxLength: 40, size: 'max' })
+    await fc.assert(fc.asyncProperty(actions, session), {
+      numRuns: sessions.length + byDepth(25, 100, 3000),
+      examples: sessions,
+    })
+  },
+)

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest'
 import { plainOf } from '../../src/codec/plain'
 import { fixtures } from '../arbitraries'
 import type { Fixture } from '../arbitraries/model'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { fakePage, inWorld, type World } from './undo-support'
 
 type AnyFixture = Fixture<AnyCrdt, unknown>
@@ -75,6 +75,7 @@ async function compare(world: World, fixture: AnyFixture, seed: number, persist 
 
 test.each(fixtures)(
   '$name: random reloads change no byte',
+  slow,
   inWorld(async (world, fixture: AnyFixture) => {
     for (const seed of seeds) await compare(world, fixture, seed * 100 + fixtures.indexOf(fixture))
   }),
@@ -88,6 +89,7 @@ test(
 // The slots of presence and the rights of a bounded counter belong to one writer.
 test.each(fixtures.filter(({ name }) => !/presen|bounded/i.test(name)))(
   '$name: new writers undo and redo as the first one would',
+  slow,
   inWorld(async (world, fixture: AnyFixture) => {
     for (const seed of seeds) {
       const users = [await userOf(world, fixture, true), await userOf(world, fixture, false)] as const

@@ -7,6 +7,7 @@ import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import type { RecordChange, Storage, StorageSession, Store } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
 import { checksum, putUint32 } from '../../src/codec/checksum'
+import { slow } from '../support/depth'
 import { modelEditor } from './model-editor'
 import { append, fakePage, inWorld, Shop, stackOf, storageWith, undoRecords, type World } from './undo-support'
 
@@ -112,6 +113,7 @@ test.each(['clear', 'persist: false', 'removed field', 0, 1, 2])(
 
 test(
   'changed bytes with a valid checksum leave the store usable',
+  slow,
   inWorld(async world => {
     const storage = await typed(world)
     const records = Array.from(storage.records(), ([key, value]) => ({ key, value }))
@@ -231,6 +233,7 @@ test.each(['clear', 'persist: false'])(
 
 test(
   'a keystroke writes little, and the stored history stays bounded',
+  slow,
   inWorld(async ({ open, pass }) => {
     const [storage, writes] = [memoryStorage(), [] as RecordChange[][]]
     const shop = await open({ storage: logged(storage, writes) })

@@ -9,6 +9,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 import type { Session } from '../../src/adapters/engine/postgres-session'
 import { notificationsOf, wake } from '../../src/adapters/engine/postgres-wake'
 import { pendingRequests } from '../../src/adapters/engine/requests'
+import { slow } from '../support/depth'
 import { heldTimers } from '../support/timers'
 import { fakeServer, silentNats } from './fake-server'
 
@@ -25,7 +26,7 @@ async function quiet(count: () => number): Promise<void> {
 
 afterEach(() => void vi.useRealTimers())
 
-test('closed Redis engines stop reconnecting', async () => {
+test('closed Redis engines stop reconnecting', slow, async () => {
   const { address, connections: count } = await fakeServer()
   const url = `redis://${address}`
   const [strong, relay, cache] = [redisStrong({ a: url, b: url, c: url }), redisRelay(url), redisCache(url)]
@@ -35,7 +36,7 @@ test('closed Redis engines stop reconnecting', async () => {
   await quiet(count)
 })
 
-test('closed NATS engines send no more requests, and leave no rejected promise', async () => {
+test('closed NATS engines send no more requests, and leave no rejected promise', slow, async () => {
   const { address, connections: count } = await silentNats()
   // Other tests of this process may have timers, too.
   const own = new AsyncLocalStorage<true>()

@@ -1,4 +1,5 @@
 // A frozen memcached server, which accepts connections but never responds.
+// @module-tag slow
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'

@@ -3,6 +3,7 @@
 import { memoryEngine } from 'meldkit/engine/memory'
 import { engineLaws } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { inVirtualTime } from '../support/virtual-time'
 
 describe.each([
@@ -15,7 +16,7 @@ describe.each([
     return engineLaws({ strong, relay, cache, faults: engine })
   }
   // Each law has an engine of its own, since it cuts the network, and waits most of the time.
-  for (const [at, { name }] of laws().entries()) test.concurrent(name, () => laws()[at]?.run())
+  for (const [at, { name }] of laws().entries()) test.concurrent(name, slow, () => laws()[at]?.run())
 })
 
 test.each([

@@ -1,4 +1,5 @@
 // Engines with one typical bug each. The matching law must catch it.
+// @module-tag slow
 
 import { failed, ok } from 'meldkit'
 import { type MemoryEngine, memoryEngine } from 'meldkit/engine/memory'

@@ -1,4 +1,5 @@
 // A fake NATS server that rejects all logins for a while, as while its users are changed.
+// @module-tag slow
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'

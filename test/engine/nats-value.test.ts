@@ -12,6 +12,7 @@ import {
   type Written,
 } from '../../src/adapters/engine/nats-strong'
 import { randomFrom, randomInt } from '../../src/core/base/random'
+import { slow } from '../support/depth'
 
 const subjects: ValueSubjects = { stream: 's', value: 'x.value', mark: 'x.mark', both: 'x.*' }
 
@@ -132,7 +133,7 @@ async function caughtBy(variant: Variant): Promise<number | undefined> {
 }
 
 describe('a value in a stream', () => {
-  test('is linearizable, whichever servers respond', async () => {
+  test('is linearizable, whichever servers respond', slow, async () => {
     for (const seed of seeds) {
       const verdict = await race(seed, {})
       expect(verdict.kind, `seed ${seed}: ${verdictText(verdict)}`).toBe('ok')
@@ -153,7 +154,7 @@ describe('a value in a stream', () => {
   })
 
   // A reader between the old value and its mark then misses the purged replacement, and returns the old value.
-  test('is not linearizable if a writer immediately purges all earlier writes', async () => {
+  test('is not linearizable if a writer immediately purges all earlier writes', slow, async () => {
     const tidy = async ({ manager }: NatsClient, _: Written, own: Written) => {
       await manager.streams.purge(subjects.stream, { filter: subjects.value, seq: own.seq })
     }

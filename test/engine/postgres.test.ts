@@ -1,4 +1,5 @@
 // The engines on PGlite. test/servers has the tests on a real server, with faults.
+// @module-tag slow
 
 import { PGlite } from '@electric-sql/pglite'
 import { eventual, pnCounter, register, strong } from 'meldkit'

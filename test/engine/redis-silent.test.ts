@@ -1,4 +1,5 @@
 // A fake Redis server on which one connection hangs, as after a NAT timeout, while a new one would work.
+// @module-tag slow
 
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'

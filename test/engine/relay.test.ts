@@ -6,6 +6,7 @@ import { open, type StoreOptions } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { decodePart } from '../../src/guarantees/eventual/engine-chunks'
 import { isLayoutPart } from '../../src/guarantees/eventual/engine-codec'
+import { slow } from '../support/depth'
 
 const schema = { tags: eventual(addWinsSet<string>()), likes: eventual(pnCounter()), notes: causal(text()) }
 
@@ -85,7 +86,7 @@ test('changes in quick succession share one message', async () => {
   await closeAll([store])
 })
 
-test('one store writes snapshots, and a store that was offline for long starts from one', async () => {
+test('one store writes snapshots, and a store that was offline for long starts from one', slow, async () => {
   const engine = memoryEngine()
   const options = { stream: { gatherMs: 0, snapshotMessages: 8 } }
   const stores = await Promise.all(['a', 'b'].map(name => openOne(engine, name, options)))
@@ -211,7 +212,7 @@ test('stores resend the messages that an engine has lost', async () => {
   await closeAll([...stores, late])
 })
 
-test('messages read back from the stream prove that bounded data is fresh', async () => {
+test('messages read back from the stream prove that bounded data is fresh', slow, async () => {
   const engine = memoryEngine()
   const bounds = { price: bounded(lwwRegister(1), { staleness: 400 }) }
   const openBounded = (replica: string) => open(bounds, { replica, engine: { relay: engine.relay() } })

@@ -7,6 +7,7 @@ import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
 import { failed, unknown } from '../../src/core/base/outcome'
 import { decodeRegister, encodeRegister } from '../../src/guarantees/strong/codec'
+import { slow } from '../support/depth'
 
 const schema = { doc: strong(register('')) }
 const text = (n: number, size = 20_000) => String(n).padEnd(size, 'x')
@@ -37,15 +38,19 @@ function limited(valueBytesMax = 1024 * 1024) {
   return { server, seen, start, once }
 }
 
-test('a value near the limit stays writable by any number of writers, and by one that was idle meanwhile', async () => {
-  const { start, once } = limited(4000)
-  const idle = await start()
-  await idle.doc.update(() => 'first')
-  for (let n = 0; n < 140; n++)
-    expect(await once(() => text(n, 3800))).toMatchObject({ kind: 'ok', value: text(n, 3800) })
-  expect(await idle.doc.update(() => 'last')).toMatchObject({ kind: 'ok', value: 'last' })
-  await idle.close()
-})
+test(
+  'a value near the limit stays writable by any number of writers, and by one that was idle meanwhile',
+  slow,
+  async () => {
+    const { start, once } = limited(4000)
+    const idle = await start()
+    await idle.doc.update(() => 'first')
+    for (let n = 0; n < 140; n++)
+      expect(await once(() => text(n, 3800))).toMatchObject({ kind: 'ok', value: text(n, 3800) })
+    expect(await idle.doc.update(() => 'last')).toMatchObject({ kind: 'ok', value: 'last' })
+    await idle.close()
+  },
+)
 
 test('a register with a whole result in each row shrinks at the next write', async () => {
   const { server, seen, once } = limited()

@@ -4,6 +4,7 @@ import { addWinsSet, register, strong } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 
 const schema = {
   stock: strong(register(10)),
@@ -55,7 +56,7 @@ test('fields of one group change atomically, and so do several groups if the eng
   await Promise.all([a.close(), b.close()])
 })
 
-test('an update that is resumed after 128 other writers stays unknown, with usable advice', async () => {
+test('an update that is resumed after 128 other writers stays unknown, with usable advice', slow, async () => {
   const engine = memoryEngine()
   const store = await openOne(engine, 'a')
   await store.stock.update(n => n + 1)
@@ -91,7 +92,7 @@ test('an engine for other data is refused when the store is opened', async () =>
 })
 
 describe('when the engine does not answer', () => {
-  test('a sent update is unknown, and resuming applies it once', async () => {
+  test('a sent update is unknown, and resuming applies it once', slow, async () => {
     const engine = memoryEngine()
     const store = await openOne(engine, 'a')
     await store.stock.update(n => n - 1)
@@ -123,7 +124,7 @@ describe('when the engine does not answer', () => {
     await store.close()
   })
 
-  test('an abort signal ends the wait, and queued updates continue', async () => {
+  test('an abort signal ends the wait, and queued updates continue', slow, async () => {
     const engine = memoryEngine()
     const store = await openOne(engine, 'a')
     engine.stall()

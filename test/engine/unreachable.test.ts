@@ -1,4 +1,5 @@
 // Engines with unreachable servers fail by the deadline, and can be closed.
+// @module-tag slow
 
 import { etcd } from 'meldkit/engine/etcd'
 import { natsRelay, natsStrong } from 'meldkit/engine/nats'

@@ -49,9 +49,9 @@ test.concurrent('a cache without notifications is polled', async ({ expect }) =>
   await Promise.all([a?.close(), b?.close()])
 })
 
-test.concurrent('the presence of a connected store is renewed, and that of a disconnected one expires', async ({
-  expect,
-}) => {
+test.concurrent('the presence of a connected store is renewed, and that of a disconnected one expires', {
+  tags: ['slow'],
+}, async ({ expect }) => {
   const engine = memoryEngine()
   const lonely = memoryEngine()
   const [a, b] = await Promise.all([openOne(engine, 'a'), openOne(engine, 'b')])
@@ -70,7 +70,9 @@ test.concurrent('the presence of a connected store is renewed, and that of a dis
   await Promise.all([a.close(), b.close()])
 })
 
-test.concurrent('the presence of a crashed store expires, although other stores keep writing', async ({ expect }) => {
+test.concurrent('the presence of a crashed store expires, although other stores keep writing', {
+  tags: ['slow'],
+}, async ({ expect }) => {
   const engine = memoryEngine()
   const crashing = engine.cache()
   const a = await openOne(engine, 'a', { engine: { cache: crashing } })
@@ -102,7 +104,7 @@ test.concurrent('a value that canApply forbids is not shown', async ({ expect })
   await Promise.all([a.close(), b.close(), eve.close()])
 })
 
-test.concurrent('a closing store with unsent data stops receiving', async () => {
+test.concurrent('a closing store with unsent data stops receiving', { tags: ['slow'] }, async () => {
   const [engine, slow] = [memoryEngine(), memoryEngine()]
   // With a polled cache, an error here would be an unhandled rejection.
   const { listen: _, ...cache } = engine.cache()

@@ -1,5 +1,5 @@
 // The flights example end to end on a part of the records, and that its check can fail.
-// @module-tag deep
+// @module-tag slow
 
 import { describe, expect, test } from 'vitest'
 import { readRegions } from '../../examples/flights/airports'

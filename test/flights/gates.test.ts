@@ -8,6 +8,7 @@ import { datasetFile, readFlights } from '../../examples/flights/records'
 import { reportOf } from '../../examples/flights/report'
 import { defaults, run } from '../../examples/flights/run'
 import { tasksOf } from '../../examples/flights/tasks'
+import { slow } from '../support/depth'
 import { inProcess, type Swapped } from './in-process'
 
 const parsed = readFlights(datasetFile('flights-20k.json'))
@@ -27,30 +28,27 @@ const book = (swapped?: Swapped) =>
 
 const patience = { timeout: 300_000 }
 
-test(
-  'no gate is held twice; the side that is cut off gets no answer, and is answered again after it',
-  patience,
-  async () => {
-    const result = await book()
-    const { gates } = result
-    expect(gates.bookings).toHaveLength(flights.length)
-    expect(doubleBookings(gates.history)).toEqual([])
-    expect(gatesVerdict(gates).kind).toBe('ok')
-    expect(reportOf(result, flights, regionOf).isRight).toBe(true)
-    const answers = (phase: string, isEast: boolean) =>
-      new Set(
-        gates.bookings.filter(each => each.phase === phase && (each.region === 'east') === isEast).map(b => b.came),
-      )
-    for (const came of answers('during the cut', true)) expect(['failed', 'unknown', 'busy']).toContain(came)
-    // Which of the two depends on how soon gates are released.
-    const isAnswered = (came: string) => came === 'assigned' || came === 'refused'
-    expect([...answers('during the cut', false)].some(isAnswered)).toBe(true)
-    expect([...answers('after the cut', true)].some(isAnswered)).toBe(true)
-    expect(gates.held).toBeGreaterThan(0)
-  },
-)
+test('no gate is held twice; the side that is cut off gets no answer, and is answered again after it', {
+  ...slow,
+  ...patience,
+}, async () => {
+  const result = await book()
+  const { gates } = result
+  expect(gates.bookings).toHaveLength(flights.length)
+  expect(doubleBookings(gates.history)).toEqual([])
+  expect(gatesVerdict(gates).kind).toBe('ok')
+  expect(reportOf(result, flights, regionOf).isRight).toBe(true)
+  const answers = (phase: string, isEast: boolean) =>
+    new Set(gates.bookings.filter(each => each.phase === phase && (each.region === 'east') === isEast).map(b => b.came))
+  for (const came of answers('during the cut', true)) expect(['failed', 'unknown', 'busy']).toContain(came)
+  // Which of the two depends on how soon gates are released.
+  const isAnswered = (came: string) => came === 'assigned' || came === 'refused'
+  expect([...answers('during the cut', false)].some(isAnswered)).toBe(true)
+  expect([...answers('after the cut', true)].some(isAnswered)).toBe(true)
+  expect(gates.held).toBeGreaterThan(0)
+})
 
-test('both checks fail if each replica considers itself the only member', patience, async () => {
+test('both checks fail if each replica considers itself the only member', { ...slow, ...patience }, async () => {
   const result = await book({ members: region => [region] })
   expect(doubleBookings(result.gates.history).length).toBeGreaterThan(0)
   expect(gatesVerdict(result.gates).kind).toBe('violation')

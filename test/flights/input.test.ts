@@ -11,6 +11,7 @@ import { parseArguments } from '../../examples/flights/arguments'
 import { missingText } from '../../examples/flights/engines/servers'
 import { progressOn } from '../../examples/flights/progress'
 import { parseFlights, readFlights } from '../../examples/flights/records'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 
 const folder = mkdtempSync(join(tmpdir(), 'meldkit-flights-'))
@@ -124,21 +125,24 @@ describe('npm start', () => {
   }
   const patience = { timeout: 300_000 }
 
-  test.concurrent('runs on a file of the folder where the user is', patience, async () => {
+  test.concurrent('runs on a file of the folder where the user is', { ...slow, ...patience }, async () => {
     writeFileSync(join(folder, 'mine.json'), JSON.stringify([fine, { ...fine, origin: 'XX1', delay: -3 }]))
     const { status, stdout, stderr } = await start(['--input', 'mine.json', '--seed', '3'])
     expect([status, stderr]).toEqual([0, ''])
     expect(stdout).toContain('all are correct')
   })
 
-  test.concurrent('without options shows the guarantees and the address of the live page', patience, async () => {
+  test.concurrent('without options shows the guarantees and the address of the live page', {
+    ...slow,
+    ...patience,
+  }, async () => {
     const { status, stdout, stderr } = await start([])
     expect([status, stderr]).toEqual([0, ''])
     expect(stdout).toContain('✓ strong')
     expect(stdout).toMatch(/run "npm start -- --web" and open http:\/\/127\.0\.0\.1:\d+\/\n$/)
   })
 
-  test.concurrent('ends with code 2 and one line for a bad record', patience, async () => {
+  test.concurrent('ends with code 2 and one line for a bad record', { ...slow, ...patience }, async () => {
     writeFileSync(join(folder, 'bad.json'), JSON.stringify([fine, { ...fine, delay: 'late' }]))
     const { status, stdout, stderr } = await start(['--input', 'bad.json'])
     expect([status, stdout]).toEqual([2, ''])
@@ -147,13 +151,16 @@ describe('npm start', () => {
     )
   })
 
-  test.concurrent('ends with code 2 for bad records, also with --web', patience, async () => {
+  test.concurrent('ends with code 2 for bad records, also with --web', { ...slow, ...patience }, async () => {
     const { status, stdout, stderr } = await start(['--web', '--input', 'none.json'])
     expect([status, stdout]).toEqual([2, ''])
     expect(stderr).toBe('flights: none.json: cannot read the file (ENOENT)\n')
   })
 
-  test.concurrent('ends with code 2 for an unknown option, also as npm run flights', patience, async () => {
+  test.concurrent('ends with code 2 for an unknown option, also as npm run flights', {
+    ...slow,
+    ...patience,
+  }, async () => {
     const { status, stderr } = await start(['--frobnicate'], 'flights')
     expect(status).toBe(2)
     expect(stderr).toBe('flights: unknown option "--frobnicate"; --help lists the options\n')

@@ -1,5 +1,6 @@
 // The ledger of gate fees: each payment is made once, whatever the engine does, and the report finds an engine that
 // loses some.
+// @module-tag slow
 
 import { memoryEngine } from 'meldkit/engine/memory'
 import type { StrongEngine } from 'meldkit/store'

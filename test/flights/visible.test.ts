@@ -1,6 +1,6 @@
 // Every guarantee of the flights example is visible in what it prints: in the short run of `npm start`, and in the full
 // run.
-// @module-tag deep
+// @module-tag slow
 
 import { describe, expect, test } from 'vitest'
 import { readRegions } from '../../examples/flights/airports'

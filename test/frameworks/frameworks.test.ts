@@ -9,6 +9,7 @@ import { useField, useStatus } from 'meldkit/vue'
 import { afterAll, afterEach, beforeEach, describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { effectScope, isProxy, nextTick, reactive, shallowRef } from 'vue'
 import { shop as example } from '../../examples/frameworks/shop'
+import { slow } from '../support/depth'
 import { bundle, counting } from './support'
 
 const schema = {
@@ -64,7 +65,7 @@ const apps = {
 }
 
 describe.each(Object.entries(apps))('the %s component', (_, app) => {
-  test('renders local and remote changes, and unsubscribes when it is unmounted', async () => {
+  test('renders local and remote changes, and unsubscribes when it is unmounted', slow, async () => {
     const run = await bundle<{ start: (target: Element) => () => unknown }>(app.browser, 'browser')
     const hub = inProcessHub({ reconnectMs: 2 })
     const server = await openShop({ replica: 'server', members: ['server'], peers: [hub.transport('server')] })

@@ -5,7 +5,7 @@
 import { editing, undoOf } from 'meldkit/edit'
 import { expect, test } from 'vitest'
 import { seededDice } from '../editors/support/dice'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { users } from './run'
 
 const seeds = Array.from({ length: byDepth(6, 30, 1000) }, (_, i) => i + Number(process.env.MELDKIT_SEED ?? 1))
@@ -59,7 +59,7 @@ test.each(seeds)('an undo leaves remote typing in its own lines, seed %i', async
   expect(ann.lines()).toEqual(lines)
 })
 
-test.each(seeds)('undo and redo walk through the documents of one user, seed %i', async seed => {
+test.each(seeds)('undo and redo walk through the documents of one user, seed %i', slow, async seed => {
   const dice = seededDice(seed)
   const start = '<h1>abc</h1><p>def</p><h2>ghi</h2><blockquote>jkl</blockquote><p>mno</p><p>pqr</p>'
   const { a, ann, exchange } = await users(start, (['tiptap', 'lexical', 'quill'] as const)[seed % 3])

@@ -1,5 +1,5 @@
 // @vitest-environment happy-dom
-// @module-tag deep
+// @module-tag slow
 
 import { richDocument } from 'meldkit'
 import { describe, expect, test } from 'vitest'

@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { applied } from '../../src/edit/changes'
 import { systemClock } from '../../src/store/platform'
 import { seededDice } from '../editors/support/dice'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 
 const schema = { page: causal(richDocument()) }
 
@@ -78,7 +78,7 @@ test('text in a deleted line keeps its line after an undo and the next edit', as
   expect(await textAfter(steps)).toBe('~ab\nyz\n')
 })
 
-test('after random edits and undos, all editors show the stored text', { timeout: 600_000 }, async () => {
+test('after random edits and undos, all editors show the stored text', { ...slow, timeout: 600_000 }, async () => {
   for (let seed = 1; seed <= byDepth(100, 600, 6000); seed++) {
     const dice = seededDice(seed)
     const step = (): Step => {

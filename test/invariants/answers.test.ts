@@ -1,4 +1,5 @@
 // `checkInvariant` on rules whose answers are known.
+// @module-tag slow
 
 import { describe, expect, test } from 'vitest'
 import { byDepth } from '../support/depth'

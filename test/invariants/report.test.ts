@@ -19,6 +19,7 @@ import {
 import { assertInvariant, checkInvariant, type InvariantOptions } from 'meldkit/laws'
 import { added, evolve, renamed } from 'meldkit/schema'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 import { guarantees } from './guarantee-rules'
 import { bailis } from './rules'
@@ -42,7 +43,7 @@ function errorOf(call: () => unknown): InvariantError {
 }
 
 describe('the story', () => {
-  test('is the one that the guide prints', () => {
+  test('is the one that the guide prints', slow, () => {
     const { story } = checkInvariant(schema, { operations: seats.operations, invariant: seats.invariant })
     expect(readFileSync(`${root}docs/invariants.md`, 'utf8')).toContain(`\`\`\`text\n${story}\n\`\`\``)
   })

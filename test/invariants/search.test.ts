@@ -1,4 +1,5 @@
 // The search alone, over many seeds. It stops at the first violation, so this is cheap.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import { samplesOf } from '../../src/lab/laws/invariant-inputs'

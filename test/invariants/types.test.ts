@@ -1,4 +1,5 @@
 // Every data type runs in the search, under each kind of delivery that it supports.
+// @module-tag slow
 
 import { causal, eventual, pnCounter, quorum, strong } from 'meldkit'
 import { checkInvariant, plainOf } from 'meldkit/laws'

@@ -8,6 +8,7 @@ import { setFixture } from '../arbitraries/add-wins-set'
 import { flagFixture } from '../arbitraries/enable-wins-flag'
 import { lwwFixture } from '../arbitraries/registers'
 import { mutants } from '../mutants'
+import { slow } from '../support/depth'
 
 const brokenSet = mutants.find(({ name }) => name === 're-add impossible')!.subject
 
@@ -31,7 +32,7 @@ describe('a report', () => {
     expect(again.issues.find(({ law }) => law === issue.law)?.timeline).toBe(issue.timeline)
   })
 
-  test('is thrown as text by assertLaws, and law by law by lawTests', () => {
+  test('is thrown as text by assertLaws, and law by law by lawTests', slow, () => {
     expect(() => assertLaws(brokenSet, { histories: 30 })).toThrow(InvariantError)
     expect(() => assertLaws(brokenSet, { histories: 30 })).toThrow(
       /breaks the law .* west .*Repeat it with \{ seed: 1/s,
@@ -122,7 +123,7 @@ describe('visibility', () => {
   })
 })
 
-test('a custom type can be tested like a built-in one', () => {
+test('a custom type can be tested like a built-in one', slow, () => {
   const words = dotFunType<string, string, { write(word: string): void }>({
     tag: 'longestWord',
     view: state => liveEntries(state).reduce((best, { value = '' }) => (value.length > best.length ? value : best), ''),

@@ -1,7 +1,7 @@
 // Servers, clients and tabs write while their connections break. They must converge, and then stop sending.
 
 import { expect, test } from 'vitest'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { connectionMutants } from './mutants/connections'
 import { connections } from './support/connections'
 import { asClient, type NodeOptions } from './support/full-node'
@@ -18,14 +18,12 @@ function firstWrong(seeds: number, from = 1, mistake = {}): string | undefined {
 
 test(
   'broken connections neither lose nor duplicate changes, and traffic stops afterwards',
+  { ...slow, timeout: 3_600_000 },
   () => expect(firstWrong(byDepth(8, 400, 20_000), byDepth(6, 1, 1))).toBeUndefined(),
-  3_600_000,
 )
 
-test.each(connectionMutants)(
-  'is found: $name',
-  ({ within, from = 2, ...mistake }) => expect(firstWrong(within, byDepth(from, 1, 1), mistake)).toBeDefined(),
-  600_000,
+test.each(connectionMutants)('is found: $name', { ...slow, timeout: 600_000 }, ({ within, from = 2, ...mistake }) =>
+  expect(firstWrong(within, byDepth(from, 1, 1), mistake)).toBeDefined(),
 )
 
 /**

@@ -1,4 +1,5 @@
 // Members, edges, tabs and clients with hidden fields in one run, under crashes and broken connections.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import type { NodeCode } from '../../src/node/node'

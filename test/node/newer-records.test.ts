@@ -19,6 +19,7 @@ import { status } from '../../src/node/status'
 import { open } from '../../src/open/index'
 import { fingerprintOf } from '../../src/types/shape'
 import { until } from '../store/support'
+import { slow } from '../support/depth'
 import type { NodeRequest } from './support/full-node'
 import { type Network, network } from './support/pair'
 
@@ -79,7 +80,7 @@ function newerDisk(of: Class): Disk {
 }
 
 describe('records of a newer schema', () => {
-  test('stay unchanged in eventual data, and all other records are merged', () => {
+  test('stay unchanged in eventual data, and all other records are merged', slow, () => {
     const before = new Map(newerDisk('eventual'))
     const net = alone(Old, before)
     expect(letters(net, Old, 'eventual')).toBe('ac')
@@ -104,7 +105,7 @@ describe('records of a newer schema', () => {
     expect(letters(alone(New, net.disk('ann')), New, of)).toBe('d')
   })
 
-  test('hold back the causal records after them, but not new writes', () => {
+  test('hold back the causal records after them, but not new writes', slow, () => {
     const before = new Map(newerDisk('causal'))
     const net = alone(Old, before)
     expect(letters(net, Old, 'causal')).toBe('a')
@@ -144,7 +145,7 @@ describe('records of a newer schema', () => {
   })
 })
 
-test('a record of another type stops the start, and nothing is written', () => {
+test('a record of another type stops the start, and nothing is written', slow, () => {
   const disk = new Map(newerDisk('eventual'))
   const net = network(optionsOf(Other))
   net.start('ann', ['ann'])

@@ -1,5 +1,6 @@
 // A node that gets its optional code on first use behaves like one that has all of it. Changes and writes to disk never
 // wait for code.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import type { NodeCode } from '../../src/node/node'

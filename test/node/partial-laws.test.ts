@@ -1,5 +1,6 @@
 // Random histories with clients that may not read some fields. Hidden fields never leak and are never emptied, and the
 // other fields converge.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'

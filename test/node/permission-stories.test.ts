@@ -4,6 +4,7 @@ import { addWinsSet, struct, view } from 'meldkit'
 import { runSchedule, scheduleOf, usualFaults } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
 import type { ChangeFilter } from '../../src/node/change-filter'
+import { slow } from '../support/depth'
 import { network } from './support/pair'
 import { permissionCluster } from './support/permission-cluster'
 
@@ -55,15 +56,12 @@ describe('a reader of two servers that do not reach each other', () => {
 describe('in the simulator', () => {
   const faults = [...usualFaults, 'join'] as const
 
-  test.each([375, 669, 973])(
-    'replicas converge without a change that a server lost in a crash: seed %i',
-    seed => {
-      const scenario = permissionCluster('permissions', { faults })
-      expect(runSchedule(scenario, scheduleOf(scenario, seed)).problem).toBeUndefined()
-    },
-  )
+  test.each([375, 669, 973])('replicas converge without a change that a server lost in a crash: seed %i', seed => {
+    const scenario = permissionCluster('permissions', { faults })
+    expect(runSchedule(scenario, scheduleOf(scenario, seed)).problem).toBeUndefined()
+  })
 
-  test('nothing is left of a change that is forbidden in one of its fields', () => {
+  test('nothing is left of a change that is forbidden in one of its fields', slow, () => {
     const scenario = permissionCluster('whole changes', { faults })
     for (const seed of [504, 513, 565])
       expect(runSchedule(scenario, scheduleOf(scenario, seed)).problem).toBeUndefined()

@@ -19,7 +19,7 @@ import { copiesOf } from '../../src/guarantees/quorum/copy'
 import { membersOf } from '../../src/node/members'
 import { status } from '../../src/node/status'
 import { diceFrom, seed } from '../check/support/dice'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import type { NodeEffect, NodeEvent, NodeMessage, NodeRequest } from './support/full-node'
 import { encodeMessage, node } from './support/full-node'
 import { network } from './support/pair'
@@ -211,7 +211,7 @@ test('the stored format of copies is stable', () => {
   expect(copiesOf(register('')).decode(Buffer.from(goldens.door, 'hex'))).toEqual(door)
 })
 
-test('quorum data is not linearizable: an unfinished write can be read and then disappear', () => {
+test('quorum data is not linearizable: an unfinished write can be read and then disappear', slow, () => {
   const about = { kinds: ['register'], declared: { read: 1, write: 'all' }, coreNodes: 3 } as const
   const scenario = quorumCluster('one and all', { ...about, check: history => checkRegister(history) })
   const { failure } = simulate(scenario, { from: 1, seeds: 2000 })

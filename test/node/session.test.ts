@@ -3,6 +3,7 @@
 import { addWinsSet, lwwRegister, type SessionToken, struct } from 'meldkit'
 import { expect, test } from 'vitest'
 import { isTokenLong, missingIn, tokenIn } from '../../src/guarantees/session/frontier'
+import { slow } from '../support/depth'
 import { type Network, network } from './support/pair'
 
 const Tags = struct({ tags: addWinsSet<string>() })
@@ -53,7 +54,7 @@ test('a change does not cover data that is imported after it', () => {
   expect(missingIn(net.state('c'), token)).toBe(0)
 })
 
-test('members that keep reading do not trigger endless empty changes in each other', () => {
+test('members that keep reading do not trigger endless empty changes in each other', slow, () => {
   const net = network(options)
   const members = Array.from({ length: 12 }, (_, i) => `m${i}`)
   for (const name of members) net.start(name, members)

@@ -1,4 +1,5 @@
 // Whole nodes under faults, where every message takes about 200 ms and every write up to 300 ms.
+// @module-tag slow
 
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { expect, test } from 'vitest'

@@ -12,6 +12,7 @@ import { diffOf, idsIn, withDiffs } from '../../src/guarantees/strong/state-diff
 import { nothingSaved, readRegister, recordsByKey, writeRegister } from '../../src/guarantees/strong/vote-records'
 import { ballotOf } from '../../src/quorum/protocols/acceptor'
 import { applyOnce, type CasState, emptyCasState } from '../../src/quorum/protocols/cas-state'
+import { slow } from '../support/depth'
 import { decodeMessage, encodeMessage, type NodeEffect, node } from './support/full-node'
 
 type State = CasState<RegisterValue>
@@ -181,7 +182,7 @@ function sale(writer: string, seat: string, since = 0): RowsAsk {
 }
 
 describe('a member', () => {
-  test('recognizes a repeated write after a thousand other buyers', () => {
+  test('recognizes a repeated write after a thousand other buyers', slow, () => {
     const { ask, seats } = member()
     for (let i = 0; i < 1000; i++) ask(sale(`buyer ${i}`, `${i}`))
     expect(ask(sale('buyer 0', '0'))).toMatchObject([{ verdict: { is: 'done', result: ['0'] } }])
@@ -238,7 +239,7 @@ describe('a member', () => {
     expect(ask(read, 'bob')).toMatchObject([{ verdict: { entries: { seats: { count: 2 } } } }])
   })
 
-  test('keeps a readable map whatever bytes arrive', () => {
+  test('keeps a readable map whatever bytes arrive', slow, () => {
     const [{ ask, seats }, below] = [member(), dice(6)]
     const [, state] = history(7, 30).slice(-2) as [State, State]
     const about = { to: 'strong', key: 'seats', name, epoch: 1, ballot } as const

@@ -15,6 +15,7 @@ import type { MessageCodec, Part } from '../../src/node/part'
 import { filterOf } from '../../src/node/rows/filter'
 import { decodeMessage, encodeMessage } from '../../src/node/wire/wire'
 import { ballotOf } from '../../src/quorum/protocols/acceptor'
+import { slow } from '../support/depth'
 import { node } from './support/full-node'
 
 const Seats = lwwMap<string>()
@@ -94,7 +95,7 @@ test('the name under which the rows of a filter are saved never changes', () => 
   expect(selectionName(filter)).toBe('seats\u0001rows 7670758172387879')
 })
 
-test('no damaged message reveals or changes a hidden row', () => {
+test('no damaged message reveals or changes a hidden row', slow, () => {
   const { ask, data } = member()
   let state = 5
   const below = (count: number) => {

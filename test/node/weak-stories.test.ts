@@ -8,7 +8,7 @@ import { liveNews } from '../../src/guarantees/weak/send'
 import type { FieldState, WeakTimes } from '../../src/guarantees/weak/state'
 import { latestOf, shownOf } from '../../src/guarantees/weak/state'
 import { randomBits } from '../../src/lab/simulate/keyed-random'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { type Network, network, pairOf } from './support/pair'
 
 const Nothing = struct({})
@@ -327,7 +327,7 @@ describe('a writer that disconnects without notice', () => {
   })
 })
 
-test('a stopped writer soon disappears everywhere, despite messages still in flight', () => {
+test('a stopped writer soon disappears everywhere, despite messages still in flight', slow, () => {
   for (let seed = 1; seed <= byDepth(100, 1000, 10_000); seed++) {
     let salt = 0
     const draw = (below: number) => randomBits(seed, 0, ++salt) % below
@@ -530,7 +530,7 @@ describe('a hostile peer', () => {
   })
 })
 
-test('memory and messages do not grow with the number of changes and restarts', () => {
+test('memory and messages do not grow with the number of changes and restarts', { ...slow, timeout: 60_000 }, () => {
   const net = star(['bob'])
   const sizes = () => {
     const { data, peers } = net.state('hub').weak
@@ -557,9 +557,9 @@ test('memory and messages do not grow with the number of changes and restarts', 
   expect(most).toBeLessThanOrEqual(26)
   net.run(30_000)
   expect(sizes()).toEqual({ slots: 0, news: 0, peers: 1 })
-}, 60_000)
+})
 
-test('unknown fields are limited in number, slots and time, and leave room for declared ones', () => {
+test('unknown fields are limited in number, slots and time, and leave room for declared ones', slow, () => {
   const net = star(['ann'])
   publish(net, 'ann', 1, 'spot')
   net.run(200)

@@ -1,6 +1,7 @@
 // Transactions stay whole, and their reports stay right, while users and tabs compete for the same rows.
 //
 // `MELDKIT_CONTENTION_SEED=7` prints the story of one seed.
+// @module-tag slow
 
 import { expect, onTestFinished, test } from 'vitest'
 import * as settleStep from '../../src/node/outbox/settle-step'

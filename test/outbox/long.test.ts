@@ -4,6 +4,7 @@
 import { eventual, lwwMap, pnCounter } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'
 import { expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { type Story, story } from './stories'
 
 const schema = { count: eventual(pnCounter()), cells: eventual(lwwMap<number>()) }
@@ -57,6 +58,7 @@ test(
 
 test(
   'a store without peers keeps its last 10,000 changes separate, and loses no earlier one',
+  slow,
   story(true, async w => {
     const disk = w.disk()
     const alone = await w.open(schema, { disk })

@@ -2,6 +2,7 @@
 //
 // `MELDKIT_OUTBOX_SEED=7` prints the story of one seed, shrunk if it is wrong.
 // `npm run simulate -- outbox` searches for longer.
+// @module-tag slow
 
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import * as pages from '../../src/node/outbox/pages'

@@ -1,4 +1,5 @@
 // A server confirms a change, loses it, and then rejects it. Another user has made pending changes on top of it.
+// @module-tag slow
 
 import {
   addWinsSet,

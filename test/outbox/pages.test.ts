@@ -1,4 +1,5 @@
 // The join of a page's entries, against plain merges.
+// @module-tag slow
 
 import { addWinsSet, change, type Delta, encode, lwwMap, merge, pnCounter, replica, struct, text } from 'meldkit'
 import { expect, test } from 'vitest'

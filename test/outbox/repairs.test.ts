@@ -3,6 +3,7 @@
 import { undoOf } from 'meldkit/edit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { type Story, story, variants } from './stories'
 import type { Peer } from './world/network'
 
@@ -288,6 +289,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 describe('after many visitors', () => {
   test(
     'a restored backup gets all counts back from a client (case 07)',
+    slow,
     story(true, async w => {
       const [, , schema] = variants[0]!
       const disk = w.disk()
@@ -308,6 +310,7 @@ describe('after many visitors', () => {
 
   test(
     'a restored backup gets an undo back, also with a client that was offline (case 08)',
+    slow,
     story(false, async w => {
       const [, , schema] = variants[0]!
       const [disk, line] = [w.disk(), w.at.line()]
@@ -335,6 +338,7 @@ describe('after many visitors', () => {
 
   test.each([0, 1])(
     'a client that was offline syncs with a server that lost its disk, in variant %i (case 17)',
+    slow,
     story(true, async (w, variant: number) => {
       const [, , schema] = variants[variant]!
       const first = await w.serve(schema)

@@ -51,6 +51,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
 
   test(
     'text next to content that only an unreachable member has waits for it',
+    { tags: ['slow'] },
     story(hasRoles, async w => {
       const authorize = (_: unknown, { name }: { name: string }) => name !== 'ann' || { write: ['note'] }
       const { a, b, atA, atB, between } = await pair(w, () => ({ ...asMembers(), authorize }))

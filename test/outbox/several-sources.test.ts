@@ -131,6 +131,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
     ['partial', 'lax'],
   ] as const)(
     'a new offline tab does not mix what a slow tab has from a %s server with what a fast one has from a %s one',
+    { tags: ['slow'] },
     async (one, other) => {
       for (const afterMs of [1000, 1500, 2000, 2500])
         await story(true, async w => {

@@ -8,6 +8,7 @@ import { replicaId } from '../../src/clocks/replica-id'
 import { markersOf } from '../../src/node/outbox/agreement'
 import { emptyLedger } from '../../src/node/outbox/ledger'
 import * as submit from '../../src/node/outbox/submit'
+import { slow } from '../support/depth'
 import { replacing } from './model/mutants'
 import { type Story, story, variants } from './stories'
 import type { Disk } from './world/disk'
@@ -86,6 +87,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
     ['relay', 'abc'],
   ] as const)(
     'all show the same winner after each server has lowered the stamp: %s, %s',
+    slow,
     story(true, async (w, link: 'relay' | 'connections', names: string) => {
       const world = await servers(w, link, [...names])
       const disk = await fastWrite(w, yearMs)
@@ -107,6 +109,7 @@ describe.each(variants.filter(([, , , hasRoles]) => hasRoles))('%s', (_, of, sch
 
   test.each([-5000, 1000, 2000, 3000, 4000, 5000, 6000])(
     'all show the same winner if the second server finds the stamp early enough, %i ms after the two can meet',
+    slow,
     story(true, async (w, afterMs: number) => {
       const world = await servers(w, 'connections', ['a', 'b'])
       const disk = await fastWrite(w, 60 * minuteMs)

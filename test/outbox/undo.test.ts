@@ -22,6 +22,7 @@ import {
 import { undoOf } from 'meldkit/edit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { kinds } from './model/kinds'
 import { type AnyEdit, type Story, story } from './stories'
 
@@ -167,6 +168,7 @@ describe.each(hiding.map(edits => [edits[0], edits] as const))('an undo between 
 
   test.each(['one', 'two'] as const)(
     'does not restore a rejected edit that tab %s has hidden too',
+    slow,
     story(true, async (w, other: 'one' | 'two') => {
       const tabs = await offlineTabs(w)
       tabs.forbid()
@@ -185,6 +187,7 @@ describe.each(hiding.map(edits => [edits[0], edits] as const))('an undo between 
 
   test.each([false, true])(
     'counts if its tab never saw the rejected edit, also after a rejection of its own: %s',
+    slow,
     story(true, async (w, hasOwnVoid: boolean) => {
       const { server, three, forbid, undo } = await offlineTabs(w)
       const first = json(server.field.value)

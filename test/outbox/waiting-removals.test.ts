@@ -72,6 +72,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
     ['note', 'a tab without a server'],
   ] as const)(
     'a lost removal in %s that %s offers after a partial repair is restored, or its receipt is unknown',
+    { tags: ['slow'] },
     story(hasRoles, async (w, field: 'tags' | 'note', sender: string) => {
       const { ann, bob, eve, toAnn, toBob, toEve, tabs, removal, ...first } = await withWaitingRemoval(w, field)
       const tab = await w.open(schema, { name: 'tab', credentials: 'bob', peers: [tabs] })

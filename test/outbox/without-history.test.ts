@@ -21,7 +21,7 @@ import type { Permissions, Store } from 'meldkit/store'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { packer } from '../../src/codec/pack'
 import { randomBits, saltOf } from '../../src/lab/simulate/keyed-random'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { type AnyEdit, type Story, story, transports } from './stories'
 import type { Address } from './world/network'
 
@@ -61,6 +61,7 @@ describe.each(transports)('transports %s', (_, hasRoles) => {
     ['a text that travels in fragments', '.'.repeat(3_000_000)],
   ])(
     'late readers do not receive what an earlier one saw being deleted, in %s',
+    slow,
     story(hasRoles, async (w, _: string, rest: string) => {
       const server = await w.serve(schema, { authorize })
       append(server, `${rest}Offer FIRST`)
@@ -374,6 +375,7 @@ test.each(Object.keys(kinds))(
 
 test.each(Object.keys(kinds))(
   '%s: guests converge, and receive only words that showed while they were connected',
+  slow,
   async kind => {
     for (let seed = 1; seed <= byDepth(2, 20, 1000); seed++) await story(true, w => randomStory(w, kind, seed))()
   },
@@ -385,5 +387,6 @@ test.each([
   ['a guest resets when a later undo replaces the revocation that it shows', 'list of rows', 76],
 ])(
   '%s',
+  slow,
   story(true, (w, _: string, kind: string, seed: number) => randomStory(w, kind, seed)),
 )

@@ -5,6 +5,7 @@ import * as meldkit from 'meldkit'
 import { type FieldAnswers, type Guarantee, guarantees, type Question, questions, recommend } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { declarationText } from '../../src/guarantees/planner/recommend'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 
 const all: readonly FieldAnswers[] = Object.entries<Question>(questions).reduce<readonly object[]>(
@@ -37,7 +38,7 @@ test('every combination of answers gets the advice of the decision tree', () => 
   }
 })
 
-test('a contradiction is resolved only by changing all the answers of one group', () => {
+test('a contradiction is resolved only by changing all the answers of one group', slow, () => {
   const contradictions = all.flatMap(answers => {
     const advice = recommend(answers)
     return advice.kind === 'contradiction' ? [{ answers, advice }] : []

@@ -1,4 +1,5 @@
 // @vitest-environment happy-dom
+// @module-tag slow
 
 import StarterKit from '@tiptap/starter-kit'
 import { Schema } from 'prosemirror-model'

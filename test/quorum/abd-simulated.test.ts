@@ -3,7 +3,7 @@
 import { abdReplica, counts, grid, weights } from 'meldkit'
 import { type SimulationReport, simulate, usualFaults } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'
-import { byDepth, isLong } from '../support/depth'
+import { byDepth, isLong, slow } from '../support/depth'
 import { type AbdMutant, abdMutants } from './mutants/abd'
 import { type AbdScenarioOptions, abdScenario, operateOn, persistent, type Value } from './support/abd'
 
@@ -54,12 +54,12 @@ test('a register stays linearizable when busy replicas refuse requests, and retr
 describe('every known mistake is found', () => {
   test.each(abdMutants.filter(mutant => isLong || !mutant.isLong).map(mutant => [mutant.name, mutant] as const))(
     '%s',
+    { ...slow, timeout: 600_000 },
     (name, mutant) => {
       const { gap, found } = gapOf(mutant, byDepth(1, 3, 10))
       lines.push(`${name}: every ${gap} schedules here, every ${mutant.known} in protocols.md`)
       expect(found).toBeGreaterThan(0)
     },
-    600_000,
   )
 })
 

@@ -296,7 +296,7 @@ describe('is linearizable, does everything once, and ends when faults stop', () 
 describe('a mutant is caught', () => {
   const rows: string[] = []
   afterAll(() => console.info(`schedules to detection:\n${rows.join('\n')}`))
-  test.each(removalMutants.filter(({ isRare }) => isLong || isRare !== true))('$name', mutant => {
+  test.each(removalMutants.filter(({ isRare }) => isLong || isRare !== true))('$name', { tags: ['slow'] }, mutant => {
     const { name, within } = mutant
     const gaps = gapsOf(removalCluster(name, mutant), byDepth(1, 1, 8), isLong ? within * 8 : within)
     rows.push(`${gapText(gaps)} ${name}`)

@@ -14,7 +14,7 @@ import {
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { diceFrom, seed } from '../check/support/dice'
-import { byDepth, isLong } from '../support/depth'
+import { byDepth, isLong, slow } from '../support/depth'
 import { type MovingBug, moved, movingBugs } from './support/moving'
 
 const [old, next] = [majorities(['a', 'b', 'c']), majorities(['c', 'd', 'e'])]
@@ -104,7 +104,7 @@ describe('a write, a change of members and a read, step by step', () => {
     expect(lost).toBe(0)
   })
 
-  test.each(movingBugs)('catches the mutant: %s', bug => {
+  test.each(movingBugs)('catches the mutant: %s', slow, bug => {
     const runs = byDepth(600, 3000, 60_000)
     const { lost } = seen(runs, bug)
     if (isLong) console.log(`${bug}: one in ${Math.round(runs / lost)}`)

@@ -13,7 +13,7 @@ import {
   type WaitingRead,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { byDepth, isLong } from '../support/depth'
+import { byDepth, isLong, slow } from '../support/depth'
 import { type HedgeRules, hedgeMutants, mutatedHedge } from './mutants/hedge'
 import { slowed, usual, type Workload, workload } from './support/workload'
 
@@ -233,6 +233,7 @@ test('the policy keeps its promises', () => {
 
 test.each(hedgeMutants.map(mutant => [mutant.name, mutant] as const))(
   'catches the mutant: %s',
+  slow,
   (_, { rules, breaks }) => {
     expect(brokenPromises(rules)).toContain(breaks)
   },

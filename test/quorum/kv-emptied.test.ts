@@ -29,7 +29,7 @@ function holding(servers: Backends, matches: (server: string, stores: string | u
   return { backends, release }
 }
 
-test('a write survives when one of its two servers is emptied', () => {
+test('a write survives when one of its two servers is emptied', { tags: ['slow'] }, () => {
   const { servers, empty } = emptiable()
   return survivesEmptying(Object.values(servers), () => empty('a'))
 })

@@ -3,7 +3,7 @@
 import { verdictText } from 'meldkit/check'
 import { type QuorumKvOptions, quorumKv } from 'meldkit/quorum'
 import { expect, test } from 'vitest'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 import {
   type Backends,
@@ -172,6 +172,7 @@ test(
 
 test(
   'twenty clients under faults neither lose nor double an increment',
+  slow,
   inVirtualTime(async time => {
     for (const seed of upTo(byDepth(1, 10, 200))) {
       const random = seeded(seed)
@@ -187,6 +188,7 @@ test(
 
 test.each([1, 20])(
   'all of twenty contending clients succeed within the default deadline, %i ms from the servers',
+  slow,
   inVirtualTime(async (time, ms) => {
     for (const seed of upTo(byDepth(1, 10, 100))) {
       const random = seeded(seed)
@@ -206,6 +208,7 @@ test.each([1, 20])(
 
 test.each([1, 10])(
   'a distant client gets its turn while %i near ones write without a pause',
+  slow,
   inVirtualTime(async (time, nearCount) => {
     const [servers, random] = [inMemory(), seeded(nearCount)]
     const at = (ms: number) =>

@@ -5,7 +5,7 @@ import { checkLinearizable, type History } from 'meldkit/check'
 import { simulate } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'
 import { latticeRead, latticeReplica, latticeUpdate } from '../../src/quorum/protocols/lattice'
-import { byDepth, isLong } from '../support/depth'
+import { byDepth, isLong, slow } from '../support/depth'
 import { latticeMutants } from './mutants/lattice-read'
 import { play, table } from './support/by-hand'
 import { gapsOf, gapText } from './support/gaps'
@@ -33,7 +33,7 @@ describe('reads of a set that grows', () => {
 describe('a mutant is caught', () => {
   const rows: string[] = []
   afterAll(() => console.info(`schedules to detection:\n${rows.join('\n')}`))
-  test.each(latticeMutants)('$name: $anomaly', mutant => {
+  test.each(latticeMutants)('$name: $anomaly', slow, mutant => {
     const { name, anomaly, within, known } = mutant
     const gaps = gapsOf(
       latticeCluster(name, { ...mutant, check: checkOnly(anomaly) }),

@@ -6,7 +6,7 @@ import { checkLinearizable, checkRegular, setModel, type Verdict } from 'meldkit
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
 import { diceFrom, seed as diceSeed } from '../check/support/dice'
-import { byDepth, isLong } from '../support/depth'
+import { byDepth, isLong, slow } from '../support/depth'
 import { isKept } from './support/keeps-level'
 import { type Leveled, leveledScenario } from './support/leveled'
 import { randomRule } from './support/rules'
@@ -88,7 +88,7 @@ test('a system of any rule keeps the level that is computed for it', () => {
   expect([...reached].sort()).toEqual([...levels].sort())
 })
 
-test('the checkers of meldkit/check agree', () => {
+test('the checkers of meldkit/check agree', slow, () => {
   const verdictsOf = (options: Leveled, check: (history: never) => Verdict, seeds: number) => {
     const scenario = leveledScenario(options)
     const verdicts = Array.from({ length: seeds }, (_, at) => runSchedule(scenario, scheduleOf(scenario, at + 1)))

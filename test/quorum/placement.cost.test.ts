@@ -1,4 +1,5 @@
 // A placement lookup takes few steps, even among a thousand members.
+// @module-tag slow
 
 import { type PlacementMember, placement, replicasOf } from 'meldkit'
 import { expect, test } from 'vitest'

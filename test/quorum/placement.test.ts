@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { movedFraction, type Placement, type PlacementMember, placement, preferenceList, replicasOf } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { type KeyHash, keyHash, pairHash } from '../../src/quorum/systems/key-hash'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { naivePreferenceList, type PlacementRules, placementMutants } from './mutants/placement'
 
 const keyCount = byDepth(600, 3000, 40_000)
@@ -290,6 +290,10 @@ test('the definition keeps the laws', () => {
   expect(brokenLaws({})).toEqual([])
 })
 
-test.each(placementMutants.map(mutant => [mutant.name, mutant] as const))('catches: %s', (_, { rules, breaks }) => {
-  expect(brokenLaws(rules)).toContain(breaks)
-})
+test.each(placementMutants.map(mutant => [mutant.name, mutant] as const))(
+  'catches: %s',
+  slow,
+  (_, { rules, breaks }) => {
+    expect(brokenLaws(rules)).toContain(breaks)
+  },
+)

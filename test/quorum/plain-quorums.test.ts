@@ -3,7 +3,7 @@
 import type { QuorumPolicy } from 'meldkit'
 import { addReports, runSchedule, type SimulationReport, scheduleOf, simulate } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'
-import { byDepth, isLong } from '../support/depth'
+import { byDepth, isLong, slow } from '../support/depth'
 import { plainMutants } from './mutants/plain-quorums'
 import { hinting } from './support/moving-plain'
 import { isLinearizable, isMonotonic } from './support/plain-checks'
@@ -89,11 +89,11 @@ describe('expected anomalies', () => {
 describe('mistakes', () => {
   test.each(plainMutants.filter(({ isRare }) => isLong || isRare !== true))(
     '$name is found within $within schedules',
+    { ...slow, timeout: byDepth(60_000, 60_000, 900_000) },
     ({ name, within, known, options }) => {
       const schedules = schedulesToFind(options, isLong ? within * 10 : within)
       console.log(`${name}: one in ${schedules?.toFixed(0)} schedules (listed: ${known ?? '-'})`)
       expect(schedules).toBeDefined()
     },
-    byDepth(60_000, 60_000, 900_000),
   )
 })

@@ -10,6 +10,7 @@ import {
   randomFrom,
 } from 'meldkit/quorum'
 import { expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { inVirtualTime } from '../support/virtual-time'
 import { inMemory, okValue, routed, seeded, upTo, wait } from './support/kv'
 
@@ -48,6 +49,7 @@ test('finds what a search over all subsets and all R and W finds', () => {
 
 test(
   'its plan plugs into quorumKv, which then has the predicted latencies',
+  slow,
   inVirtualTime(async time => {
     const latency: Latency = { kind: 'uniform', fromMs: 20, toMs: 100 }
     const plan = found({ latencies: latency, survive: 1, p99: '1s' })

@@ -53,7 +53,7 @@ import { describe, expect, test } from 'vitest'
 import { fixtures } from '../arbitraries'
 import type { Fixture } from '../arbitraries/model'
 import { textFixture } from '../arbitraries/text'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { hexOf, line, Tags, tagsOf } from './support'
 
 type Copy = <Value extends object>(value: Value) => Value
@@ -144,7 +144,7 @@ describe.each([
   ['JSON', json],
   ['structuredClone', clone],
 ] as const)('a copy by %s works with every verb', (_, copy) => {
-  test.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', (_, fixture) => {
+  test.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', slow, (_, fixture) => {
     copiesWork(fixture, copy, byDepth(2, 25, 300))
   })
 

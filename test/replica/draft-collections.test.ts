@@ -7,6 +7,7 @@ import fc from 'fast-check'
 import * as immer from 'immer'
 import { describe, expect, test } from 'vitest'
 import * as meldkit from '../../src/index'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 
 const { change, draft, list, lwwMap, lwwRegister, merge, movableList, reconcile, replica, struct, view } = meldkit
@@ -148,7 +149,7 @@ function productionBuild(): typeof meldkit & typeof immer {
 test.each([
   ['development', () => ({ ...meldkit, ...immer })],
   ['production', productionBuild],
-])('the functions of Immer accept drafts: %s build', (_, load) => {
+])('the functions of Immer accept drafts: %s build', slow, (_, load) => {
   const { current, isDraft, original, produce, ...m } = load()
   const Doc = m.struct({ rows: m.list(m.struct({ tags: m.addWinsSet<string>() })), sums: m.orMap(m.lwwRegister(0)) })
   const [start] = m.reconcile(Doc, m.replica(Doc, 'a'), { rows: [{ tags: ['x'] }], sums: { tea: 1 } })

@@ -1,4 +1,5 @@
 // A step of a draft costs what it touches, whatever the size of the collection.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import {

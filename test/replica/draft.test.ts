@@ -28,6 +28,7 @@ import {
   type Value,
   view,
 } from '../../src/index'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 import { Doc, docOf, type Op, ops, type PlainDoc, withReconcile } from './draft-support'
 import { Board, heapUsed, hexOf, runsOf } from './support'
@@ -179,7 +180,7 @@ describe('a draft', () => {
       expect(found(docOf(undefined, Broken))).toMatch(/as plain data|yet is another version|another object/)
     })
 
-    test('a set that writes what is there already is noticed by the parts that are no longer ===', () => {
+    test('a set that writes what is there already is noticed by the parts that are no longer ===', slow, () => {
       const Broken: AddWinsSet<string> = withReconcile(addWinsSet<string>(), facetsOf, (scope, next, keyOf) => {
         facetsOf(addWinsSet<string>()).reconcile(scope, next, keyOf)
         for (const tag of (next as Set<string>).keys()) addWinsSet<string>().edit(scope).add(tag)
@@ -583,7 +584,7 @@ describe('ten maps of which a recipe touches one', () => {
 })
 
 describe('the order in a draft of a large map', () => {
-  test('regression: matches the view after removals have moved other keys in the trie', () => {
+  test('regression: matches the view after removals have moved other keys in the trie', slow, () => {
     const Cells = orMap(lwwRegister(0))
     let [version] = change(Cells, replica(Cells, 'x'), cells => {
       for (let i = 0; i < 300; i++) cells.at(`key${i}`).set(i)
@@ -603,7 +604,7 @@ describe('the order in a draft of a large map', () => {
 })
 
 describe('many versions', () => {
-  test('that are kept, each drafted from the one before, do not each keep a copy of the map', () => {
+  test('that are kept, each drafted from the one before, do not each keep a copy of the map', slow, () => {
     const Cells = orMap(lwwRegister(0))
     const [filled] = change(Cells, replica(Cells, 'x'), cells => {
       for (let i = 0; i < 10_000; i++) cells.at(`key${i}`).set(i)
@@ -636,7 +637,7 @@ describe('a program', () => {
     return Object.values(metafile.outputs).flatMap(({ imports }) => imports.map(({ path }) => path))
   }
 
-  test('that does not draft ships no Immer', async () => {
+  test('that does not draft ships no Immer', slow, async () => {
     const rest = Object.keys(await import('../../src/index')).filter(name => name !== 'draft')
     expect(rest).toContain('reconcile')
     expect(await importsOf(rest.join(', '))).toEqual([])

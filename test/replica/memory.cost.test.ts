@@ -1,4 +1,5 @@
 // Memory use and structural sharing of merges.
+// @module-tag slow
 
 import { describe, expect, test } from 'vitest'
 import {

@@ -1,4 +1,5 @@
 // A value is derived from that of an earlier version, but must not keep all earlier versions alive.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import {

@@ -24,7 +24,7 @@ import {
   view,
 } from '../../src/index'
 import { fixtures } from '../arbitraries'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { Board, hexOf, runsOf } from './support'
 
 /** A view with Map and Set in place of the facades. */
@@ -45,7 +45,7 @@ const all = struct({
 })
 
 describe.each(fixtures.map(fixture => [fixture.name, fixture] as const))('reconcile of %s', (_, fixture) => {
-  test('shows the view of any other version, given as it is, as Maps and Sets, or as JSON', () => {
+  test('shows the view of any other version, given as it is, as Maps and Sets, or as JSON', slow, () => {
     const { type, reconciles = () => true } = fixture
     const shown = (version: Replica<AnyCrdt>) =>
       plainOf(fixture.plain?.(view(type, version) as never) ?? view(type, version))

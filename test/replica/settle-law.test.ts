@@ -6,7 +6,7 @@ import { checkLaws, rejections } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
 import { blankDelta, emptyChange, type rebaseDelta } from '../../src/replica/settle'
 import { fixtures } from '../arbitraries'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { checkSettling, histories, type Settled, settling } from './settle-histories'
 import { labelled } from './settle-subjects'
 
@@ -33,12 +33,12 @@ const subjects = [...plain, ...labelled] as Settled[]
 const numRuns = byDepth(5, 50, 1000)
 
 describe('settling', () => {
-  test.each(subjects)('runs only the allowed changes: $name', subject => {
+  test.each(subjects)('runs only the allowed changes: $name', slow, subject => {
     const law = fc.property(histories(subject.edits), history => checkSettling(subject, history))
     fc.assert(law, { numRuns: subject.isPositional ? numRuns : 2 * numRuns })
   })
 
-  test.each(subjects)('converges with undos and late edits: $name', subject => {
+  test.each(subjects)('converges with undos and late edits: $name', slow, subject => {
     const law = fc.property(histories(subject.edits, true), history => checkSettling(subject, history))
     fc.assert(law, { numRuns })
   })

@@ -43,7 +43,7 @@ import { describe, expect, test } from 'vitest'
 import { fixtures } from '../arbitraries'
 import { setFixture } from '../arbitraries/add-wins-set'
 import type { Fixture } from '../arbitraries/model'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { hexOf, line, runsOf, Tags, tagsOf } from './support'
 
 const loaded = <T extends AnyCrdt>(type: T, from: Delta<T>) => replica(type, 'server', decode(type, encode(type, from)))
@@ -82,7 +82,7 @@ function answersAreExact(fixture: Fixture<AnyCrdt, unknown>, answer: Answer, num
 }
 
 describe('the answer of a loaded replica is complete, and safe for any other replica', () => {
-  test.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', (_, fixture) => {
+  test.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', slow, (_, fixture) => {
     answersAreExact(fixture, (type, server, seen) => changesSince(type, server, seen).delta, byDepth(3, 60, 600))
   })
 

@@ -32,7 +32,7 @@ import {
 import { describe, expect, test } from 'vitest'
 import { fixtures } from '../arbitraries'
 import { countedBack, undoMutants } from '../mutants/undo'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { Board, Likes, Tags, Title, tagsOf } from './support'
 import { settles, spares, undoVerbs, walks } from './undo-properties'
 
@@ -40,7 +40,7 @@ const runs = byDepth(10, 100, 20_000)
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 
 describe.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', (_, fixture) => {
-  test('alone, undo and redo walk through the views as they were', () => {
+  test('alone, undo and redo walk through the views as they were', slow, () => {
     fc.assert(walks(fixture, undoVerbs), { numRuns: runs, seed })
   })
 
@@ -349,7 +349,7 @@ describe('a history', () => {
     expect([titleOf(one), titleOf(undo(Title, one.replica, one.history))]).toEqual(['A', ''])
   })
 
-  test('evicts the oldest restored write, and then skips its undo', () => {
+  test('evicts the oldest restored write, and then skips its undo', slow, () => {
     const Cart = addWinsSet<number>()
     let at = does(Cart, user(Cart, 'alice'), cart => cart.add(-1))
     at = does(Cart, at, cart => cart.remove(-1))

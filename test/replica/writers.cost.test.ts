@@ -1,3 +1,5 @@
+// @module-tag slow
+
 import { describe, expect, test } from 'vitest'
 import { versionOf } from '../../src/clocks/causal-context'
 import { decodeState, encodeState } from '../../src/node/sync/fragments/fragment'

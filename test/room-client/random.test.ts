@@ -1,4 +1,5 @@
 // Random writes, room switches, reloads, crashes, cuts and sign-outs in several tabs lose and double nothing.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'

@@ -4,6 +4,7 @@ import { roomClient } from 'meldkit/rooms/client'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import { expect, test } from 'vitest'
 import { pause, socketTo } from '../rooms/support'
+import { slow } from '../support/depth'
 import { type Browser, newBrowser, type Tab } from './browser'
 import { add, eventually, queue, schema, serve } from './server'
 
@@ -89,7 +90,7 @@ test('it can discard the data when the disk is too full to record that', async (
   await isEmpty(browser)
 })
 
-test('a write at any moment either throws or makes it fail', async () => {
+test('a write at any moment either throws or makes it fail', slow, async () => {
   const { url } = await serve()
   const results = new Set<string>()
   for (let turns = 0; turns < 40; turns += 3) {
@@ -166,7 +167,7 @@ test('a tab that does not respond blocks it, and finishes a forced one later', a
   await isEmpty(browser)
 })
 
-test('after a crash at any step, the next client of any user finishes it, or all data is there', async () => {
+test('after a crash at any step, the next client of any user finishes it, or all data is there', slow, async () => {
   const { url } = await serve()
   const results = new Set<string>()
   for (let steps = 0, isDone = false; !isDone; steps++) {

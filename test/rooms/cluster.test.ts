@@ -1,5 +1,6 @@
 // Several servers share rooms through an engine. `test/servers/rooms.test.ts` does it with real engines, and kills
 // processes.
+// @module-tag slow
 
 import { once } from 'node:events'
 import { failed } from 'meldkit'

@@ -5,6 +5,7 @@ import { runInNewContext } from 'node:vm'
 import { editable } from 'meldkit/edit'
 import { expect, test, vi } from 'vitest'
 import { contextOf } from '../../src/rooms/server-stores'
+import { slow } from '../support/depth'
 import { type Client, connect, deadline, items, pause, refusalOf, serve, socketTo, table, until } from './support'
 
 // https://github.com/ueberdosis/hocuspocus/issues/752
@@ -44,7 +45,7 @@ test('a refused client stops reconnecting', async () => {
 })
 
 // https://github.com/automerge/automerge-repo/issues/424
-test('rooms without clients do not stay in memory', async () => {
+test('rooms without clients do not stay in memory', slow, async () => {
   setFlagsFromString('--expose-gc')
   const collect = runInNewContext('gc')
   const insides: WeakRef<object>[] = []
@@ -84,7 +85,7 @@ function editorOf(store: Client) {
 }
 
 // https://github.com/nextcloud/text/issues/5223
-test('a read-only client does not go on sending', async () => {
+test('a read-only client does not go on sending', slow, async () => {
   const { join } = await serve({ authorize: () => ({}) })
   const transferred = vi.fn()
   const guest = await join('a', { observer: { transferred } })

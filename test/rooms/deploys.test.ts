@@ -33,7 +33,7 @@ describe('two processes with different code', () => {
     ['no rules, as a job', atMostOne, {}, wider, 'first'],
     ['another schema', {}, {}, wider, 'second'],
     ['another version', { version: '1' }, { version: '2' }, schema, 'second'],
-  ])('the later has %s', async (_, first, second, own, winner) => {
+  ])('the later has %s', { tags: ['slow'] }, async (_, first, second, own, winner) => {
     const engine = memoryEngine()
     const servers = { first: await member(engine, first), second: await member(engine, { ...second, ...later }, own) }
     const [owner, loser] = winner === 'first' ? [servers.first, servers.second] : [servers.second, servers.first]
@@ -49,14 +49,16 @@ describe('two processes with different code', () => {
     expect(await bob.stock.read(deadline)).toMatchObject({ value: 9 })
   })
 
-  test('equal processes leave each other their rooms', async () => {
+  test('equal processes leave each other their rooms', { tags: ['slow'] }, async () => {
     const [one, other] = [...(await two(atMostOne))]
     await Promise.all([one.join('a'), other.join('b')])
     await Promise.all([one.join('b'), other.join('a')])
     expect([one.server.openRooms(), other.server.openRooms()]).toEqual([['a'], ['b']])
   })
 
-  test('a client of the earlier process keeps the permissions that the later one knows', async () => {
+  test('a client of the earlier process keeps the permissions that the later one knows', {
+    tags: ['slow'],
+  }, async () => {
     const engine = memoryEngine()
     const old = await member(engine, { authorize: () => ({ write: ['cart', 'tags'] }) }, wider)
     const next = await member(engine, { authorize: () => ({}), ...later })
@@ -69,6 +71,7 @@ describe('two processes with different code', () => {
 
 test.each([false, true])(
   'a process that stops during a slow save keeps its room until then (port closed: %s)',
+  { tags: ['slow'] },
   async isPortClosed => {
     const [one, other] = await two({ clock: hurried(500) })
     const ann = await one.join('a')
@@ -88,7 +91,9 @@ test.each([false, true])(
   },
 )
 
-test('a server on a restored backup never contacts the processes that the backup names', async () => {
+test('a server on a restored backup never contacts the processes that the backup names', {
+  tags: ['slow'],
+}, async () => {
   const [live, copy] = [memoryEngine(), memoryEngine()]
   const sent: Parameters<RelayEngine['publish']>[] = []
   const recorded = (relay = live.relay()): RelayEngine => ({
@@ -109,22 +114,28 @@ test('a server on a restored backup never contacts the processes that the backup
 })
 
 describe('after the engine has lost its data', () => {
-  test.each(['at the next write', 'without a write'])('an open room is written again %s', async when => {
-    const engine = memoryEngine()
-    const one = await member(engine, { clock: hurried(500) })
-    const ann = await one.join('a')
-    await ann.stock.update(() => 0, deadline)
-    await ann.cart.change(cart => cart.add('milk')).reached('majority', deadline)
-    engine.lose()
-    if (when === 'at the next write') expect(await ann.stock.read(deadline)).toMatchObject({ value: 0 })
-    await ann.close()
-    await one.server.close()
-    expect(one.errors.splice(0).join()).toContain('is written again from memory')
-    const bob = await (await member(engine)).join('a')
-    expect([items(bob), await bob.stock.read(deadline)]).toMatchObject([['milk'], { value: 0 }])
-  })
+  test.each(['at the next write', 'without a write'])(
+    'an open room is written again %s',
+    { tags: ['slow'] },
+    async when => {
+      const engine = memoryEngine()
+      const one = await member(engine, { clock: hurried(500) })
+      const ann = await one.join('a')
+      await ann.stock.update(() => 0, deadline)
+      await ann.cart.change(cart => cart.add('milk')).reached('majority', deadline)
+      engine.lose()
+      if (when === 'at the next write') expect(await ann.stock.read(deadline)).toMatchObject({ value: 0 })
+      await ann.close()
+      await one.server.close()
+      expect(one.errors.splice(0).join()).toContain('is written again from memory')
+      const bob = await (await member(engine)).join('a')
+      expect([items(bob), await bob.stock.read(deadline)]).toMatchObject([['milk'], { value: 0 }])
+    },
+  )
 
-  test('strong fields of a closed room stop in every process, until the loss is accepted', async () => {
+  test('strong fields of a closed room stop in every process, until the loss is accepted', {
+    tags: ['slow'],
+  }, async () => {
     const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
     onTestFinished(() => warn.mockRestore())
     const [one, other, engine] = await two({ idle: 0, clock: hurried(500) })
@@ -146,7 +157,7 @@ describe('after the engine has lost its data', () => {
 })
 
 describe('two processes with load and save', () => {
-  test('sell the last item once, and keep the changes of both', async () => {
+  test('sell the last item once, and keep the changes of both', { tags: ['slow'] }, async () => {
     const { hooks } = revisionTable()
     const [old, next] = [await serve({ ...hooks, saveAfter: 0 }), await serve({ ...hooks, saveAfter: 0 })]
     const ann = await old.join('a')

@@ -1,4 +1,5 @@
 // A change costs a feed the same in a small and a large room. `test/servers/rooms-feed.test.ts` has 100,000 rows.
+// @module-tag slow
 
 import { EventEmitter } from 'node:events'
 import { addWinsSet, causal, eventual, lwwMap, lwwRegister, orMap, quorum, struct } from 'meldkit'

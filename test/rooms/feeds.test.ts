@@ -196,7 +196,7 @@ describe('a feed receives the whole room', () => {
     expect(taken().filter(batch => batch === 'whole')).toHaveLength(2)
   })
 
-  test('never from an owner that was replaced', async () => {
+  test('never from an owner that was replaced', { tags: ['slow'] }, async () => {
     const { options, has, faults, positions, taken } = copy()
     const engine = memoryEngine()
     const [one, other] = [await member(engine, { ...options, onError() {} }), await member(engine, options)]

@@ -68,7 +68,7 @@ test('a hook that never ends delays close only until the deadline', async () => 
   ])
 })
 
-test('a sale succeeds although each save takes longer than a first attempt', async () => {
+test('a sale succeeds although each save takes longer than a first attempt', { tags: ['slow'] }, async () => {
   const { join } = await serve({ load: () => undefined, save: () => pause(550) })
   expect(await (await join('a')).stock.update(left => left - 1, deadline)).toMatchObject({ kind: 'ok' })
 })

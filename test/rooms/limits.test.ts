@@ -9,6 +9,7 @@ import { telemetry } from 'meldkit/telemetry'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { limiter, type RateLimits, Throttle } from '../../src/rooms/rate-limits'
+import { slow } from '../support/depth'
 import { member, two } from './members'
 import { type Client, connect, deadline, hurried, items, refusalOf, revisionTable, serve, until } from './support'
 
@@ -34,7 +35,7 @@ describe('beyond the memory budget', () => {
     expect(server.status()).toMatchObject({ memoryBytesMax: 2 * mebibyte, rooms: 3 })
   })
 
-  test('no room opens until another has closed, and unused rooms close early', async () => {
+  test('no room opens until another has closed, and unused rooms close early', slow, async () => {
     const { join, url, server } = await serve({ ...revisionTable().hooks, ...options, idle: '1h' })
     const full = await server.open('a')
     full.note.change(note => note.insert(0, 'x'.repeat(550_000)))
@@ -47,7 +48,7 @@ describe('beyond the memory budget', () => {
     expect(server.openRooms()).toEqual(['b'])
   })
 
-  test('small changes end at the reserve, and wait instead of being lost', async () => {
+  test('small changes end at the reserve, and wait instead of being lost', slow, async () => {
     const { url, server } = await serve({ ...revisionTable().hooks, ...options })
     const ann = await connect(`${url}/a`, { storage: memoryStorage() })
     const receipts = []
@@ -165,7 +166,7 @@ describe('rate limits', () => {
     expect(passing({ room: { bytes: 50_000 } }, senders)).toEqual([1000, 2000, 0])
   })
 
-  test('a client over its limit loses nothing, also when it is forwarded', async () => {
+  test('a client over its limit loses nothing, also when it is forwarded', slow, async () => {
     const [one, other] = await two({ rateLimits: { user: { messages: 40 }, room: { messages: 30 } } })
     const [ann, bob] = [await one.join('a'), await other.join('a')]
     for (let i = 0; [one, other].some(({ server }) => server.status().throttled === 0); i++) {
@@ -196,7 +197,7 @@ test('a server whose engine is down starts, and is ready once that is back', asy
   engine.heal()
 })
 
-test('OpenTelemetry collects rooms, clients, refusals, takeovers, unsaved changes and engine calls', async () => {
+test('OpenTelemetry collects rooms, clients, refusals, takeovers, unsaved changes and engine calls', slow, async () => {
   const reader = new (class extends MetricReader {
     protected async onForceFlush() {}
     protected async onShutdown() {}

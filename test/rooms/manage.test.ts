@@ -12,6 +12,7 @@ import { MemoryLevel } from 'memory-level'
 import { describe, expect, test, vi } from 'vitest'
 import { checksum, putUint32 } from '../../src/codec/checksum'
 import { decodeBackup, encodeBackup } from '../../src/rooms/records'
+import { slow } from '../support/depth'
 import { drivers, loadSqlJs } from '../support/sqlite'
 import { manageRooms } from './managing'
 import { member, two } from './members'
@@ -36,12 +37,12 @@ test.each<[string, () => Options]>([
   ['LevelDB', level],
   ['SQLite', sqlite],
   ['load and save', () => ({ ...revisionTable().hooks, saveAfter: 0 })],
-])('rooms are managed in %s', async (_, options) => {
+])('rooms are managed in %s', slow, async (_, options) => {
   const served = await serve(options())
   await manageRooms(served, served)
 })
 
-test('rooms in an engine are managed by a process that does not own them', async () => {
+test('rooms in an engine are managed by a process that does not own them', slow, async () => {
   const [one, other] = await two()
   await manageRooms(one, other)
 })

@@ -1,4 +1,5 @@
 // Opening a room does no work that the server can do once. `handshake.test.ts` counts the frames.
+// @module-tag slow
 
 import { EventEmitter } from 'node:events'
 import { eventual, lwwMap } from 'meldkit'

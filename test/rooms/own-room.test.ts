@@ -6,6 +6,7 @@ import { open, type StoreOptions, type Transport } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { fakePage } from '../store/support'
+import { slow } from '../support/depth'
 import {
   type Client,
   connect,
@@ -179,7 +180,7 @@ describe('tabs', () => {
     expect([roomOf(own), items(second), await contentOf(server, 'y')]).toEqual(['x', ['of x'], ['of y']])
   })
 
-  test('that were connected before they had rooms mix nothing', async () => {
+  test('that were connected before they had rooms mix nothing', slow, async () => {
     const { url, server } = await twoRooms()
     // Both rooms answer before either tab receives a message from the other.
     const hub = inProcessHub()

@@ -107,7 +107,7 @@ describe('authorize', () => {
 })
 
 describe('credentials', () => {
-  test('are renewed when they expire, and nothing is lost meanwhile', async () => {
+  test('are renewed when they expire, and nothing is lost meanwhile', { tags: ['slow'] }, async () => {
     const time = ownTime()
     const secret = 'a secret of 32 random characters'
     const { join, server } = await serve({

@@ -4,6 +4,7 @@ import { memoryEngine } from 'meldkit/engine/memory'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import type { RelayEngine } from 'meldkit/store'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { slow } from '../support/depth'
 import {
   type Client,
   deadline,
@@ -59,7 +60,7 @@ const backends: [string, () => Options][] = [
   ['an engine', () => ({ engine: memoryEngine().relay() })],
 ]
 
-test.each(backends)('a room in %s stops after restore, until the loss is accepted', async (_, options) => {
+test.each(backends)('a room in %s stops after restore, until the loss is accepted', slow, async (_, options) => {
   const { server, join } = await serve(options())
   const [ann, storage] = [await join('a'), memoryStorage()]
   await sell(ann)
@@ -101,7 +102,7 @@ test('a room stops when load returns older bytes', async () => {
   expect(await sell(ann)).toMatchObject(stopped)
 })
 
-test('a room stops on an older dump of its engine', async () => {
+test('a room stops on an older dump of its engine', slow, async () => {
   const relay = memoryEngine().relay()
   const sent: Parameters<RelayEngine['publish']>[] = []
   const publish: RelayEngine['publish'] = (...args) => relay.publish(...args).finally(() => sent.push(args))

@@ -72,7 +72,7 @@ describe('a room', () => {
     expect([bob.note.value, await bob.stock.read()]).toMatchObject(['tea', { value: 9 }])
   })
 
-  test('is never open twice, however clients come and go', async () => {
+  test('is never open twice, however clients come and go', { tags: ['slow'] }, async () => {
     const storage = memoryStorage()
     const { join, server } = await serve({ idle: 0, storage: () => ({ ...storage, open: () => storage.open() }) })
     const visit = async (name: string) => {
@@ -88,7 +88,7 @@ describe('a room', () => {
     expect((await server.open('a')).cart.value.size).toBe(20)
   })
 
-  test('stays open without clients while its storage fails', async () => {
+  test('stays open without clients while its storage fails', { tags: ['slow'] }, async () => {
     const [storage, onClose] = [memoryStorage(), vi.fn()]
     const clock = hurried(100, 1000)
     const after = vi.spyOn(clock, 'after')
@@ -179,7 +179,7 @@ describe('open on the server', () => {
 })
 
 describe('load and save', () => {
-  test('a receipt and a strong update wait for save, and a failed save is retried', async () => {
+  test('a receipt and a strong update wait for save, and a failed save is retried', { tags: ['slow'] }, async () => {
     const { hooks, rows } = table()
     let isDown = true
     const save: RoomsOptions['save'] = (...args) => (isDown ? Promise.reject(new Error('down')) : hooks.save(...args))
@@ -254,7 +254,7 @@ describe('load and save', () => {
     expect((await join('a')).note.value).toBe('imported')
   })
 
-  test('a room that cannot be loaded is not served empty, nor overwritten', async () => {
+  test('a room that cannot be loaded is not served empty, nor overwritten', { tags: ['slow'] }, async () => {
     const { hooks, rows } = table()
     const first = await serve(hooks)
     const store = await first.server.open('a')

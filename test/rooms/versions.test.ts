@@ -10,6 +10,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { random } from '../../bench/random'
 import { compareValues, type TextDifference } from '../../src/rooms/versions'
 import { systemClock } from '../../src/store/platform'
+import { slow } from '../support/depth'
 import { deadline, items, serve, table, until } from './support'
 
 test('a version is saved, listed, read, compared, restored and removed, also after a restart', async () => {
@@ -57,7 +58,7 @@ test('versions keep their order when the clock goes back', async () => {
   expect((await server.versions('a').list()).map(({ name }) => name)).toEqual(['first', 'second', 'third'])
 })
 
-test('each version costs its size, and removing it frees that', async () => {
+test('each version costs its size, and removing it frees that', slow, async () => {
   const { hooks, rows } = table()
   const { server } = await serve(hooks)
   const next = random(1)
@@ -72,7 +73,7 @@ test('each version costs its size, and removing it frees that', async () => {
   expect(await (await serve(hooks)).server.versions('a').compare(all[0]!.id)).toEqual([])
 })
 
-test('a version that cannot be stored is an error', async () => {
+test('a version that cannot be stored is an error', slow, async () => {
   const full = memoryStorage()
   const { server, errors } = await serve({
     storage: room => (room === 'a' ? memoryStorage() : full),

@@ -8,6 +8,7 @@ import { z } from 'zod'
 import { type Story, story } from '../outbox/stories'
 import type { Peer } from '../outbox/world/network'
 import type { OpenOptions } from '../outbox/world/world'
+import { slow } from '../support/depth'
 import { bytesOf } from './stories'
 
 const schema = {
@@ -38,7 +39,7 @@ async function shop(w: Story, options: OpenOptions = {}) {
 
 test(
   'a client that asks for 100 of 200,000 rows loads under 8 KB, and the rule sees only those',
-  { timeout: 120_000 },
+  { ...slow, timeout: 120_000 },
   story(true, async w => {
     const { server, client, calls } = await shop(w, { disk: undefined as never })
     server.orders.change(orders => {
@@ -59,7 +60,7 @@ test(
 
 test(
   'among 500 clients, a change sends bytes only to its readers, and costs two rule calls per client',
-  { timeout: 120_000 },
+  { ...slow, timeout: 120_000 },
   story(true, async w => {
     const { server, client, calls } = await shop(w)
     const clients = await Promise.all(Array.from({ length: 500 }, (_, i) => client(`user${i}`)))
@@ -134,6 +135,7 @@ test(
 
 test(
   'skipped changes leave no gaps, so the saved state of other clients does not grow with them',
+  slow,
   story(true, async w => {
     const { client } = await shop(w)
     const [ann, bob] = [await client('ann'), await client('bob')]
@@ -151,7 +153,7 @@ test(
 
 test(
   'a client with private rows catches up with a large shared map by comparing ranges',
-  { timeout: 60_000 },
+  { ...slow, timeout: 60_000 },
   story(true, async w => {
     const { server, client } = await shop(w)
     server.prices.change(prices => Array.from({ length: 12_000 }, (_, i) => prices.set(`${i}`, i)))
@@ -183,7 +185,7 @@ const throttled = (peer: Peer, link: { isFull: boolean }): Peer => ({
 
 test(
   'on a slow connection, many rows arrive at once, and never after the rest of their transactions',
-  { timeout: 60_000 },
+  { ...slow, timeout: 60_000 },
   story(true, async w => {
     const link = { isFull: false }
     const { server, client } = await shop(w, { peers: [throttled(w.at, link)] })

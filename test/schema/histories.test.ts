@@ -1,4 +1,5 @@
 // Random histories of a server, two full clients and two restricted ones, which restart with either schema version.
+// @module-tag slow
 
 import { addWinsSet, causal, eventual, orMap, struct } from 'meldkit'
 import { memoryStorage } from 'meldkit/storage/memory'

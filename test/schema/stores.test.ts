@@ -21,6 +21,7 @@ import {
 import { memoryStorage } from 'meldkit/storage/memory'
 import type { Storage, StorageSession } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { withVersions } from './support'
 
 const Old = struct({ title: lwwRegister(''), owner: struct({ name: lwwRegister('') }) })
@@ -173,6 +174,7 @@ test(
 
 test.each(['a', 'z'])(
   'large states travel in fragments, then only their differences (old store %s)',
+  slow,
   withVersions(async ({ start, stop, pass, traffic }, name: string) => {
     const schema = {
       ...second,

@@ -1,5 +1,6 @@
 // Worst-case edit patterns, which add a tree level, a sibling or a run each time, must take linear time overall. Twice
 // the edits may take twice the steps, not four times.
+// @module-tag slow
 
 import { change, type Delta, merge, type Replica, replica, text, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'

@@ -19,7 +19,7 @@ import {
 } from 'meldkit'
 import { expect, test } from 'vitest'
 import { diceFrom } from '../check/support/dice'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 
 const Page = struct({ body: text(), tags: list<number>() })
 type Page = typeof Page
@@ -56,7 +56,7 @@ function answers(answering: Page, seed: number): string[] {
 
 const FromPast: Page = { ...Page, selects: false }
 
-test('texts and lists answer as from their past states', () => {
+test('texts and lists answer as from their past states', slow, () => {
   for (let seed = 1; seed <= byDepth(20, 200, 5_000); seed++)
     expect(answers(Page, seed), `seed ${seed}`).toEqual(answers(FromPast, seed))
 })

@@ -1,4 +1,5 @@
 // An operation that changes little must take about as many steps in a long text as in a short one.
+// @module-tag slow
 
 import {
   type AnyCrdt,

@@ -34,7 +34,7 @@ import { isTail } from '../../src/types/sequences/text/tail'
 import type { TextState } from '../../src/types/sequences/text/text'
 import { type Dice, diceFrom } from '../check/support/dice'
 import { deepFreeze } from '../clock/history'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 
 const Fast = text()
 
@@ -166,7 +166,7 @@ function history(type: Text, seed: number) {
 describe('the fast paths of a text', () => {
   const seeds = Array.from({ length: byDepth(24, 200, 5_000) }, (_, i) => i + 1)
 
-  test('give the same deltas, versions and values as the general code', () => {
+  test('give the same deltas, versions and values as the general code', slow, () => {
     const all = { typed: 0, deleted: 0, received: 0 }
     for (const seed of seeds) {
       const { observed, counts } = history(Fast, seed)
@@ -182,7 +182,7 @@ describe('the fast paths of a text', () => {
     expect(history(Mutant, 1).observed).not.toEqual(history(Plain, 1).observed)
   })
 
-  test('write the messages of a stream, and read damaged ones, as the general code does', () => {
+  test('write the messages of a stream, and read damaged ones, as the general code does', slow, () => {
     let made = 0
     const counted: typeof editDelta = (...parts) => {
       made++

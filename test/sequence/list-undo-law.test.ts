@@ -21,7 +21,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { subjects } from './undo-subjects'
 import { undoWorld } from './undo-world'
 
@@ -104,7 +104,7 @@ test.each([
   fc.assert(law(type), { numRuns: byDepth(8, 20, 1000), seed })
 })
 
-test('movableList: users who are in sync get the results of a list', () => {
+test('movableList: users who are in sync get the results of a list', slow, () => {
   fc.assert(likeList(movableList(Row)), { numRuns: byDepth(300, 1500, 6000), seed })
 })
 

@@ -1,4 +1,5 @@
 // Faults of texts that no law covers. Each has its own check, which the real type passes.
+// @module-tag slow
 
 import { at, change, merge, orMap, replica, type Text, type TextState, text, versionOf, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'

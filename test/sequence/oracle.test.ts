@@ -17,7 +17,7 @@ import {
   view,
 } from 'meldkit'
 import { expect, test } from 'vitest'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import {
   isCausal,
   mergedAll,
@@ -53,7 +53,7 @@ function same(got: string, wanted: string): void {
   if (got !== wanted) expect(got).toBe(wanted)
 }
 
-test('every version shows what naive Fugue shows, and all replicas end in the same bytes', () => {
+test('every version shows what naive Fugue shows, and all replicas end in the same bytes', slow, () => {
   fc.assert(
     fc.property(textHistories, steps => {
       const world = textWorld(steps)

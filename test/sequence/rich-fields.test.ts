@@ -10,7 +10,7 @@ import { richModel } from '../../src/edit/rich-model'
 import { opsOf, separator } from '../../src/types/sequences/rich-text/mark-op'
 import type { OpenRich } from '../../src/types/sequences/rich-text/rich-edit'
 import { after } from '../edit/model-editor'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 
 const Page = richDocument()
 type Page = Replica<typeof Page>
@@ -50,7 +50,7 @@ const steps = fc.array(fc.record({ user: fc.nat(1), kind: fc.nat(5), at: fc.nat(
   maxLength: 25,
 })
 
-test('each edit shows as it was made, and merging, reloading and compaction agree', () => {
+test('each edit shows as it was made, and merging, reloading and compaction agree', slow, () => {
   fc.assert(
     fc.property(steps, all => {
       const first = edited(replica(Page, 'a'), [{ insert: 'one\ntwo\nsix' }])

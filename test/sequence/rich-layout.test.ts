@@ -27,7 +27,7 @@ import { anchorAt, markOp } from '../../src/types/sequences/rich-text/mark-op'
 import { writeOp } from '../../src/types/sequences/rich-text/rich-state'
 import { eachSpan } from '../../src/types/sequences/span-tree'
 import { applyRich, richEdits } from '../arbitraries/rich-text'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 
 const Page = richDocument({ comment: { overlaps: true } })
 type Page = Replica<typeof Page>
@@ -88,7 +88,7 @@ const steps = fc.array(
   { maxLength: 60, size: 'max' },
 )
 
-test('views, marksAt, changes and history agree with the walk', () => {
+test('views, marksAt, changes and history agree with the walk', slow, () => {
   fc.assert(
     fc.property(steps, script => {
       const pages = ['a', 'b', 'c'].map(id => replica(Page, id))

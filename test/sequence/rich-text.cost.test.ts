@@ -1,4 +1,5 @@
 // Edits of a rich text cost about the same however many marks it has.
+// @module-tag slow
 
 import {
   change,

@@ -1,4 +1,5 @@
 // The cost of a keystroke, in steps.
+// @module-tag slow
 
 import {
   branch,

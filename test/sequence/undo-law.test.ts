@@ -6,14 +6,14 @@ import type { Scope } from '../../src/types/contract'
 import { dotsOfPieces } from '../../src/types/sequences/dots'
 import { updateVisibility } from '../../src/types/sequences/revive'
 import type { TextState } from '../../src/types/sequences/text/text'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 import { subjects } from './undo-subjects'
 import { undoWorld } from './undo-world'
 
 const seeds = (count: number) => Array.from({ length: count }, (_, seed) => seed)
 
 describe.each(Object.entries(subjects))('%s', (_, subject) => {
-  test('undo and redo switch changes off and on', () => {
+  test('undo and redo switch changes off and on', slow, () => {
     for (const seed of seeds(byDepth(8, 16, 1000))) undoWorld(subject, seed)
   })
 
@@ -60,7 +60,7 @@ test.each<[string, AnyCrdt]>([
       },
     },
   ],
-])('the model catches a text that %s', (_, type) => {
+])('the model catches a text that %s', slow, (_, type) => {
   const isCaught = (seed: number) => {
     try {
       return !undoWorld({ ...subjects.text, type }, seed)

@@ -1,4 +1,5 @@
 // Undo costs what the change touched, counted in ranges.
+// @module-tag slow
 
 import {
   type AnyCrdt,

@@ -4,6 +4,7 @@
 import { change, decode, encode, merge, type Replica, replica, type Text, text } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { walkPair } from '../../src/types/sequences/walk'
+import { slow } from '../support/depth'
 
 const Note = text()
 type Version = Replica<Text>
@@ -52,7 +53,7 @@ const edited = (from: Version, places: number) =>
   })[0]
 
 describe('a walk of two versions', () => {
-  test('takes O(d log n) for d differences among n spans', () => {
+  test('takes O(d log n) for d differences among n spans', slow, () => {
     for (const count of [2_000, 20_000]) {
       const before = manySpans(count)
       expect(walked(before, before)).toMatchObject({ onlyA: 0, onlyB: 0, both: 0, calls: 1 })

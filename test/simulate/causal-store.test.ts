@@ -14,6 +14,7 @@ import { simulate } from 'meldkit/simulate'
 import { describe, expect, test } from 'vitest'
 import { times } from '../check/registers'
 import { type CausalBug, causalScenario } from '../protocols/causal-store'
+import { slow } from '../support/depth'
 
 /** The value of the newest version among the writes that were seen. */
 const newestOf = (writes: readonly Operation[]) => {
@@ -66,7 +67,7 @@ describe('mistakes are found', () => {
     ['lets the last arrival win', 'CCv'],
     ['counts writes by itself', 'CC'],
     ['counts writes by itself', 'versions'],
-  ])('a store that %s, by %s', (bug, check) => {
+  ])('a store that %s, by %s', slow, (bug, check) => {
     expect(firstProblem(check, 1000, bug)).toMatchObject({ kind: 'violation' })
   })
 })

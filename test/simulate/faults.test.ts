@@ -410,7 +410,7 @@ describe('members and clients', () => {
   })
 })
 
-test('every kind of fault is drawn by some seed, and takes effect', () => {
+test('every kind of fault is drawn by some seed, and takes effect', { tags: ['slow'] }, () => {
   const wire = { encode: (numbers: number) => new Uint8Array([numbers, numbers, numbers]), decode: refuseAll }
   const scenario = { ...chatterScenario, durationMs: 300, faults: allFaults, wire, protocol: chatter }
   const counts: Partial<Record<FaultKind, number>> = {}

@@ -13,7 +13,7 @@ import { describe, expect, test } from 'vitest'
 import { naiveObjects, register } from '../check/support/naive-objects'
 import { abdScenario } from '../protocols/abd'
 import { leaderBugs, leaderScenario } from '../protocols/leader'
-import { byDepth } from '../support/depth'
+import { byDepth, slow } from '../support/depth'
 
 const seeds = byDepth(40, 200, 6000)
 
@@ -54,7 +54,7 @@ describe.each(naiveObjects)('a $name on a single leader', object => {
 
   // A queue has no reads that followers could serve.
   const bugs = leaderBugs.filter(bug => object.name !== 'queue' || bug !== 'lets others answer reads from memory')
-  test.each(bugs)('fails when it %s', bug => {
+  test.each(bugs)('fails when it %s', slow, bug => {
     const { failure } = simulate({ ...leaderScenario(object, bug), check }, { seeds: 3000, triesMax: 100 })
     expect(failure?.problem.kind).toBe('check')
   })

@@ -7,7 +7,7 @@ import { type Run, runText, simulate, type TraceEntry, timelineHtml } from 'meld
 import { describe, expect, test } from 'vitest'
 import { timelineScript } from '../../src/lab/simulate/timeline-html'
 import { abdScenario } from '../protocols/abd'
-import { isDeep } from '../support/depth'
+import { isDeep, slow } from '../support/depth'
 import { hostileTexts, outsideReferences, tagProblems } from '../support/html'
 import { longRun, lostUpdate, runOf, traceOf } from './support/runs'
 
@@ -126,7 +126,7 @@ describe('the page', () => {
     expect(document.querySelectorAll('.sheet .o').length).toBe(hostileTexts.length)
   })
 
-  test('grows by less than 300 bytes for each entry, and of very long runs only a part is drawn', () => {
+  test('grows by less than 300 bytes for each entry, and of very long runs only a part is drawn', slow, () => {
     const [short, long] = [longRun(500), longRun(5000)]
     const growth = timelineHtml(long).length - timelineHtml(short).length
     expect(growth / (long.trace.length - short.trace.length)).toBeLessThan(300)

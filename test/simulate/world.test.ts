@@ -18,6 +18,7 @@ import {
 import { describe, expect, test } from 'vitest'
 import { abdScenario } from '../protocols/abd'
 import { chatterScenario, quiet } from '../protocols/chatter'
+import { slow } from '../support/depth'
 
 const register = abdScenario()
 const text = (run: Run) =>
@@ -69,7 +70,7 @@ describe('a run repeats', () => {
 })
 
 describe('drawing', () => {
-  test('faults that are not allowed are not drawn', () => {
+  test('faults that are not allowed are not drawn', slow, () => {
     const only = { ...chatterScenario, faults: ['crash', 'loss'] as const }
     const kinds = new Set<string>()
     for (let seed = 1; seed <= 60; seed++)

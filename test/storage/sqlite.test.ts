@@ -4,6 +4,7 @@ import { register, strong } from 'meldkit'
 import { type SqliteDatabase, sqliteNames, sqliteStorage } from 'meldkit/storage/sqlite'
 import { open, type StorageSession } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { asDurable, drivers, loadSqlJs } from '../support/sqlite'
 
 const newSqlJs = await loadSqlJs()
@@ -63,7 +64,7 @@ describe.each(Object.entries(drivers))('as %s', (_, driver) => {
     await sessionOf(db, 'b')
   })
 
-  test('a long value takes several rows, and is damaged without one of them', async () => {
+  test('a long value takes several rows, and is damaged without one of them', slow, async () => {
     const run = newSqlJs()
     const session = await sessionOf(driver(run))
     const value = new Uint8Array(2_100_000).fill(7, 999_999)
@@ -85,7 +86,7 @@ test('a write to a Durable Object waits until it is durable', async () => {
   await expect(session.write([put('k', 1)])).rejects.toThrow('not confirmed')
 })
 
-test('two stores on two connections sell the last item once', async () => {
+test('two stores on two connections sell the last item once', slow, async () => {
   const run = newSqlJs()
   const schema = { stock: strong(register(1)) }
   const start = () =>

@@ -13,6 +13,7 @@ import { sqliteStorage } from 'meldkit/storage/sqlite'
 import { type Storage, StorageError, type StorageSession } from 'meldkit/store'
 import { MemoryLevel } from 'memory-level'
 import { afterAll, describe, expect, test, vi } from 'vitest'
+import { slow } from '../support/depth'
 import { fakeLocks } from '../support/locks'
 import { drivers, loadSqlJs } from '../support/sqlite'
 import { heldTimers } from '../support/timers'
@@ -183,7 +184,7 @@ test('classic-level: waiting for a folder keeps no process alive', async () => {
   await holder.close()
 })
 
-test('indexed-db: a waiting store retries a database that fails to open, until it is cancelled', async () => {
+test('indexed-db: a waiting store retries a database that fails to open, until it is cancelled', slow, async () => {
   const locks = fakeLocks()
   let attempts = 0
   const failing = broken('not now')

@@ -5,6 +5,7 @@ import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { type Outcome, pnCounter, quorum, register, type Schema, strong } from '../../src/index'
 import type { IncomingChange } from '../../src/node/change-filter'
 import { open, type Store, type StoreOptions } from '../../src/open/index'
+import { slow } from '../support/depth'
 import { quick } from './support'
 
 const Shop = {
@@ -144,7 +145,7 @@ test('clients of three members that sell at the same time sell each piece once',
   expect(given(await server.stock.read(soon))).toBe(0)
 })
 
-test('a client with the permission adds and removes members, and strong data survives', async () => {
+test('a client with the permission adds and removes members, and strong data survives', slow, async () => {
   const { enter, guard, servers } = await shop(three, ({ from, of }) => from === 'admin' && of === 'members')
   const admin = await enter('admin')
   // The admin may send its update to any member, so the new one needs the rule too.

@@ -1,4 +1,5 @@
 // Thirty clients of two servers write while connections break and servers restart from their disks.
+// @module-tag slow
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,4 +1,5 @@
 // The overhead that a store adds to a change.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import { change, eventual, lwwMap, pnCounter, replica } from '../../src/index'

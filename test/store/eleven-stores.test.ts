@@ -11,6 +11,7 @@ import { webSocket } from '../../src/adapters/transport/websocket'
 import { webSocketServer } from '../../src/adapters/transport/websocket-server'
 import { eventual, pnCounter } from '../../src/index'
 import { open, type Store, type StoreOptions } from '../../src/open/index'
+import { slow } from '../support/depth'
 import { pause, until } from './support'
 
 const schema = { visits: eventual(pnCounter()) }
@@ -114,7 +115,7 @@ test('one signal, which ends all waits', async () => {
   for (const outcome of await Promise.all(waits)) expect(outcome.kind).toBe('unknown')
 })
 
-test('one channel', async () => {
+test('one channel', slow, async () => {
   const stores = await Promise.all(eleven.map(replica => enter({ replica, peers: [broadcastChannel('eleven')] })))
   for (const store of stores) store.visits.change(visits => visits.increment())
   await until(() => stores.every(({ visits }) => visits.value === 11))

@@ -1,4 +1,5 @@
 // A first sync costs few bytes per past writer: each id travels once.
+// @module-tag slow
 
 import { eventual, pnCounter, text } from 'meldkit'
 import { open, type Store } from 'meldkit/store'

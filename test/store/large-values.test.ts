@@ -5,6 +5,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { closedAfterEach, quick, until } from './support'
 
 const schema = {
@@ -105,7 +106,7 @@ describe('more than a message holds arrives, and what comes after it', () => {
   })
 })
 
-test('texts that have grown beyond a message arrive, also those that are not cut', async () => {
+test('texts that have grown beyond a message arrive, also those that are not cut', slow, async () => {
   const start = small()
   const storage = memoryStorage()
   const random = () => Array.from({ length: 60_000 }, () => Math.random().toString(36)[3]).join('')

@@ -6,6 +6,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { below, random } from '../../bench/random'
 import { livePart } from '../../src/guarantees/live/part'
 import { runtimes } from '../../src/guarantees/runtimes'
+import { slow } from '../support/depth'
 import { fakePage } from './support'
 import { type FullStore, members, onEngine, type Stores, withStores } from './virtual-stores'
 
@@ -111,7 +112,7 @@ describe.each(['stock', 'motd'] as const)('%s', field => {
     }),
   )
 
-  test.each([1, 2, 3])('is never current and outdated, whichever connections are cut (%i)', seed =>
+  test.each([1, 2, 3])('is never current and outdated, whichever connections are cut (%i)', slow, seed =>
     withStores(async stores => expect(await outdatedReads(stores, field, seed)).toBe(0))(),
   )
 })

@@ -1,4 +1,5 @@
 // Strong data waits for members. When they do not answer, the outcome names those that are not connected.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import { inProcessHub } from '../../src/adapters/transport/in-process'

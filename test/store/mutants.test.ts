@@ -1,4 +1,5 @@
 // Faulty implementations of subscriptions, which show that the checks on listeners can fail.
+// @module-tag slow
 
 import { describe, expect, test } from 'vitest'
 import { type Watched, Watchers } from '../../src/store/watchers'

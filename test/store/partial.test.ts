@@ -6,6 +6,7 @@ import type { Permissions, Store, StoreOptions, Transport } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
+import { slow } from '../support/depth'
 import { storeGroup, until } from './support'
 
 /** For each guarantee, a public field and one that clients cannot read. */
@@ -72,7 +73,7 @@ async function fill(store: ShopStore, word: string): Promise<void> {
 }
 
 describe('a client that can read some fields', () => {
-  test('receives them for every guarantee, and no byte of hidden fields', async () => {
+  test('receives them for every guarantee, and no byte of hidden fields', slow, async () => {
     const { hub, permissions, enter } = world()
     permissions.set('full', everything)
     const server = await enter('server')

@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest'
 import { FrameWriter } from '../../src/store/connections/frame'
 import { encodeHello, type Hello } from '../../src/store/connections/handshake'
 import { PendingPeers } from '../../src/store/connections/pending-peers'
+import { slow } from '../support/depth'
 import { hello, type TestNode, testEnd, testNode } from './wires'
 
 const server = (options: Parameters<typeof testNode>[1] = {}) =>
@@ -99,7 +100,7 @@ describe('a peer that is not authorized yet', () => {
   test.each([
     ['a short hello', 0],
     ['a long one', 1700],
-  ])('makes a server hold less than 4 KB by %s and as many frames as it can', async (_, length) => {
+  ])('makes a server hold less than 4 KB by %s and as many frames as it can', slow, async (_, length) => {
     setFlagsFromString('--expose_gc')
     const collect = runInNewContext('gc') as () => void
     const used = async () => {

@@ -1,4 +1,5 @@
 // A change of a quorum map costs the same in a small and a large one.
+// @module-tag slow
 
 import { change, encode, lwwMap, merge, replica } from 'meldkit'
 import { expect, test } from 'vitest'

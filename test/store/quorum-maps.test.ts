@@ -53,6 +53,7 @@ describe('a reader', () => {
 
   test(
     'pays neither for many writers, nor for members that restart',
+    { tags: ['slow'] },
     inHall(async world => {
       let all = await world.openMembers()
       await world.fill(all[0].seats, size)

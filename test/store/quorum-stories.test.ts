@@ -14,6 +14,7 @@ import {
   strong,
 } from '../../src/index'
 import { open, type Store, type StoreOptions } from '../../src/open/index'
+import { slow } from '../support/depth'
 import { pause, quick, until } from './support'
 
 const Board = {
@@ -65,7 +66,7 @@ async function begun<T>(ask: () => Promise<Outcome<T>>): Promise<Outcome<T>> {
 }
 
 describe('quorum data', () => {
-  test('is read and written by members and by clients', async () => {
+  test('is read and written by members and by clients', slow, async () => {
     const { open } = world(Board)
     const [a, b] = await Promise.all(three.map(name => open(name)))
     const guest = await open('guest', { members: [] })
@@ -79,7 +80,7 @@ describe('quorum data', () => {
     expect(reported.kind === 'ok' && [...reported.value]).toEqual(['0'])
   })
 
-  test('works only where a quorum is reachable, and a retried unknown change counts once', async () => {
+  test('works only where a quorum is reachable, and a retried unknown change counts once', slow, async () => {
     const { open, isolate } = world(Board)
     const [a, b] = await Promise.all(three.map(name => open(name)))
     await a!.votes.change(votes => votes.increment(), soon)
@@ -174,7 +175,7 @@ describe('quorum data', () => {
 })
 
 describe('a queued operation', () => {
-  test('waits for a quorum, in order, and is done once', async () => {
+  test('waits for a quorum, in order, and is done once', slow, async () => {
     const { open, isolate } = world(Board)
     const [a, b] = await Promise.all(three.map(name => open(name)))
     await until(() => a!.status().peers.b?.isConnected === true && a!.status().peers.c?.isConnected === true)
@@ -211,7 +212,7 @@ describe('a queued operation', () => {
     expect(await b!.patient.read(soon)).toMatchObject({ value: 2 })
   })
 
-  test('ends at its deadline or signal, and is failed if no write was sent', async () => {
+  test('ends at its deadline or signal, and is failed if no write was sent', slow, async () => {
     const { open, isolate } = world(Board)
     const a = await open('a')
     isolate('a', true)
@@ -237,7 +238,7 @@ describe('a queued operation', () => {
   })
 })
 
-test('a member with a damaged record does not vote as if it had never had one', async () => {
+test('a member with a damaged record does not vote as if it had never had one', slow, async () => {
   const { open, hub } = world(Board)
   const storage = memoryStorage()
   const [a, b] = [await open('a'), await open('b', { storage })]

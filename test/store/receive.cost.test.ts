@@ -1,4 +1,5 @@
 // The cost of receiving one typed character.
+// @module-tag slow
 
 import { expect, test } from 'vitest'
 import { eventual, text } from '../../src/index'

@@ -5,6 +5,7 @@ import { memoryStorage } from '../../src/adapters/storage/memory'
 import { DecodeError, type OperationId } from '../../src/index'
 import { open } from '../../src/open/index'
 import { systemClock } from '../../src/store/platform'
+import { slow } from '../support/depth'
 import { pause, Shop, shopGroup, until } from './support'
 
 describe('a restart', () => {
@@ -90,7 +91,7 @@ describe('a disk that fails', () => {
     expect(a.status().storage.kind).toBe('open')
   })
 
-  test('makes pending reads failed, never unknown', async () => {
+  test('makes pending reads failed, never unknown', slow, async () => {
     const made = shopGroup('a', 'b')
     const a = await made.open('a')
     const reads = [a.stock.read(), a.members.list()]

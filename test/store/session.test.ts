@@ -12,6 +12,7 @@ import {
   sessionToken,
   text,
 } from '../../src/index'
+import { slow } from '../support/depth'
 import { pause, storeGroup } from './support'
 
 const schema = { profile: session(lwwMap<string>()), posts: session(addWinsSet<string>()), draft: session(text()) }
@@ -93,7 +94,7 @@ describe('a session', () => {
     expect((await again.draft.read({ deadline: 20 })).kind).toBe('ok')
   })
 
-  test('has a small token, however many stores have written', async () => {
+  test('has a small token, however many stores have written', slow, async () => {
     const { open } = world('a', 'b')
     const a = await open('a')
     for (let i = 0; i < 40; i++) {

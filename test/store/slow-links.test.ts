@@ -3,6 +3,7 @@
 import { memoryEngine } from 'meldkit/engine/memory'
 import type { AskOptions } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { type Slowness, slowCluster } from './slow-stores'
 import { type FullStore, type Stores, withStores } from './virtual-stores'
 
@@ -217,6 +218,7 @@ describe('contention', () => {
 
 test.each([400, 3000])(
   'members change at a round trip of %i ms',
+  slow,
   withStores(async (stores, membersMs) => {
     const { servers, between } = await slowCluster(stores, { membersMs })
     const [a, b] = servers
@@ -230,6 +232,7 @@ test.each([400, 3000])(
 
 test(
   'a change of members waits for slow disks until its deadline',
+  slow,
   withStores(async stores => {
     const { servers, disk } = await slowCluster(stores, {})
     const removal = servers[0].members.remove(['c'], { deadline: '9m' })

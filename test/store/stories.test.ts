@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { addWinsSet, causal, eventual, InvariantError, lwwRegister, pnCounter } from '../../src/index'
 import { open, type Rejection } from '../../src/open/index'
+import { slow } from '../support/depth'
 import { quick, settled, shopGroup, until } from './support'
 
 describe('two stores', () => {
@@ -122,7 +123,7 @@ describe('strong data', () => {
     expect(await d.members.list({ deadline: '30s' })).toMatchObject({ kind: 'ok', value: { members: ['a', 'b', 'c'] } })
   })
 
-  test('without a majority there is no wrong answer, and an unknown update is resumed once', async () => {
+  test('without a majority there is no wrong answer, and an unknown update is resumed once', slow, async () => {
     const { hub, open } = shopGroup('a', 'b', 'c')
     const [a, b] = [await open('a'), await open('b')]
     expect((await a.stock.update(n => n - 1, { deadline: '30s' })).kind).toBe('ok')
@@ -138,7 +139,7 @@ describe('strong data', () => {
     expect(await b.stock.read({ deadline: '30s' })).toMatchObject({ kind: 'ok', value: 8 })
   })
 
-  test('an unknown update can be retried after later updates of the same store', async () => {
+  test('an unknown update can be retried after later updates of the same store', slow, async () => {
     const { hub, open } = shopGroup('a', 'b', 'c')
     const [a] = [await open('a'), await open('b')]
     expect((await a.stock.update(n => n - 1, { deadline: '30s' })).kind).toBe('ok')

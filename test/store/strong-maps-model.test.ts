@@ -1,4 +1,5 @@
 // Random sales on a strong map, with cut links, crashes and lost writes. The results must be those of one copy.
+// @module-tag slow
 
 import { lwwRegister, type OperationId, type Outcome, orMap, register, strong, struct } from 'meldkit'
 import type { Store } from 'meldkit/store'

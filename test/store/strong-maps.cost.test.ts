@@ -1,4 +1,5 @@
 // The work of a sale does not grow with the map, or with the other strong fields.
+// @module-tag slow
 
 import { count, lwwMap, register, strong } from 'meldkit'
 import { rulesOf, type StrongRegisterHandle } from 'meldkit/store'

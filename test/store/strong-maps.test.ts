@@ -21,6 +21,7 @@ import {
 import { rulesOf, type Store, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { inHall, members, type World } from './quorum-maps'
 
 const Shop = {
@@ -128,6 +129,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
 
   test(
     'all rows survive restarts, across several new snapshots',
+    slow,
     inHall(async world => {
       let { ann, stores } = await openShop(world, names, 200)
       for (let round = 0; round < 3; round++) {
@@ -227,6 +229,7 @@ test(
 
 test(
   'every type with rows is changed by key',
+  slow,
   inHall(async world => {
     const schema = {
       mv: strong(mvMap<number>()),
@@ -284,6 +287,7 @@ test(
 
 test(
   'clients of two schema versions keep the fields that they do not know',
+  slow,
   inHall(async world => {
     const v1 = { cards: strong(orMap(struct({ title: lwwRegister('') }))) }
     const v2 = { cards: strong(orMap(struct({ title: lwwRegister(''), owner: lwwRegister('') }))) }
@@ -409,6 +413,7 @@ describe('after a reload without a connection', () => {
 
 test(
   'sales succeed at 2 s to the members and 400 ms between them, although the buyers use different members',
+  slow,
   inHall(async world => {
     const far = inProcessHub({ delayMs: 1000 })
     world.hub.setDelay(200)

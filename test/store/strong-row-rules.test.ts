@@ -17,6 +17,7 @@ import {
 import { memoryEngine } from 'meldkit/engine/memory'
 import { action, actionsOf, callsOf, rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { inHall, members, type World } from './quorum-maps'
 import { diskText, grantOf, keysOf, openServers, ownOrders, Shop, type ShopStore, type User } from './strong-row-rules'
 
@@ -83,6 +84,7 @@ describe.each([[['a']], [members]])('with the members %j', names => {
 
   test(
     'a subscriber receives nothing about other rows, and a row that leaves is erased from its disk',
+    slow,
     inHall(async world => {
       const { ann, server } = await openShop(world, names)
       for (let i = 0; i < 60; i++) await world.ok(put(server, `public ${i}`, 'all', `a note that takes room ${i}`))

@@ -1,5 +1,6 @@
 // Random sales of private seats, with cut links, crashes, lost writes and new users. No frame or disk may hold another
 // user's row.
+// @module-tag slow
 
 import { lwwMap, type OperationId, strong } from 'meldkit'
 import { rulesOf, type Store } from 'meldkit/store'

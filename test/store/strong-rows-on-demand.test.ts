@@ -4,6 +4,7 @@ import { count } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { type LiveRows, rulesOf } from 'meldkit/store'
 import { describe, expect, expectTypeOf, test } from 'vitest'
+import { slow } from '../support/depth'
 import { inHall, members, type World } from './quorum-maps'
 import { diskText, grantOf, keysOf, type Order, openServers, ownOrders, Shop, type User } from './strong-row-rules'
 
@@ -180,6 +181,7 @@ test(
 
 test(
   'filters that select a large map many times are refused',
+  slow,
   inHall(async world => {
     const { openClient, server } = await openShop(world, ['a'])
     const rows = Array.from({ length: 3000 }, (_, i) => `0123456789 ${i}`)

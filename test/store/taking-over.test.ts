@@ -114,7 +114,7 @@ function moody(...begins: readonly boolean[]) {
   return { counts, transport }
 }
 
-test('a transport that fails to restart after a storage takeover is retried', async () => {
+test('a transport that fails to restart after a storage takeover is retried', { tags: ['slow'] }, async () => {
   const storage = memoryStorage()
   const first = await open(schema, { replica: 'a', storage })
   const { counts, transport } = moody(true, false, false, true)
@@ -129,7 +129,7 @@ test('a transport that fails to restart after a storage takeover is retried', as
   expect(counts.running).toBe(0)
 })
 
-test('a recovered storage is kept while a transport fails to start', async () => {
+test('a recovered storage is kept while a transport fails to start', { tags: ['slow'] }, async () => {
   const disk = memoryStorage()
   let opens = 0
   const storage: Storage = {

@@ -7,6 +7,7 @@ import { webSocket } from 'meldkit/transport/websocket'
 import { webSocketServer } from 'meldkit/transport/websocket-server'
 import { expect, test } from 'vitest'
 import { WebSocket } from 'ws'
+import { slow } from '../support/depth'
 import { closedAfterEach, pause, quick, until } from './support'
 
 const schema = {
@@ -113,7 +114,7 @@ test('a change that another client has overwritten meanwhile is not treated as f
   expect(rejected).toEqual([])
 })
 
-test('a client of two servers with different rules does not fetch their copies in turn', async () => {
+test('a client of two servers with different rules does not fetch their copies in turn', slow, async () => {
   const { start } = network()
   const strict = await start('strict', [], { canApply: rule })
   const other = await start('other', [], { canApply: ({ data }) => !data.includes('cart') })

@@ -166,6 +166,9 @@ test('a peer that falls behind the outbox with a message in flight catches up in
   const effects = net.step('ann', { kind: 'pressed', peer: 'hub', isSlow: false })
   expect(effects.filter(({ kind }) => kind === 'send')).toHaveLength(1)
   expect(net.notes('ann')).toContain('state in fragments')
+  const inFlight = net.letters.length
+  for (let i = 0; i < 5; i++) net.advance(5)
+  expect(net.letters).toHaveLength(inFlight)
   net.pass(100)
   expect(view(Board, net.replica('hub')).tags.size).toBe(21)
 })

@@ -7,6 +7,7 @@ import { expect, test } from 'vitest'
 import type { ExtensionName } from '../../src/node/sync/extensions'
 import { allExtensions } from '../../src/node/sync/full-sync'
 import { syncMachine } from '../../src/node/sync/sync-machine'
+import { slow } from '../support/depth'
 import { root } from '../support/source'
 import { tampered } from './mutants/tampering'
 import { network } from './support/by-hand'
@@ -229,7 +230,7 @@ function traces(machineOf: typeof sync) {
   })
 }
 
-test('repeating interrupted steps gives an identical trace', () => {
+test('repeating interrupted steps gives an identical trace', slow, () => {
   const { machineOf, loads } = onDemand(true)
   expect(traces(machineOf)).toEqual(traces(sync))
   expect(loads).toEqual(expect.arrayContaining(['ranges by answer', 'fragments by fragment']))

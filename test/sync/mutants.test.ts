@@ -1,4 +1,5 @@
 // Every injected bug is found within its budget of schedules.
+// @module-tag slow
 
 import { runSchedule, scheduleOf } from 'meldkit/simulate'
 import { afterAll, expect, test } from 'vitest'

@@ -8,12 +8,13 @@ import { syncMachine } from '../../src/node/sync/sync-machine'
 import type { SyncState } from '../../src/node/sync/sync-state'
 import { loggedDeltas } from '../../src/replica/replica'
 import { noise } from '../codec/pack-samples'
+import { slow } from '../support/depth'
 import { network } from './support/by-hand'
 
 const Files = lwwMap<string>()
 const now = { wallMs: 0, monotonicMs: 0, random: 7 }
 
-test.each([true, false])('a large value that is replaced often is not kept each time (sending: %s)', isLoaded => {
+test.each([true, false])('a large value that is replaced often is not kept each time (sending: %s)', slow, isLoaded => {
   const machine = syncMachine({ type: Files, delivery: 'arrival' }, { ...allExtensions, isLoaded: () => isLoaded })
   const start = { ...now, kind: 'start', replica: replica(Files, 'alice'), members: ['alice'], epoch: 1 } as const
   let state = machine.step(machine.initial, start).state as SyncState<typeof Files>

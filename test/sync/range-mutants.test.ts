@@ -1,4 +1,5 @@
 // The laws of range comparison and fragments catch injected bugs.
+// @module-tag slow
 
 import {
   type AnyCrdt,

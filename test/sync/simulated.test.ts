@@ -1,4 +1,5 @@
 // Synchronization under every fault; a long run has several hundred times as many schedules.
+// @module-tag slow
 
 import { addReports, assertScenario, type SimulationReport } from 'meldkit/simulate'
 import { expect, test } from 'vitest'

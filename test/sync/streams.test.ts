@@ -2,6 +2,7 @@
 
 import { addWinsSet, pnCounter, type SyncMessage, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { type Envelope, network } from './support/by-hand'
 
 const Likes = pnCounter()
@@ -279,7 +280,7 @@ test('10,000 changes for a peer that was away are one message', () => {
   expect([view(Likes, net.replica('bob')), messages]).toEqual([10_000, 1])
 })
 
-test('a member that is away for a day is still a peer, and catches up when it is back', () => {
+test('a member that is away for a day is still a peer, and catches up when it is back', slow, () => {
   const net = pair('arrival')
   net.pass(24 * 3_600_000, () => true)
   expect(net.state('alice').peers.has('bob')).toBe(true)

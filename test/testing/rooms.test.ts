@@ -6,6 +6,7 @@ import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import { callsOf, open, rulesOf, type Storage, type Store } from 'meldkit/store'
 import { testRooms } from 'meldkit/testing'
 import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { slow } from '../support/depth'
 import { actions, fakeTimers, schema, silence } from './support'
 
 type Client = Store<typeof schema>
@@ -178,7 +179,7 @@ describe('the network', () => {
 })
 
 describe('advance', () => {
-  test('ends deadlines and the presence of an offline client', async () => {
+  test('ends deadlines and the presence of an offline client', slow, async () => {
     await using app = await testRooms(schema)
     const [ann, bob] = [await app.client('jazz'), await app.client('jazz')]
     ann.here.change(here => here.set('ann'))
@@ -193,7 +194,7 @@ describe('advance', () => {
     expect(done).toHaveBeenCalledWith(expect.objectContaining({ kind: 'failed' }))
   })
 
-  test('passes a day with a few timers a minute', async () => {
+  test('passes a day with a few timers a minute', slow, async () => {
     await using app = await testRooms(schema, { actions })
     const ann = await app.client('jazz')
     const { after } = app.clock

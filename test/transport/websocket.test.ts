@@ -172,7 +172,7 @@ describe('a server', () => {
     slow.terminate()
   })
 
-  test('pauses and resumes reading, for backpressure', async () => {
+  test('pauses and resumes reading, for backpressure', { tags: ['slow'] }, async () => {
     const { url, seen } = await serving(recordingHost('server'))
     const client = await raw(url)
     const { connection, frames } = seen[0]!
@@ -247,7 +247,7 @@ describe('a client', () => {
     expect(second.seen[0]!.closed).toBe('closed')
   })
 
-  test('times out a hung attempt, and closes on oversized frames', async () => {
+  test('times out a hung attempt, and closes on oversized frames', { tags: ['slow'] }, async () => {
     const { url, seen } = await serving(recordingHost('server'))
     let attempts = 0
     // A listener that never answers, then the server.
@@ -269,7 +269,7 @@ describe('a client', () => {
     expect(host.seen[0]!.closed).toBe('expected binary messages of at most 1000 bytes, got 1001 bytes')
   })
 
-  test('retries when the url callback hangs or fails', async () => {
+  test('retries when the url callback hangs or fails', { tags: ['slow'] }, async () => {
     const { url } = await serving()
     const answers: (() => string | Promise<string>)[] = [
       () => new Promise(() => {}),
@@ -287,7 +287,7 @@ describe('a client', () => {
     expect(answers).toEqual([])
   })
 
-  test('does not wait long for a server that does not answer its closing', async () => {
+  test('does not wait long for a server that does not answer its closing', { tags: ['slow'] }, async () => {
     const http = createServer()
     await new Promise<void>(resolve => http.listen(0, '127.0.0.1', resolve))
     const deaf = new WebSocketServer({ server: http })
@@ -376,7 +376,7 @@ describe('nodes over WebSockets', () => {
     expect(client.told).toEqual(['+server 1'])
   })
 
-  test('a flood is processed in bounded memory, while another client is still served', async () => {
+  test('a flood is processed in bounded memory, while another client is still served', { tags: ['slow'] }, async () => {
     const server = await serverNode({ turnBytesMax: 100_000, inboundBytesMax: 1_000_000 })
     const quiet = await clientNode(server.url, 'quiet')
     const flood = await raw(server.url)

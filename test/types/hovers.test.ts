@@ -1,4 +1,5 @@
 // An editor shows readable types on hover, and type errors that explain the fix.
+// @module-tag slow
 
 import ts from 'typescript'
 import { describe, expect, test } from 'vitest'

@@ -9,6 +9,7 @@ import * as files from '../../examples/uses/files'
 import type { Place } from '../../examples/uses/places'
 import * as seats from '../../examples/uses/seats'
 import * as transfer from '../../examples/uses/transfer'
+import { slow } from '../support/depth'
 
 /** All stores have the same latency, so that their operations interleave. */
 const inMemory: Place = (schema, count) => {
@@ -61,7 +62,7 @@ describe('a non-atomic read-modify-write', () => {
     await Promise.all(counters.map(counter => counter.close()))
   })
 
-  test('duplicates or loses a file', async () => {
+  test('duplicates or loses a file', slow, async () => {
     const disks = await inMemory(files.schema, 3)
     /** As with `copy` and `delete`. */
     const careless: typeof files.rename = async (disk, from, to, options) => {

@@ -18,6 +18,7 @@ import {
   view,
 } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 
 // An order is a number, which also names its customer. Both maps keep hidden entries for removed keys.
 const Shop = struct({ orders: orMap(pnCounter()), customers: lwwMap<string>() })
@@ -225,7 +226,7 @@ function brokenLaws({ make, naive, keyFor = (_, key) => key }: Subject, { steps,
 }
 
 describe('on every history, with partial reads, a view keeps its laws', () => {
-  test.each(Object.entries(subjects))('%s', (_, subject) => {
+  test.each(Object.entries(subjects))('%s', slow, (_, subject) => {
     fc.assert(fc.property(histories, history => void expect(brokenLaws(subject, history)).toEqual([])))
   })
 })

@@ -1,4 +1,5 @@
 // One changed row takes about as many steps among ten times as many rows.
+// @module-tag slow
 
 import { change, type Edit, lwwMap, query, replica, struct, type Value, view } from 'meldkit'
 import { expect, test } from 'vitest'

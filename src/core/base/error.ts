@@ -70,8 +70,8 @@ export function invariant(fact: boolean, code: InvariantCode, message: () => str
 
 /**
  * Marks a message for developers, and returns it. A production bundle replaces it with the details, or else its
- * interpolated values, and a link to that section of docs/errors.md (see scripts/build/short-messages.mjs). Do not use it for
- * text that users see or programs read, such as the reason of an outcome.
+ * interpolated values, and a link to that section of docs/errors.md (see scripts/build/short-messages.mjs). Do not use
+ * it for text that users see or programs read, such as the reason of an outcome.
  */
 export function explained(_section: string, message: string, ..._details: unknown[]): string {
   return message
