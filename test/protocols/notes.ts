@@ -1,5 +1,5 @@
-// A set of notes on every node, which send each other all they have. Each mistake behind a switch breaks convergence or
-// loses what was acknowledged.
+// Nodes that replicate a set of notes by sending their whole state. Each optional bug breaks convergence or loses
+// acknowledged writes.
 
 import { type Machine, type OperationId, ok, type ProtocolEffect, type ProtocolEvent, randomInt } from 'meldkit'
 import type { Observation } from 'meldkit/check'

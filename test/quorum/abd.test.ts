@@ -65,7 +65,7 @@ describe('a read', () => {
     expect(outcome).toEqual({ kind: 'ok', value: 'open', got: 2, by: ['a', 'c'], refused: [] })
     expect(notes).toEqual(['fast path taken'])
   })
-  test('writes the largest tag back to those that may lack it, and counts the one that has it', () => {
+  test('writes the largest tag back to replicas that may lack it, and counts the replica that has it', () => {
     const back = play(read, begin, found('a', old), found('b', open))
     expect(back.notes).toEqual(['written back'])
     expect(back.asked).toEqual(['a', 'c'])
@@ -90,7 +90,7 @@ describe('a write', () => {
     expect(play(write, ...inputs, stored('b')).outcome).toBeUndefined()
     expect(play(write, ...inputs, stored('c')).outcome).toMatchObject({ kind: 'ok', value: 'ajar', by: ['b', 'c'] })
   })
-  test('has failed before it stored anything, and is unknown after that', () => {
+  test('is `failed` if it ends before the store phase, and `unknown` afterwards', () => {
     const late: Input = { kind: 'timer', timer: 'deadline' }
     expect(play(write, begin, found('a', old), late).outcome?.kind).toBe('failed')
     expect(play(write, begin, found('a', old), found('b', old), stored('a'), late).outcome).toMatchObject({
@@ -134,7 +134,7 @@ describe('a write that is resumed', () => {
     // The outcome has the resumed write's own value.
     expect(play(again, ...inputs, stored('b')).outcome).toMatchObject({ kind: 'ok', value: 'ajar' })
   })
-  test('waits for all when a quorum has no trace, and stays unknown when nobody has one', () => {
+  test('waits for all replicas if a quorum lacks its first attempt, and stays `unknown` if all do', () => {
     expect(play(again, begin, found('a', open), found('b', open)).outcome).toBeUndefined()
     const ended = play(again, begin, found('a', open), found('b', open), found('c', open))
     expect(ended.outcome).toMatchObject({ kind: 'unknown', operation: mine })

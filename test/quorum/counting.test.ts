@@ -1,4 +1,4 @@
-// Plain operations against a naive count of the same answers, and the mistakes in counting that it finds.
+// Compares plain quorum operations with a naive count of the same answers, which catches their mutants.
 
 import { describe, expect, test } from 'vitest'
 import { byDepth } from '../support/depth'
@@ -8,7 +8,7 @@ import { type Change, differenceAt } from './support/naive-count'
 const from = Number(process.env.MELDKIT_SEED ?? 20260101) % 1_000_000_000
 const seeds = byDepth(1000, 5000, 200_000)
 
-/** How many runs it takes until a difference shows, on average over the first ones found. */
+/** Returns the mean number of runs needed to detect a mutant. */
 function runsToFind(change: Change, runs: number): number | undefined {
   let found = 0
   let last = 0

@@ -28,10 +28,10 @@ describe('the vectors of the paper', () => {
   test('a client that has seen it replaces it', () => {
     expect(rowsOf(v2)).toEqual({ a: [2, ['v2']] })
   })
-  test('one that has seen that replaces it through another replica', () => {
+  test('a client that has seen the second value replaces it through another replica', () => {
     expect(rowsOf(writeDotted(v2, versionVector({ a: 2 }), 'v3', b))).toEqual({ a: [2, []], b: [1, ['v3']] })
   })
-  test('one that has seen only the first makes a sibling through another replica', () => {
+  test('a client that has seen only the first value creates a sibling through another replica', () => {
     expect(rowsOf(writeDotted(v2, versionVector({ a: 1 }), 'v4', b))).toEqual({ a: [2, ['v2']], b: [1, ['v4']] })
   })
   test('and through the same replica', () => {
@@ -71,7 +71,7 @@ const step = fc.record({
   client: fc.nat(1),
 })
 
-test('after any writes, reads and joins exactly the values are current that no known write has seen', () => {
+test('a value is current exactly if no known write has seen it, after any writes, reads and joins', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), steps => {
       const writes = new Map<string, Write>()

@@ -32,7 +32,7 @@ describe('a stand-in', () => {
     expect(hintsFor(keeping(hint(3), hint(2), hint(1)), 'a', 0, 9)).toEqual([hint(3)])
   })
 
-  test('keeps it until the later of two expiries, and changes nothing for what it has', () => {
+  test('keeps a hint until the later of two expiries, and ignores duplicates', () => {
     const kept = keeping(hint(2, { expiresMs: 100 }), hint(1, { expiresMs: 300 }))
     expect(hintOf(kept, 'a', 'x')).toEqual(hint(2, { expiresMs: 300 }))
     expect(keepHint(kept, hint(1), newerTagged)).toBe(kept)

@@ -70,7 +70,7 @@ describe('first use', () => {
   )
 
   test(
-    'by many clients at once, under faults, takes no server for emptied',
+    'by many clients at once, under faults, marks no server as emptied',
     inVirtualTime(async time => {
       for (const seed of upTo(3)) {
         const [{ servers }, random] = [emptiable(), seeded(seed)]
@@ -83,7 +83,7 @@ describe('first use', () => {
   )
 
   test(
-    'is not assumed if the client or a slow server knows better',
+    'is not assumed if the client or a slow server knows of earlier use',
     inVirtualTime(async time => {
       for (const isSameClient of [true, false]) {
         const { servers, empty } = emptiable()

@@ -15,7 +15,7 @@ const from = 1
 const awaited: Partial<QuorumPolicy> = { repair: 'awaited' }
 const withStandIns: PlainOptions = { guesses: true, standIns: 2 }
 
-/** How many schedules it takes until a violation shows, on average over the first ones found. */
+/** Returns the mean number of schedules needed to detect a mutant. */
 function schedulesToFind(options: PlainOptions, most: number, finds = byDepth(1, 1, 10)): number | undefined {
   const scenario = plainScenario(options)
   let [found, run] = [0, 0]
@@ -43,7 +43,7 @@ describe('guarantees', () => {
     'it is linearizable when repair is awaited': { policy: awaited, check: isLinearizable },
     'also with stand-ins': { ...withStandIns, policy: { ...awaited, atOnce: 2 }, check: isLinearizable },
     'also while its members change': { moves: true, policy: awaited, check: isLinearizable },
-    'with stamps of clients in no order reads never go back, and a retry has the same version': {
+    'reads are monotonic with unordered client timestamps, and a retry keeps its version': {
       stamps: true,
       policy: awaited,
       check: isMonotonic,

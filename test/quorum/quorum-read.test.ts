@@ -113,7 +113,7 @@ describe('read repair', () => {
     ['b', 2, found(2)],
   ] as const
 
-  test('awaited: sends the stale one what it lacks and answers when a write quorum has it', () => {
+  test('awaited: updates the stale replica, and returns once a write quorum has the value', () => {
     const read = quorumRead(common())
     const waiting = play(read, ...responses)
     expect(waiting.asks.slice(3)).toEqual(['write a #4'])
@@ -131,11 +131,11 @@ describe('read repair', () => {
     expect(outcome).toMatchObject({ kind: 'ok', by: ['b', 'c'] })
   })
 
-  test('awaited: fails when what was found cannot be brought to a write quorum in time', () => {
+  test('awaited: fails if the value does not reach a write quorum in time', () => {
     expect(play(quorumRead(common()), ...responses, 'deadline').outcome?.kind).toBe('failed')
   })
 
-  test('awaited: needs no second round trip when those that hold the newest are a write quorum', () => {
+  test('awaited: needs no second round trip if a write quorum already has the newest value', () => {
     const { asks, outcome } = play(quorumRead(common()), ['a', 1, found(2)], ['b', 2, found(2)])
     expect(asks).toHaveLength(3)
     expect(outcome?.kind).toBe('ok')

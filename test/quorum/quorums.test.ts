@@ -258,7 +258,7 @@ describe('layouts', () => {
   })
 })
 
-describe('nonsense is refused', () => {
+describe('invalid rules are refused', () => {
   const cases: Readonly<Record<string, () => unknown>> = {
     'no members': () => majorities([]),
     'a member twice': () => majorities(['a', 'b', 'a']),

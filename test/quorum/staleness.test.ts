@@ -28,7 +28,7 @@ function sets(n: number, size: number): number[][] {
 }
 
 describe('in closed form', () => {
-  test('the chance of a stale read is the part of read sets that miss a write set', () => {
+  test('the probability of a stale read is the fraction of read sets that miss a write set', () => {
     for (let n = 1; n <= 6; n++) {
       for (let r = 1; r <= n; r++) {
         for (let w = 1; w <= n; w++) {
@@ -62,7 +62,7 @@ describe('in closed form', () => {
       { n: 3, r: 2, w: 2 },
       { 1: 1, 2: 1 },
     ],
-  ])('%j is within k versions as often as known', (counts, known) => {
+  ])('%j has the published probability of being within k versions', (counts, known) => {
     for (const [versions, fresh] of Object.entries(known)) {
       expect(1 - staleReadProbability({ ...counts, versions: Number(versions) })).toBeCloseTo(fresh, 4)
     }
@@ -154,14 +154,17 @@ const vectors: readonly (readonly [number, Readonly<Record<number, number>>])[] 
 const trials = byDepth(2000, 10_000, 200_000)
 
 describe('by Monte Carlo', () => {
-  test.each(vectors)('mean W %d is as fresh as known, within four standard errors', (meanMs, known) => {
-    const estimate = staleness({ n: 3, r: 1, w: 1, latencies: ways(exponential(meanMs)), trials, seed })
-    for (const [afterMs, fresh] of Object.entries(known)) {
-      // The vectors are rounded to three digits and were drawn 200,000 times themselves.
-      const error = 4 * Math.sqrt(fresh * (1 - fresh) * (1 / trials + 1 / 200_000)) + 0.0005
-      expect(Math.abs(freshProbability(estimate, { afterMs: Number(afterMs) }) - fresh)).toBeLessThan(error)
-    }
-  })
+  test.each(vectors)(
+    'a mean write latency of %d matches the reference values, within four standard errors',
+    (meanMs, known) => {
+      const estimate = staleness({ n: 3, r: 1, w: 1, latencies: ways(exponential(meanMs)), trials, seed })
+      for (const [afterMs, fresh] of Object.entries(known)) {
+        // The vectors are rounded to three digits and were drawn 200,000 times themselves.
+        const error = 4 * Math.sqrt(fresh * (1 - fresh) * (1 / trials + 1 / 200_000)) + 0.0005
+        expect(Math.abs(freshProbability(estimate, { afterMs: Number(afterMs) }) - fresh)).toBeLessThan(error)
+      }
+    },
+  )
 
   test('overlapping quorums are fresh in every trial', () => {
     const heavy: Latency = { kind: 'pareto', scaleMs: 0.1, shape: 0.3 }

@@ -32,9 +32,8 @@ import {
 import { type Held, heldBy, heldWith } from './records'
 import { type Answered, type Cache, cacheAt, type QuorumContext, type QuorumField, setQuorum } from './state'
 
-// The last value of a subscribed quorum field, as the entries that `live/last-values.ts` saves.
-//
-// A map or set is a log whose patches are its changes, so a changed row costs only its own bytes.
+// A subscribed quorum field also keeps its last value on disk, as entries that `live/last-values.ts` saves. A map or
+// set is saved as a log of its changes, so a changed row costs only its own bytes.
 
 /** No strong field has these names. */
 const copyEntry = '\u0001copy'
@@ -76,7 +75,7 @@ export function heldInEntries(field: QuorumField, entries: RegisterValue, schema
 
 /** The answer of a member, as a round counts it. */
 export interface Finding {
-  /** The cache with this answer. A read returns that, so it repairs members that lack any of it. */
+  /** The cache after this answer. A read returns the whole cache, so it repairs members that lack any of it. */
   readonly history: History
   /** The hash of the member's version. */
   readonly hash: number

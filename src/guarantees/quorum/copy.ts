@@ -116,7 +116,10 @@ function taggedCopies(type: AnyCrdt): Copies<Tagged> {
   }
 }
 
-/** A 0 in front announces bytes, and two announce a date: see `MessageCodec.forEarlier`. */
+/**
+ * One leading 0 marks a value that contains bytes, and two mark a date. Earlier releases cannot read those
+ * (`MessageCodec.forEarlier`).
+ */
 const zerosFor = (value: unknown): number => (holdsBytes(value) ? (holdsDate(value) ? 2 : 1) : 0)
 
 function decodeTagged(bytes: Uint8Array, limits: Limits): Tagged {

@@ -62,7 +62,7 @@ function hold(context: QuorumContext, key: string, { copy, history }: Held, log:
   })
 }
 
-/** Holds a newer copy, and saves it. Only a hosted field has terms. */
+/** Replaces the copy in memory, and saves it. `given` is set only for a field that the schema lacks. */
 export function saveCopy(
   context: QuorumContext,
   key: string,
@@ -88,10 +88,7 @@ export function saveCopy(
 
 const costOf = ({ length }: Uint8Array): number => Math.max(length, recordBytesMin)
 
-/**
- * Holds the copy in the records of a field. Returns an error instead if they are unreadable, incomplete or
- * contradictory.
- */
+/** Loads a field's copy from its records. Returns an error if they are unreadable, incomplete or contradictory. */
 export function loadCopy(
   context: QuorumContext,
   key: string,

@@ -40,7 +40,7 @@ export type FieldRecords = ReadonlyMap<string, Uint8Array>
 
 /** The last answer of a member. */
 export interface Answered extends Version {
-  /** True if it is of an earlier release, or has refused something since. */
+  /** True if the member runs an earlier release, or has since refused a request. */
   readonly needsWhole?: boolean
   /** The changes that a background repair sent to it, and the number of later reads that found them still missing. */
   readonly offered?: { readonly seen: Version['seen']; readonly reads: number } | undefined
@@ -55,7 +55,7 @@ export interface Cache {
    * own change.
    */
   readonly assumed: Version
-  /** That change, and the members that have acknowledged it. */
+  /** This node's last change, and the members that have acknowledged it. */
   readonly written?: { readonly seen: Version['seen']; readonly by: readonly string[] }
 }
 

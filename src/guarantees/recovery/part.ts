@@ -191,7 +191,7 @@ function begin(context: RecoveryContext, isVolatile: boolean): void {
   setVoting(context, { deferred: [] })
   setTimer(context, checkTimer(checkTurns - 1), checkMs)
   sendReport(context, others, 'ask')
-  // A write at each start shows a clone before it votes.
+  // A write at each start reveals a cloned storage before the clone votes.
   if (!isVolatile) saveNext(context, others)
 }
 
@@ -209,7 +209,7 @@ function ignoreLossBefore(context: RecoveryContext, beforeMs: number): void {
 const isChecking = ({ voting }: RecoveryContext): boolean => voting.deferred !== undefined
 
 /**
- * On a slow link, the time of the check is over before the first member has connected. So it counts from that
+ * On a slow link, the startup check would time out before the first member connects. So its timer restarts at that
  * connection.
  */
 function prolongCheck(context: RecoveryContext, roundTripMs: number): void {

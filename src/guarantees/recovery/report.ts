@@ -1,11 +1,9 @@
-/** The reports in which members exchange and save their write numbers, and their encoding. */
+/** The numbered writes of a member, the check that its storage still has them all, and the reports that carry them. */
 
 import type { MessageCodec } from '../../node/part'
 import { type BlobReader, type BlobWriter, checked, opened, readText, writeText } from '../../node/wire/blobs'
 import { readChoice } from '../membership/operations'
 
-// The numbered writes of a member, and the test that shows whether its storage still has them all.
-//
 // A count alone is not enough: a restored member continues counting, and soon passes the number that its peers
 // remember. So each count is paired with the instance id, which is new at each start.
 

@@ -74,7 +74,7 @@ export function update(context: RecoveryContext, changes: Partial<RecoveryState>
   context.recovery = { ...context.recovery, ...changes }
 }
 
-/** Returns the other members; none if this node is no member. */
+/** Returns the other members, or an empty list if this node is not a member. */
 export function otherMembers({ self, members, isRemoved }: StepContext): readonly string[] {
   const voters = votersOf(members)
   return isRemoved || !voters.includes(self) ? [] : voters.filter(name => name !== self)

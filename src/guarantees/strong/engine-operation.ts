@@ -17,8 +17,6 @@ import type { RegisterChange } from './messages'
 import { checkData, checkResult, fieldOfEntry, type RegisterValue } from './register-value'
 import { trimRows, withinBytes } from './results'
 
-// Applies a strong operation to the registers of a database engine. The functions are pure, so they can be retried.
-//
 // As in CASPaxos (`quorum/protocols/cas-state.ts`), a register has a row with each writer's last operation. A
 // transaction over several registers is recorded in each of them.
 

@@ -8,7 +8,7 @@ import { show } from '../../core/base/error'
 import { type ReadReport, reporting } from '../../development/weaker-reads'
 import { logWarning } from '../../store/platform'
 
-/** So many call sites are remembered; after that, nothing is logged. */
+/** The limit of remembered call sites. Further ones are not logged. */
 const sitesMax = 1000
 const warned = new Set<string>()
 

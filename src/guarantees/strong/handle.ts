@@ -171,7 +171,7 @@ type StrongField = Field<Strong<AnyCrdt>>
 /** The code of `rows`, and of a member that serves maps and sets. */
 export const rowsCode = /* @__PURE__ */ lazy('rows of strong maps', () => import('./handle-rows'))
 
-/** Returns what a store uses of this module. Where that costs no download, the code for rows loads too. */
+/** Returns the exports that a store uses. Also loads the code for rows, unless that needs a download. */
 export async function ready(): Promise<{ readonly runtime: typeof runtime; readonly updateGroup: typeof updateGroup }> {
   if (!isDownloaded()) await rowsCode.load()
   return { runtime, updateGroup }

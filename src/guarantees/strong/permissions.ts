@@ -18,9 +18,8 @@ import { entryIn, fieldOfEntry, fieldsOfEntries, memoryOf, type RegisterValue } 
 import { acceptorOf, type StrongContext, type StrongSettings } from './state'
 import { changedData } from './state-diff'
 
-// Authorizes a client's write to a strong register, by comparing it with the state that the client was given.
-//
-// Only the member that the client is connected to knows its permissions. The other members trust that member.
+// A write is authorized by comparing it with the state that the client was given. Only the member that the client is
+// connected to knows its permissions, and the other members trust that member.
 
 type State = CasState<RegisterValue>
 

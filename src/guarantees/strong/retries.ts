@@ -23,7 +23,7 @@ const proxyMsMin = 500
 export const queuedNoticeMs = 1000
 /** An operation without a deadline gives up after this many conflicts. */
 const conflictsMax = 50
-/** One timeout may be chance, as after a long time in a queue. So each proxy is asked this often. */
+/** The minimum number of attempts per proxy. A single timeout may only mean a long queue. */
 const missesMin = 2
 
 export function newRetryState(context: StrongContext, proxy: string | undefined): RetryState {

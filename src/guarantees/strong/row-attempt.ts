@@ -70,7 +70,7 @@ export function nextAttempt(call: RowCall, versions: OtherVersions | undefined, 
   return { uses, run: isFetched ? attemptOf(uses, whole, request.change(whole, 0)) : undefined, scope, fetches }
 }
 
-/** Returns the uses that ask for whole fields, or for what they have gained. */
+/** Returns the requests for whole fields, or for their changes since the cached version. */
 function wholeUses({ fields, whole, scope }: Pick<Assumed, 'fields' | 'whole' | 'scope'>): readonly FieldUse[] {
   return fields.map(({ name, type }) => ({
     name,

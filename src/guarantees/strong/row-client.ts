@@ -216,7 +216,7 @@ function finish(context: StrongContext, settings: StrongSettings, call: RowCall,
   remove(context, settings, call)
 }
 
-/** Ends an operation that nobody waits for any more; undefined if it is not one of these. */
+/** Cancels an operation. Returns undefined if this file does not run it. */
 export function cancelCall(
   context: StrongContext,
   settings: StrongSettings,

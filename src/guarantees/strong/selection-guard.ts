@@ -90,8 +90,8 @@ export function guardedVerdicts({ members, outbox, selected, life }: Known): typ
 }
 
 /**
- * Returns the hash that a use has on all rows, if the client has assumed the right readable ones. Returns a reason
- * instead if its write must be denied.
+ * Translates the hash of a client's readable rows into the hash of all rows, if the client is up to date. Returns a
+ * reason instead if its write must be denied.
  */
 function trueDigest(
   known: Known,

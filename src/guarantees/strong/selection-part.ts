@@ -1,5 +1,9 @@
 /**
- * The part for read rules and filters on strong maps. A node adds it with the first peer or subscriber that has one.
+ * The node's part for read rules and filters on strong maps. It is added with the first peer or subscriber that has
+ * one.
+ *
+ * A selection is the part of a map that a filter or read rule lets through. A client removes the rows that it must no
+ * longer hold from its cache and its disk.
  */
 
 import { eachChange, orderedMap } from '../../core/collections/ordered-map'
@@ -48,9 +52,6 @@ import {
   type WithSelections,
 } from './selection-state'
 import { acceptedValue, type StrongSettings } from './state'
-
-// Removes the rows that a client must no longer hold, from its cache and from its disk. A selection is the part of a
-// map that a filter or read rule lets through.
 
 /** Rows without a subscriber are dropped after this time. */
 export const idleMs = 30_000

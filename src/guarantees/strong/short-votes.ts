@@ -150,7 +150,7 @@ function completeAsk(
   const { next } = message
   if (value !== undefined) return { ...whole, ask: { kind: 'accept', ballot, value, ...(next && { next }) } }
   note(context, 'member lacks the state that an accept extends')
-  // Tails have been tried if the accept names no ballot.
+  // An accept without a base already had only the ends of the logs. An empty list now requests the whole logs.
   const ids = isSameBallot(message.base, noBallot) ? [] : idsIn(own?.value?.value)
   send<StrongMessage>(context, from, { to: 'strong', kind: 'lacks', key, name, ballot, ids })
   return undefined

@@ -1,6 +1,6 @@
 /**
- * The difference between two states of a register, as members send and save it. It does not grow with a map or with the
- * writers.
+ * The difference between two states of a register, as members send and save it. Its size depends on neither the size of
+ * a map nor the number of writers.
  */
 
 import { recordOf, valuesEqual } from '../../codec/value'

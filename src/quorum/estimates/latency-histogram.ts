@@ -1,6 +1,8 @@
 /**
- * An immutable latency histogram of bounded size. Buckets have width 1 up to 64. After that there are 32 per doubling,
- * so the relative error is at most 1/32. Latencies are integers in any one unit.
+ * An immutable latency histogram of bounded size, and a window of usual and recent latencies.
+ *
+ * Buckets have width 1 up to 64. After that there are 32 per doubling, so the relative error is at most 1/32. Latencies
+ * are integers in any one unit.
  *
  * Source: the buckets of HdrHistogram (Gil Tene, 2012). We differ in being immutable.
  */

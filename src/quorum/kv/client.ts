@@ -1,4 +1,7 @@
-/** The methods of `quorumKv`: argument checks, deadlines, outcomes, and retries of `unknown` calls. */
+/**
+ * The methods of `quorumKv`: argument checks, deadlines, outcomes, retries of `unknown` calls, and the repair of
+ * servers that lost their data.
+ */
 
 import { isWellFormed } from '../../clocks/replica-id'
 import type { Json } from '../../codec/value'

@@ -36,9 +36,9 @@ export interface AbdMutant {
   /** The mean number of schedules until detection, according to protocols.md. */
   readonly known: number
   readonly options: AbdScenarioOptions
-  /** In how many schedules it must be found. */
+  /** The number of schedules within which it must be caught. */
   readonly within: number
-  /** So rare that it is left to `check:protocols` and long runs. */
+  /** True if only `npm run simulate -- protocols` and long runs search for it. */
   readonly isLong?: boolean
 }
 

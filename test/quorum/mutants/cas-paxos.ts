@@ -20,7 +20,7 @@ export interface CasMutant extends CasClusterOptions {
   readonly known?: number
   /** The number of schedules within which it must be caught. */
   readonly within: number
-  /** Needs so many that it is left to `check:protocols` and long runs. */
+  /** True if only `npm run simulate -- protocols` and long runs search for it. */
   readonly isRare?: boolean
 }
 
@@ -116,7 +116,7 @@ export const casMutants: readonly CasMutant[] = [
   },
   { name: 'a retry is a new change', known: 23, within: 400, timeoutMs: 150, isCounter: true, parts: { id: freshId } },
   {
-    name: 'uses a ballot again that nobody has promised',
+    name: 'reuses a ballot without a promise',
     known: 35,
     within: 400,
     parts: {
@@ -171,7 +171,7 @@ export const casMutants: readonly CasMutant[] = [
     },
   },
   {
-    name: 'promises a ballot twice, to proposers that count from 0 and are not in it',
+    name: 'promises a ballot twice, to proposers that count from 0 and omit their names',
     known: 6,
     within: 200,
     parts: { replica: obliging, options: options => ({ ...options, ...withoutHint, proposer: '' }) },

@@ -17,7 +17,7 @@ export interface RemovalMutant extends RemovalClusterOptions {
   readonly name: string
   /** The number of schedules within which it must be caught. */
   readonly within: number
-  /** Needs so many that it is left to `check:protocols` and long runs. */
+  /** True if only `npm run simulate -- protocols` and long runs search for it. */
   readonly isRare?: boolean
 }
 
@@ -87,8 +87,8 @@ export const removalMutants: readonly RemovalMutant[] = [
       },
     },
   },
-  { name: 'erases whatever is there', within: 1000, parts: { replica: unconcerned } },
-  { name: 'leaves nothing of what it erases', within: 200, parts: { replica: traceless } },
+  { name: 'erases without comparing ballots', within: 1000, parts: { replica: unconcerned } },
+  { name: 'erases without updating the floor', within: 200, parts: { replica: traceless } },
   {
     name: 'an erased register accepts old ballots',
     within: 200,
@@ -123,7 +123,7 @@ export const removalMutants: readonly RemovalMutant[] = [
     ...{ keys: ['x'], operations: 24, durationMs: 5000 },
     parts: { stored: ({ registers }) => ({ floor: initial.floor, registers }) },
   },
-  { name: 'versions start anew', within: 200, parts: { replica: flooring(() => ({ version: 0 })) } },
+  { name: 'versions restart after an erase', within: 200, parts: { replica: flooring(() => ({ version: 0 })) } },
   {
     name: 'erasing silently drops the rows of writers',
     within: 400,

@@ -44,7 +44,7 @@ const countsApplied: Change = operation => ({
   },
 })
 
-/** Everybody has refused, and the client still waits for the deadline. */
+/** Waits for the deadline although all replicas have refused. */
 const waitsForNothing: Change = operation => ({
   ...operation,
   step(state, event) {
@@ -54,7 +54,7 @@ const waitsForNothing: Change = operation => ({
   },
 })
 
-/** One refusal, and the operation gives up although a quorum is left. */
+/** Gives up after one refusal, although a quorum is still possible. */
 const givesUpEarly: Change = operation => ({
   ...operation,
   step(state, event) {

@@ -51,9 +51,9 @@ interface HedgeMutant {
 }
 
 export const hedgeMutants: readonly HedgeMutant[] = [
-  { name: 'no budget and no slow days', rules: { budgetless: true, tireless: true }, breaks: 'budget' },
+  { name: 'ignores the budget and general slowdowns', rules: { budgetless: true, tireless: true }, breaks: 'budget' },
   { name: 'a budget that is not spent', rules: { unspent: true, tireless: true }, breaks: 'budget' },
-  { name: 'slow days are not looked for', rules: { tireless: true }, breaks: 'slow day' },
+  { name: 'ignores general slowdowns', rules: { tireless: true }, breaks: 'slow day' },
   { name: 'only the first answer counts', rules: { winnersOnly: true }, breaks: 'tail' },
   { name: 'the late replica is asked again', rules: { sameReplica: true }, breaks: 'one ask for each' },
   { name: 'the delay is as long as the tail', rules: { lateDelay: true }, breaks: 'tail' },

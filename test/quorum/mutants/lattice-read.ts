@@ -53,7 +53,12 @@ export const latticeMutants: readonly LatticeMutant[] = [
     operation: operation =>
       endingEarly(operation, (before, { round: { call } }) => (call === 3 ? before.asked : undefined)),
   },
-  { name: 'a replica tells what it was sent', within: 6000, anomaly: 'incomparable reads', replica: flattering },
+  {
+    name: 'a replica claims to hold exactly the value sent',
+    within: 6000,
+    anomaly: 'incomparable reads',
+    replica: flattering,
+  },
   {
     name: 'the agreeing replicas need not be a write quorum',
     within: 6000,

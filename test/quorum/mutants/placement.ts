@@ -44,12 +44,12 @@ interface PlacementMutant {
 }
 
 export const placementMutants: readonly PlacementMutant[] = [
-  { name: 'draws by place in the list instead of by id', rules: { byPlace: true }, breaks: 'order' },
+  { name: 'hashes the index of a member instead of its id', rules: { byPlace: true }, breaks: 'order' },
   {
     name: 'a ring of the list, entered by the hash modulo its length',
     rules: { modulo: true },
     breaks: 'little moves',
   },
   { name: 'weights that multiply the draw', rules: { linear: true }, breaks: 'balance' },
-  { name: 'zones not looked at', rules: { zonesIgnored: true }, breaks: 'zones' },
+  { name: 'ignores zones', rules: { zonesIgnored: true }, breaks: 'zones' },
 ]

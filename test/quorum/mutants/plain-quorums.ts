@@ -8,9 +8,9 @@ export interface PlainMutant {
   readonly name: string
   /** The mean number of schedules until detection, according to protocols.md. */
   readonly known?: number
-  /** In how many schedules it must be found. */
+  /** The number of schedules within which it must be caught. */
   readonly within: number
-  /** So rare that it is left to `check:protocols` and long runs. */
+  /** True if only `npm run simulate -- protocols` and long runs search for it. */
   readonly isRare?: boolean
   readonly options: PlainOptions
 }
@@ -83,7 +83,7 @@ export const plainMutants: readonly PlainMutant[] = [
     options: { bug: 'one replica is counted twice', policy: awaited, check: isLinearizable },
   },
   {
-    name: 'reads of stamps are promised not to go back without repair',
+    name: 'monotonic reads are promised for client timestamps without repair',
     within: 20_000,
     isRare: true,
     options: { stamps: true, check: isMonotonic },

@@ -110,7 +110,7 @@ export function checkReads(history: History): Verdict {
   return { kind: 'ok', guarantee: 'lattice reads', steps: reads.length }
 }
 
-/** Complains of one anomaly only, to see how often each shows. */
+/** Reports only one kind of anomaly, to measure how often each occurs. */
 export function checkOnly(anomaly: string): (history: History) => Verdict {
   return history => {
     const verdict = checkReads(history)
