@@ -121,15 +121,15 @@ describe('operations', () => {
       line({ call: undefined }),
       'as call (count from the start of the test, or use a coarser unit), got undefined',
     ],
-    ['a call that is a text', line({ call: '1' }), 'got "1"'],
-    ['a call beyond all numbers', line({}).replace('"call":1', '"call":1e999'), 'got Infinity'],
+    ['a call time that is a string', line({ call: '1' }), 'got "1"'],
+    ['an infinite call time', line({}).replace('"call":1', '"call":1e999'), 'got Infinity'],
     ['a return that has lost digits', line({ return: 1700000000000000000 }), 'within ±(2^53 - 1) as return'],
     ['a return that is null', line({ return: null }), 'as return'],
     ['seen as a list', line({ seen: [1] }), 'counters by replica as seen'],
     ['seen with a fraction', line({ seen: { a: 0.5 } }), 'counters by replica as seen'],
     ['half a dot', line({ dot: ['a'] }), '[replica, counter] as dot'],
-    ['a dot turned round', line({ dot: [1, 'a'] }), '[replica, counter] as dot'],
-    ['a version turned round', line({ version: ['a', 1] }), '[counter, writer] as version'],
+    ['a reversed dot', line({ dot: [1, 'a'] }), '[replica, counter] as dot'],
+    ['a reversed version', line({ version: ['a', 1] }), '[counter, writer] as version'],
     [
       'an event among operations',
       `${line({})}\n{"type":"invoke","process":"a","name":"read"}`,
@@ -201,7 +201,7 @@ describe('events', () => {
   const invoke = '{"type":"invoke","process":"a","name":"read"}'
   test.each([
     [
-      'a type that is none',
+      'an unknown event type',
       '{"type":"invoked","process":"a","name":"read"}',
       'line 1: expected the type invoke, ok, fail or info, got "invoked"',
     ],
@@ -214,11 +214,11 @@ describe('events', () => {
       'line 2: expected the outcome of the previous call of this process',
     ],
     [
-      'a call after nobody knew',
+      'a call after an unknown outcome',
       `${invoke}\n{"type":"info","process":"a"}\n${invoke}`,
       'line 3: expected another process, as this one had an info on line 2, got "a"',
     ],
-    ['a process that is none', '{"type":"invoke","process":1.5,"name":"read"}', 'a string or an integer as process'],
+    ['an invalid process', '{"type":"invoke","process":1.5,"name":"read"}', 'a string or an integer as process'],
     ['no name', '{"type":"invoke","process":"a"}', 'a string as name or f'],
     ['a time where there was none', `${invoke}\n{"type":"ok","process":"a","time":3}`, 'line 2: expected no time'],
     [

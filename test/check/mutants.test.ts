@@ -23,11 +23,11 @@ function wrongVerdicts(mistake: Mistake | undefined): number {
   return wrong
 }
 
-test('the plain search without a mistake is right', () => {
+test('the reference search is correct without a bug', () => {
   expect(wrongVerdicts(undefined)).toBe(0)
 })
 
-test.each(Object.keys(mistakes) as Mistake[])('noticed: %s', mistake => {
+test.each(Object.keys(mistakes) as Mistake[])('detects the bug: %s', mistake => {
   expect(wrongVerdicts(mistake)).toBeGreaterThan(0)
 })
 
@@ -42,7 +42,7 @@ function wrongWith(model: Model<readonly unknown[]>): number {
   return wrong
 }
 
-test('noticed: a model that changes the state in place', () => {
+test('detects a model that mutates its state', () => {
   const model = queueModel()
   expect(wrongWith(model)).toBe(0)
   const step: typeof model.step = (values, operation) => {
@@ -53,16 +53,16 @@ test('noticed: a model that changes the state in place', () => {
   expect(wrongWith({ ...model, initial: [], step })).toBeGreaterThan(0)
 })
 
-test('noticed: a model with one key for all states', () => {
+test('detects a model with one key for all states', () => {
   expect(wrongWith({ ...queueModel(), stateKey: () => 0 })).toBeGreaterThan(0)
 })
 
-test('noticed: a model that mistakes updates for reads', () => {
+test('detects a model that mistakes updates for reads', () => {
   const isRead = ({ name }: { readonly name: string }) => name === 'dequeue'
   expect(wrongWith({ ...queueModel(), isRead })).toBeGreaterThan(0)
 })
 
-test('noticed: comparing states by reference defeats the cache', () => {
+test('comparing states by reference defeats the cache', () => {
   // Eight writes of two values at once, and a read of a third: every order is tried, or every set of writes.
   const writes = Array.from({ length: 8 }, (_, i) => ({
     ...{ process: `p${i}`, key: 'x', name: 'write', outcome: 'ok', call: 0, return: 9 },

@@ -62,7 +62,7 @@ describe('a register on a majority', () => {
 
   test('is linearizable', () => expectRight(linearizable()))
 
-  test.each(isLong ? [...abdBugs, ...rareBugs] : abdBugs)('is not when there is this mistake: %s', slow, bug => {
+  test.each(isLong ? [...abdBugs, ...rareBugs] : abdBugs)('is not linearizable with the bug: %s', slow, bug => {
     expectFound(linearizable(bug), ['stale read', 'new-old inversion', 'two values alternate', disagreement])
   })
 

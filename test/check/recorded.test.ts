@@ -150,7 +150,7 @@ test.each<readonly [string, 'ok' | 'violation', readonly Case[]]>([
 test.each<readonly [string, 'ok' | 'violation', readonly Case[]]>([
   ['one of two is read', 'ok', [['add', 100, 0, 9], ['add', 0, 0, 9], ['read', [100], 0, 9]]],
   ['both are read', 'ok', [['add', 100, 0, 9], ['add', 110, 0, 9], ['read', [100, 110], 0, 9]]],
-  ['nobody knows what was read', 'ok', [['add', 100, 0, 9], ['add', 110, 0, 9], ['read', undefined, 0]]],
+  ['a read with an unknown outcome', 'ok', [['add', 100, 0, 9], ['add', 110, 0, 9], ['read', undefined, 0]]],
   ['an element is read twice', 'violation', [['add', 100, 0, 9], ['add', 110, 0, 9], ['read', [100, 100, 110], 0, 9]]],
 ])('set: %s', (_, kind, cases) => {
   expect(checkLinearizable(setModel(), operations(cases)).kind).toBe(kind)

@@ -43,11 +43,7 @@ const anomaly = (verdict: Verdict) => (verdict.kind === 'violation' ? verdict.an
 
 test.each([
   ['a read may be of a write that is under way', ['w100 0-100', 'r100 25-75', 'r0 30-60'], 'ok'],
-  [
-    'whoever reads after a reader of the new value reads no old one',
-    ['w200 0-100', 'r200 10-30', 'r0 40-90'],
-    'new-old inversion',
-  ],
+  ['the old value cannot be read after the new one', ['w200 0-100', 'r200 10-30', 'r0 40-90'], 'new-old inversion'],
   ['operations that take no time and touch are concurrent', ['w100 0-100', 'r100 25-75', 'r0 30-30', 'r0 30-30'], 'ok'],
   [
     'an operation that takes no time orders what comes later',
@@ -60,8 +56,8 @@ test.each([
   ['a value that nobody wrote', ['r7 0-1'], 'value out of thin air'],
   ['a write that failed had no effect', ['w1 0-!', 'r1 5-6'], 'read of a failed write'],
   ['a write that may have happened may be read much later', ['w1 0-?', 'r0 5-6', 'r1 50-60'], 'ok'],
-  ['a write that may have happened need not', ['w1 0-?', 'r0 5-6', 'r0 50-60'], 'ok'],
-  ['what was read has happened', ['w1 0-?', 'r1 5-6', 'r0 50-60'], 'new-old inversion'],
+  ['an unknown write may have no effect', ['w1 0-?', 'r0 5-6', 'r0 50-60'], 'ok'],
+  ['an unknown write that was read took effect', ['w1 0-?', 'r1 5-6', 'r0 50-60'], 'new-old inversion'],
   [
     'two finished writes have one order for all',
     ['w1 0-10', 'w2 0-10', 'r1 11-12', 'r2 13-14'],

@@ -105,7 +105,7 @@ describe('the shrunk violation', () => {
     expect(verdict.kind === 'violation' && verdict.operations).toEqual(history)
   })
 
-  test('leaves out appends that nobody saw', () => {
+  test('omits appends that were never read', () => {
     const history = [
       did('alice', 'append', 1, 0, 1),
       did('bob', 'append', 2, 2, 3),
@@ -212,7 +212,7 @@ test('of two equal writes the one that ends first may come first', () => {
 })
 
 describe('giving up', () => {
-  /** Many writes at once and a read of what nobody wrote: all orders are wrong, and there are many. */
+  /** Many concurrent writes and a read of an unwritten value, so the search must reject every order. */
   const hard = [
     ...Array.from({ length: 24 }, (_, i) => did(`p${i}`, 'append', `${i}`, 0, 100)),
     did('reader', 'get', undefined, 101, 102, 'nothing'),

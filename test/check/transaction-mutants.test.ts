@@ -9,9 +9,7 @@ import { mustEqual } from './support/register-histories'
 import { smallHistory } from './support/transaction-database'
 import { hasLevel } from './support/transaction-oracles'
 
-/**
- * How many histories are tried without a mistake, and how many at most until one is noticed: some show in few of them.
- */
+/** The number of histories for the correct checker, and the limit for finding a bug. Some bugs appear rarely. */
 const [count, countMax] = [1_500, 20_000]
 
 interface Sample {
@@ -43,11 +41,11 @@ function isWrong({ history, has }: Sample, mistake: Mistake | undefined): boolea
   })
 }
 
-test('the plain check without a mistake is right', () => {
+test('the reference checker is correct without a bug', () => {
   for (let at = 0; at < count; at++) mustEqual(isWrong(sampleAt(at), undefined), false, sampleAt(at).history)
 })
 
-test.each(Object.keys(mistakes) as Mistake[])('noticed: %s', mistake => {
+test.each(Object.keys(mistakes) as Mistake[])('detects the bug: %s', mistake => {
   let at = 0
   while (at < countMax && !isWrong(sampleAt(at), mistake)) at++
   expect(at).toBeLessThan(countMax)

@@ -17,33 +17,33 @@ const everywhere = (name: string) => [name, name, name, name]
 const fromSnapshots = (name: string) => ['ok', name, name, name]
 
 test.each<readonly [story: string, texts: readonly string[], names: readonly string[]]>([
-  ['two write over each other', ['a: x+1 y+1', 'b: x+2 y+2', 'c: x[1 2] y[2 1]'], everywhere('G0')],
-  ['two see each other', ['a: x+1 y[1]', 'b: y+1 x[1]'], everywhere('G1c')],
+  ['a cycle of appends', ['a: x+1 y+1', 'b: x+2 y+2', 'c: x[1 2] y[2 1]'], everywhere('G0')],
+  ['two transactions read each other', ['a: x+1 y[1]', 'b: y+1 x[1]'], everywhere('G1c')],
   ['a read of what was rolled back', ['!a: x+1', 'b: x[1]'], everywhere('G1a')],
   ['an append to what was rolled back', ['!a: x+1', 'b: x+2', 'c: x[1 2]'], everywhere('dirty update')],
   ['a read between two appends of another', ['a: x+1 x+2', 'b: x[1]', 'c: x[1 2]'], everywhere('G1b')],
-  ['one does not see its own append', ['a: x+1 x[]'], everywhere('internal inconsistency')],
-  ['one sees what it will append', ['a: x[1] x+1'], everywhere('internal inconsistency')],
+  ['a transaction misses its own append', ['a: x+1 x[]'], everywhere('internal inconsistency')],
+  ['a transaction reads its own later append', ['a: x[1] x+1'], everywhere('internal inconsistency')],
   ['two reads in no common order', ['a: x+1', 'b: x+2', 'c: x[1 2]', 'd: x[2 1]'], everywhere('incompatible order')],
-  ['appends of one in the wrong order', ['a: x+1 x+2', 'c: x[2 1]'], everywhere('incompatible order')],
-  ['an append of one is left out', ['a: x+1 x+2', 'c: x[2]'], everywhere('incompatible order')],
+  ['reordered appends of one transaction', ['a: x+1 x+2', 'c: x[2 1]'], everywhere('incompatible order')],
+  ['a missing append of a transaction', ['a: x+1 x+2', 'c: x[2]'], everywhere('incompatible order')],
   ['an append twice', ['a: x+1', 'b: x[1 1]'], everywhere('duplicate')],
   ['a value that nobody appended', ['a: x[7]'], everywhere('value out of thin air')],
   ['an answered append that was lost', ['a: x+1 y+1', 'b: x+2 y+2', 'c: x[1 2] y[2]'], everywhere('G0')],
   ['a list that changes while it is read', ['a: x[] x[1]', 'b: x+1'], fromSnapshots('internal inconsistency')],
-  ['two read, two append, one is lost', ['a: x[] x+1', 'b: x[] x+2'], fromSnapshots('lost update')],
-  ['one sees half of a transfer', ['a: x+1 y+1', 'b: x[1] y[]'], fromSnapshots('G-single')],
+  ['a lost update', ['a: x[] x+1', 'b: x[] x+2'], fromSnapshots('lost update')],
+  ['read skew', ['a: x+1 y+1', 'b: x[1] y[]'], fromSnapshots('G-single')],
   [
-    'two see two appends in different orders',
+    'two readers see two appends in different orders',
     ['a: x+1', 'b: y+1', 'c: x[1] y[]', 'd: x[] y[1]'],
     fromSnapshots('G-nonadjacent'),
   ],
-  ['two doctors leave', ['a: x[] y+1', 'b: y[] x+1'], ['ok', 'ok', 'G2', 'G2']],
+  ['write skew', ['a: x[] y+1', 'b: y[] x+1'], ['ok', 'ok', 'G2', 'G2']],
   ['a read of the past', ['a 1-2: x+1', 'b 3-4: x[]'], ['ok', 'ok', 'ok', 'G-single-realtime']],
   ['a read of the future', ['a 3-4: x+1', 'b 1-2: x[1]'], ['ok', 'ok', 'ok', 'G1c-realtime']],
-  ['what touches is concurrent', ['a 1-2: x+1', 'b 2-4: x[]'], everywhere('ok')],
-  ['an unknown one that was read has happened', ['?a: x+1 y+1', 'b: x[1] y[]'], fromSnapshots('G-single')],
-  ['an unknown one that was not has not', ['?a 1-2: x+1 y+1', 'b 3-4: x[] y[]'], everywhere('ok')],
+  ['touching intervals are concurrent', ['a 1-2: x+1', 'b 2-4: x[]'], everywhere('ok')],
+  ['an unknown transaction that was read has committed', ['?a: x+1 y+1', 'b: x[1] y[]'], fromSnapshots('G-single')],
+  ['an unknown transaction that was never read is ignored', ['?a 1-2: x+1 y+1', 'b 3-4: x[] y[]'], everywhere('ok')],
 ])('%s', (_, texts, names) => {
   expect(namesOf(texts)).toEqual(names)
 })
@@ -96,10 +96,10 @@ describe('rejects', () => {
   test.each([
     ['another operation', { name: 'read' }, /must be called txn, in "a: read/],
     ['no steps', { input: undefined, output: undefined }, /needs its steps as input/],
-    ['a step that is none', { input: [['w', 'x', 1]], output: undefined }, /got \["w","x",1\]/],
-    ['a list that is none', { input: [['r', 'x', 1]], output: undefined }, /\["r", key, list or null\]/],
-    ['a key that is none', { input: [['r', {}, null]], output: undefined }, /\["append", key, value\]/],
-    ['an answer to another question', { output: [['append', 'x', 2]] }, /must repeat the steps/],
+    ['an invalid step', { input: [['w', 'x', 1]], output: undefined }, /got \["w","x",1\]/],
+    ['an invalid list', { input: [['r', 'x', 1]], output: undefined }, /\["r", key, list or null\]/],
+    ['an invalid key', { input: [['r', {}, null]], output: undefined }, /\["append", key, value\]/],
+    ['an output that does not match the input', { output: [['append', 'x', 2]] }, /must repeat the steps/],
   ])('%s', (_, change, message) => {
     expect(() => check(change)).toThrow(message)
   })

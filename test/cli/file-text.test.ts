@@ -13,8 +13,8 @@ test.each<[string, Buffer]>([
   ['UTF-16, big endian', utf16(`\ufeff${text}`).swap16()],
   ['UTF-16 without a mark', utf16(text)],
   ['UTF-16, big endian, without a mark', utf16(text).swap16()],
-  ['lines of Windows', Buffer.from(text.replaceAll('\n', '\r\n'))],
-  ['lines of old Macs', Buffer.from(text.replaceAll('\n', '\r'))],
+  ['CRLF line endings', Buffer.from(text.replaceAll('\n', '\r\n'))],
+  ['CR line endings', Buffer.from(text.replaceAll('\n', '\r'))],
 ])('%s', (_, bytes) => {
   expect(fileText(bytes)).toBe(text)
 })

@@ -1,4 +1,4 @@
-// Where the modules and histories are that the tests hand to the command.
+// The folder of the modules and histories that tests pass to the command.
 
 import { join } from 'node:path'
 import { root } from '../support/source'

@@ -1,5 +1,4 @@
-// The command as a process, bundled as it is published: what only a real module loader, a real terminal's signals and
-// real files can show.
+// Runs the bundled command as a process, with real module loading, signals and files.
 
 import { spawn } from 'node:child_process'
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -65,7 +64,7 @@ test('finds its version', async () => {
   expect(await meldkit(['--version'])).toEqual({ code: 0, out: `${version}\n`, err: '' })
 })
 
-test('a problem: files are written, and the written schedule shows it again', { tags: ['slow'] }, async () => {
+test('a failure writes a page and a schedule that reproduces it', { tags: ['slow'] }, async () => {
   const { code, out } = await meldkit(['simulate', fixture('scenarios.mjs'), '--export', 'forgetful', '--out', 'found'])
   expect(code).toBe(1)
   const names = readdirSync(join(folder, 'found')).sort()
@@ -125,7 +124,7 @@ export const idle = { name: 'idle', protocol: () => ({ initial: 0, step }) }
   expect(out).toMatch(/^idle: .*; stopped early\.\n/)
 })
 
-test('a history comes from standard input; its picture is written', async () => {
+test('reads a history from standard input, and writes its HTML report', async () => {
   const read = { process: 'bob', key: 'x', name: 'read', output: 2, outcome: 'ok', call: 0, return: 1 }
   const { code, out } = await meldkit(['check', '-', '--out', 'pages'], JSON.stringify(read))
   expect(code).toBe(1)

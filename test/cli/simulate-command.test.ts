@@ -93,7 +93,7 @@ describe('a failing scenario', () => {
   })
 })
 
-test('a check that gives up is code 3, with its reason', async () => {
+test('an undecided check exits with 3 and prints its reason', async () => {
   const { code, out } = await meldkit(`${only('unsure')} --seeds 5`)
   expect(code).toBe(3)
   expect(out).toContain('5 checks gave up, first at seed 1: Nobody knows.')
@@ -110,7 +110,7 @@ describe('Ctrl-C', () => {
 })
 
 describe('progress', () => {
-  test('is a bar on a terminal, taken away before the summary', async () => {
+  test('is a bar on a terminal, which is cleared before the summary', async () => {
     const { err } = await meldkit(`${only('echo')} --seeds 20`, { tickMs: 30, columns: 100 })
     expect(err).toMatch(/\recho {2}█+░+ {2}\d+\/20 schedules {2}\S+\/s {2}\d+ faults {2}0:0\d left/)
     expect(err.endsWith('\r\u001b[K')).toBe(true)

@@ -15,10 +15,10 @@ function expectAnswer({ check, needs, together = [], operations }: KnownRule, li
 }
 
 const seeds = Array.from({ length: byDepth(1, 5, 200) }, (_, i) => i + 1)
-/** A smaller search finds less, so the quick run asks more of it. */
+/** At the lowest test depth, a small search must be enough. */
 const effort = byDepth<Limits>({ histories: 200 }, {}, {})
 
-/** `search.test.ts` covers the hard rules in the quick run. */
+/** At the lowest test depth, only `search.test.ts` covers these rules. */
 const more = { 'hard to find': hardToFind }
 
 describe.each(

@@ -148,6 +148,7 @@ test('the count is that of the executions: authors up to renaming, subsets of de
   // One edit: one author. Two: the same author, or another one with the first delta or without it.
   expect(exhaustive(flagFixture, [true], { edits: 1 }).executions).toBe(1)
   expect(exhaustive(flagFixture, [true], { edits: 2 }).executions).toBe(1 + 3)
-  // Three, after one author's two: 1 + 4 by another. After two authors' two, twice: 2 + 2 by one of them, 4 by a third.
+  // Three edits. If one author made the first two: 1 by that author and 4 by another. If two did (2 cases): 2 by each
+  // of them and 4 by a third.
   expect(exhaustive(flagFixture, [true], { edits: 3 }).executions).toBe(1 + 3 + (1 + 4) + 2 * (2 + 2 + 4))
 })

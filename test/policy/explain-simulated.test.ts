@@ -115,7 +115,7 @@ describe('eventual fields: changes arrive as soon as predicted', () => {
 
   test.each<readonly [string, number, number]>([
     ['seldom', 1, 200],
-    ['while others are on their way', 50, byDepth(300, 800, 800)],
+    ['while earlier changes are in flight', 50, byDepth(300, 800, 800)],
     ...(isDeep ? ([['all the time', 500, 1500]] as const) : []),
   ])('%s', slow, (_, writesPerSecond, count) => {
     let atMs = 3000

@@ -89,7 +89,7 @@ describe('every declaration that is recommended', () => {
     expect(meldkit.explain(field, { members: ['a', 'b', 'c'], latency: 1 }, { trials: 100 }).guarantee).toBe(guarantee)
   })
 
-  test('none is strong presence: strong data have one writer, and so one slot for all', () => {
+  test('is never strong presence, which would have one slot for all users', () => {
     expect(declarations.get('strong(lwwMap<string>())')).toBe('strong')
     expect([...declarations.keys()].filter(text => text.startsWith('strong(presence'))).toEqual([])
   })

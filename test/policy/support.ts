@@ -27,7 +27,7 @@ const bounded =
   options =>
     node({ ...options, bounds: { eventual } })
 
-/** Notes how old a node's eventual data may be when a request comes. */
+/** Records the maximum age of a node's eventual data at each request. */
 const aging = (machine: ClusterMachine): ClusterMachine => ({
   initial: machine.initial,
   step(state, event) {
@@ -58,7 +58,7 @@ export function calmRun(requests: readonly TimedRequest[], { nodes, networkMs, d
   const parts = boundMs === undefined ? { machine: notingArrivals } : { node: bounded(boundMs), machine: aging }
   const scenario = nodeCluster('calm', { nodes, durationMs: endMs, timeoutMs: 60_000, parts })
   const actions = requests.map(({ atMs, to, request }, client): Action => {
-    // Each by a client of its own, since a client waits for its answers.
+    // Each request has its own client, because a client sends one request at a time.
     const asked = { client, retries: 0, patienceUs: 50_000_000 }
     return { kind: 'request', atUs: Math.round(atMs * 1000), to, request, ...asked }
   })

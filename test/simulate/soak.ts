@@ -1,5 +1,5 @@
-// The long run: type after type, seed after seed, until the time is up or something is wrong. It ends well only if each
-// kind of fault took effect a thousand times.
+// A soak test: simulates all types until the time limit or the first failure. It passes only if each kind of fault took
+// effect a thousand times.
 
 import { parseArgs } from 'node:util'
 import { allFaults, assertScenario, type FaultKind, type Run } from 'meldkit/simulate'
@@ -50,7 +50,7 @@ for (; Date.now() < until; seed++) {
       scenarioOf(type, seed, {}),
       scenarioOf(type, seed, { faults: keepingFaults, nodes: 2 + (seed % 4), to: seed % 2 === 0 ? 'all' : 'one' }),
       scenarioOf(type, seed, { faults: [kind, ...patience], durationMs: 1000 }),
-      // Kept ids are safe where no disk forgets.
+      // Reusing an id is safe if no disk loses data.
       scenarioOf(type, seed, { faults: keepingFaults, incarnation: 'kept' }),
     ]
     for (const scenario of scenarios) {

@@ -73,7 +73,7 @@ describe('the page', () => {
     expect(textOf(document.querySelector('h1'))).toMatch(/^Violated: .+ \(linearizability\)$/)
   })
 
-  test('every kind of fate and of fault has a look of its own', () => {
+  test('each kind of delivery and fault has its own style', () => {
     const document = parse(timelineHtml(lostUpdate))
     const looks = (selector: string) => [...document.querySelectorAll(selector)].map(each => each.getAttribute('class'))
     const fates = new Set(looks('.sheet .m path'))
@@ -84,7 +84,7 @@ describe('the page', () => {
     expect(textOf(document.querySelector('.noted'))).toContain('fast path')
   })
 
-  test('a partition is a wall between the lanes that it parts, as long as it lasts', () => {
+  test('a partition is drawn as a wall between the separated lanes, for its duration', () => {
     const parted = (side: readonly string[], over?: string) => {
       const nodes = ['n1', 'n2', 'n3'].map(node => ({ kind: 'start', node, text: '' }) as const)
       const text = JSON.stringify({ side, over })

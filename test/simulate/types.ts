@@ -38,7 +38,7 @@ export type TypeScenario = GossipScenario<AnyCrdt, unknown>
 /** Every type of the core. */
 export const types = fixtures as unknown as readonly AnySubject[]
 
-/** The faults under which an acknowledged edit is never lost: all but those that take a disk or a node for good. */
+/** The faults that cannot lose an acknowledged edit: all except the permanent loss of a disk or a node. */
 export const keepingFaults = allFaults.filter(
   kind => !['rollback', 'amnesia-new-id', 'amnesia-same-id', 'leave', 'replace'].includes(kind),
 )

@@ -1,7 +1,8 @@
 /**
- * Causal order (CO): the transitive closure of program order and reads-from.
+ * Builds the graph of a register history and its causal order (CO): the transitive closure of program order and
+ * reads-from.
  *
- * It is stored as one vector clock per operation, which takes n · p numbers for n operations of p processes.
+ * The order is stored as one vector clock per operation, which takes n · p numbers for n operations of p processes.
  */
 
 import { jsonText } from '../../codec/byte-values'
@@ -10,7 +11,7 @@ import { entryOf, groupBy, groupsOf } from './collections'
 import { type History, isOk, isRead, isWrite, type Operation, operationText, refuse } from './history'
 import { requireValue, wellFormed } from './validation'
 
-// Turns a register history into the graph of the causal checkers: program order, and the write that each read returns.
+// The graph has the program order, and the write that each read returns.
 //
 // Times only order the operations within a process. Failed operations, unanswered reads and unknown writes that were
 // never read are dropped.
@@ -19,7 +20,7 @@ export interface RegisterNode {
   readonly operation: Operation
   /** The index in `nodes`. */
   readonly at: number
-  /** The index of its process in `chains`, followed by its position in that chain. */
+  /** The index of its process in `chains`. The next property is its position in that chain. */
   readonly by: number
   readonly index: number
   readonly writes: boolean

@@ -94,7 +94,7 @@ export interface Visited {
   readonly add: () => boolean
 }
 
-/** Four bytes each: 256 MiB. */
+/** A cell has four bytes, so this is 256 MiB. */
 const cellsMax = 0x4000000
 const probesMax = 16
 

@@ -1,7 +1,7 @@
 /**
- * Transactions over lists, as a history records them: which values each appended, and which lists it read.
+ * Validates and indexes transactions over lists, and infers the order of their appends.
  *
- * The form is that of Jepsen's list-append workload, so recorded histories need no translation.
+ * The format is that of Jepsen's list-append workload, so recorded histories need no translation.
  */
 
 import { show } from '../../core/base/error'

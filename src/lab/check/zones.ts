@@ -17,10 +17,10 @@ export interface Cluster {
   readonly write: Operation | undefined
   readonly writeCall: number
   readonly writeEnd: number
-  /** The operation that ended first, followed by its end. Undefined for the initial value. */
+  /** The operation that ended first, or undefined for the initial value. The next property is its end time. */
   ended: Operation | undefined
   firstEnd: number
-  /** The read that was called last, followed by its call time, which is -Infinity without reads. */
+  /** The read that was called last. The next property is its call time, which is -Infinity without reads. */
   lastRead: Operation | undefined
   lastReadCall: number
 }

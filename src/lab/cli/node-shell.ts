@@ -1,4 +1,4 @@
-/** Implements `Shell` for Node.js. */
+/** Implements `Shell` for Node.js: the terminal, files and module loading. */
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, statSync } from 'node:fs'
@@ -21,7 +21,7 @@ type Exports = Readonly<Record<string, unknown>>
 const fallbackCodes = [
   'ERR_UNKNOWN_FILE_EXTENSION',
   'ERR_UNSUPPORTED_NODE_MODULES_TYPE_STRIPPING',
-  // Written for a bundler: `./protocol` or `./protocol.js` for protocol.ts.
+  // The module has bundler-style imports, such as `./protocol` or `./protocol.js` for protocol.ts.
   'ERR_MODULE_NOT_FOUND',
   'ERR_UNSUPPORTED_DIR_IMPORT',
 ]

@@ -1,8 +1,8 @@
 /**
- * Finds a failing seed for the simulate command, shrinks it, and writes and reads its files.
+ * Finds a failing seed for the simulate command, shrinks its schedule, and reads and writes schedule files.
  *
- * Runs the seeds of a scenario until one fails, a limit is reached or the user interrupts. It yields to the event loop
- * regularly, for signals and output.
+ * The search runs until a seed fails, a limit is reached or the user interrupts. It yields to the event loop regularly,
+ * for signals and output.
  */
 
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-/** Runs generated histories, checks every law on each, and shrinks the failures. Independent of any test framework. */
+/** Generates histories, checks every law on each, and shrinks the failures. Independent of any test framework. */
 
 import type { Arbitrary } from 'fast-check'
 import * as fc from 'fast-check'
@@ -213,7 +213,7 @@ export function issueText({ subject, issues }: Report, issue: Issue): string {
 /** Replays the history at a path, and shrinks it while it breaks this law. */
 function issueOf(subject: AnySubject, law: Law, options: CheckOptions, seed: number, path: string): Issue {
   const { shrink = true } = options
-  // This stays if the failure does not repeat.
+  // These defaults are reported if the failure does not repeat.
   let history: History<unknown> = { steps: [], delivery: 'any', seed: 0 }
   let detail = 'the same history failed once and passed once, so the type depends on state outside its values'
   const breaks = (candidate: History<unknown>): boolean => {

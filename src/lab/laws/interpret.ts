@@ -90,7 +90,7 @@ export interface InterpretOptions {
   readonly freeze?: boolean
 }
 
-/** A world in the making. */
+/** The mutable state while a history runs. */
 interface Run extends World {
   readonly changes: Change[]
   readonly versions: Version[]

@@ -42,7 +42,9 @@ export type Habit = Source | 'varied'
 const sources: readonly Source[] = ['sample', 'same', 'earlier']
 const leavesMax = 8
 
-/** Returns habits for filling something up: every leaf is new, or all but one, which is the key of what fills up. */
+/**
+ * Returns the input patterns that fill a collection: every leaf is new, or one repeats as the key of the collection.
+ */
 export function fillingHabits(samples: Samples, operation: Operation): readonly (readonly Habit[])[] {
   const count = leavesOf(samples.get(operation)?.[0], 3).length
   const keys = count < 2 ? [] : times(count, key => key)
@@ -50,7 +52,8 @@ export function fillingHabits(samples: Samples, operation: Operation): readonly 
 }
 
 /**
- * Creates a pool. Each position in an input keeps one habit, such as "always the same event, always a new guest".
+ * Creates a pool. Each position in an input follows one pattern (`Habit`), such as "always the same event, always a new
+ * guest".
  *
  * @param fixed The habits of all operations. Default: random ones.
  */

@@ -91,7 +91,7 @@ export function search(model: Model, samples: Samples, limits: Limits): Finding 
     fillingHabits(samples, operation).map((habits): Filling => ({ operation, habits })),
   )
   let world: World | undefined
-  // The first four rounds are short. Then every second one is a filling, until each has had its turn.
+  // The first four rounds are short. Then every second round is a `Filling`, until all of those have run.
   for (let count = 0; world === undefined && state.histories < limits.histories; count++)
     world = play(drawRound(state, count < 4, fillings[count / 2 - 2]))
   return { ...state, world }

@@ -1,11 +1,11 @@
-/** Makes a history that breaks the invariant as short and as plain as possible. */
+/** Shrinks a history that breaks the invariant, and simplifies its inputs and replica names. */
 
 import { canGenerate, type Leaf, leavesOf, mapLeaves, type Samples } from './invariant-inputs'
 import type { Model } from './invariant-model'
 import { type Limits, search } from './invariant-search'
 import { applyStep, entriesOf, type RunStep, type Step, settle, type World, worldOf } from './invariant-world'
 
-/** The number of steps that one shrinking may replay. It ends the work on very long histories. */
+/** The maximum number of steps that `shrink` replays, which bounds its time on very long histories. */
 const workMax = 15_000
 
 export function stepsOf(world: World): readonly Step[] {

@@ -120,7 +120,7 @@ function deltaPoints(world: World, [one, two]: readonly Change[]): readonly Poin
   ]
 }
 
-/** A trial is short-lived, so a plain Map does. */
+/** A trial is short-lived, so the cache needs no weak references. */
 function cached<Key, Result>(compute: (key: Key) => Result): (key: Key) => Result {
   const results = new Map<Key, Result>()
   return key => getOrAdd(results, key, () => compute(key))

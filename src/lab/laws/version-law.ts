@@ -54,7 +54,7 @@ interface Held<Value extends AnyDelta = AnyDelta> {
 interface Member {
   readonly name: string
   now: Held<AnyReplica>
-  /** The versions around its last edit or undo. */
+  /** The versions before and after its last edit or undo. */
   last?: readonly [Held<AnyReplica>, Held<AnyReplica>] | undefined
 }
 
@@ -125,7 +125,7 @@ function take(run: Run, step: Step<unknown>): void {
     for (const reference of step.deltas) deliver(run, member, reference % deltas.length, step.grouped)
   } else if (step.kind === 'compact') {
     meet(run)
-    // Only what is older than all undo histories may be compacted.
+    // Compaction must not remove data that an undo needs, so the undo histories are cleared first.
     for (const each of members) each.last = undefined
     make(run, member, 'compacts', (type, from) => verbs.compact(type, from, versionOf(from.seen)))
   } else if ('from' in step)
@@ -173,7 +173,7 @@ function undoLast(run: Run, member: Member): void {
   })
 }
 
-/** Makes a change, which must show what it would have shown on the twin. Returns the versions around it. */
+/** Makes a change, and checks that it has the same result on the twin. Returns the versions before and after it. */
 function make(
   run: Run,
   member: Member,
@@ -186,7 +186,7 @@ function make(
   note(run, member, what)
   const [value, delta] = verb(program.type, before.value, 'value')
   const [expected] = verb(wide.type, before.twin, 'twin')
-  // The twin's own change would have another hash, so it takes over this one.
+  // The same edit on the twin would have a different hash, so the twin merges this delta instead.
   const understood = program === wide ? delta : translated(run, program, delta, wide)
   const twin = replicaOf(value.id, verbs.merge(wide.type, deltaOf(before.twin), understood), emptyDeltaLog())
   sameRows(run, twin, expected)

@@ -80,5 +80,5 @@ export interface Wire<Message> {
 export type Cluster<State> = ReadonlyMap<string, State>
 
 /** A {@link Scenario} of any protocol. */
-// biome-ignore lint/suspicious/noExplicitAny: states and messages of all kinds come together here; nobody looks inside.
+// biome-ignore lint/suspicious/noExplicitAny: the simulator never inspects states or messages.
 export type AnyScenario = Scenario<any, any, any, any, any>

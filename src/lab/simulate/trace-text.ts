@@ -75,7 +75,7 @@ function safeJson(value: unknown): string {
   }
 }
 
-/** A hash of 53 bits of a trace: equal traces, equal hashes, on every engine. O(length of its text). */
+/** Returns a 53-bit hash of a trace, which is the same on every JavaScript engine. O(length of its text). */
 export function traceHash(trace: readonly TraceEntry[]): number {
   let high = 0x6a09e667
   let low = 0xbb67ae85

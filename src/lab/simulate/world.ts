@@ -141,7 +141,7 @@ export interface World {
   /** The number of queue entries handled. */
   handled: number
   readonly handledMax: number
-  /** The time at which all faults stop, followed by the step count at that time. */
+  /** The time at which all faults stop. The next property is the step count at that time. */
   readonly calmUs: number
   calmSteps: number
   isCalm: boolean

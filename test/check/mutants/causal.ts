@@ -1,4 +1,4 @@
-// Causal checkers with one fault each that is easily made.
+// Causal checkers with one typical bug each.
 
 import type { CausalRules } from '../naive-causal'
 
@@ -13,13 +13,13 @@ const mutant = (rule: keyof CausalRules, name: string, story: string): CausalMut
 }
 
 export const causalMutants: readonly CausalMutant[] = [
-  mutant('readsFrom', 'edge forgotten: reads', 'Seeing a value says nothing about what came before it.'),
+  mutant('readsFrom', 'edge forgotten: reads', 'A read is not ordered after its write.'),
   mutant('programOrder', 'edge forgotten: program order', 'Each operation stands alone.'),
-  mutant('transitive', 'closure not transitive', 'Only direct causes count; friends of friends are lost.'),
-  mutant('initial', 'initial value forgotten', 'A read of nothing is never wrong.'),
-  mutant('timeless', 'program order across processes', 'What was called earlier is taken for known, by everybody.'),
+  mutant('transitive', 'closure not transitive', 'Only direct causes count.'),
+  mutant('initial', 'initial value forgotten', 'A read of the initial value always passes.'),
+  mutant('timeless', 'program order across processes', 'Real time orders the operations of all processes.'),
   mutant('overwrittenByOthers', 'own writes only', 'A value is stale only if the reader itself overwrote it.'),
   mutant('perKey', 'conflicts across keys', 'A write of one key is put in order with a read of another.'),
-  mutant('relative', 'HB not relative to o', 'All processes must see all writes in one order.'),
+  mutant('relative', 'one happens-before order for all', 'All processes must see all writes in one order.'),
   mutant('saturated', 'HB not saturated', 'Orders that are forced by forced orders are missed.'),
 ]

@@ -3,13 +3,13 @@
 import { illegal, type Model, type Operation } from 'meldkit/check'
 
 export const mistakes = {
-  'drops unknown': 'operations whose outcome nobody knows are left out, as if they had not happened',
+  'drops unknown': 'unknown operations are dropped',
   'unknown returns': 'an operation that timed out is taken to have ended then, and not later',
   'failed happens': 'an operation that failed is taken to have had an effect',
-  'cas fails unknown': 'a compare-and-set that answered false is taken for one whose outcome nobody knows',
-  'state not remembered': 'a place that was left is known by its operations only, whatever their order made',
-  'operations not remembered': 'a place that was left is known by its state only',
-  'returns first': 'at equal times returns come before calls, so that what touches is in order',
+  'cas fails unknown': 'a compare-and-set that returned false is treated as unknown',
+  'state not remembered': 'the cache key omits the state',
+  'operations not remembered': 'the cache key omits the placed operations',
+  'returns first': 'at equal times, returns are ordered before calls',
   'no real time': 'any operation may come first, whatever returned before its call',
   'time out is ok': 'a search that was given up counts as a search that succeeded',
   'one object': 'all keys are one object',

@@ -4,19 +4,19 @@
 import type { History, IsolationLevel, Operation, TransactionStep } from 'meldkit/check'
 
 export const mistakes = {
-  'unknown never happens': 'a transaction whose outcome nobody knows is left out, though others read of it',
+  'unknown never happens': 'an unknown transaction is dropped, even if its appends were read',
   'unknown ends':
     'a transaction whose outcome nobody knows is taken to have happened at once, though nobody read of it',
   'failures are forgotten': 'a read of a failed transaction passes for one of a transaction that happened',
   'unread appends are forgotten': 'values that nobody read are left out, though their transactions happened',
-  'the empty list says nothing': 'who read an empty list comes before nobody',
-  'what touches is in order': 'who ended when another was called counts as earlier',
+  'empty reads are ignored': 'a read of an empty list adds no `rw` edge',
+  'touching intervals are ordered': 'a return is ordered before a call at the same time',
   'only neighbours in time': 'a transaction comes before the next one that was called, and not before later ones',
-  'write skew is one of snapshots': 'two `rw` edges in a row are forbidden to snapshots, too',
+  'snapshots forbid write skew': 'two `rw` edges in a row are forbidden to snapshots, too',
   'one rw edge is enough': 'serializable transactions are checked for cycles with at most one `rw` edge',
-  'any order will do': 'reads that show different orders pass',
-  'parts will do': 'a read may end between two appends of one transaction',
-  'own appends are others': 'a transaction that reads its own append counts as one that read another',
+  'incompatible orders pass': 'reads that show different orders pass',
+  'intermediate reads pass': 'a read may end between two appends of one transaction',
+  'own appends add edges': 'a transaction that reads its own append counts as one that read another',
 } as const
 
 export type Mistake = keyof typeof mistakes
@@ -90,16 +90,16 @@ function addList(
     for (const [later] of [...seen.slice(place + 1), ...unseen]) if (later !== by) before[by]![later] = true
   }
   return reads.every(({ by, list, own }) => {
-    if (list.some((value, place) => value !== longest[place]) && mistake !== 'any order will do') return false
+    if (list.some((value, place) => value !== longest[place]) && mistake !== 'incompatible orders pass') return false
     const known = seen.slice(0, list.length)
     const ownSeen = known.filter(([writer]) => writer === by).length
     if (ownSeen !== own) return false
     const [last] = known.slice(-1)
     const rest = [...seen.slice(list.length), ...unseen]
     const isPart = last !== undefined && last[0] !== by && rest.some(([writer]) => writer === last[0])
-    if (isPart && mistake !== 'parts will do') return false
-    for (const [writer] of known) if (writer !== by || mistake === 'own appends are others') before[writer]![by] = true
-    if (list.length === 0 && mistake === 'the empty list says nothing') return true
+    if (isPart && mistake !== 'intermediate reads pass') return false
+    for (const [writer] of known) if (writer !== by || mistake === 'own appends add edges') before[writer]![by] = true
+    if (list.length === 0 && mistake === 'empty reads are ignored') return true
     for (const [writer] of rest) if (writer !== by) rw[by]![writer] = true
     return true
   })
@@ -110,7 +110,7 @@ function addTime(happened: History, before: Relation, mistake: Mistake | undefin
   for (const [i, first] of happened.entries()) {
     const end = isOver && first.outcome === 'unknown' ? first.call : endOf(first)
     const later = happened.flatMap((second, j) => {
-      const isLater = mistake === 'what touches is in order' ? end <= second.call : end < second.call
+      const isLater = mistake === 'touching intervals are ordered' ? end <= second.call : end < second.call
       return isLater && i !== j ? [j] : []
     })
     const next = later.sort((a, b) => happened[a]!.call - happened[b]!.call)
@@ -122,7 +122,7 @@ function addTime(happened: History, before: Relation, mistake: Mistake | undefin
 function walks({ before, rw }: { before: Relation; rw: Relation }, level: IsolationLevel, mistake?: Mistake): Relation {
   if (level === 'read committed') return before
   const isApart =
-    level === 'snapshot isolation' ? mistake !== 'write skew is one of snapshots' : mistake === 'one rw edge is enough'
+    level === 'snapshot isolation' ? mistake !== 'snapshots forbid write skew' : mistake === 'one rw edge is enough'
   if (!isApart) return before.map((row, i) => row.map((is, j) => is || rw[i]![j]!))
   // A `ww` or `wr` edge, optionally followed by one `rw` edge.
   return before.map((row, i) => row.map((is, j) => is || before.some((_, k) => before[i]![k]! && rw[k]![j]!)))

@@ -24,7 +24,7 @@ const isOk = (verdict: Verdict) => kindOf(verdict) === 'ok'
 
 export const convergenceMutants: readonly Mutant<Convergence>[] = [
   {
-    name: 'vectors as they come',
+    name: 'vectors not normalized',
     story: 'Vectors are compared in the order of their keys, so the same dots pass for others.',
     check: observations =>
       isOk(checkConvergence(observations.map(one => ({ ...one, seen: JSON.stringify(one.seen) })))) &&
@@ -81,7 +81,7 @@ export const durabilityMutants: readonly Mutant<Durability>[] = [
       (seenAtEnd.length === 0 || seenAtEnd.some(end => isOk(checkAcknowledged(history, [end])))),
   },
   {
-    name: 'reads not asked',
+    name: 'reads not checked',
     story: 'Only the end counts, though reads were promised to be fresh.',
     check: (history, seenAtEnd) => isOk(checkAcknowledged(history, seenAtEnd)),
   },

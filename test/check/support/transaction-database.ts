@@ -37,7 +37,7 @@ export interface Workload {
   readonly length?: number
 }
 
-/** Runs the workload and gives what its clients recorded. */
+/** Runs the workload and returns the history of its clients. */
 export function recordedFrom(mode: Mode, dice: Dice, workload: Workload): History {
   const recorder = historyRecorder()
   const database = databaseOf(mode, dice)

@@ -58,7 +58,7 @@ function fitsNewest(operation: Operation, states: readonly Lists[]): boolean {
   return readsFrom(states[states.length - 1] as Lists, operation)
 }
 
-/** All is read from one earlier state, and nobody has appended to the same lists since. */
+/** True if all reads use one earlier state, and no other transaction has appended to the same lists since. */
 function fitsSnapshot(
   operation: Operation,
   states: readonly Lists[],
