@@ -153,7 +153,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
 
   function text(size: number): string {
     if (size > end - at) fail('truncated', `text of ${size} bytes`, `${end - at} bytes`)
-    // Short ASCII, which is most of it, is quicker by hand than through the decoder.
+    // Most text is short ASCII, which a loop decodes faster than `TextDecoder`.
     let ascii = ''
     if (size <= 24) {
       let i = 0
@@ -319,7 +319,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
       bytes = next
       at = start
       end = stop
-      // It knows how deep it may go.
+      // The value reader has captured the previous depth limit.
       if (within.depthMax !== limits.depthMax) values = undefined
       limits = within
       ids = known = of

@@ -1,7 +1,8 @@
 /**
- * Helpers for `Uint8Array` values, which are copied when they enter a replica.
+ * Helpers for `Uint8Array` values: base64url, copying, comparison and JSON.
  *
- * Typed arrays cannot be frozen. A view returns the state's own array, so callers must not modify it.
+ * Bytes are copied when they enter a replica, but cannot be frozen. A view returns the state's own array, so callers
+ * must not modify it.
  */
 
 // Base64url without padding (RFC 4648, section 5), which is safe in cookies, headers and links.

@@ -30,9 +30,8 @@ import {
 } from './format'
 import { isScalar, type Json } from './value'
 
-// Encodes states as canonical JSON: the content of `byte-writer.ts` as readable nested arrays.
-//
-// A dot (write id) is a string such as `3@alice`, or `-3@alice` for a tombstone.
+// The JSON has the content of `byte-writer.ts` as nested arrays. A dot (write id) is a string such as `3@alice`, or
+// `-3@alice` for a tombstone.
 
 /** A writer of JSON. `done` returns the top-level array. */
 export interface JsonWriter extends Writer {

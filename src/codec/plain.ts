@@ -46,5 +46,3 @@ function byText(a: unknown, b: unknown): number {
   const textB = JSON.stringify(b) ?? ''
   return textA < textB ? -1 : textA > textB ? 1 : 0
 }
-
-// Views of maps and sets are not instances of Map and Set, so they are recognized by their methods.

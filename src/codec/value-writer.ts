@@ -147,7 +147,7 @@ export function writeValue(to: ByteOutput, of: unknown): void {
       if (to.bytesAt < 0) to.bytesAt = to.length
       to.hasDate = true
       byte(to, 13)
-      // Split, because twice the largest time is no safe integer.
+      // The time is split, because twice the largest time is not a safe integer.
       byte(to, +of)
       uint(to, zigzag(Math.floor(+of / 256)))
       return

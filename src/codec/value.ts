@@ -1,6 +1,6 @@
 /**
- * Plain values that registers hold, JSON, bytes and dates: their types, limits and equality. `check-value.ts` validates
- * them.
+ * The types, limits and equality of the plain values that registers hold: JSON, bytes and dates. `check-value.ts`
+ * validates them.
  */
 
 import { isWellFormed } from '../clocks/replica-id'
@@ -9,7 +9,7 @@ import { hasClass } from '../core/base/heap-size'
 import type { Scalar } from '../core/collections/key'
 import { isBytes, sameBytes } from './byte-values'
 
-// Dates among plain values. A `Date` is copied where it enters.
+// A `Date` is copied when it enters a replica.
 //
 // Freezing does not protect the time of a date, so the copy has setters that throw. They are hidden properties of the
 // copy: a subclass would break deep equality, and libraries that clone a date through its constructor.

@@ -32,9 +32,10 @@ import { type Changes, loggedChanges } from './diff'
 import { type Delta, emptyDelta, loggedDeltas, makeDelta, type Replica } from './replica'
 import { merge } from './verbs'
 
-// Lists the dots (write ids) that a state still holds, so that `storedChanges` can infer which writes were removed.
+// `storedChanges` infers which writes were removed from the dots (write ids) that a state still holds.
 //
-// This is separate from the types so that stores do not bundle it. A type that is not listed here is opaque.
+// The code that lists them is separate from the types, so that stores do not bundle it. It treats unknown types as
+// opaque.
 
 /** The dots of a state, grouped by what they reveal about past changes. */
 export interface StateDots {

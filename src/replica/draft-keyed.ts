@@ -170,7 +170,7 @@ const classOf = /* @__PURE__ */ memoByIdentity((Base: new () => object): (new (p
       }
     }
 
-  // The other methods of newer engines, such as `union`, read the engine's own storage. They get a true copy.
+  // The other methods of newer engines, such as `union`, read internal storage, so they run on a native copy.
   for (const name of Object.getOwnPropertyNames(Set.prototype))
     if (!Object.hasOwn(Draft.prototype, name))
       Reflect.set(Draft.prototype, name, function (this: Set<unknown>, other: Set<unknown>): unknown {
@@ -179,7 +179,7 @@ const classOf = /* @__PURE__ */ memoByIdentity((Base: new () => object): (new (p
   return class extends Draft {
     add(element: unknown): this {
       const key = keyOf(this[partKey], element)
-      // Like a true set, it holds -0 as 0.
+      // Like a native Set, it stores -0 as 0.
       if (!this.has(key)) set(this[partKey], key, key === 0 ? 0 : key)
       return this
     }

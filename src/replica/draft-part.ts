@@ -8,7 +8,7 @@ import { withPrototype } from '../core/base/objects'
 import type { Scalar } from '../core/collections/key'
 import { sourceOf, withSource } from '../types/carried'
 
-/** Immer knows its drafts by this property. */
+/** Immer recognizes its drafts by this property. */
 export const immerState: symbol = /* @__PURE__ */ Symbol.for('immer-state')
 
 /** The property under which a draft has its `Part`. */
@@ -133,7 +133,7 @@ const methods: Methods<ObjectPart> = {
     const fields = latest(this)
     if (Object.hasOwn(fields, key)) {
       if (Object.is(fields[key], value)) return true
-      // Putting back what was read is no edit.
+      // Assigning the original value again is not an edit.
       if (this.isModified || value !== this.view[key]) markModified(this)
     } else if (key === '__proto__') return false
     else markModified(this)

@@ -83,7 +83,7 @@ export function fromJson<T extends AnyCrdt>(type: T, json: unknown, limits: Limi
     reader.end()
     return delta
   } catch (error) {
-    // Null, or an object whose getters throw: no JSON at all.
+    // Other errors come from input that is not JSON, such as an object whose getters throw, or from null.
     throw error instanceof DecodeError
       ? error
       : new DecodeError('malformed', '$', 'plain JSON from toJson', String(error))

@@ -142,9 +142,9 @@ export const hasCustomBlank: (type: AnyCrdt) => boolean = /* @__PURE__ */ memoBy
 })
 
 /**
- * Returns a change with its authored dots and their marks, and nothing else.
+ * Returns a change that keeps only its author's dots and their chain hashes.
  *
- * It lists no keys, so it merges as a state. That ends a removal which has been waiting for one of its dots.
+ * It lists no keys, so it merges like a snapshot. That drops any tombstone which was waiting for one of its dots.
  */
 export function emptyChange<T extends AnyCrdt>(type: T, delta: Delta<T>): Delta<T> {
   const seen = authoredDots(delta.seen)

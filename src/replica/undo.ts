@@ -1,5 +1,5 @@
 /**
- * Local undo and redo. Each produces one ordinary change that every replica merges as usual.
+ * Local undo and redo, and their history. Each undo or redo is one ordinary change that every replica merges as usual.
  *
  * The inverse is computed on demand from the states around the change and the current state, so it accounts for later
  * edits.

@@ -69,7 +69,7 @@ interface KeyUndo extends RowUndo {
 function undoKey(undo: KeyUndo): void {
   const { slot, scope, old, next } = undo
   const [was, is] = [slot.alive(old), slot.alive(next)]
-  // A row that was created and deleted in one step has never shown.
+  // A row that was created and deleted in one step was never visible.
   const isSameRow = was || marksOf(next).some(mark => holds(marksOf(old), mark))
   if (isSameRow && revokeDeletion(scope, slot.bottom, old, next)) undoEdits(undo)
   else if (was && !is) restoreRow(undo)

@@ -108,7 +108,7 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
     const holder = getOf(state, currentDot.id) ?? noRow
     const survives =
       id === (restored.author ?? id) && written.at > from && isOpen(holder) && currentDot.counter > holder.baseAt
-    // Of changes that are undone together, another replica may have cleared the first ones only.
+    // When several changes are undone together, another replica may have cleared only the first ones.
     const isCut = now.baseAt > from && now.baseAt < written.at
     if (survives) {
       authors.push(id)

@@ -42,7 +42,7 @@ function lwwWriter<T>(scope: MapScope<T>): (key: string, value: T | undefined) =
   }
 }
 
-/** For a scope that may alter the delta, and so has to join it. */
+/** Writes through a join, for a scope that may alter the delta. */
 function writeJoined<T>(scope: MapScope<T>, key: string, value: T | undefined): void {
   const now = champGet(scope.peek(), key) ?? emptyDotFun<T | undefined>()
   scope.emit(champSingle(key, replacing(now, dotEntry(scope.writer, scope.take(), scope.stamp, value))))

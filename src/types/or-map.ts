@@ -162,8 +162,8 @@ function creation(scope: Scope<Slot>): Mark {
 function createRow(scope: Scope<Slot>, slot: SlotType): void {
   if (isHidden(scope.peek())) emitClear(scope, slot)
   if (slot.rule !== undefined && isCreated(scope.peek())) editing(scope, slot.rule).emit(slot.bottom)
-  // The first and the last creation stay, and one of them is from an earlier change. So rebasing never takes this for a
-  // deletion.
+  // The first and last creation marks stay, and one of them is from an earlier change. So rebasing never mistakes this
+  // for a deletion.
   else scope.emit([replacing(marksOf(scope.peek()).slice(1, -1), creation(scope)), slot.bottom[1]])
 }
 

@@ -31,7 +31,7 @@ export interface RemoveWinsSetEdit<Element> {
 export interface RemoveWinsSet<Element extends Scalar>
   extends Crdt<RemoveWinsSetState<Element>, ReadonlySet<Element>, RemoveWinsSetEdit<Element>, 'causal'> {}
 
-// Unlike in Almeida, Shoker & Baquero (JPDC 2018), an element has one dot fun of booleans instead of a map from
+// Unlike in Almeida, Shoker & Baquero (JPDC 2018), an element has one dot store of booleans instead of a map from
 // booleans to dots. Removes can be compacted once they are stable.
 /**
  * Creates a set of strings, numbers, booleans or null in which a delete wins over a concurrent add.

@@ -14,8 +14,8 @@ import type { AnyCrdt, Crdt, Edit, Facets, State, Value } from './contract'
 /** The type that {@link upcast} returns. */
 export interface Upcast<T extends AnyCrdt, Next> extends Crdt<State<T>, Next, Edit<T>, T['kind']> {}
 
-// Source: "Versioning in an Event Sourced System" (`Young`, 2016). We upcast the view instead of each event,
-// once per version of the state.
+// Source: "Versioning in an Event Sourced System" (`Young`, 2016). We upcast the view instead of each event, once per
+// state.
 /**
  * Wraps a type so that old values are read in a newer form. Its stored data, bytes and conflict rules stay the same.
  *

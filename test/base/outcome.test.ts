@@ -22,7 +22,7 @@ describe('an outcome', () => {
     expect(all.map(outcome => 'operation' in outcome)).toEqual([false, false, true])
   })
 
-  test('answers never overwrite the kind, whatever they contain', () => {
+  test('reply counts never overwrite the kind', () => {
     const hostile = { kind: 'ok', value: 1, needed: 2 } as { needed: number }
     expect(failed('No quorum.', hostile).kind).toBe('failed')
     expect(unknown(operation, 'No answer.', hostile).kind).toBe('unknown')

@@ -1,4 +1,5 @@
-// Histories of events among three replicas, and for each event its causal past as a set: the oracle of all clocks.
+// Random event histories of three replicas. Each event has its causal past as a set, which all clocks are checked
+// against.
 
 import fc from 'fast-check'
 

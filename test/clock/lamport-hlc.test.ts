@@ -33,7 +33,7 @@ describe('Lamport time', () => {
   })
 })
 
-/** The algorithm as published, with its two parts apart. */
+/** The published algorithm, with separate wall time and counter. */
 interface Published {
   readonly l: number
   readonly c: number
@@ -53,7 +53,7 @@ const published = {
 const walls = fc.nat(50)
 
 describe('a hybrid logical clock', () => {
-  test('reads as the published one while no millisecond has 1,024 events', () => {
+  test('matches the published algorithm below 1,024 events per millisecond', () => {
     fc.assert(
       fc.property(eventHistory, fc.array(walls, { minLength: 80, maxLength: 80 }), (history, nows) => {
         let ours = 0

@@ -64,7 +64,7 @@ describe('a replica id', () => {
     expect(isReplicaId(value)).toBe(false)
   })
 
-  test('with an incarnation given apart must have a name without one, and still fit', () => {
+  test('rejects a second incarnation, and one that makes it too long', () => {
     expect(() => replicaId('a#1', 2)).toThrow(InvariantError)
     expect(() => replicaId('x'.repeat(replicaIdLengthMax), 1)).toThrow(InvariantError)
     expect(isReplicaId(replicaId('x'.repeat(100), most))).toBe(true)

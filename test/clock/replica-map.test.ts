@@ -33,7 +33,7 @@ describe('a replica map', () => {
     )
   })
 
-  test('is set without changing the old version, and by the same value not at all', () => {
+  test('keeps the old version on a set, and its reference if the value is the same', () => {
     fc.assert(
       fc.property(entries, fc.constantFrom(...ids), (list, id) => {
         const map = replicaMapOf(list)

@@ -128,7 +128,7 @@ describe('a value that is not JSON', () => {
     expect(() => (view(Note, note) as { list: number[] }).list.push(3)).toThrow(TypeError)
   })
 
-  test('of 64 levels is the deepest that is taken, and it comes through the wire', () => {
+  test('may have 64 levels, which survive encoding', () => {
     const deepest = any<readonly [Json]>(deep)[0]
     expect(checkValue(deepest)).toEqual(deepest)
   })
@@ -148,7 +148,7 @@ describe('mutators refuse', () => {
     [() => 0],
     [new Date(0)],
     [Object.create(null)],
-  ])('an element that is no scalar: %s', element => {
+  ])('an element that is not a scalar: %s', element => {
     expectRefused(Tags, tags => tags.add(never(element)), 'value', /scalar|string/)
     expectRefused(Tags, tags => tags.remove(never(element)), 'value')
   })
@@ -170,12 +170,15 @@ describe('mutators refuse', () => {
     }
   })
 
-  test.each([undefined, null, 7, true, '\ud800', {}, Symbol('k')])('a key that is no text: %s', key => {
-    const Votes = orMap(Count)
-    expectRefused(Votes, votes => votes.at(never(key)).increment(), 'value', /[Kk]ey/)
-    expectRefused(Votes, votes => votes.create(never(key)), 'value', /[Kk]ey/)
-    expectRefused(Votes, votes => votes.remove(never(key)), 'value', /[Kk]ey/)
-  })
+  test.each([undefined, null, 7, true, '\ud800', {}, Symbol('k')])(
+    'a key that is not a well-formed string: %s',
+    key => {
+      const Votes = orMap(Count)
+      expectRefused(Votes, votes => votes.at(never(key)).increment(), 'value', /[Kk]ey/)
+      expectRefused(Votes, votes => votes.create(never(key)), 'value', /[Kk]ey/)
+      expectRefused(Votes, votes => votes.remove(never(key)), 'value', /[Kk]ey/)
+    },
+  )
 
   test.each([Number.NaN, Infinity, -Infinity, never('9'), never(null), never(9n)])('a maximum of %s', value => {
     expectRefused(maxRegister(), worst => worst.raise(value), 'value', /finite number/)
@@ -187,7 +190,7 @@ describe('mutators refuse', () => {
     expectRefused(latticeRegister(unionLattice<string>()), names => names.join(never([['a']])), 'value', /union/)
   })
 
-  test('a bad value deep inside, and what was written before it in the same recipe goes too', () => {
+  test('a nested invalid value, and discard the earlier edits of the recipe', () => {
     const Board = struct({ todos: orMap(struct({ title: lwwRegister('') })), votes: Count })
     const before = replica(Board, 'a')
     expectInvariant(

@@ -67,7 +67,7 @@ describe('bytes as values', () => {
     expect(view(Note, note)).toBe(shown)
   })
 
-  test('that are equal are no change', () => {
+  test('cause no write if they are equal', () => {
     const [page] = change(Page, replica(Page, 'alice'), ({ files, note }) => {
       files.set('a', [bytes])
       note.set(bytes)
@@ -83,7 +83,7 @@ describe('bytes as values', () => {
     expect(view(Page, other).note).toEqual(Uint8Array.of(1, 2))
   })
 
-  test('in damaged messages are refused, or read as other values in their only form', () => {
+  test('in damaged messages are refused, or decode as other canonical values', () => {
     const [page] = change(Page, replica(Page, 'alice'), ({ files }) => files.set('a', { of: bytes }))
     for (const [type, whole] of [
       [Note, encode(Note, written([bytes, 'x']))],
@@ -93,7 +93,7 @@ describe('bytes as values', () => {
         for (const byte of [0, 1, 7, 12, 17, 130, 255]) {
           const damaged = whole.slice()
           damaged[at] = byte
-          // It throws if what is accepted is written in another form.
+          // Throws if accepted input encodes to different bytes.
           decodeFault(type, resealed(damaged))
         }
   })

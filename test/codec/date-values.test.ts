@@ -1,4 +1,4 @@
-// Dates as values: copied where they enter, read-only where they leave, and with one form in bytes and in JSON.
+// Date values are copied on input, read-only on output, and canonical in bytes and JSON.
 
 import { deepStrictEqual } from 'node:assert'
 import { runInNewContext } from 'node:vm'
@@ -78,7 +78,7 @@ test('a list of dates and bytes obeys the laws', slow, () => {
   assertLaws({ name: 'dates', type, edits: value, apply: (items, item) => items.insert(0, item) }, { histories: 8 })
 })
 
-test('damaged messages with dates are refused, or read as other values in their only form', () => {
+test('damaged messages with dates are refused, or decode as other canonical values', () => {
   const bytes = Uint8Array.of(1)
   const wholes: [AnyCrdt, Uint8Array][] = [
     [Note, encode(Note, written([noon(), new Date(-5), bytes]))],
@@ -151,7 +151,7 @@ test('only an object that is a date counts as one', () => {
   expect(() => written(new Timer() as never)).toThrow('Cannot save a Timer. Use a plain object.')
 })
 
-test('an equal date is no change, and anything else is one', () => {
+test('only a different date causes a write', () => {
   const page = pageOf(noon(), noon(), { at: noon() })
   expect(reconcile(Page, page, { inner: { note: noon() }, items: [noon()], rows: { a: { at: noon() } } })[0]).toBe(page)
   for (const [old, next] of [noon().toISOString(), +noon(), {}, new Date(0)].flatMap(other => [

@@ -1,4 +1,4 @@
-// The frame, the limits that callers set, and what a refusal leaves behind.
+// The message header, decoding limits, and the receiver's state after an error.
 
 import { describe, expect, test } from 'vitest'
 import {
@@ -59,7 +59,9 @@ describe('the frame', () => {
     [new ArrayBuffer(20)],
     [new DataView(new ArrayBuffer(20))],
     [{ length: 20 }],
-  ])('refuses what is no Uint8Array: %s', value => expect(() => decode(Tags, value as Uint8Array)).toThrow(DecodeError))
+  ])('refuses input that is not a Uint8Array: %s', value =>
+    expect(() => decode(Tags, value as Uint8Array)).toThrow(DecodeError),
+  )
 
   test('refuses more bytes than sizeMax before it looks at them', () => {
     expectRefused(Tags, bytes, 'limit', { sizeMax: bytes.length - 1 })
@@ -69,7 +71,7 @@ describe('the frame', () => {
 })
 
 describe('limits', () => {
-  test('depthMax bounds values alone, whatever they stand in', () => {
+  test('depthMax counts the nesting of values, not that of their containers', () => {
     const nested = framed(Note, note(...times(5, 7, 1), 0))
     expect(decodeFault(Note, nested, { depthMax: 5 })).toBeUndefined()
     expectRefused(Note, nested, 'limit', { depthMax: 4 })

@@ -1,4 +1,4 @@
-// States with revivals in which numbers are replaced: each is refused, or is canonical and can be merged.
+// Replaces numbers in sequences with undone deletions. Each result is refused, or is canonical and can be merged.
 
 import { type AnyCrdt, DecodeError, type Delta, fromJson, merge, toJson, view } from 'meldkit'
 import { expect, test } from 'vitest'

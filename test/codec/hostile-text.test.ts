@@ -249,7 +249,7 @@ describe('data that expands', () => {
   test.each([
     ['a piece', [8, [['5@a', 2, 'b', 2, 2 ** 26]]]],
     ['tombstones', [2, ['a'], [0], [8 * (2 ** 26 - 1) + 5], [0], [], 0, []]],
-  ])('counts as well where it takes no bytes: %s of 2^26 children of which nothing is known', (_, state) => {
+  ])('counts against the limit even if it takes no bytes: %s of 2^26 empty children', (_, state) => {
     const Votes = list(mvRegister<number>())
     const read = () => fromJson(Votes, { type: 'list1(mvRegister1)', names: 0, writers, state })
     expect(read).toThrow('at most 67108864 nodes')
@@ -281,7 +281,7 @@ describe('data that expands', () => {
     const ninth = bytesOfBody(writer => writer.text('\u00ff'.repeat(64), packer))
     const fault = (() => {
       try {
-        // Units that do not end, packed.
+        // Compressed code units whose last varint is incomplete.
         readerOf([ninth[0]! + 1, ...ninth.slice(1)]).text(packer)
         return undefined
       } catch (error) {

@@ -111,7 +111,7 @@ describe('packing', () => {
     )
   })
 
-  test.each(samples)('is a function of the bytes and leaves them alone: %s', (_, of) => {
+  test.each(samples)('is deterministic and does not mutate its input: %s', (_, of) => {
     const before = of.slice()
     const buffer = new Uint8Array(of.length + 20).fill(1)
     buffer.set(of, 7)
@@ -189,7 +189,7 @@ describe('the parts', () => {
   test.each([
     ['the cheapest', (of: Uint8Array) => optimalParse(of, hashChains(of), new Uint8Array(330).fill(5), 16)],
     ['a quick', greedyParse],
-  ])('%s parse covers the bytes with steps that are true', (_, make) => {
+  ])('%s parse covers the input with valid matches', (_, make) => {
     const of = prose(5000)
     const steps = make(of)
     let at = 0
@@ -202,7 +202,7 @@ describe('the parts', () => {
 })
 
 describe('unpacking', () => {
-  test.each(samples)('refuses every truncation, and anything behind: %s', (_, of) => {
+  test.each(samples)('refuses every truncation, and trailing bytes: %s', (_, of) => {
     const packed = pack(of)
     const isStored = packed[0] === 0
     for (let length = 0; length < packed.length; length++) {
@@ -249,7 +249,7 @@ describe('unpacking', () => {
     expect(padded).toBeGreaterThan(10)
   })
 
-  test('refuses sizes above `sizeMax`, and above what its bytes can unfold to', () => {
+  test('refuses sizes above `sizeMax` or the maximum expansion', () => {
     const of = prose(1000)
     expect(read(pack(of), 1000)).toEqual(of)
     expectRefused(pack(of), 999)
@@ -260,7 +260,7 @@ describe('unpacking', () => {
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(2 ** 20)
   })
 
-  test('lets runs unfold to nearly the bound of 295 times', () => {
+  test('lets runs expand to nearly the bound of 295 times', () => {
     const packed = pack(new Uint8Array(2 ** 20))
     expect(2 ** 20 / packed.length).toBeGreaterThan(250)
     expect(2 ** 20 / packed.length).toBeLessThan(295)

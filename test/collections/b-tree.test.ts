@@ -315,7 +315,7 @@ test('walks go over any range, forwards and backwards, and stay in their version
 })
 
 describe('an editor', () => {
-  test('gives what the same persistent edits give, and leaves the tree that it started from alone', () => {
+  test('matches persistent edits, and leaves the original tree unchanged', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 300 }), edits, (size, history) => {
         const start = deepFreeze(bTree(group, range(size)))
@@ -357,7 +357,7 @@ describe('an editor', () => {
     expect(() => bTreeGet(editor, 0)).toThrow(expect.objectContaining(code))
   })
 
-  test('is no tree: persistent edits of it do not compile', () => {
+  test('is not a tree: persistent edits of it do not compile', () => {
     const editor = bTreeEditor(bTree(sum, [1]))
     // @ts-expect-error: its nodes still change
     expect(bTreeSize(bTreeInsert(editor, 0, 2))).toBe(2)

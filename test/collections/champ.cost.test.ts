@@ -68,7 +68,7 @@ function workOn(keys: readonly string[]): number {
 }
 
 describe('a flood of keys with one hash', () => {
-  test('costs some levels more, not a pile: 2^12 keys take at most five times as many steps as harmless ones', () => {
+  test('only adds levels: 2^12 keys take at most five times as many steps as ordinary ones', () => {
     const colliding = flood(12)
     expect(new Set(colliding).size).toBe(2 ** 12)
     expect(new Set(colliding.map(key => hashKey(key, 0))).size).toBe(1)

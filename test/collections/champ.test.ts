@@ -94,7 +94,7 @@ describe('a champ', () => {
     )
   })
 
-  test('built at once is the map that its entries make one by one', slow, () => {
+  test('built in bulk equals one built entry by entry', slow, () => {
     const floods = [flood(5), doubleFlood(4)]
     const someKeys = fc.oneof(
       fc.uniqueArray(key, { maxLength: 40, comparator: 'SameValueZero' }),
@@ -133,14 +133,14 @@ describe('a champ', () => {
     expect(map.size).toBe(hardKeys.length)
   })
 
-  test('takes -0 for 0', () => {
+  test('treats -0 as 0', () => {
     const map: Numbers = champOf([[-0, 1]])
     expect(champGet(map, 0)).toBe(1)
     expect(champSet(map, 0, 1)).toBe(map)
     expect(champDelete(map, 0).size).toBe(0)
   })
 
-  test('is empty again, as the one empty map, when its last entry goes', () => {
+  test('becomes the shared empty map when its last entry is deleted', () => {
     for (const key of hardKeys) expect(champDelete(champSet(emptyChamp(), key, 1), key)).toBe(emptyChamp())
   })
 

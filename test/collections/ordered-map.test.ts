@@ -38,7 +38,7 @@ test('it is like a Map, in the order in which names were added', () => {
   )
 })
 
-test('to remove what is not there changes nothing', () => {
+test('removing an absent name changes nothing', () => {
   const map = orderedMap<number>().with('ann', 1)
   expect(map.without('bob')).toBe(map)
 })

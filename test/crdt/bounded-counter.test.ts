@@ -1,4 +1,4 @@
-// The bound holds wherever it is looked at: in every replica, every delta, and every merge of some of them.
+// The bound holds in every replica, every delta, and every merge of them.
 
 import fc from 'fast-check'
 import {
@@ -31,7 +31,7 @@ const names = ['alice', 'bob', 'carol']
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 
 describe('the laws, with rights that go from replica to replica', () => {
-  // Names stand in the edits, so replicas cannot be renamed; and what was given away is not undone.
+  // Edits contain replica ids, so replicas cannot be renamed. Transfers are not undone.
   const fitting = laws.filter(({ name }) => name !== 'renaming' && name !== 'inverse')
   const fixture = boundedFixtureTo(['west', 'central', 'east'])
   for (const { name, run } of lawTests(fixture, { histories: byDepth(40, 300, 300), seed, laws: fitting }))
@@ -164,7 +164,7 @@ describe('scenarios', () => {
     })
   })
 
-  test('a spending that arrives before the transfer brings the transfer along', () => {
+  test('a decrement includes the transfer that it depends on', () => {
     const [, sale] = change(Stock, east, stock => stock.decrement(4))
     expect(view(Stock, merge(Stock, replica(Stock, 'north'), sale))).toEqual({ value: 5, rights: { west: 6 } })
     const [, own] = change(Stock, west, stock => stock.decrement(6))

@@ -55,7 +55,7 @@ describe('lwwMap', () => {
     }
   })
 
-  test('of a delete and a set with one stamp that of the larger replica id wins', () => {
+  test('the larger replica id wins between a delete and a set with equal stamps', () => {
     const both = (deleter: Of, setter: Of) => merge(Settings, remove(deleter, 'theme'), set(setter, 'theme', 'light'))
     expect(view(Settings, both(alice, bob)).get('theme')).toBe('light')
     expect(view(Settings, both(bob, alice)).has('theme')).toBe(false)
@@ -98,7 +98,7 @@ describe('lwwMap', () => {
     expect(reconcile(Settings, all, JSON.parse(plain))[0]).toBe(all)
   })
 
-  test('null is a value, and undefined is none', () => {
+  test('null is a value, but undefined is not', () => {
     expect(view(Settings, set(alice, 'theme', null)).get('theme')).toBe(null)
     expect(view(Settings, set(alice, 'theme', null)).has('theme')).toBe(true)
     expect(() => set(alice, 'theme', undefined as unknown as Json)).toThrow(InvariantError)
@@ -255,7 +255,7 @@ describe('mvMap', () => {
 describe.each([
   ['lwwMap', lwwMap<string>(), (edit: never) => (edit as { delete(key: string): void }).delete('x')],
   ['removeWinsSet', removeWinsSet<string>(), (edit: never) => (edit as { remove(key: string): void }).remove('x')],
-] as const)('a map of maps of %s, in which marks of removals are hidden', (name, child, removeX) => {
+] as const)('a map of maps of %s, with hidden tombstones', (name, child, removeX) => {
   const Deep = orMap(orMap(child as ReturnType<typeof lwwMap<string>>))
   const [made] = change(Deep, replica(Deep, 'alice'), deep => {
     const at = deep.at('k').at('j')
@@ -267,7 +267,7 @@ describe.each([
   const [removed] = change(Deep, made, deep => deep.remove('k'))
   const hidden = merge(Deep, marked, removed)
 
-  // The edit of a child makes its key present, and taking a hidden mark away counted as one.
+  // Editing a child makes its key present, and removing a tombstone used to count as an edit.
   test('regression: removing an absent key of an absent map does nothing', () => {
     expect(hidden.state.size).toBe(1)
     expect(view(Deep, hidden).size).toBe(0)

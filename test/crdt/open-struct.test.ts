@@ -81,7 +81,7 @@ describe('programs with and without a field', () => {
     expect(() => fromJson(Before, toJson(After, delta))).toThrow(/"likes"/)
   })
 
-  test('they go on from where the older one stopped once it knows the field', () => {
+  test('resume syncing once the older program is upgraded', () => {
     const [liked] = change(After, fresh, note => note.likes.increment(2))
     const upgraded = replica(After, 'upgraded', decode(After, encode(Before, old)))
     expect(view(After, merge(After, upgraded, liked)).likes).toBe(2)
@@ -166,7 +166,7 @@ describe('in other respects it is a struct', () => {
     expect(() => reconcile(After, note, { tilte: 'x' })).toThrow(InvariantError)
   })
 
-  test('its name is its own: a struct of the same fields does not read it', () => {
+  test('it has its own wire identity, so a struct with the same fields cannot read it', () => {
     const Fixed = struct({ tags: addWinsSet<string>(), title: lwwRegister('') })
     expect(faultOf(Fixed, encode(Before, replica(Before, 'a')))?.code).toBe('type')
   })

@@ -75,7 +75,7 @@ describe('evict', () => {
 })
 
 describe('presentSince', () => {
-  test('is the very view when nothing is older', () => {
+  test('returns the view itself if no entry is older', () => {
     expect(presentSince(Here, both, 1000)).toBe(view(Here, both))
     expect(presentSince(Here, replica(Here, 'carol'), 1000)).toBe(view(Here, replica(Here, 'carol')))
   })
@@ -90,7 +90,7 @@ describe('presentSince', () => {
 })
 
 describe('reconcile', () => {
-  test('fills or empties the own slot, from a map or an object', () => {
+  test("sets or clears the writer's slot, from a map or an object", () => {
     expect(plain(reconciled(alice, { alice: 7 }))).toEqual({ alice: 7 })
     expect(plain(reconciled(both, new Map<string, Json>([['bob', 'b']])))).toEqual({ bob: 'b' })
   })
@@ -106,7 +106,7 @@ describe('reconcile', () => {
 })
 
 describe('undo', () => {
-  test('brings the own slot back, or empties it', () => {
+  test("restores or clears the writer's slot", () => {
     const left = edit(both, here => here.leave())
     expect(plain(undone(left, both, left))).toEqual(plain(both))
     const first = edit(replica(Here, 'carol'), here => here.set(1))

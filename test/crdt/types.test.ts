@@ -86,7 +86,7 @@ describe('a resettable counter', () => {
     expect(view(Unread, merge(Unread, merge(Unread, replica(Unread, 'carol'), resetting), five))).toBe(0)
   })
 
-  test('is reset by two replicas at once as by one', () => {
+  test('treats two concurrent resets like one', () => {
     const carol = merge(Unread, replica(Unread, 'carol'), five)
     const [other] = change(Unread, carol, unread => unread.reset())
     expect(view(Unread, merge(Unread, reset, other))).toBe(0)
@@ -95,7 +95,7 @@ describe('a resettable counter', () => {
     )
   })
 
-  test('counts again, for the undoer, what an undone reset took away', () => {
+  test('restores the cleared amount in the row of the replica that undoes a reset', () => {
     const [more] = change(Unread, reset, unread => unread.increment())
     const back = undone(Unread, more, bob, reset)
     expect(view(Unread, back)).toBe(6)
@@ -164,7 +164,7 @@ describe('a grow-only set', () => {
     expect(toJson(Seen, diff(Seen, more, ab)).state).toEqual(['c'])
   })
 
-  test('refuses what is no scalar, and to lose an element', () => {
+  test('refuses non-scalar elements and removals', () => {
     expect(() => change(Seen, ab, seen => seen.add(Number.NaN))).toThrow(InvariantError)
     expect(() => reconciled(Seen, ab, ['a', 'b'])).toThrow('cannot lose 0')
     expect([...view(Seen, reconciled(Seen, ab, [0, 'a', 'b', 'c']))].sort()).toEqual([0, 'a', 'b', 'c'])

@@ -51,7 +51,7 @@ function turnedOff() {
 }
 
 describe('a compaction', () => {
-  test('drops what lost for good, takes one dot, and shows the same', () => {
+  test('drops losing writes, takes one dot, and keeps the view', () => {
     const { alice } = meeting()
     const [after, delta] = compact(Title, alice, all(alice))
     expect([alice.state.length, after.state.length]).toEqual([2, 1])
@@ -91,7 +91,7 @@ describe('a compaction', () => {
     expect(compact(Tags, tags, all(tags))[0]).toBe(tags)
   })
 
-  test('by two replicas at once is what one of them does', () => {
+  test('by two replicas at once has the effect of one', () => {
     const { alice, bob } = meeting()
     const [ours] = compact(Title, alice, all(alice))
     const [theirs] = compact(Title, bob, all(bob))
@@ -154,9 +154,9 @@ describe('after a compaction', () => {
     expect(view(Flag, on)).toBe(true)
     const there = merge(Flag, bob, enabled)
     expect(view(Flag, there)).toBe(false)
-    // And what bob compacts later does not mend it: to him the enable may be concurrent with the tombstone.
+    // A later compaction by Bob does not help: for him, the enable may be concurrent with the tombstone.
     expect(Flag.compact(there.state, contextOf(all(alice)))).toBe(there.state)
-    // They have seen the same, so no merge mends it either.
+    // Both have seen the same changes, so a merge does not help either.
     expect(merge(Flag, there, on)).toBe(there)
   })
 
@@ -170,7 +170,7 @@ describe('after a compaction', () => {
     expect(view(Pages, merge(Pages, merge(Pages, bob, dropped), removed)).size).toBe(0)
   })
 
-  test('an edit that had seen what was stable, and not the compaction, stands as it would have', () => {
+  test('a concurrent edit that had seen the stable changes keeps its effect', () => {
     const { alice, bob } = turnedOff()
     const [compacted] = compact(Flag, alice, all(alice))
     expect(view(Flag, merge(Flag, compacted, enable(bob)[0]))).toBe(true)
@@ -181,7 +181,7 @@ describe('after a compaction', () => {
   })
 
   test('a returning ex-member keeps its writes and converges, and only the compacted removal is lost', () => {
-    // Carol went away before the flag was turned off, counted as a member no more, and wrote on.
+    // Carol left the group before the flag was turned off, and kept writing.
     const [first] = enable(replica(Flag, 'alice'))
     const away = merge(Flag, replica(Flag, 'carol'), first)
     const [off] = disable(first)

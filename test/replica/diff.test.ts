@@ -98,7 +98,7 @@ describe('a difference', () => {
     )
   })
 
-  test('sends what lies beyond a hole again', () => {
+  test('resends the changes after a gap', () => {
     const { version, deltas } = line(
       tags => tags.add('a'),
       tags => tags.add('b'),

@@ -311,7 +311,7 @@ describe('the laws of a recipe', () => {
     expect(draft(Board, start, board => board)[0]).toBe(start)
   })
 
-  test('of a type whose view is no object returns its new value', () => {
+  test('of a type with a scalar view returns the new value', () => {
     const Likes = pnCounter()
     const [likes] = draft(Likes, replica(Likes, 'a'), likes => likes + 2)
     expect(view(Likes, likes)).toBe(2)
@@ -385,7 +385,7 @@ describe('an assignment writes', () => {
       x.tags.add('u')
     })
     expect(plainOf(view(Todos, two).get('y'))).toEqual(plainOf(view(Todos, two).get('x')))
-    // In a version of their own they are two.
+    // In the next version, the two keys are independent.
     const [three] = draft(Todos, two, todos => void todos.get('y')?.tags.add('only y'))
     expect(plainOf(view(Todos, three).get('x'))).toEqual({ done: true, tags: ['t', 'u'], title: 'jam' })
     const [four] = draft(Todos, three, todos => void todos.get('x')?.tags.add('only x'))
@@ -410,7 +410,7 @@ describe('an assignment writes', () => {
     try {
       wrapper.tags?.add('evil')
     } catch {
-      // Locked is fine as well.
+      // A frozen value is acceptable too.
     }
     const [three] = draft(Todos, two, todos => void (todos.get('x') as { title: string }).title.length)
     expect(three).toBe(two)

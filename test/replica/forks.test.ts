@@ -104,7 +104,7 @@ describe('a fork', () => {
     else expect(merge(Tags, ours, theirs).seen).toEqual(theirs.seen)
   })
 
-  test('regression: is also two changes that differ in nothing but their stamp', () => {
+  test('regression: is found if two changes differ only in their stamp', () => {
     // The hash did not cover the stamp, so they were merged, and the bytes depended on the order.
     const at = (now: number) => change(Likes, replica(Likes, 'a'), likes => likes.increment(), { now })[0]
     expect(hexOf(Likes, merge(Likes, at(1), at(1)))).toBe(hexOf(Likes, at(1)))
@@ -113,14 +113,14 @@ describe('a fork', () => {
   })
 })
 
-describe('no fork', () => {
-  test('is the same change made twice: equal content, equal hash', () => {
+describe('no fork is reported for', () => {
+  test('the same change made twice, which has the same hash', () => {
     const start = add(replica(Tags, 'alice'), 'a')
     const [one, two] = [add(start, 'b'), add(start, 'b')]
     expect(merge(Tags, one, two)).toBe(one)
   })
 
-  test('is a branch: an old version edited under an id of its own', () => {
+  test('a branch: an old version edited under a new id', () => {
     const main = add(replica(Tags, 'main'), 'a')
     const draft = add(branch(Tags, main, 'draft'), 'b')
     const later = add(main, 'c')
@@ -129,7 +129,7 @@ describe('no fork', () => {
     expect(hexOf(Tags, merge(Tags, draft, later))).toBe(hexOf(Tags, both))
   })
 
-  test('is a new incarnation of a writer that was restored from a backup', () => {
+  test('a new incarnation of a writer that was restored from a backup', () => {
     const backup = add(replica(Tags, 'till'), 'a')
     const lost = add(backup, 'sold')
     const restored = add(replica(Tags, replicaId('till', 1), decode(Tags, encode(Tags, backup))), 'again')

@@ -19,7 +19,7 @@ describe('deltas', () => {
     }
   })
 
-  test('may come in groups of any cut', () => {
+  test('may be grouped in any way', () => {
     for (const order of orders(deltas)) {
       for (let cut = 1; cut < order.length; cut++) {
         const group = (part: readonly Delta<typeof Tags>[]) => part.reduce((all, delta) => merge(Tags, all, delta))
@@ -29,7 +29,7 @@ describe('deltas', () => {
     }
   })
 
-  test('that are lost leave a gap, over which later ones are read; sent again, they fill it', () => {
+  test('apply after a lost one, which fills the gap when it is resent', () => {
     const [first, second, third, fourth] = deltas as [
       Delta<typeof Tags>,
       Delta<typeof Tags>,
@@ -95,7 +95,7 @@ describe('a group of deltas', () => {
 
 describe('a removal', () => {
   test('regression: is forgotten once its dot was seen, also where both sides hold it as one object', () => {
-    // The join took two equal references for the answer, and the bytes of the replica were refused when read.
+    // The join skipped identical operands, so the replica's bytes could not be decoded.
     const { deltas } = line(
       tags => ['a', 'b'].forEach(tags.add),
       tags => tags.remove('a'),
@@ -118,7 +118,7 @@ describe('a merge', () => {
     for (const source of [...deltas, version, bob, replica(Tags, 'carol')]) expect(merge(Tags, bob, source)).toBe(bob)
   })
 
-  test('keeps the target the replica that it is', () => {
+  test('keeps the id of the target', () => {
     const { version, deltas } = line(tags => tags.add('a'))
     expect(merge(Tags, replica(Tags, 'bob'), version).id).toBe('bob')
     expect('id' in merge(Tags, deltas[0]!, version)).toBe(false)

@@ -213,7 +213,7 @@ describe('parts that are identical to those of the view', () => {
     expect(view(Counted, after).get('key8')).toBe(view(Counted, before).get('key8'))
     expect(reconcile(Counted, before, view(Counted, before))[0]).toBe(before)
     expect(looks).toBe(1)
-    // So it is for the fields of a struct.
+    // The same holds for the fields of a struct.
     const Pair = struct({ one: child, two: { ...child, facets: facetsOf(Counted.children[0]?.[1] ?? child) } })
     const [pair] = reconcile(Pair, replica(Pair, 'a'), { one: { cell: 1 }, two: { cell: 2 } })
     expect(looks).toBe(2)
@@ -228,7 +228,7 @@ describe('an array of records', () => {
     { id: 'a', title: 'tea', done: true },
     { id: 'b', title: 'jam' },
   ]
-  test('stands for a map when a key is named, which is no field of the child', () => {
+  test('represents a map if `key` is set, and the key is not stored as a field', () => {
     const [one] = reconcile(Rows, replica(Rows, 'x'), rows, { key: 'id' })
     expect(plainOf(view(Rows, one))).toEqual({ a: { done: true, title: 'tea' }, b: { done: false, title: 'jam' } })
     expect(reconcile(Rows, one, [...rows].reverse(), { key: 'id' })[0]).toBe(one)
@@ -283,7 +283,7 @@ describe('keys that every object inherits', () => {
   })
 })
 
-describe('two that reconcile at the same time', () => {
+describe('two replicas that reconcile concurrently', () => {
   test('keep what both changed, part by part', () => {
     const [start] = reconcile(Board, replica(Board, 'alice'), {
       likes: 5,

@@ -175,10 +175,7 @@ export interface Exceptions {
   readonly stamps?: boolean
 }
 
-/**
- * Every replica shows the rows of the model, whole, and in the order that their standing insertions and moves gave
- * them.
- */
+/** Every replica shows the model's complete rows, ordered by the insertions and moves that were not undone. */
 export function rowLaw(of: Rows, rule: RowOptions['onConflict'], { clears, stamps }: Exceptions = {}) {
   const { type } = of
   return fc.property(steps, all => {
@@ -224,7 +221,7 @@ export function rowLaw(of: Rows, rule: RowOptions['onConflict'], { clears, stamp
       const since = [...user.known].filter(one => one.title === title && one !== made && !made.saw.has(one))
       const isShown = titles(user).includes(title)
       const has = (...kinds: string[]) => since.some(one => kinds.includes(one.kind))
-      // Exceptions: a later move stands, and so does what another undo has written. A deleted row is left alone.
+      // Exceptions: later moves and the writes of other undos are kept. A deleted row is not changed.
       if (kind === 'move' && (has('move') || !isShown)) return
       if (kind === 'insert' && (has('undo') || !isShown)) return
       if (clears && has('delete', 'undo')) return
@@ -263,7 +260,7 @@ function checkRows(
   if (sorted(got) !== sorted(expected)) throw new Error(`got ${sorted(got)} expected ${sorted(expected)}`)
 }
 
-/** Two rows stay in the order in which anybody saw them, as long as the same moves of them stand. */
+/** Two rows keep the order that any user saw, as long as the same moves are in effect. */
 function checkOrder(titles: readonly string[], known: ReadonlySet<Change>): void {
   const moves = (among: ReadonlySet<Change>, title: string) =>
     sorted(standing(among, title).flatMap(one => (one.kind === 'move' ? one.letter : [])))

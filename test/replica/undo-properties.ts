@@ -23,7 +23,7 @@ import type { Fixture } from '../arbitraries/model'
 
 type AnyFixture = Fixture<AnyCrdt, unknown>
 
-/** The verbs that are tried. */
+/** The functions under test. */
 export interface UndoVerbs {
   readonly record: typeof record
   readonly undo: typeof undo
@@ -35,9 +35,7 @@ export const undoVerbs: UndoVerbs = { record, undo, redo }
 /** A step of one user who works alone. */
 type AloneStep = { readonly kind: 'edit'; readonly ops: readonly unknown[] } | { readonly kind: 'undo' | 'redo' }
 
-/**
- * Alone, undo and redo walk through the views as they were, at any depth, and a fresh change ends what could be redone.
- */
+/** For a single user, undo and redo restore each earlier view, and a new change clears the redo stack. */
 export function walks(fixture: AnyFixture, verbs: UndoVerbs): fc.IProperty<[readonly AloneStep[]]> {
   const { type } = fixture
   const step: Arbitrary<AloneStep> = fc.oneof(
@@ -57,7 +55,7 @@ export function walks(fixture: AnyFixture, verbs: UndoVerbs): fc.IProperty<[read
       if (one.kind === 'edit') {
         const [next, delta] = change(type, alice, edit => one.ops.forEach(op => fixture.apply(edit, op)))
         if (next === alice || fixture.undoes?.(plain(fixture, alice), plain(fixture, next)) === false) continue
-        // Undo passes over what cannot be seen, so the stops would not be those of `views`.
+        // Undo skips invisible changes, so its steps would not match `views`.
         if (shown(fixture, next) === shown(fixture, alice)) continue
         history = verbs.record(type, history, alice, next)
         alice = next

@@ -40,7 +40,7 @@ const runs = byDepth(10, 100, 20_000)
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 
 describe.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', (_, fixture) => {
-  test('alone, undo and redo walk through the views as they were', slow, () => {
+  test('undo and redo restore each earlier view for a single user', slow, () => {
     fc.assert(walks(fixture, undoVerbs), { numRuns: runs, seed })
   })
 
@@ -59,7 +59,7 @@ describe('a broken undo is caught:', () => {
     expect(fc.check(property as fc.IProperty<unknown>, { numRuns: 1000, seed, endOnFailure: true }).failed).toBe(true)
   })
 
-  test('an amount is taken back that a removal has taken already', () => {
+  test('it subtracts an amount that a deletion has already removed', () => {
     const property = settles(countedBack.type, undoVerbs)
     expect(fc.check(property, { numRuns: 1000, seed, endOnFailure: true }).failed).toBe(true)
   })
@@ -195,7 +195,7 @@ describe('undo after remote edits', () => {
     expect(view(Board, undone.replica).todos.get('t')).toEqual({ done: true, title: 'tea' })
   })
 
-  test('brings a counter back with its sum, of all who counted', () => {
+  test('restores a counter with the sum of all writers', () => {
     const Votes = orMap(pnCounter())
     const bob = does(Votes, user(Votes, 'bob'), votes => votes.at('tea').increment(2))
     let alice = does(Votes, sees(Votes, user(Votes, 'alice'), bob), votes => votes.at('tea').increment(5))
@@ -208,7 +208,7 @@ describe('undo after remote edits', () => {
     expect(view(Votes, deeper.replica).get('tea')).toBe(2)
   })
 
-  test('takes no amount back that a removal has taken', () => {
+  test('does not subtract an amount that a deletion has removed', () => {
     const Votes = orMap(pnCounter())
     let alice = does(Votes, user(Votes, 'alice'), votes => votes.at('tea').increment(5))
     const bob = does(Votes, sees(Votes, user(Votes, 'bob'), alice), votes => votes.remove('tea'))
@@ -216,7 +216,7 @@ describe('undo after remote edits', () => {
     expect(undo(Votes, alice.replica, alice.history).changed).toBe(false)
   })
 
-  test('of a group takes only that part back that a removal has left', () => {
+  test('of a group subtracts only the amount that a deletion has left', () => {
     const Votes = orMap(pnCounter())
     const group = { group: 'votes' }
     let alice = does(Votes, user(Votes, 'alice'), votes => votes.at('tea').increment(5), group)
@@ -297,13 +297,13 @@ describe('a history', () => {
     times.reduce((of, options, i) => does(Title, of, title => title.set(`text ${i}`), options), user(Title, 'alice'))
       .history
 
-  test('joins what is recorded within half a second of the change before', () => {
+  test('groups changes that are at most half a second apart', () => {
     expect(typing([{ now: 0 }, { now: 400 }, { now: 900 }, { now: 1401 }]).undos).toHaveLength(2)
     expect(typing([{ now: 0 }, { now: 400, groupMs: 100 }]).undos).toHaveLength(2)
     expect(typing([undefined, undefined]).undos).toHaveLength(2)
   })
 
-  test('joins what has the name of the newest group, and nothing to a group of another name', () => {
+  test('groups consecutive changes with the same group name', () => {
     const a = { group: 'a' }
     expect(typing([a, a, { group: 'b' }, a, { now: 0 }, { now: 0, group: 'a' }]).undos).toHaveLength(5)
   })

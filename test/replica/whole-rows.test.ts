@@ -154,13 +154,13 @@ describe.each(Object.entries(containers))('%s', (_, make) => {
     expect([isKept(stamp - 1), isKept(stamp)]).toEqual([true, false])
   })
 
-  test('a full store takes a deletion for a removal', () => {
+  test('a full store still accepts a deletion', () => {
     const rows = make(keep)
     const [, { state }] = change(rows.type, story(rows).alice, edit => rows.delete(edit as never, 0, 'milk'))
     expect(removesOnly(writer => rows.type.write(writer, state))).toBe(true)
   })
 
-  test('marks cost no bytes per typed letter', () => {
+  test('marks cost no bytes per typed character', () => {
     const [marked, plain] = [make(keep), make()].map(rows => {
       let { alice, edit } = story(rows)
       for (let i = 1; i < 200; i++) alice = edit(alice, all => rows.at(all as never, 0, 'milk').note.insert(i, 'a'))

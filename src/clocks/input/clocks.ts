@@ -23,9 +23,8 @@ import {
   refuseClock,
 } from './scalars'
 
-// Reads the two trees of an interval tree stamp, and brings them into normal form.
-//
-// Trees that are already normal are returned as they are, and their large subtrees are checked only once.
+// Interval trees are brought into normal form. Trees that are already normal are returned unchanged, and their large
+// subtrees are checked only once.
 
 const itcName = 'Interval tree clock'
 

@@ -27,7 +27,7 @@ import {
 interface MapKind<Value> {
   /** The name that starts error messages. */
   readonly name: string
-  /** The remedy for an input that is no map at all. */
+  /** The advice in the error for an input that is not a map. */
   readonly remedy: string
   /** Returns true if a value needs no conversion. */
   isValid(value: unknown): boolean
@@ -183,7 +183,7 @@ export const vectorClockInput = /* @__PURE__ */ vectorReader('Vector clock', 've
 /** Reads the arguments of functions such as `joinVersions`, which also accept the larger counters of vector clocks. */
 export const vectorInput = /* @__PURE__ */ vectorReader('Version vector', 'versionVectorFromJson')
 
-/** Its `copy` also requires that each counter is that of a dot. */
+/** Reads a stored version vector. Its `copy` also rejects counters above `counterMax`. */
 export const storedVersionInput = /* @__PURE__ */ vectorReader(
   'Version vector',
   'versionVectorFromJson',

@@ -1,5 +1,5 @@
 /**
- * Pure state machines, and the events and effects that those of a node use.
+ * Pure state machines, and the events and effects of a node's protocol.
  *
  * A protocol creates one machine per node. The runtime or the simulator turns messages, timers, disk results and
  * requests into events, and executes the effects in order. Each event carries two clocks and a random number. No event
@@ -8,11 +8,8 @@
 
 import type { OperationId, Outcome } from './outcome'
 
-// A protocol as a pure state machine.
-//
-// Time, random numbers and messages arrive in events. Sends, timers and replies are returned as effects. So steps can
-// be replayed and simulated, and production runs the same code as the simulator. The store or the simulator executes
-// the effects.
+// All input arrives in events, and all output is returned as effects. So steps can be replayed, and production runs the
+// same code as the simulator.
 
 /** The result of a step: the next state, and the effects to execute in order. */
 export interface Step<State, Effect> {

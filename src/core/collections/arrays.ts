@@ -38,10 +38,9 @@ export function sameItems(a: readonly unknown[], b: readonly unknown[]): boolean
   return true
 }
 
-// Derives the next version of a plain array from the last one, for views that must be real arrays.
+// Views that must be real arrays are patched from their previous version.
 //
-// The engine copies the array in a few nanoseconds per item. Computing every item again takes some hundred times as
-// long.
+// The engine copies an array in a few nanoseconds per item. Recomputing every item takes about a hundred times as long.
 
 /**
  * One item that differs, with its index in the old array and in the new one. An index is -1 where the item is absent.

@@ -21,7 +21,7 @@ export interface Measure<Item, Sum> {
   readonly minus?: (sum: Sum, part: Sum) => Sum
 }
 
-/** A node of a `BTree`: a leaf (height 0, no `children`) or an inner node (no `items`). */
+/** A node of a `BTree`: a leaf (height 0, no `kids`) or an inner node (no `items`). */
 export interface BTreeNode<Item, Sum> {
   readonly height: number
   readonly items: readonly Item[]

@@ -14,7 +14,7 @@ export interface ArraySource<Item> {
   chunks(visit: (items: readonly Item[]) => void): void
 }
 
-/** The key under which an array returns its tag. It is no property, so copies and comparisons do not see it. */
+/** The key under which an array returns its tag. It is not a real property, so copies and comparisons ignore it. */
 export const tagKey: unique symbol = /* @__PURE__ */ Symbol()
 
 export function lazyArray<Item>(source: ArraySource<Item>, tag?: unknown): readonly Item[] {
