@@ -1,4 +1,4 @@
-// Broken types and broken verbs: the law kit catches each of them, and each law catches at least one.
+// The laws catch every deliberately broken type or operation, and each law catches at least one.
 // @module-tag slow
 
 import { checkLaws, type Law, laws } from 'meldkit/laws'
@@ -12,11 +12,11 @@ const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
 const caught = new Map<string, readonly string[]>()
 type Subject = (typeof mutants)[number]['subject']
 
-/** Which of some laws a subject breaks within so many histories; the search ends when it breaks them all. */
+/** Returns the laws that a subject violates within a number of histories. Stops once all are violated. */
 const brokenBy = (subject: Subject, among: readonly Law[], histories: number): readonly string[] =>
   checkLaws(subject, { histories, seed, shrink: false, laws: among }).issues.map(issue => issue.law)
 
-describe('every mutant is caught by the law that is there for it', () => {
+describe('every mutant is caught by its expected law', () => {
   test.each(mutants.map(mutant => [mutant.name, mutant] as const))(
     '%s',
     (name, { subject, caughtBy }) => {

@@ -1,4 +1,4 @@
-// The other counters: one that only grows, one that can be reset, one with a bound.
+// Fixtures for grow-only, resettable and bounded counters.
 
 import fc from 'fast-check'
 import {
@@ -12,7 +12,7 @@ import {
 import type { Write } from 'meldkit/laws'
 import { acting, type Fixture, fixture, type Model, seenBy, unseenBy } from './model'
 
-/** How far to move, down when negative; or back to zero. */
+/** A signed amount to add, or a reset. */
 export type ResettableOp = number | 'reset'
 
 const growing: Model<number> = {
@@ -61,7 +61,7 @@ export const resettableFixture: Fixture<ResettableCounter, ResettableOp> = fixtu
   model: resettable,
 })
 
-/** A grant is an increment for another replica: both at once, since histories are too short to meet them apart. */
+/** A grant combines an increment and a transfer, because random histories are too short to produce both. */
 export type BoundedOp =
   | { readonly kind: 'increment' | 'decrement'; readonly by: number }
   | { readonly kind: 'transfer' | 'grant'; readonly to: string; readonly by: number }
@@ -144,5 +144,5 @@ export function boundedFixtureTo(names: readonly string[]): Fixture<BoundedCount
   })
 }
 
-/** Rights go to a replica that is not of the history, so that the laws may rename those that are. */
+/** Rights go to an outside replica, so that the laws can rename the replicas of the history. */
 export const boundedFixture = boundedFixtureTo([outsider])

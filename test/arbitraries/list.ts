@@ -145,7 +145,7 @@ function listOfModel<ChildOp>(child: Model<ChildOp>): Model<ListOfOp<ChildOp>> {
   }
 }
 
-/** The index of an element, where there is any. */
+/** Returns the index of an element in a non-empty list. */
 function itemAt(length: number, op: { readonly at: number }): number {
   return Math.min(rangeOfEdit(length, op).index, length - 1)
 }

@@ -1,4 +1,4 @@
-// Maps of plain values: per key the last write, a delete being one; and per key all concurrent writes.
+// Fixtures for last-writer-wins and multi-value maps.
 
 import fc, { type Arbitrary } from 'fast-check'
 import { type Json, type LwwMap, lwwMap, type MvMap, mvMap } from 'meldkit'
@@ -45,7 +45,7 @@ const parts = {
     op.kind === 'set' ? `${op.key} = ${op.value}` : op.kind === 'delete' ? `delete ${op.key}` : 'clear',
 }
 
-/** A plain object of what `valueAt` gives; undefined leaves a key out. */
+/** Builds an object from the results of `valueAt`, without the undefined ones. */
 function objectOf(valueAt: (key: string) => unknown): object {
   const present = keys.map(key => [key, valueAt(key)] as const).filter(([, found]) => found !== undefined)
   return Object.fromEntries(present)

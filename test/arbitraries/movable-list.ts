@@ -100,7 +100,7 @@ export function movableOfFixture<Child extends AnyCausalCrdt, ChildOp>(
   })
 }
 
-/** The index of an element, where there is any. */
+/** Returns the index of an element in a non-empty list. */
 function itemAt(length: number, twelfths: number): number {
   return Math.min(rangeOfEdit(length, { at: twelfths }).index, length - 1)
 }

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { type PnCounter, pnCounter } from 'meldkit'
 import { acting, type Fixture, fixture, type Model } from './model'
 
-/** How far to move, down when negative. */
+/** A signed amount to add. */
 export type CounterOp = number
 
 const model: Model<CounterOp> = {

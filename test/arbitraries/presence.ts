@@ -18,7 +18,7 @@ const model: Model<PresenceOp> = {
   alive: writes => shown(writes).length > 0,
 }
 
-/** The sets that their writer has neither replaced nor left, and nobody evicted who had seen them. */
+/** Returns the writes that no later set, leave or eviction has removed. */
 function shown(writes: readonly W[]): readonly W[] {
   return writes.filter(write => {
     if (write.op.kind !== 'set') return false

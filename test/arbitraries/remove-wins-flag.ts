@@ -26,7 +26,7 @@ const flag = dotFunType<boolean, boolean, RemoveWinsFlagEdit>({
   readValue: reader => reader.value() as boolean,
   compact(state, horizon) {
     const live = liveEntries(state)
-    // Tombstones go when everything beside them is stable: an enable that is not may be concurrent with them.
+    // Tombstones are dropped only once all entries are stable, because an unstable enable may be concurrent with them.
     const isStable = live.every(({ id, counter }) => hasSeen(horizon, id, counter))
     return isStable && live.length > 0 && !isOn(state) ? state.filter(entry => !isLive(entry)) : state
   },

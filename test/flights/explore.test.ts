@@ -12,7 +12,7 @@ const steps = tour(parsed.flights.slice(0, 400), readRegions())
 
 describe('the tour', () => {
   test.each(steps.map((step, i) => [`${i + 1}. ${step.title}`, step] as const))(
-    '%s: is right',
+    '%s: matches plain JavaScript',
     (_, { shown, isRight }) => {
       expect(shown.length).toBeGreaterThan(0)
       expect(isRight).toBe(true)
@@ -30,7 +30,7 @@ describe('the tour', () => {
   })
 })
 
-test('is asked for by an option without a value', () => {
+test('is enabled by a flag', () => {
   expect(parseArguments(['--explore'])).toEqual({ kind: 'explore', input: undefined, seed: undefined })
   expect(parseArguments(['--explore', '--input', 'a.json'])).toMatchObject({ kind: 'explore', input: 'a.json' })
   expect(parseArguments(['--input', 'a.json', '--explore'])).toMatchObject({ kind: 'explore', input: 'a.json' })

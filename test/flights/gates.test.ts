@@ -28,7 +28,7 @@ const book = (swapped?: Swapped) =>
 
 const patience = { timeout: 300_000 }
 
-test('no gate is held twice; the side that is cut off gets no answer, and is answered again after it', {
+test('no gate is held twice, and a partitioned replica gets answers only after it reconnects', {
   ...slow,
   ...patience,
 }, async () => {

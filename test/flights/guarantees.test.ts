@@ -1,4 +1,4 @@
-// The checks of the flights' bounded, session and quorum data, each with replicas that do not keep what they promise.
+// The checks of bounded, session and quorum fields must detect replicas that violate these guarantees.
 
 import { expect, test } from 'vitest'
 import { figuresOf } from '../../examples/flights/figures'
@@ -19,7 +19,7 @@ test('a fresh read that lacks a write older than the bound is detected', () => {
   expect(result()).toEqual({ missing: [] })
   read('east', 1, [7], { kind: 'fresh', atMs: 3100 })
   expect(result().missing).toEqual([])
-  // After a death it has to be there again.
+  // The write must also be visible after a crash.
   read('east', 2, [], { kind: 'fresh', atMs: 3200 })
   expect(result().missing).toEqual(['east lacked batch 7'])
 })

@@ -1,4 +1,4 @@
-// Three replicas in one process, connected by a hub, with disks in memory: the world of the tests that are fast.
+// A fast test setup: three replicas in one process, with an in-memory network and storage.
 
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import type { Storage, StoreOptions, Transport } from 'meldkit/store'
@@ -95,7 +95,7 @@ export function inProcess(regionOf: RegionOf, swapped: Swapped = {}): MakeWorld 
   }
 }
 
-/** A transport that can be pulled out, as the death of a process does. */
+/** A transport that can be disconnected abruptly, to simulate a crash. */
 function plugOf(
   transport: Transport,
   isDead: () => boolean,

@@ -117,7 +117,7 @@ describe('traffic', () => {
     expect(doneOf(flight, (flight.at + landedAt(flight)) / 2)).toBe(500)
   })
 
-  test('it is followed by the region in whose air it is', () => {
+  test('a flight is tracked by the region that it is flying over', () => {
     const spots = { A: { x: 0, y: 0, longitude: -120 }, B: { x: 9, y: 0, longitude: -70 } }
     const across = { ...flight, origin: 'A', destination: 'B' }
     const traffic = trafficOf([across], regionOf, spots)

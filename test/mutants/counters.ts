@@ -141,7 +141,7 @@ export const counterMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'enable that enables for good',
+    'two disables that cancel out',
     'The flag shows on as soon as one of two concurrent disables is taken away.',
     'oracle',
     broken(disableFixture, () => ({ view: (state: DotSet) => state.length !== 1 })),

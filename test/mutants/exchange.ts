@@ -16,7 +16,7 @@ export const exchangeMutants: readonly Mutant[] = [
     broken(flagFixture, type => ({ since: (newer, older, gap) => liveEntries(type.since(newer, older, gap)) })),
   ),
   mutant(
-    'difference of everything',
+    'diff that sends the whole state',
     'A diff always holds the whole state, so every exchange costs as much as the first.',
     'diff is minimal',
     broken(latticeFixtures.union, () => ({ since: newer => newer })),

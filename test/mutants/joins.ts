@@ -56,7 +56,7 @@ export const joinMutants: readonly Mutant[] = [
     })),
   ),
   mutant(
-    'bottom swallows',
+    'empty state that wins every join',
     'Joined into bottom everything is bottom, so an empty replica stays empty.',
     'bottom',
     broken(setFixture, type => ({

@@ -124,7 +124,7 @@ export const meaningMutants: readonly Mutant[] = [
     broken(mvFixture, () => ({ compact: (state: DotFun<number>) => state.slice(1) })),
   ),
   mutant(
-    'reasons out of thin air',
+    'why that reports unknown writes',
     'An explanation names the dot after the one that it means.',
     'reasons',
     brokenFacets(mvFixture, () => ({

@@ -23,7 +23,7 @@ type Lengths = CausalLengthSetState<SetElement>
 
 export const setMutants: readonly Mutant[] = [
   mutant(
-    'ban of an absent element ignored',
+    'removal of an absent element ignored',
     'A remove-wins set removes only present elements, so an early ban loses to a concurrent invitation.',
     'oracle',
     broken(removeWinsSetFixture, type => ({

@@ -80,7 +80,7 @@ function fraction(before: Position, after: Position | undefined, ...[id, counter
   return [makeStep('number' as Op['id'], middle, false, middle), makeStep(id, counter, false, counter)]
 }
 
-/** Of what is stable it keeps the latest move of each node, whether that took effect or not. */
+/** Keeps the latest stable move of each node, even if that move was skipped. */
 function compactToLatest(type: Tree<ReturnType<typeof lwwRegister>>): Partial<typeof type> {
   return {
     compact(state, horizon) {
@@ -112,7 +112,7 @@ export const treeMutants: readonly Mutant[] = [
     by({ replay: withoutRedo }),
   ),
   mutant(
-    'siblings by numbers',
+    'siblings ordered by fractional indices',
     'A node gets a number between those of its neighbours, so two rows made at the same time are shuffled together.',
     'oracle',
     by({ between: fraction }),

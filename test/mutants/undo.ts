@@ -35,7 +35,7 @@ function undoMutant<T extends AnyCrdt, Op>(
   }
 }
 
-/** A counter whose undo counts the difference back, standing or not. */
+/** A counter whose undo subtracts the amount, even if a reset has already cleared it. */
 export const countedBack = brokenFacets(counterFixture, type => ({
   inverse(scope, before, after) {
     const by = type.view(after) - type.view(before)

@@ -1,4 +1,4 @@
-// Faults of values: something is changed in place, remembered wrongly, or written in a form that is not the only one.
+// Faults of values: mutation in place, stale caches, and non-canonical encodings.
 
 import {
   type AddWinsSetState,

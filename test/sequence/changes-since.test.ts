@@ -56,7 +56,7 @@ function answers(answering: Page, seed: number): string[] {
 
 const FromPast: Page = { ...Page, selects: false }
 
-test('texts and lists answer as from their past states', slow, () => {
+test('looking changes up by dot equals a diff against the past state, for texts and lists', slow, () => {
   for (let seed = 1; seed <= byDepth(20, 200, 5_000); seed++)
     expect(answers(Page, seed), `seed ${seed}`).toEqual(answers(FromPast, seed))
 })

@@ -1,4 +1,4 @@
-// Long texts and lists in parts: joined in any order they are the whole again, byte by byte.
+// Long texts and lists are split into parts. Joining those in any order restores the same bytes.
 
 import { type AnyCrdt, type Delta, encode } from 'meldkit'
 import { expect, test } from 'vitest'

@@ -20,7 +20,7 @@ function expectRead(version: Delta<Text>): void {
 const isTried = (n: number) => isDeep || n < 10 || [0, 1, 15].includes(n % 16)
 
 describe('deletions', () => {
-  test('of one writer are read, whatever their number', () => {
+  test('of a writer’s own text round-trip, for any count', () => {
     let [alice] = change(Note, replica(Note, 'alice'), edit => edit.insert(0, 'x'.repeat(300)))
     for (let n = 1; n <= 130; n++) {
       // Apart, so that each is an entry of its own.
@@ -29,7 +29,7 @@ describe('deletions', () => {
     }
   })
 
-  test('of what another writer wrote are read, whatever their number', () => {
+  test('of another writer’s text round-trip, for any count', () => {
     const [alice] = change(Note, replica(Note, 'alice'), edit => edit.insert(0, 'x'.repeat(300)))
     let bob = merge(Note, replica(Note, 'bob'), alice)
     for (let n = 1; n <= 130; n++) {

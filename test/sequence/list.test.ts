@@ -146,7 +146,7 @@ describe('the view', () => {
     const [old, now] = [view(Todos, before), view(Todos, after)]
     expect([now[0] === old[0], now[1] === old[1], now[2] === old[2]]).toEqual([true, false, true])
     expect([...now][2]).toBe(old[2])
-    // As it was, although the new version shares nearly all of it.
+    // The old view is unchanged, although the new version shares nearly all of it.
     expect(old[1]?.title).toBe('b')
   })
 

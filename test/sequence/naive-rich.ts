@@ -26,7 +26,7 @@ export interface NaiveMark {
   /** Undefined for the start of the text, and for its end. */
   readonly start: NaiveAnchor | undefined
   readonly end: NaiveAnchor | undefined
-  /** By which one wins: stamp, writer, number of the operation. */
+  /** Decides the winner: timestamp, then writer, then the number of the operation. */
   readonly rank: readonly [number, string, number]
 }
 

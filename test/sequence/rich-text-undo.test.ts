@@ -35,7 +35,7 @@ test('undoing all changes shows the first view again, and redoing them the last 
   )
 })
 
-test('undoing all that one did while another wrote leaves the letters of the other', () => {
+test('undoing all of one writer’s changes keeps the other writer’s characters', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), richEdits), { maxLength: 10 }), steps => {
       let alice = replica(Note, 'alice')

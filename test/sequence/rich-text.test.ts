@@ -150,7 +150,7 @@ describe('where marks end', () => {
   })
 })
 
-describe('verbs', () => {
+describe('undo, reconcile and other operations', () => {
   test('undo removes and restores a mark, and keeps later marks of other writers', () => {
     const base = edited(start('alice', 'abcdef'), edit => edit.mark(0, 3, 'colour', 'red'))
     const after = edited(base, edit => edit.mark(1, 5, 'colour', 'blue'))
@@ -252,7 +252,7 @@ describe('verbs', () => {
     })
   })
 
-  test('as a delta of Quill', () => {
+  test('converts to a Quill delta', () => {
     const note = edited(start('alice', 'ab'), edit => edit.mark(0, 1, 'link', 'u'))
     expect(quillOf(view(Note, note))).toEqual([{ insert: 'a', attributes: { link: 'u' } }, { insert: 'b' }])
   })

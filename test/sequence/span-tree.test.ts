@@ -147,7 +147,7 @@ describe('a tree of spans', () => {
         root = path.root
       }
       expect(root.visible).toBe(32_000)
-      // Nodes are at least half full, so 16 to the power of 4 are more.
+      // Nodes are at least half full, and 16 ** 4 exceeds 32,000.
       expect(root.height).toBeLessThanOrEqual(3)
     }
   })

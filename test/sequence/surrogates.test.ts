@@ -98,7 +98,7 @@ describe('two characters that share a surrogate', () => {
   })
 })
 
-/** Any call of any mutator, at any index: halves, letters and indices between them included. */
+/** A call of any edit method at any index, including lone surrogates and indices inside a pair. */
 interface Call {
   readonly writer: number
   readonly index: number
@@ -122,7 +122,7 @@ const calls: Arbitrary<readonly Call[]> = fc.array(
   { minLength: 1, maxLength: 25, size: 'max' },
 )
 
-/** All versions and deltas that come of some calls by three writers. */
+/** Returns all versions and deltas that the calls of three writers produce. */
 function made(given: readonly Call[]) {
   const writers = ['bob', 'alice', 'carol'].map(id => replica(Text, id))
   const versions: Replica<Text>[] = []

@@ -68,13 +68,13 @@ describe('a session of typing with slips, jumps and pastes', () => {
   const { keys, endContent } = readTrace()
   const patches = patchesOf(keys)
 
-  test('is what the typist does from its seed', () => {
+  test('matches the output of the seeded generator', () => {
     expect({ keys, endContent }).toEqual(typing(1, 2000))
     expect(patches.length).toBeGreaterThanOrEqual(2000)
     expect(patches.reduce(applyPatch, '')).toBe(endContent)
   })
 
-  test('ends in its text, typed and received', () => {
+  test('produces the expected text for the writer and a receiver', () => {
     const ends = retype(
       patches.map(patch => ({ patches: [patch] })),
       3,
@@ -98,13 +98,16 @@ describe('a session of typing with slips, jumps and pastes', () => {
 })
 
 describe.skipIf(!isHere)('real sessions of one writer', () => {
-  test.each(['rustcode', 'seph-blog1', 'automerge-paper'])('%s ends in its text, typed and received', name => {
-    const { txns, endContent } = begun(read(`sequential/${name}`))
-    const ends = retype(txns, 100)
-    for (const end of ends) expect(view(Text, end)).toBe(endContent)
-    same(ends[0]!, ends[1]!)
-    expect(view(Text, decode(Text, encode(Text, ends[0]!)))).toBe(endContent)
-  })
+  test.each(['rustcode', 'seph-blog1', 'automerge-paper'])(
+    '%s produces the expected text for the writer and a receiver',
+    name => {
+      const { txns, endContent } = begun(read(`sequential/${name}`))
+      const ends = retype(txns, 100)
+      for (const end of ends) expect(view(Text, end)).toBe(endContent)
+      same(ends[0]!, ends[1]!)
+      expect(view(Text, decode(Text, encode(Text, ends[0]!)))).toBe(endContent)
+    },
+  )
 })
 
 // Each version is merged from those it builds on, which takes long.

@@ -122,7 +122,7 @@ test('concurrent series at one position do not interleave, in any order of inser
       const meet = () => {
         versions = versions.map(version => versions.reduce((into, other) => merge(Rows, into, other), version))
       }
-      // Something to stand beside, made by all at the same time, some of it moved or deleted since.
+      // Existing siblings, created concurrently. Some have since been moved or deleted.
       for (const [writer, made, where] of before) {
         const version = versions[writer] as Version
         const length = view(Rows, version).roots.length

@@ -103,7 +103,7 @@ describe('moves', () => {
     expect(shown(nested)).toBe(before)
   })
 
-  test('to where a node stands do nothing, and take no dot', () => {
+  test('to the current position do nothing, and take no dot', () => {
     expect(edit(start, (outline, id) => outline.move(id('b'), null, 1))).toBe(start)
   })
 
@@ -139,7 +139,8 @@ describe('deletions', () => {
   })
 
   test('make a move possible that was skipped when it was first seen', () => {
-    // Alice puts a below b. Bob, later and without knowing, puts b below a: a circle, so his move does nothing.
+    // Alice puts a below b. Bob concurrently puts b below a. His move is later and would form a cycle, so it is
+    // skipped.
     const one = edit(start, (outline, id) => outline.move(id('a'), id('b')))
     const later = edit(bob, (outline, id) => outline.move(id('c'), null, 0))
     const other = edit(later, (outline, id) => outline.move(id('b'), id('a')))
@@ -251,7 +252,7 @@ describe('reconciling', () => {
     expect(shown(turned)).toBe('c(b(a))')
   })
 
-  test('with the view does nothing, and refuses what is no forest', () => {
+  test('does nothing for the current value, and rejects invalid nodes', () => {
     expect(reconcile(Outline, start, view(Outline, start))[0]).toBe(start)
     const [a] = view(Outline, start).roots.map(node => node.id)
     for (const wrong of [7, null, {}, { roots: 1 }, [7], [{ id: 'x' }], [{ id: a }, { id: a }], [{ children: 1 }]])

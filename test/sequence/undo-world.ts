@@ -1,6 +1,5 @@
-// Seeded histories of three replicas that edit, undo and redo a sequence, beside a model that knows nothing of
-// revocations: an undo switches changes off, a redo switches them on, and the document is what the changes that are on
-// make of it.
+// Seeded histories of three replicas that edit, undo and redo a sequence. In the model, an undo disables a change, a
+// redo enables it, and the document is the result of all enabled changes.
 
 import { deepStrictEqual } from 'node:assert'
 import {
@@ -49,7 +48,7 @@ interface Event {
   readonly isOn: boolean
 }
 
-/** A seeded die. */
+/** A seeded random number generator. */
 export function dieOf(seed: number): Roll {
   let random = randomFrom(seed)
   return below => {

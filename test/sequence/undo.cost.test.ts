@@ -1,4 +1,4 @@
-// Undo costs what the change touched, counted in ranges.
+// The cost of an undo grows with the number of ranges that the change touched.
 // @module-tag slow
 
 import {

@@ -39,8 +39,7 @@ import { checkDepth, documentIn } from './access'
 import { storedNode, treeOf, withoutNulls } from './block-operations'
 import { difference } from './difference'
 
-// Reads what the editor bindings of Yjs store as blocks: a `Y.XmlFragment` of ProseMirror or Tiptap, and a `Y.Text` of
-// Quill.
+// Converts a `Y.XmlFragment` of ProseMirror or Tiptap, or a `Y.Text` of Quill, to blocks.
 
 type Op = { readonly insert: unknown; readonly attributes?: Values }
 

@@ -87,7 +87,7 @@ export interface ElementRules<C extends Content> {
   since(newer: C, older: C | null | undefined, gap: Gap): C | undefined
   /** Returns `length` empty children. */
   blank(length: number): C
-  /** Returns the patches that clear what these wrote, except for elements that are `deleted` anyway. */
+  /** Returns the patches that clear the content of `patches`, except in `deleted` elements. */
   clearPatches(patches: readonly Patch[], deleted: CausalContext): readonly Patch[]
   writePatches(writer: Writer, patches: readonly Patch[]): void
   readPatches(reader: Reader): readonly Patch[]

@@ -41,7 +41,7 @@ interface Progress {
 
 const start: Progress = { writerLog: 0, counter: 1, piece: 0, offset: 0 }
 
-/** A sequence counts as tangled if its writers have fewer visible elements than this on average. */
+/** A sequence is "tangled" (its writers' edits are finely interleaved) below this many visible elements per writer. */
 const tangledMax = 64
 
 /** Splits a text. A unit of text counts as a fraction of a map entry. */

@@ -166,7 +166,7 @@ export function missingDeletions(ours: DeleteLog, theirs: DeleteLog): readonly D
 
 /** Adds a deletion in any order. Dots that the log already has are ignored. O(log n). */
 export function addDeletion(log: DeleteLog, deletion: Deletion): DeleteLog {
-  // An entry of several dots may have to give its first one to the entry right before it.
+  // The first dot of a longer entry may belong to the adjacent previous entry, which `pushDeletion` does not handle.
   if (deletion.counter > lastDot(log) + Number(deletion.dots > 1)) return pushDeletion(log, deletion)
   return missingDeletions(log, { closed: none.closed, last: deletion }).reduce(withMissing, log)
 }

@@ -100,7 +100,7 @@ export function partOfRevival<C extends Content>(revival: Revival<C>, from: numb
   return { ...revival, counter: from, length: to - from + 1, content: part }
 }
 
-/** The index of the first revival that reaches an element, or lies behind it. */
+/** Returns the index of the first revival that contains or follows an element. */
 function indexReaching(revivals: Revivals<unknown>, id: ReplicaId, counter: number): number {
   return countLeading(revivals, revival => (revival.id === id ? lastOf(revival) < counter : revival.id < id))
 }
@@ -152,8 +152,8 @@ export function unsharedRevivals<C>(revivals: Revivals<C>, others: Revivals<C>):
 }
 
 /**
- * The join, canonical for a floor; `a` itself if `b` adds nothing. Looks only at the part of `a` between the ends of
- * `b`.
+ * Joins two lists into the canonical form for a floor. Returns `a` itself if `b` adds nothing. Reads only the part of
+ * `a` that `b` spans.
  */
 export function joinRevivals<C extends Content>(
   a: Revivals<C>,
@@ -214,7 +214,7 @@ function merged<C extends Content>(parts: Revivals<C>): Revival<C>[] {
   })
 }
 
-/** Returns true if both have the same ranges with the same facts. */
+/** Returns true if both have the same ranges, flags and revocations. */
 export function sameRevivals<C>(a: Revivals<C>, b: Revivals<C>): boolean {
   return sameItems(a, b, (x, y) => compareDots(x, y) === 0 && x.length === y.length && sameRecords(x, y))
 }

@@ -49,7 +49,10 @@ import { walkPair } from './walk'
 // edited would need a new summary for each version. So a part gets one only after a number of searches in proportion to
 // its size.
 
-/** The summary of a part, or a countdown to it: it starts at the number of leaves, and each search pays for four. */
+/**
+ * The summary of a part, or a countdown until it is built. That starts at the number of leaves, and each search
+ * subtracts four.
+ */
 const summaries = /* @__PURE__ */ new WeakMap<object, CausalContext | number>()
 
 function leavesIn(node: Sorted<Deletion>): number {

@@ -27,7 +27,7 @@ export interface Run {
   readonly parent: Run | null
   readonly parentOffset: number
   readonly side: Side
-  /** Its rank among the children of its parent run. See {@link slotOf}. */
+  /** The sort key among the children of its parent run. See {@link slotOf}. */
   readonly slot: number
   readonly depth: number
   readonly jump: Run | null

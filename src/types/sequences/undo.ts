@@ -116,7 +116,7 @@ function lastPresent<C extends Content>(
 /** An undo history remembers no more copies than this. */
 const rememberedCopiesMax = 0x8000
 
-/** Inserts a copy of a span behind an element. Returns the dot of its first element. */
+/** Inserts a copy of a span after an element. Returns the dot of its first element. */
 function copy<C extends Content>(
   scope: Scope<SequenceState<C>>,
   span: Span<C>,
@@ -299,7 +299,7 @@ function deleteElements<C extends Content>(
   children: ChildUndo<C> | undefined,
 ): void {
   let found: CollectedDots
-  // Children and copies need a look at each element. The rest is deleted by range.
+  // Nested CRDTs and copies are checked one by one. All other elements are deleted by range.
   const singles = children ? elements : visitPlaced(scope.peek(), elements)
   eachDotRange(singles, (id, from, to) => {
     for (let counter = from; counter <= to; counter++) {

@@ -43,7 +43,7 @@ export function rebaseCounter(
 
 const isReset = (delta: CounterState): boolean => !everyReplica(delta, row => row.baseAt === 0)
 
-/** Returns true if a delta only counts, in rows that some rejected changes have not touched. It needs no rebase. */
+/** Returns true if a delta has no reset, and shares no row with the rejected changes. It then needs no rebase. */
 export const countsApart = (delta: CounterState, rejected: CounterState): boolean =>
   !isReset(delta) && everyReplica(delta, (_, id) => getOf(rejected, id) === undefined)
 

@@ -37,8 +37,8 @@ export function rebaseDotStore(type: AnyCrdt, delta: Store, was: Store, now: Sto
 }
 
 /**
- * Returns one entry with the value of each copy. A rejected undo restores copies, and removing those means the
- * originals.
+ * Finds the original of each copy by its value. A rejected undo restores copies, so removing one must remove its
+ * original.
  */
 function originalsOf(copies: Store, entries: Store): Store {
   const left = [...copies]

@@ -1,8 +1,7 @@
 /**
- * Finds the building blocks that a type is made of, and walks through products and dot maps.
+ * Detects the building blocks of a type, and walks through products (tuples of CRDTs) and dot maps.
  *
- * It looks at the members that the blocks bring, which survive spreading. So a custom type is treated like a built-in
- * one, whatever its tag.
+ * It checks properties that survive spreading, not tags. So custom types are treated like built-in ones.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'

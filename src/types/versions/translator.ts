@@ -1,5 +1,5 @@
 /**
- * Decodes data of other schema versions whose fields are stored by position instead of by name.
+ * Builds the types for undeclared fields of other schema versions, and decodes records that are stored by position.
  *
  * Fields that this version does not declare are *carried*: kept and merged with a type (a *carrier*) that is rebuilt
  * from its name (its *outline*). A *layout* is an outline with the fields of its records.
@@ -18,7 +18,7 @@ import { declaredField, openStruct, readOpen, refuseUnknown, type StructState, s
 import { commonLeaf, commonShapes, containerTags, rebuild, type TypeCode } from './catalog'
 import { refuseType, type Translator } from './version-reader'
 
-// Finds the layout behind the 28-bit identity that positional bytes have.
+// Data stored by position identifies its layout only by a 28-bit hash.
 //
 // Release 4cafbd4 stores and announces no layouts, so likely ones are tried. A wrong match has a chance of about 1 in
 // 30,000 for a type that is not among them, and must then still decode.

@@ -47,7 +47,7 @@ export function refuseType(reader: Reader, what: string, own: AnyCrdt, outline: 
   return reader.refuse(`${what} to be of the type ${outlineText(outlineOf(own))}`, outlineText(outline), 'type')
 }
 
-/** A field as the named form introduces it. */
+/** A field's description, which is stored at its first use. */
 interface Introduced {
   readonly name: string
   readonly outline: string
@@ -108,7 +108,7 @@ function readNamed(
   reader.readRecord = readRecord
   const state: unknown = root.read(reader)
   reader.readRecord = undefined
-  // Bytes need no mark in this form.
+  // In this format, only dates need a marker; binary values do not.
   if ((reader.takeBytes?.(start, dateField) === dateField) !== hasDate)
     reader.refuse('a marker only if values contain dates', hasDate, 'non-canonical')
   return state

@@ -34,7 +34,7 @@ export interface RowMatcher<Entry> {
     wanted: readonly Entry[],
     visit: (old: Entry, wanted: Entry | undefined) => void,
   ): void
-  /** Returns true if an item that stands about where an old row stood is an edit of that row. */
+  /** Returns true if an item near the position of an old row is an edit of that row. */
   isEdit(old: Entry, wanted: Entry, isInPlace: boolean, isCopied: boolean): boolean
 }
 
@@ -77,7 +77,7 @@ function finder<Of>(
   return label => found.get(JSON.stringify(label))
 }
 
-/** Returns the likeness of the `changed` ones among the `rows` of a list. */
+/** Creates the matcher for the `changed` entries. Their labels must be unique among all `rows` of the list. */
 function rowMatcher<Entry extends Row>(
   child: AnyCrdt,
   rows: readonly unknown[],

@@ -87,8 +87,8 @@ export function listOfFacets(
         note: (from, to) => restored.note(from, to, true),
       }
       const held = (state: ListState, dot: Dot): unknown => childStateAt(state, dot, child)
-      // An undo has copied the child as the change left it. If it was another writer's, `restored` does not know the
-      // dots.
+      // Returns true if an undo has replaced the child with a copy that equals its value after the change. `restored`
+      // lacks the dots of another writer's copy.
       const isRewritten = (dot: Dot, now: Dot): boolean => {
         const holder = openRevocation(revivalAt(scope.peek().revivals, now))
         if (!holder || revocationIn(revivalAt(after.revivals, dot), holder)) return false

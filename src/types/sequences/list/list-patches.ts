@@ -103,7 +103,7 @@ export function joinPendingPatches(
     if (delta !== (old === undefined ? bottom : old.delta)) isSame = false
     if (delta !== bottom) parts.push([old !== undefined && old.delta === delta ? old : { id, counter, delta }])
   }
-  /** Takes the patches up to an index that only the first version has. A delta leaves them as they are. */
+  /** Handles the local patches up to an index, which `b` lacks. They stay unchanged if `b` is a delta. */
   const pass = (to: number): void => {
     const passed = own.slice(next, to)
     next = to

@@ -91,7 +91,7 @@ function undoMovable(
     return !restored.author && isCreated(then) && !marksOf(now).some(mark => holds(marksOf(then), mark))
   }
 
-  /** Returns true if a row is a copy that shows what the change left in it. */
+  /** Returns true if a row is a copy with the same value as right after the change. */
   function isRewritten(key: string, next: Row): boolean {
     const now = rowScope(list, key).read()
     return isCopy(now, next) && contentText(child.view(now[2])) === contentText(child.view(next[2]))
@@ -242,7 +242,8 @@ function reconcileMovable(
 }
 
 /**
- * Restores a row that deletions only hide, and returns its key. Beside a copy, a concurrent edit would show it twice.
+ * Restores a row that is only marked as deleted, and returns its key. With a copy instead, a concurrent edit would
+ * bring the original back as a duplicate.
  */
 function revealed(of: MovableScope, key: string | undefined): string | undefined {
   const row = key === undefined ? undefined : rowScope(of, key)

@@ -154,10 +154,7 @@ interface Hidden {
 const hiddenCache = /* @__PURE__ */ new WeakMap<MovableListState, Hidden>()
 const none: Sorted = /* @__PURE__ */ bTree<Dot, null>({ zero: null, of: () => null, plus: () => null })
 
-/**
- * Beyond this many unsorted slots, a join sorts them in. If as many still wait, the next edit looks at all elements
- * again.
- */
+/** A join sorts the slots once more than this many are unsorted. If that many stay pending, the cache is dropped. */
 const unsortedMax = 64
 
 /** Returns the index of a slot among the live slots, including hidden ones, or -1. */

@@ -1,5 +1,6 @@
 /**
- * The layout of a rich text: which operations win where. Built once in a sweep, then updated from version to version.
+ * The layout of a rich text: an index of the mark operations that apply at each position. It is built once, and then
+ * updated for each version.
  */
 
 import { compareDots, type Dot, dotText } from '../../../clocks/dot'

@@ -1,6 +1,4 @@
-/**
- * Reads the marks of a rich text by index, from its layout.
- */
+/** Reads the marks of a rich text by index, and merges marks that consist of several fields. */
 
 import { dotText } from '../../../clocks/dot'
 import { isPlainObject, type Json, recordOf, valuesEqual } from '../../../codec/value'
@@ -55,7 +53,7 @@ export function patched(ops: readonly MarkEntry[], name: string, [line, base]: O
   }, base)
 }
 
-/** Returns the merged value of a mark, or `whole` if that counts alone. `ops` ascend by rank. */
+/** Returns the merged value of a mark, or `whole` if no patches apply. `ops` ascend by rank. */
 function mergedValue(ops: readonly MarkEntry[], name: string, whole: Json): Json {
   try {
     const origin = originOf(ops, name)
@@ -127,7 +125,7 @@ export function marksOf(values: ReadonlyMap<string, Json>): Marks {
   return sortedRecord(values, null) ?? noMarks
 }
 
-/** Returns the marks that some operations make together. */
+/** Combines the winning operations at one position into marks. */
 export function marksFrom(ops: readonly MarkEntry[]): Marks {
   if (ops.length === 0) return noMarks
   const values = new Map<string, Json>()
@@ -150,7 +148,7 @@ export function winnersOf(state: RichTextState, index: number): readonly MarkEnt
   return winnersAt(layoutOf(state).tree, probeOfIndex(state[0], index))
 }
 
-/** Returns the operations that win right behind an anchor, which must be in the text. Null is its start. */
+/** Returns the operations that win right after an anchor, which must be in the text. Null is the start of the text. */
 export function winnersAfter(state: RichTextState, anchor: Anchor | null): readonly MarkEntry[] {
   return winnersAt(layoutOf(state).tree, probeOf(state[0], anchor) as Probe)
 }

@@ -103,7 +103,7 @@ function counts(state: RichTextState, entry: MarkEntry, element: Probe): boolean
       (!end || (!!op.end && (probeOf(state[0], op.end) as Probe)(end) >= 0))
     )
   }
-  // The hidden operations are searched only for one that the winner hides in part.
+  // The costly search of overridden operations is needed only if no winner covers this one completely.
   return !op.overlaps && !winners.some(hides) && ![...opsBetween(state, element, element)].some(hides)
 }
 
@@ -267,7 +267,7 @@ export function writeRange(
   return write(from, from + 1)
 }
 
-/** Inserts right behind an element, or at the start, in front of any tombstones there. */
+/** Inserts directly after an element, or at the start, before any tombstones there. */
 export function insertAfter({ scope, kind }: OpenRich, at: Dot | undefined, content: string): void {
   emitInsertion(textScope(scope, kind), at, content)
 }
@@ -280,7 +280,7 @@ function markExactly({ scope, kind }: OpenRich, from: number, to: number, wanted
     const value = valueIn(wanted, name)
     if (valuesEqual(valueIn(now, name), value)) continue
     const rule = ruleOf(kind, 'insert', name)
-    // Inherited marks that overlap stay, also where only their author has the rule.
+    // Inherited overlapping marks stay, even if only their author's schema declares them as overlapping.
     const stays = rule.overlaps ? value === null : winners.some(({ value: op }) => op?.overlaps && op.name === name)
     if (!stays) writeRange(scope, [from, to], rule, name, value, null)
   }

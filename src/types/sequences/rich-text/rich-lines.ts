@@ -68,18 +68,15 @@ function markDeletedLines(
 }
 
 /**
- * Returns the anchor behind the tombstones at an index, the last of which is the spacer of a line. Null is the start of
- * the text.
+ * Returns the anchor after the tombstones at an index, the last of which is a line's spacer. Null is the start of the
+ * text.
  */
 function behindSpacer([{ root }]: RichTextState, index: number): Anchor | null {
   const path = pathIn(root, null)
   return seekGap(path, index) ? anchorAt(dotAtPath(path), true) : null
 }
 
-/**
- * Returns the anchor at the very start of a line, but behind the lines that were deleted there. Those keep their own
- * marks.
- */
+/** Returns the anchor at the very start of a line, but after any lines deleted there. Those keep their own marks. */
 function veryStart(state: RichTextState, index: number): Anchor | null {
   const [text] = state
   let start = index > 0 ? anchorAt(dotAtIndex(text, index - 1), true) : null
@@ -126,7 +123,7 @@ function writeTight(
   writeOp(scope, markOp(name, value, start, end, null), stamp)
 }
 
-/** Notes what changes did to the lines of `before`, once they are written. */
+/** Records which lines of `before` were deleted, split or joined. Call it after writing the changes. */
 function trackLines(edit: OpenRich, before: RichTextState, changes: readonly Repair[]): void {
   passOnIds(edit, before, markDeletedLines(edit.scope, before, changes))
   unmarkDeleted(edit.scope, changes)
@@ -145,7 +142,8 @@ function spaced(edit: OpenRich, changes: readonly Repair[]): TextEdit {
     if (end > 0) {
       const isWhole = isLineStart(text, at)
       const edge = edges.shift()
-      // An edge may also lie before a visible character. Inserting behind that one would shift the deletions below.
+      // An anchor may also be before a visible character. Inserting after that character would shift the deletions
+      // below.
       const after = edge && indexBeside(text, edge, true) === at ? edge : undefined
       const lines = (isWhole ? ' ' : '') + inserted.slice(0, end).replaceAll('\n', '\n ')
       if (after || isWhole) insertAfter(edit, after ?? (at > 0 ? dotAtIndex(text, at - 1) : undefined), lines)
@@ -207,7 +205,7 @@ function rejoin(edit: OpenRich, split: RichTextState, from: number): void {
     setLine(edit, index, line, base, marksFrom(since))
 }
 
-/** Returns the facets of a document, given it as a flat rich text. */
+/** Adds line tracking to the `reconcile` and undo of a rich text. */
 export function lineFacets({ facets, edit }: Crdt<RichTextState, unknown, unknown>): Facets<RichTextState> {
   const flat = facets as Facets<RichTextState>
   return {

@@ -38,10 +38,7 @@ import {
 import { endMark } from './rich-edit'
 import { type RichKind, type RichTextState, textScope, writeOp } from './rich-state'
 
-/**
- * Undoes a change. For marks it takes O(log m) for each operation on their ranges, and O(1) for each one that has come
- * since.
- */
+/** Undoes a change. Marks cost O(log m) for each operation on their ranges, and O(1) for each later operation. */
 export function inverseRich(
   scope: Scope<RichTextState>,
   before: RichTextState,
@@ -91,10 +88,7 @@ export function inverseRich(
   if (before[1].size + marks.size > 0) for (const copy of copies) restyle(scope, before, copy)
 }
 
-/**
- * Returns the overlapping marks that a change wrote, with what has repeated them since. A mark that it only extended
- * stays.
- */
+/** Returns the overlapping marks that a change wrote, and their later copies. A mark that it only extended stays. */
 function marksToEnd(
   written: readonly MarkEntry[],
   before: MarkState,
@@ -150,7 +144,9 @@ interface Patch {
   end: Anchor | null
 }
 
-/** Overrules, among operations of one name, the written ones and those that have repeated them since. */
+/**
+ * Overrides the `written` operations, and their later copies, with the values beneath them. All `rivals` have one name.
+ */
 function uncover(
   scope: Scope<RichTextState>,
   rivals: readonly MarkEntry[],
@@ -194,7 +190,7 @@ function eachStack(
   entries: readonly MarkEntry[],
   visit: (stack: readonly MarkEntry[], start: Anchor | null, end: Anchor | null) => void,
 ): void {
-  // The end of the text is no event.
+  // An operation that reaches the end of the text needs no end event.
   const events = entries.flatMap(entry => {
     const { start, end } = opOf(entry)
     const [from, to] = [probeOf(text, start), probeOf(text, end)]

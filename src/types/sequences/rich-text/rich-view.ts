@@ -68,7 +68,7 @@ function eachLeaf(
   else for (const child of kids) eachLeaf(child, visit)
 }
 
-/** A span without its text, and the old span if it is that one. */
+/** The length and marks of a span. `span` is set if an old span can be reused. */
 interface Part {
   readonly length: number
   readonly marks: Marks
@@ -100,7 +100,7 @@ function buildSpans(state: RichTextState): SpanTree {
 /** Applies changes to spans. Those that they do not touch stay the same objects. O(log n) for each change. */
 function patched(old: SpanTree, changes: readonly RichChange[], state: RichTextState): SpanTree {
   const { count, sum } = old.root
-  /** The old span that has a unit, with its index and its start. Behind the text, the end. */
+  /** Finds the old span at an offset, with its index and start. Past the text, it returns the end. */
   const find = (unit: number): { readonly index: number; readonly before: number; readonly item?: RichSpan } =>
     bTreeSearch(old, length => length > unit) ?? { index: count, before: sum }
   let { root } = old

@@ -1,7 +1,8 @@
 /**
- * The delta of one edit of a text: a deletion, an insertion, or both.
+ * The delta of one text edit (a deletion, an insertion, or both), and the lazy states that it is built on.
  *
- * It is one small object, which is hashed, encoded and merged directly. Other code reads it as an ordinary state.
+ * The delta is one small object, which is hashed, encoded and merged directly. Other code reads it as an ordinary
+ * state.
  */
 
 import type { ReplicaId } from '../../../clocks/replica-id'
@@ -14,7 +15,7 @@ import { writeDeletions } from '../deletion-columns'
 import { deleteDelta, emptyState, insertDelta, makeState, type Piece, type SequenceState } from '../state'
 import { parts, writePiece } from '../write'
 
-// States that are built when a part of them is first read: the delta of one edit, and a text with a tail.
+// A lazy state is built on its first read. It is the delta of one edit, or a text with a buffered edit (`tail.ts`).
 //
 // Each caches the result in a private field, which stays writable in a frozen version and is left out of its copies.
 // The constructor sets it, or the engine would take it for a constant and discard compiled code at the first read.

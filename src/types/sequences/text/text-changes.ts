@@ -12,7 +12,7 @@ import { type TextState, viewText } from './text'
 /** One step over a text: it keeps, inserts or deletes characters. Counts are UTF-16 units. */
 export type TextChange = { readonly retain: number } | { readonly insert: string } | { readonly delete: number }
 
-/** Any step, read without asking for its kind. */
+/** A step of any kind, typed for destructuring. */
 export type AnyStep = { readonly retain?: number; readonly insert?: string; readonly delete?: number }
 
 /** Returns the steps from `older` to `newer`. O(d log n) for d differences. */

@@ -49,15 +49,15 @@ export function makeMove(parent: ParentRef, position: Position): Move {
   return { parent, position }
 }
 
-/** The value of every mark of an edit. */
+/** The entry that an edit adds to protect its node from concurrent deletions. */
 export const keepMark: Move = { parent: false, position: [], keeps: true }
 
-/** Returns true for the mark of an edit. */
+/** Returns true for a `keepMark` entry. */
 export function isKeepMark({ value }: DotEntry<Move>): boolean {
   return value?.keeps === true
 }
 
-/** Returns the moves that take part in the order. */
+/** Returns the moves to apply. A `keepMark` cancels all deletions of its node. */
 export function countingMoves(moves: Moves): Moves {
   return moves.some(isKeepMark) ? moves.filter(move => move.value?.parent !== false) : moves
 }

@@ -94,7 +94,7 @@ export function undoTree(
       if (now && anchorOf(old, now) !== now) restorePosition(old)
     }
     if (old.parent === false) {
-      // The change took back one of several deletions.
+      // The change undid one of several deletions.
       if (made && addedMoves(is, was, node).length > 0 && stillEffective(made)) deleteNode(kind, scope, node)
     } else if (own.some(op => stillEffective(op))) undoMove(old, own)
   }
@@ -109,7 +109,7 @@ export function undoTree(
     return true
   }
 
-  /** Moves a node back, or to where a concurrent move that had lost wanted it. */
+  /** Moves a node back, or to the target of a concurrent move that lost against the undone one. */
   function undoMove(old: Op, own: readonly Op[]): void {
     const now = current()
     const rivals = addedMoves(is, now, old.node).filter(
@@ -165,8 +165,8 @@ export function undoTree(
   }
 
   /**
-   * Deletes nodes that the change created or restored, children first, unless they were moved or have got children.
-   * They keep their content.
+   * Deletes the nodes that the change created or restored, children first, unless they have since been moved or given
+   * children. They keep their content.
    */
   function undoCreations(made: readonly Op[]): void {
     const going = new Map<NodeId, Op>()
