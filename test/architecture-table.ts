@@ -48,9 +48,9 @@ export const folders: Readonly<Record<string, Folder>> = {
     classes: ['edit-delta', 'tail'],
     mayImport: [
       ...toContract,
-      ...['dot-fun', 'dot-map', 'long-dot-fun', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),
-      ...['conflict-rule', 'facets-rows', 'facets-shared', 'row-marks'].map(file => `types/${file}`),
-      ...['carried', 'shows-same', 'record-fields', 'shape', 'view-source'].map(file => `types/${file}`),
+      ...['dot-fun', 'dot-map', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),
+      ...['facets-shared', 'row-marks'].map(file => `types/${file}`),
+      ...['carried', 'shows-same', 'record-fields', 'shape'].map(file => `types/${file}`),
     ],
   },
   'types/versions': {
@@ -69,7 +69,7 @@ export const folders: Readonly<Record<string, Folder>> = {
       'types/reasons',
       'types/shape',
       'types/named-fields',
-      ...['carried', 'dot-fun', 'shows-same', 'presence', 'record-fields', 'view-source'].map(file => `types/${file}`),
+      ...['carried', 'dot-fun', 'shows-same', 'presence', 'record-fields'].map(file => `types/${file}`),
       'types/sequences',
       'types/settle',
       'types/versions',
@@ -92,7 +92,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     holds: 'anti-entropy as a machine',
     mayImport: [
       ...toContract,
-      ...['carried', 'carried-field', 'layout', 'named-fields', 'product', 'shape'].map(file => `types/${file}`),
+      ...['carried', 'carried-field', 'named-fields', 'product', 'shape'].map(file => `types/${file}`),
       'replica',
     ],
   },
@@ -181,11 +181,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   'edit/document': {
     holds: 'documents without an editor: blocks, conversions and the import from Yjs',
-    mayImport: [
-      ...toOpen,
-      'edit',
-      ...['build', 'lines', 'schema'].map(file => `edit/bindings/prosemirror-${file}`),
-    ],
+    mayImport: [...toOpen, 'edit', ...['build', 'lines', 'schema'].map(file => `edit/bindings/prosemirror-${file}`)],
     packages: {
       'markdown-it': 'edit/document',
       parse5: 'edit/document/html-read',

@@ -202,7 +202,8 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Sche
 const reasonLengthMax = 500
 
 /**
- * Ends a rule that asks for the server's time, or for the user before a server has named one. The server decides then.
+ * Thrown to abort a client's preview when a rule reads the server's time, or a user that is not known yet. The server
+ * then decides.
  */
 const onlyOnServer = Symbol('only on the server')
 

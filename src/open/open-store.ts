@@ -142,7 +142,7 @@ export class OpenStore implements StoreContext, ReportSource {
 
   rejected({ peer, of, data, reason, change }: Parameters<StoreContext['rejected']>[0]): void {
     const rejection = { by: peer, data: data.map(name => labelOf(this.plan, name)), reason }
-    // The change comes from the same module, so that is loaded.
+    // The code that produced `change` is in `settling`, so that module is loaded.
     this.refusals.rejected(
       change ? features.settling.get().rejected.withChange(rejection, this.plan, of as DataClass, change) : rejection,
     )

@@ -64,7 +64,7 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
   const plan = planOf(schema)
   checkOptions(given)
   const onError = given.onError ? quietly(given.onError) : reportQuietly
-  // Nothing is added to the copy: V8 would give each a hidden class of its own.
+  // Do not add properties to this copy, or V8 creates a hidden class per store.
   const copy = { ...given }
   const missing = notLoaded(codeFor(plan, copy))
   if (missing.length > 0) await loadAll(missing)

@@ -263,7 +263,7 @@ function migrated(change: FilteredChange, plan: Plan): FilteredChange {
 
 function canChange({ write, strong, members }: Grant, change: FilteredChange): boolean {
   const { of, data, from, writers, value, before } = change
-  // A client that has lost a permission may still take back its caret.
+  // A client that has lost a permission may still remove its own weak value, such as its cursor.
   const isWithdrawn = (name: string): boolean => value[name] === undefined && before?.(name) !== undefined
   if (of === 'weak' && writers[0] === from && data.every(isWithdrawn)) return true
   if (of === 'members') return members

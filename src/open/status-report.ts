@@ -146,7 +146,7 @@ export class FirstSyncWatch {
   #firstSource(state: NodeState): string | undefined {
     const hasReported = (name: string) =>
       this.#classes.every(of => state[of].sync.peers.get(name)?.heardMs !== undefined)
-    // Another tab does not count as the server, unless it reaches that.
+    // Another tab counts only if it is this store's route to the server.
     const isSource = (name: string) => !awaitsServer(state) || name === state.outbox.upstream
     return [...state.eventual.sync.peers.keys()].find(name => isSource(name) && hasReported(name))
   }
@@ -290,7 +290,7 @@ function peersOf(
       // Neighbors that both reach the server exchange only their pending changes.
       const isNeighbor = state.outbox.contacts.get(name)?.hello?.role === 'follower' && state.outbox.role === 'follower'
       const link = peers.links.to(name)
-      // The node receives nothing while nothing changes, but the link does.
+      // An idle peer sends only heartbeats, which reach the link but not the node.
       const lastMs =
         heardMs === undefined
           ? isNeighbor

@@ -1,4 +1,7 @@
-/** The type of an open store: a handle for each field, and the methods that cover all fields. */
+/**
+ * The types of an open store (a handle per field, and the methods for all fields), and compile-time checks of its
+ * schema.
+ */
 
 import type { OperationId, Outcome } from '../core/base/outcome'
 import type { BoundedHandle } from '../guarantees/bounded/handle'

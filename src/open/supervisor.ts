@@ -105,7 +105,7 @@ export class Supervisor implements OwnRoom {
     const { peers, shell } = this.instance
     shell.quit()
     if (shell.suspended !== undefined) await this.#atMost(shell.suspended.settled())
-    // Not every transport sends what waits before it closes.
+    // Yields first, because some transports drop unsent frames when they close.
     await new Promise<void>(afterTurn)
     const elsewhere = classes.map(of => heldElsewhere(shell.state, plan, of))
     await peers.stop('closed')
@@ -131,7 +131,7 @@ export class Supervisor implements OwnRoom {
     return reason === undefined ? { kind: 'open', label } : { kind: 'failing', label, reason }
   }
 
-  /** A write failed. The instance goes on in memory until the storage takes writes again. */
+  /** Called when a write has failed. The instance continues in memory until the storage works again. */
   failed(): void {
     this.#host.settled()
     if (this.#isResting()) return
@@ -140,7 +140,7 @@ export class Supervisor implements OwnRoom {
     this.#retryMs = Math.min(this.#retryMs * 2, retryMsMax)
   }
 
-  /** A client must not bind its server to a room. An edge does follow its clients, because it passes their data on. */
+  /** A server ignores the room of its clients. An edge server adopts it, because it forwards their data. */
   adopt(room: string, isFromClient: boolean): void {
     if (isFromClient && !this.#dials()) return
     this.room = this.#isEarly ? roomNameIn(room) : room
@@ -199,7 +199,7 @@ export class Supervisor implements OwnRoom {
     const before = this.instance
     this.#stopWaiting()
     if (this.#host.options.storage !== undefined) await this.#regain(true)
-    // Without a storage, or while it cannot be had, the same instance goes on.
+    // Without a storage, or if it failed to open, the same instance continues.
     if (before === this.instance) await this.#connect(before, retryMsMin)
   }
 
@@ -255,7 +255,7 @@ export class Supervisor implements OwnRoom {
     else this.#handOver(instance, next)
   }
 
-  /** Ends an instance, and passes on what only it knows. */
+  /** Stops an instance, and passes its in-memory state to the next one. */
   #handOver({ name, shell, peers }: NodeInstance, next: NodeInstance): void {
     const withdrawn = shell.resumeRequests()
     // Removes the old name's presence, or the user would appear twice. The next instance sends both updates in one
@@ -376,9 +376,7 @@ const nothing = (): void => {}
 
 const closeQuietly = (open: Pick<StorageSession, 'close'> | undefined) => open?.close().catch(nothing)
 
-/**
- * Only members keep votes. Any other storage loses nothing under a new name, since changes are found by their own ids.
- */
+/** Recovers a member's name from a storage with votes. Other storages can take a new name without losing data. */
 const memberName = (session: StorageSession, members: readonly string[]): string | undefined =>
   [...session.records.keys()].some(isVote) ? features.members.get().memberName(session, members) : undefined
 

@@ -192,7 +192,7 @@ async function synced(context: OpenStore, options: ReachedOptions = {}): Promise
   })
 }
 
-/** How long a peer may take to acknowledge changes. One of an older schema never acknowledges what it does not know. */
+/** How long a peer may take to acknowledge changes. A peer with an older schema may never do so. */
 const answerMs = 2000
 
 /**

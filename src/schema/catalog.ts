@@ -1,8 +1,8 @@
 /**
- * The catalog of guarantees. The documentation, the planner and the guarantee matrix are made from it.
+ * The catalog of guarantees. The documentation, the planner and the guarantee matrix are generated from it.
  *
- * Their code has a table of its own (`runtimes.ts`): with an `import()` here, bundlers would emit store code for
- * programs without a store.
+ * Their code is listed separately in `guarantees/runtimes.ts`. With an `import()` here, bundlers would emit store code
+ * for programs without a store.
  */
 
 import type { AnyCrdt } from '../types/contract'

@@ -1,6 +1,8 @@
 /**
  * Runs operations that need the members, such as strong reads and updates. It waits for enough connections, passes the
  * request to the node, and resolves with the node's reply.
+ *
+ * For members that are connected but silent, see `guarantees/membership/round-trips.ts`.
  */
 
 import { duration } from '../core/base/duration'
@@ -16,10 +18,10 @@ import type { AskOptions } from './receipt'
 import { alarm } from './timers'
 import { checkDeadline, notStarted, type Wait } from './waiters'
 
-// Checks whether a store reaches enough members, and how long an operation without a deadline waits for that. For
-// members that are connected but silent, see `guarantees/membership/round-trips.ts`.
-
-/** How many members an operation needs. Undefined if it needs a majority, which any member can ask for a client. */
+/**
+ * Returns how many members an operation needs. Undefined means a majority, which a client can reach through any one
+ * member.
+ */
 type Needed = ((members: readonly string[]) => number) | undefined
 
 /** How long an operation without a deadline waits for a connection, if its transports report no progress. */
@@ -31,7 +33,10 @@ const connectingMs = 30_000
 /** How often it checks the transports meanwhile. */
 const checkMs = 50
 
-/** Returns why a store reaches too few members; undefined if it reaches enough, or if the node has a better answer. */
+/**
+ * Returns why a store reaches too few members. Returns undefined if it reaches enough, or if the node will report a
+ * more specific error.
+ */
 function unreached(store: StoreContext, needed: Needed): string | undefined {
   const { self, members, isRemoved } = store.state()
   if (store.isWaitedFor && members.epoch === 0) {

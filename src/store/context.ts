@@ -1,8 +1,7 @@
 /**
- * The interface between an open store and the handles of its fields. It stays valid when the store restarts its node.
- * `open/open-store.ts` implements it.
+ * The interface between an open store and the guarantees of its fields, and the checks that their handles share.
  *
- * The functions here check the application's callbacks.
+ * A context stays valid when the store restarts its node. `open/open-store.ts` implements it.
  */
 
 import type { CausalContext } from '../clocks/causal-context'

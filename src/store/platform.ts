@@ -52,8 +52,7 @@ function follow(page: PageLike, listener: (event: PageEvent) => void): () => voi
   const listeners: { readonly [type: string]: (event: { readonly persisted?: boolean }) => void } = {
     ...network,
     focus: () => listener('focus'),
-    // Browsers hide a visible page right after this. Applications save drafts when it is hidden, which must still be
-    // sent.
+    // `visibilitychange` follows for a visible page. Applications save drafts in that event, so `hide` waits for it.
     pagehide() {
       isLeaving = true
       if (isHidden()) leave()
@@ -153,7 +152,7 @@ const resolved = /* @__PURE__ */ Promise.resolve()
 
 /** Calls `run` after the event loop has had a turn: input, painting and timers come first. */
 export function afterTurn(run: () => void): void {
-  // A fake one would wait until the test advances its timers.
+  // A fake `setImmediate` would wait until the test advances its timers.
   if (here.setImmediate?.clock) soon(run)
   else if (here.setImmediate) here.setImmediate(run)
   else if (here.MessageChannel) {

@@ -147,7 +147,7 @@ export function localRows(
 function hasAllRows(context: StoreContext, { name, of }: LocalField, filter: Filter): boolean {
   const state = context.state<Partial<WithRows>>()
   if (state.partial.lacks.includes(rowsMarker(of, name))) return isCovered(filter, state.rows?.[of].loaded ?? noFilters)
-  // The map is whole, once anything has come from the server.
+  // A map that does not load on demand is complete once any data has arrived from the server.
   return !awaitsServer(state) || context.firstSync().isDone || hasDots(confirmedOf(state, of).seen)
 }
 

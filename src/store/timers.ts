@@ -1,6 +1,6 @@
 /**
- * The named timers of a node, and repeating timers that all stores with one clock share: a thousand idle connections
- * cost one.
+ * Named timers, repeating timers and alarms. Stores with the same clock share repeating timers, so a thousand idle
+ * connections need only one.
  */
 
 import { memoByIdentity } from '../core/base/memo'

@@ -52,7 +52,7 @@ export class Watchers {
   }
 
   watch<T>(read: () => T): Watched<T> {
-    // Most of what can be watched never is.
+    // Created lazily, because most values never get a subscriber.
     let made: Group | undefined
     return {
       subscribe: (listener, options) => {

@@ -23,7 +23,7 @@ const actions = actionsOf<typeof schema, User>(schema)({
 
 const sales = 10
 
-/** The shop has so many seats, rows and follow-ups, and a tenth as many callers. */
+/** The shop has `size` seats, rows and follow-ups, and a tenth as many callers. */
 const costsIn = (time: VirtualTime, size: number) =>
   inShop(time, 1, async shop => {
     await actions.code.load()

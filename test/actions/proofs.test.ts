@@ -52,7 +52,7 @@ test.each(['store.backup', 'a copy of the records'])(
 )
 
 test(
-  'a client with the permission strong needs no proof, except for a mark of the running start',
+  'a client with the permission strong needs no proof, except for a mark of the running instance',
   withShop(async shop => {
     const server = await shop.server()
     const { life, count } = await buy(shop, 'A1')

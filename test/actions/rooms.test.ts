@@ -163,8 +163,8 @@ describe('a follow-up in another room', () => {
   })
 })
 
-describe('the due rooms', () => {
-  test('have a room before it saves a follow-up', async () => {
+describe('the list of rooms with scheduled follow-ups', () => {
+  test('includes a room before it saves a follow-up', async () => {
     const { storage, keys } = disks()
     const { calls } = await (await serve({ storage })).join('jazz')
     await calls.who()
@@ -176,7 +176,7 @@ describe('the due rooms', () => {
     expect(await planned).toMatchObject({ kind: 'ok' })
   })
 
-  test('open a room at its time and not before, also after a restart and a server without actions', async () => {
+  test('opens a room on time, also after a restart and a server without actions', async () => {
     const { storage, keys } = disks()
     const first = await testRooms(schema, { ...asAnn, storage })
     await callsTo(await first.client('jazz')).plan([noteIn(60_000)])
@@ -193,7 +193,7 @@ describe('the due rooms', () => {
     expect([...(await app.client('jazz')).orders.value]).toEqual(['ann late'])
   })
 
-  test('get a restored and a copied room, and a deleted one stays deleted', slow, async () => {
+  test('includes restored and copied rooms, and does not revive a deleted one', slow, async () => {
     const { storage, keys } = disks()
     const { server, orders } = await serve({ storage, list: () => ['jazz', 'copy', 'restored'] })
     const store = await server.open('jazz')

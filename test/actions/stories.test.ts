@@ -78,7 +78,7 @@ describe('a call', () => {
   })
 
   test(
-    'runs behind the changes that its caller made before, also a rejected one',
+    'runs after the earlier changes of its caller, even a rejected one',
     withShop(async shop => {
       await shop.server({ rules: rulesOf(schema, { cart: ({ after }) => !after.has('gin') }) })
       const ann = await shop.client('ann')
@@ -116,7 +116,7 @@ describe('a call', () => {
   )
 
   test(
-    'is one of more than a window holds, which run in order and leave one record',
+    'runs in order among more calls than the window holds, which leave one record',
     { tags: ['slow'] },
     withShop(async shop => {
       const { server, calls } = await connected(shop)

@@ -1,5 +1,6 @@
 // A program may load Meldkit in several copies: as ES modules and as CommonJS, or in two bundles. Each copy here is a
 // bundle of its own.
+// @module-tag slow
 
 import { build } from 'esbuild'
 import { afterAll, beforeEach, expect, test, vi } from 'vitest'

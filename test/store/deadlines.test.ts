@@ -23,7 +23,7 @@ test('a deadline counts from the call, also while the store does not know the me
   await made.end()
 })
 
-test('a write that waits behind one whose deadline has passed is done when there is a quorum', async () => {
+test('a write queued behind a timed-out one succeeds once there is a quorum', async () => {
   const { clock, pass } = ownTime()
   const hub = inProcessHub({ reconnectMs: 2 })
   const openAs = (replica: string) =>

@@ -204,11 +204,11 @@ describe('a transaction', () => {
 
 describe('a schema', () => {
   test.each([
-    ['a verb', { close: eventual(pnCounter()) }],
-    ['what would make a promise of the store', Object.fromEntries([['then', eventual(pnCounter())]])],
+    ['the name of a method', { close: eventual(pnCounter()) }],
+    ['the name then', Object.fromEntries([['then', eventual(pnCounter())]])],
     ['an empty name', { '': eventual(pnCounter()) }],
-    ['a group with the name of a datum', { a: strong(register(1), { group: 'b' }), b: strong(register(1)) }],
-    ['a datum without a guarantee', { a: pnCounter() }],
+    ['a group with the name of a field', { a: strong(register(1), { group: 'b' }), b: strong(register(1)) }],
+    ['a field without a guarantee', { a: pnCounter() }],
   ])('refuses %s', async (_, schema) => {
     await expect(open(schema as never, { replica: 'till-1' })).rejects.toMatchObject({ code: 'argument' })
   })

@@ -121,7 +121,7 @@ test('a release without this feature can open the storage in between', async () 
   expect(last.cart.value.size).toBe(3)
 })
 
-test('while the record of the writers cannot be deleted, there are new ones', async () => {
+test('a store gets new writer ids while the record of the old ones cannot be deleted', async () => {
   const storage = uncopied(memoryStorage())
   const first = await enter(storage)
   const names = writersOf(first)
@@ -136,7 +136,7 @@ test('while the record of the writers cannot be deleted, there are new ones', as
 })
 
 test.each(['hide', 'freeze'] as const)(
-  'a page that is left (%s) and restored does not write as the page that has its writers',
+  'a page that is left (%s) and restored does not reuse writer ids that another page has taken',
   async event => {
     const hub = inProcessHub({ reconnectMs: 2 })
     const storage = uncopied(memoryStorage())

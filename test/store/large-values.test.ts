@@ -62,7 +62,7 @@ test('a value that fits no message is refused by the limit of the connections', 
   await until(() => server.likes.value === 1)
 })
 
-describe('more than a message holds arrives, and what comes after it', () => {
+describe('data larger than one message arrives, and so do later changes', () => {
   test.each(['at a server', 'at other clients'])('%s', async who => {
     const start = small()
     const [server, phone, desk] = [await start('server'), await start('phone'), await start('desk')]
@@ -86,7 +86,7 @@ describe('more than a message holds arrives, and what comes after it', () => {
     expect(Buffer.compare(other.export(), phone.export())).toBe(0)
   })
 
-  test('at a store that comes later, or was away while the other restarted', async () => {
+  test('at a store that joins later, or was offline while its peer restarted', async () => {
     const start = small()
     const storage = memoryStorage()
     const first = await start('server', { storage })

@@ -148,7 +148,7 @@ describe('a store that holds more than its limits', () => {
 
 describe('a change of a peer without limits', () => {
   const attacks: [string, (store: Opened, i: number) => void, RegExp][] = [
-    ['equal letters', store => store.notes.change(notes => notes.insert(0, letters(60_000))), /"notes"/],
+    ['repeated characters', store => store.notes.change(notes => notes.insert(0, letters(60_000))), /"notes"/],
     [
       'entries',
       (store, i) =>

@@ -72,7 +72,7 @@ describe('the handshake', () => {
     ['another protocol', hello('b', { protocol: 2 }), 'expected protocol 1, got 2'],
     ['another store', hello('b', { store: 'bank' }), 'this is the store shop, not bank'],
     ['itself', hello('a'), 'this is the node itself'],
-    ['its name in another life', hello('a', { life: 2 }), 'another node is called a, too'],
+    ['another instance with its name', hello('a', { life: 2 }), 'another node is called a, too'],
     ['a name that is empty', hello(''), 'a name of 1 to'],
     ['a hello that is too long', hello('b', { credentials: 'x'.repeat(20_000) }), 'a hello of at most'],
   ])('a node does not talk to %s', (_, other, reason) => {

@@ -87,7 +87,7 @@ describe('listeners', () => {
   })
 
   test.each([
-    ['a component renders for nothing', { callsAlways: true }],
+    ['a component renders needlessly', { callsAlways: true }],
     ['a component is called after unsubscribing', { callsUnsubscribed: true }],
     ['one broken component silences the rest', { stopsAtErrors: true }],
   ])('%s', (_, mistake) => {

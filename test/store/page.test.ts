@@ -26,9 +26,7 @@ async function enter(name: string, options: Partial<StoreOptions> = {}): Promise
   return store
 }
 
-/**
- * A tab, and a friend who sees it. `soon` waits until something holds, while no more than two seconds pass for them.
- */
+/** Opens a tab and a peer. `soon` waits for a condition, for at most two seconds on their clock. */
 async function tabAndFriend(options: Partial<StoreOptions> = {}) {
   const hub = inProcessHub({ reconnectMs: 2 })
   const { page, say, count } = fakePage()
@@ -186,7 +184,7 @@ test.each([
   ['left', ['hide']],
   ['frozen', ['hide', 'freeze']],
 ] as const)(
-  'a page that is %s while it writes gives its storage to the tab that waits, with all that was changed',
+  'a page that is %s during a write passes its storage and all changes to the waiting tab',
   async (_, events) => {
     const { state, level } = frozenLevel()
     const storage = indexedDbStorage('page', { locks: fakeLocks(), openLevel: () => level })

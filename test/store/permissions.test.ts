@@ -45,15 +45,15 @@ describe('authorize', () => {
     ['a set of fields', { write: new Set(['cart']) }, /write must be true or an array of fields/],
     ['a misspelt permission', { wirte: true }, /no permission "wirte". The permissions are read, write/],
     ['a user', { name: 'ann', role: 'admin' }, /no permission "name"/],
-    ['a field that there is not', { write: ['card'] }, /write cannot list "card"/],
+    ['an unknown field', { write: ['card'] }, /write cannot list "card"/],
     ['a name in place of a list', { write: 'cart' }, /write must be true or an array of fields, got "cart"/],
     ['a strong field under write', { write: ['stock'] }, /write cannot list "stock". It accepts/],
     ['a part of a group', { strong: ['stock'] }, /"stock" without "sold"/],
-    ['members as a text', { members: 'yes' }, /members must be true or false, got "yes"/],
+    ['members as a string', { members: 'yes' }, /members must be true or false, got "yes"/],
     ['forward as a number', { forward: 1 }, /forward must be true or false/],
     ['nothing to read', { read: false }, /read cannot be false/],
     ['more to write than to read', { read: ['cart'], write: ['likes'] }, /Add it to read/],
-    ['a promise of nothing', Promise.resolve(), /authorize returned undefined/],
+    ['a promise of undefined', Promise.resolve(), /authorize returned undefined/],
   ]
 
   test.each(wrong)('refuses and calls onError when it returns %s', async (_, answer, message) => {

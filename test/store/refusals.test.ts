@@ -188,7 +188,7 @@ describe('a connection counts as refused for', () => {
     ])
   })
 
-  test('a connection that opens and is refused again is refused all the time, until it stays open', async () => {
+  test('a connection that is refused after each opening counts as refused until it stays open', async () => {
     const { it, pass } = follow()
     it.opened(connection)
     it.ended(connection, { ...theirs, wasOpen: true, reason: 'another type' })

@@ -88,7 +88,7 @@ test(
 )
 
 test.each(['stock', 'motd'] as const)(
-  'a disk that is silent for longer than usual patience does not end an operation on %s before its deadline',
+  'a disk that stalls beyond the default timeout does not end an operation on %s before its deadline',
   withStores(async (stores, field) => {
     const { client, disk } = await slowCluster(stores, { members: ['a'] })
     const kim = await client('kim')

@@ -78,7 +78,7 @@ test('an edge server undoes the changes that the central one rejects, and keeps 
   expect(central.tasks.value.get('a')?.votes).toBe(12)
 })
 
-test('a client that got a rejected change from its server takes its copy again', async () => {
+test('a client that received a rejected change from its server reloads the data', async () => {
   const { start, stores } = network()
   const central = await start('central', [], { canApply: rule })
   const edge = await start('edge', ['central'])

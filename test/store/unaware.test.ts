@@ -55,7 +55,7 @@ async function serve(options: StoreOptions) {
 
 test.each<[string, StoreOptions]>([
   ['a reader', { authorize: () => ({}) }],
-  ['a client of whom canApply forbids everything', { authorize: () => true, canApply: () => false }],
+  ['a client whose changes canApply forbids', { authorize: () => true, canApply: () => false }],
 ])('%s cannot change anything', async (_, options) => {
   const { server, client, told: reported } = await serve(options)
   client.cart.change(cart => cart.add('milk'))

@@ -1,4 +1,4 @@
-// Listeners that are called within a change, as text fields of a page need it.
+// Listeners that are called synchronously during a change, as text inputs require.
 
 import { expect, test } from 'vitest'
 import { eventual, lwwRegister, presence, text, weak } from '../../src/index'
@@ -20,7 +20,7 @@ test("flush: 'sync' calls a listener before the change returns, and again after 
   unsubscribe()
   page.title.change(title => title.set('green tea'))
   page.here.change(here => here.leave())
-  // One call a batch: the value of a long text is not made for each of many insertions.
+  // One call per batch, so a long text is not rebuilt for each insertion.
   expect(sync).toEqual(['tea'])
   await Promise.resolve()
   expect([sync, later, all, here]).toEqual([['tea', 'green tea'], ['green tea'], ['', 'green tea'], [1]])

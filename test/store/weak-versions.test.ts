@@ -35,7 +35,7 @@ describe.each<[string, Schema]>([
   ['another weak field', older],
 ])('a server with %s', (_, schema) => {
   test(
-    'forwards values and goodbyes, also through a second one and to late clients',
+    'forwards values and removals, also through a second server and to late clients',
     inVirtualTime(async time => {
       const { start, hub } = await network(time, ['a-server', 'server-next', 'b-next', 'c-next'])
       await start('server', schema)

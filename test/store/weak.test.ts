@@ -193,7 +193,7 @@ describe('several stores', () => {
     expect([...ann.where.value.keys()]).toEqual(['ann'])
   })
 
-  test('the tab that waits for the storage is there under a name of its own, until it takes over', async () => {
+  test('a tab that waits for the storage has a temporary name until it takes over', async () => {
     const hub = inProcessHub()
     const storage = memoryStorage()
     const watcher = await enter('watcher', { peers: [hub.transport('watcher')] })

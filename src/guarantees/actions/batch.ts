@@ -1,6 +1,6 @@
 /**
- * Runs the waiting calls and the due follow-ups as one batch. One storage write holds its edits, results and
- * follow-ups.
+ * Runs the waiting calls and the due follow-ups (actions scheduled with `later`) as one batch. One storage write holds
+ * its edits, results and new follow-ups.
  *
  * One batch is in flight at a time. The calls that arrive during its write form the next one.
  */
@@ -86,7 +86,7 @@ function publishStaged(context: StepContext, settings: ClassSettings, delta: Del
   const { of, type, isVolatile } = settings
   keepOwn(context, settings, merge(type, context[of].sync.replica, delta), delta)
   const { disk } = context[of]
-  // It needs no second write.
+  // The delta is already saved, so it is removed from the next write.
   if (!isVolatile) context[of] = { ...context[of], disk: { ...disk, gathered: disk.gathered?.older } }
 }
 

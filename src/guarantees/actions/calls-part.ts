@@ -1,8 +1,8 @@
 /**
- * The part that makes calls: it saves the queued ones, sends all of them behind earlier changes, and repeats them until
- * they have a result. The server recognizes a repeated call by its id.
+ * The client side of actions. It saves queued calls, sends each call after the changes made before it, and resends it
+ * until it has a result. The server deduplicates calls by id.
  *
- * A tab without the storage hands its queued calls to the other tabs, so that they survive its reload.
+ * A tab without the storage lock passes its queued calls to the other tabs, so that they survive its reload.
  */
 
 import { contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
@@ -86,7 +86,7 @@ type CallsTimer = readonly ['calls', 'resend' | 'ack' | 'early']
 
 /** Calls are sent again if the oldest has no result after this time, which doubles up to three times. */
 const resendMs = 4000
-/** An acknowledgement waits this long for a call to travel with. */
+/** An acknowledgement waits this long to piggyback on a call. */
 const ackMs = 1000
 /** A result waits at most this long for its edits, which a store with an older schema may never apply. */
 const earlyMs = 2000
@@ -194,7 +194,7 @@ function receive(context: CallsContext, options: NodeOptions, from: string, mess
   }
 }
 
-/** More result messages than a server sends for one window of calls in flight. */
+/** Bounds the buffered result messages. One window of calls in flight never causes this many. */
 const earlyMax = 2048
 
 const hasEdits = (context: StepContext, { dots }: CallsMessage): boolean =>

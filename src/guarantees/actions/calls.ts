@@ -50,7 +50,7 @@ export function routeOf(node: Pick<NodeState, 'self' | 'outbox'>): Route {
   return isOpen ? { server: upstream as string } : away
 }
 
-/** A call, as one node passes it to the next. */
+/** A call, in the form that survives a restart of the node. */
 export interface Call {
   readonly ask: CallRequest
   readonly timeMs: number
@@ -153,7 +153,7 @@ export function* entriesFrom({ entries, end }: Calls, from: number): Generator<E
   }
 }
 
-/** A follow-up has its record in the room that scheduled it. */
+/** Returns true if a call must be saved. A follow-up is already saved in the room that scheduled it. */
 export const isDurable = ({ ask }: Call): boolean => ask.isQueued && !isFollowUp(ask.operation)
 
 export function setEntry({ calls }: CallsContext, entry: Entry): void {

@@ -72,7 +72,9 @@ function newCaller(context: StoreContext): Caller {
     return operationId(caller.name, ++caller.count)
   }
 
-  /** `isRetry` is true for an operation that the application has named, which another store may have made. */
+  /**
+   * `isRetry` is true if the application passed the operation id. Another store may then have sent the call already.
+   */
   function start(ask: CallRequest, isRetry: boolean, options: ReachedOptions): Promise<Outcome<unknown>> {
     const isWaitingTab = context.options.storage !== undefined && context.currentNode().disk.found === undefined
     const isShared = isRetry || (ask.isQueued && isWaitingTab)

@@ -124,7 +124,7 @@ function newCalls(context: StoreContext): object {
   })
 }
 
-/** Frameworks, promises and `JSON.stringify` look for the other names, which must not become calls. */
+/** Excludes the names that frameworks, promises and `JSON.stringify` probe for, since those must not become calls. */
 export const isActionName = (name: string): boolean =>
   /^[a-z][\w-]{0,99}$/i.test(name) &&
   !['pending', 'subscribe', 'outcome', 'then', 'toJSON', 'constructor', 'toString', 'valueOf'].includes(name)

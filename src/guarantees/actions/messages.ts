@@ -32,7 +32,7 @@ export const startOf = (caller: string): number => Number.parseInt(caller.slice(
 export const followUpId = (instanceId: number, count: number, atMs: number): OperationId =>
   operationId(callerOf(`~${instanceId.toString(36)}-${count.toString(36)}`, atMs), 1)
 
-/** Accepts a call or a caller. */
+/** Works for call ids and caller ids. */
 export const isFollowUp = (id: string): boolean => id.startsWith('~')
 
 const recordMark = 0x61637431
@@ -125,7 +125,7 @@ export function sendAnswers(
 
 /** The maximum size of arguments, and of a result. */
 export const valueBytesMax: number = 256 * 1024
-/** The weight of the calls that a caller sends before it waits for results: about 500 small ones. */
+/** The flow control window, in units of `weightOf`. It holds about 500 small calls. */
 export const windowWeight: number = 2 * 1024 * 1024
 
 export const bytesIn = (value: Json | undefined): number => (value === undefined ? 0 : sizeOfValue(value))

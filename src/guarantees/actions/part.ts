@@ -1,4 +1,7 @@
-/** The part that runs actions on a server. It comes before the replicated part, whose writes it shares. */
+/**
+ * The server side of actions. In each step it runs before the node part for eventual and causal data, whose storage
+ * writes it shares.
+ */
 
 import type { OperationId } from '../../core/base/outcome'
 import { champGet, champSet, emptyChamp } from '../../core/collections/champ'
@@ -36,7 +39,7 @@ export type ActionsRequest =
   | { readonly kind: 'answered'; readonly operation: OperationId; readonly result: Result }
   | { readonly kind: 'save' }
 
-/** More than the callers that a store keeps. It bounds the work that one message causes. */
+/** Bounds the work that one message causes. A store never has this many callers to acknowledge. */
 const acksMax = 1024
 /** The wall clock may jump, so a timer for a follow-up runs at most this long. */
 const timerMsMax = 60_000

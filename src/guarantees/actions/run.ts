@@ -141,7 +141,7 @@ export interface Draft {
   readonly elsewhere: { [Of in DataClass]?: number }
 }
 
-/** Actions have writers of their own, because the store can make other changes before theirs are saved. */
+/** Actions use separate writer ids, because the store can make other changes before a batch is saved. */
 export function draftOf(context: ActionsContext): Draft {
   const copy = (of: DataClass): Replica<AnyCrdt> =>
     replicaOf(writerIn(context, of, context.life + 1), context[of].sync.replica, emptyDeltaLog())
@@ -169,7 +169,7 @@ interface Edits {
 const reasonLengthMax = 1000
 /** The latest time that the id of a follow-up can hold: the year 9999. */
 const atMsMax = 253_402_300_800_000
-/** Earlier times are seconds or durations by mistake. */
+/** A smaller `at` is probably a duration, or a time in seconds. */
 const year2001 = 1e12
 
 /** @param isLimited false for the server's own work, which the memory budget of the process must not stop. */

@@ -128,7 +128,7 @@ export function updateActions(context: WithActions, parts: Partial<ActionsState>
 
 type Draft = Mutable<ActionsState>
 
-/** A weight counts 4 KB for each call, of which it takes a fraction in memory. */
+/** Estimates memory. A weight includes a fixed 4 KB per call, which is far more than its real overhead. */
 const bytesOf = ({ weight }: Waiting): number => 2 * (weight - 3900)
 
 const loadOf = ({ loads }: Draft, peer: string): Load => champGet(loads, peer) ?? { positions: emptyChamp(), weight: 0 }

@@ -30,7 +30,7 @@ export const partOverhead = 512
 /** An incomplete message is dropped after this many later stream messages. */
 export const partsAgeMax = 10_000
 
-/** Returns the parts of a message. They announce `unsent` more parts. */
+/** Splits a message into encoded parts. Their `count` includes `unsent` extra parts that are never sent. */
 export function cut(
   from: string,
   number: number,

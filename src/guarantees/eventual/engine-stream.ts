@@ -1,10 +1,8 @@
 /**
- * Merges the messages of a stream, and finds the local changes to publish to it.
+ * Applies the messages of a relay stream, finds the local changes that it lacks, and paces messages and snapshots.
  *
- * Tracks the content of a stream, so that a message carries exactly the local changes that the stream lacks.
- *
- * The content is kept as a state that shares its structure with the replica. A diff of the two finds the missing
- * changes, however long ago they were equal. `engine.ts` publishes and reads the messages.
+ * The stream's content is kept as a state that shares its structure with the replica. A diff of the two finds the
+ * missing changes, however long ago they were equal. `engine.ts` publishes and reads the messages.
  */
 
 import {

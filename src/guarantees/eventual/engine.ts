@@ -118,7 +118,8 @@ export function engineRelay(
   /** The last message that was preceded by this schema's layout (its field names and types). */
   let describedAt = 0
   /**
-   * Set while content is not read, since it may depend on something unreadable. Layouts still are: one may explain it.
+   * Set after an unreadable message. Later content may depend on it, and is skipped. Layouts are still read, because
+   * one may make that message readable.
    */
   let blocked: InvariantError | DecodeError | undefined
   /** The status text for `blocked`, set once the end of the stream is reached. */

@@ -99,7 +99,7 @@ export interface LocalRows<T extends AnyCrdt> {
 /** The type of one row of a map. */
 export type RowOf<T extends AnyCrdt> = Value<T> extends ReadonlyMap<string, infer Row> ? Row : never
 
-/** Eventual and causal fields need only a handle: every node has their part. */
+/** Eventual and causal fields need only a handle, because every node already has the code that syncs them. */
 export const localRuntime: Runtime = { handle: (context, field: LocalField) => handlesOf(field)(context) }
 
 /** A field of an open store. */

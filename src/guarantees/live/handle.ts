@@ -267,14 +267,14 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
 
   function readAfter(ms: number): void {
     cancel()
-    // A script gets the value that is due, but is not kept alive by retries.
+    // The first attempt keeps the process alive, but retries do not.
     cancel = clock.after(Math.max(0, ms), () => void refresh(), failures === 0)
   }
 
   async function refresh(): Promise<void> {
     const at = mark()
     isReading = true
-    // A source that is connected may be slower than anything measured here, as when its disk is.
+    // The deadline grows after failures, because a connected source may be slower than measured, as with a slow disk.
     const deadline = source.readMs() * 2 ** (source.problem() === undefined ? Math.min(failures, doublingsMax) : 0)
     const outcome = await read({ deadline }).catch((error: Error) => failed(error.message))
     isReading = false

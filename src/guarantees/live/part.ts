@@ -161,7 +161,10 @@ function sendTo(context: Context, peers: readonly string[], kind: LiveMessage['k
   for (const peer of peers) if (peer !== context.self) send<typeof message>(context, peer, message)
 }
 
-/** Returns true if this node needs the notices of all members. A member that watches it gets these itself. */
+/**
+ * Returns true if this node or its clients subscribe. Other members do not count, since they watch all members
+ * directly.
+ */
 function hasReaders(context: Context, { fields, peers }: Watch): boolean {
   return fields.length > 0 || peers.some(name => !isMember(context, name))
 }
@@ -177,9 +180,7 @@ function update(context: Context, key: string, watch: Watch): void {
   context.live = live
 }
 
-/**
- * Counts a notice and passes it on. Members get only notices about what this one has stored, or notices would circle.
- */
+/** Counts a notice and forwards it. By default it goes only to clients, since it would loop between members. */
 function notify(
   context: Context,
   key: string,

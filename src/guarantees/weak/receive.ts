@@ -1,5 +1,5 @@
 /**
- * Merges weak values from peers if they are newer than the known ones, and forwards them.
+ * Merges and forwards newer weak values from peers, and removes the values of writers that have disconnected.
  *
  * A peer gets a reply in two cases. If it sent an outdated value, it gets the newer one, so a writer whose clock was
  * set back learns to use a later timestamp. If it forwarded the value of a directly connected writer, it is asked to
@@ -36,10 +36,9 @@ import {
   type WeakTimes,
 } from './state'
 
-// Handles writers that disconnect without removing their values, such as a crashed tab or a dropped network.
-//
-// A writer has a grace period to resend its values, during which they stay visible. After it, this node removes them on
-// the writer's behalf. Values of indirectly connected writers expire, or are removed by the peer that lost them.
+// A writer can disconnect without removing its values, as when a tab crashes. They stay visible for a grace period, in
+// which it can resend them. After that, this node removes them on the writer's behalf. Values of indirectly connected
+// writers expire, or are removed by the peer that lost them.
 
 /** The grace period. It covers a client's reconnection attempts after 0.25, 0.5, 1 and 2 seconds. */
 export const reconnectMs = 5000

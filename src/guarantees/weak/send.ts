@@ -1,7 +1,6 @@
 /**
- * Publishes and renews a node's own weak values, and forwards those of its peers.
- *
- * Sends updates of weak data, batched into one message per peer. A slot is one writer's latest value in one field.
+ * Publishes and renews a node's own weak values, and forwards those of its peers. Updates are batched into one message
+ * per peer. A slot is one writer's latest value in one field.
  *
  * A writer sends to all its peers, and each of them forwards to the peers that are not connected to the writer. A peer
  * opts out after its first redundant copy, so a full mesh forwards nothing.

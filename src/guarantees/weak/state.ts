@@ -272,7 +272,10 @@ export function repeatDelayOf({ expireMs, repeatDelayMs = Math.floor(expireMs / 
   return repeatDelayMs
 }
 
-/** Adds or updates a carried field, unless there are too many. Of two timings, whichever delivers more is used. */
+/**
+ * Adds or updates a carried field, unless there are too many. If peers disagree, the longest expiry and the shortest
+ * delays win.
+ */
 export function carryField(context: WeakContext, name: string, sent: FieldTiming | undefined): void {
   const { fields, data } = context.weak
   const at = fields.findIndex(field => field.name === name)

@@ -93,7 +93,7 @@ const idsByHash = /* @__PURE__ */ memoByIdentity((ids: readonly ReplicaId[]): Re
   return known
 })
 
-/** 53 bits: of 10,000 writers two share one with a chance of 1 in 180 million. */
+/** A 53-bit hash. Among 10,000 writers, the chance of a collision is 1 in 180 million. */
 function hashOf(id: ReplicaId): number {
   const [high, low] = keyHash(id)
   return (high >>> 11) * 4_294_967_296 + (low >>> 0)

@@ -28,7 +28,10 @@ export interface Access {
   /** Undefined without `authorize`. */
   readonly gate: Gate | undefined
   readonly changeFilter: ChangeFilter
-  /** Records a peer's permissions. Changes that wait from an earlier connection gain nothing by a new one. */
+  /**
+   * Records a peer's permissions. Queued changes from an earlier connection do not get wider permissions from a new
+   * one.
+   */
   readonly follow: (peer: LinkedPeer, isNew: boolean) => void
   /** Returns undefined if no read rule applies to a peer. */
   readonly rowsOf: (peer: LinkedPeer) => RowAccess | undefined

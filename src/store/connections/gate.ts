@@ -60,7 +60,7 @@ function sendPermissions(link: Link): void {
       'this client can read only some fields, which its release of Meldkit does not support: update it',
       'refused',
     )
-  // It does not remember its room, so it could bring the deleted data back.
+  // A client of an earlier release does not remember its room, so it could restore the data of a deleted one.
   else if (level < 2 && room !== undefined && roomNameIn(room) !== room)
     link.stop('Update Meldkit: this client may have the data of a deleted room with this name.', 'refused')
   else if (knowsPermissions && link.sent !== given) {

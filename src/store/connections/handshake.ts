@@ -95,7 +95,7 @@ const lend = /* @__PURE__ */ readerLender()
 const readBody = <Body>(bytes: Uint8Array, read: (reader: ByteReader) => Body): Body =>
   lend(bytes, 0, bytes.length, {}, [], read)
 
-/** Room names are ASCII. This leaves space for a suffix, as the room of versions has. */
+/** Room names are ASCII. The limit leaves space for suffixes, such as that of a room's version history. */
 export const roomLengthMax = 256
 
 /** Returns the name of a room that a peer has sent. Throws `DecodeError`. */
@@ -190,8 +190,8 @@ export interface Hello {
 }
 
 /**
- * A hello with the room of a client that has one. A room server can then refuse the client of a deleted room before it
- * opens it.
+ * A hello with the client's room, if it has one. A room server can then refuse clients of a deleted room without
+ * opening it.
  */
 export interface RoomHello extends Hello {
   readonly room?: string | undefined

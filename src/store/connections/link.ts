@@ -86,9 +86,11 @@ type Stage = 'hello' | 'admitting' | 'welcome' | 'open' | 'closed'
 const handshakeBytesMax = 40_000
 /** Counted for each queued frame, so that a flood of empty frames also reaches the limit. */
 const frameOverheadBytes = 64
-/** The accepting peer counts slower: the timers of both often start together, and then both would ping. */
+/** The accepting peer uses a longer interval. Both timers often start together, and otherwise both peers would ping. */
 const incomingSlowdown = 1.1
-/** The time between pings after the network has changed, besides the round trip. Two without an answer are enough. */
+/**
+ * The time between pings after a network change, in addition to the round trip. Two unanswered pings close the link.
+ */
 const doubtMs = 300
 
 /** Memory: at most `inboundBytesMax` of queued frames, and twice `messageBytesMax` for an incomplete message. */
@@ -224,7 +226,10 @@ export class Link {
     return this.stage !== 'admitting' && this.stage !== 'closed' && this.#inboxBytes > 0
   }
 
-  /** Welcomes the peer with its permissions. Only now may it learn who else is connected. */
+  /**
+   * Sends the welcome with the peer's permissions. Refusals that reveal other connected peers are checked only here,
+   * after authorization.
+   */
   accept(given?: Grant): void {
     if (this.stage !== 'admitting') return
     const refusal = this.#owner.refusalOf(this)

@@ -136,7 +136,8 @@ export class Peers implements LinkEvents, ShellPeers {
     const bytes = link.codec.encode(message)
     const { messageBytesMax } = link.setup.limits
     if (bytes.length > messageBytesMax) {
-      // It would end the connection each time, and everything else with it.
+      // The message is dropped. Otherwise the peer would close the connection on every attempt, which blocks all other
+      // data.
       if (!this.#hasReportedLong) onError(new Error(tooLong(message, bytes.length, messageBytesMax)))
       this.#hasReportedLong = true
     } else if (link.outbound.isDue(message, bytes.length)) {

@@ -81,7 +81,7 @@ export class Refusals {
     const isRefused = code === undefined ? !endings.some(ending => ending.test(given)) : code !== 'ended'
     if (!isFault && !((isTheirs || !wasOpen) && isRefused)) return
     const isFinal = code === 'final'
-    // A client that gives up on a server has a log of its own.
+    // If a client refuses this server, the client logs that.
     if (!(isIncoming && isTheirs)) this.log(label, reason, isFinal)
     if (isTheirs && wasOpen) this.report(label, reason)
     const before = refused.get(label)
@@ -164,7 +164,7 @@ function logOnce(logged: FewSet<string>, reason: string, text: string): void {
 
 const noneRefused: Readonly<Record<string, string>> = /* @__PURE__ */ Object.freeze({})
 
-/** A reason, as the end of a sentence: some are sentences already. */
+/** Ends a reason with exactly one period. */
 export const sentence = (reason: string): string => `${reason.replace(/\.$/, '')}.`
 
 const labelOf = ({ label }: Connection): string => escapeControls(label)

@@ -11,7 +11,7 @@ import type { RecordChange, StorageSession } from '../adapter'
 export interface UndoRecords {
   /** The records at the time of opening. */
   readonly found: Pick<StorageSession, 'records' | 'damaged'>
-  /** Adds to the next write, after which all that was put up to `token` is saved. */
+  /** Adds records to the next write, which saves the node's records up to `token`. */
   collect?: (changes: Map<string, Uint8Array | undefined>, token: number) => void
   /** Starts a write even if the node has nothing to save. */
   readonly write: () => void
@@ -69,7 +69,7 @@ export class Disk {
     if (isUrgent(key)) this.found.hurry?.()
   }
 
-  /** Writes a record that is not the node's, no later than anything that is put after it. */
+  /** Writes a record from outside the node. It is saved no later than any subsequent record. */
   keep({ key, value }: RecordChange): void {
     if (this.found === undefined) return
     this.put(key, value, this.#latest)
