@@ -158,10 +158,8 @@ function positionsOf<Position>(call: string, binding: BindingControls<Position>)
 }
 
 /**
- * Takes an offset back to the content that the editor displays. They differ while changes wait, as during a
- * composition.
- *
- * Returns the first displayed offset that reaches it.
+ * Converts an offset in the stored text to one in the displayed text. They differ while remote changes are pending, as
+ * during an IME composition. Returns the first displayed offset that maps to it or beyond.
  */
 function displayed(text: Positions<unknown>[0], offset: number): number {
   const located = (at: number): number => text.locate(text.pin({ anchor: at, head: at }))?.head ?? at

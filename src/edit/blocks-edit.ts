@@ -30,7 +30,8 @@ function mergedAttrs(stored?: Values, was: Values = {}, now?: Values): Values {
 }
 
 function mergedShape(stored: Shape, was: Shape, now: Shape): Shape {
-  // Spans that `squared` cut are not unknown attributes.
+  // `squared` may have shortened a colspan or rowspan for display. The stored one must not be kept as a hidden
+  // attribute.
   const shown = isCell(was.type) ? { ...was.attrs, colspan: 1, rowspan: 1 } : was.attrs
   const attrs = mergedAttrs(was.type === now.type || was.type === stored.type ? stored.attrs : {}, shown, now.attrs)
   return compact<Shape>({ type: was.type === now.type && stored.type !== 'tableRow' ? stored.type : now.type, attrs })
@@ -176,7 +177,7 @@ function typedMarks(marks: Values, stored: Line | undefined, shown: Line | undef
   )
 }
 
-/** Visits the stretches in which none of several formattings of one text changes. */
+/** Takes several formattings of one text, and visits each range in which none of them changes. */
 function eachStretch(lists: readonly (readonly Span[])[], visit: (length: number, marks: Values[]) => void): void {
   for (const stacks = lists.map(spans => spans.toReversed()); stacks[0]?.length; ) {
     const tops = stacks.map(stack => stack.pop() as Span)
@@ -260,7 +261,8 @@ function blocksToStore(
   pieces: readonly (readonly Piece[])[],
 ): (Block | undefined)[] {
   let next = 0
-  // A line takes after the one that its first kept character was in, or else the one that it was inserted into.
+  // A new line inherits its block from the old line of its first kept character, or else from the line that it was
+  // inserted into.
   const heirs = newer.map((line, j) => {
     const [first, last] = [pieces[j]?.[0], pieces[j]?.at(-1)]
     const i = first?.[0] ?? next

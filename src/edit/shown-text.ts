@@ -27,7 +27,7 @@ export interface ShownText {
   readonly name: string
   readonly content: Changes
   readonly read: () => unknown
-  /** Writes an edit to the store, or has it taken back if it is not allowed. */
+  /** Writes an edit to the store. If it is not allowed, the next `pull` reverts it in the editor. */
   readonly write: (changes: Changes, isAllowed: boolean) => void
   /** Returns the changes that bring the editor up to date, to apply one after the other. */
   readonly pull: () => readonly Changes[]
@@ -126,8 +126,8 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
       drift = 'lost'
     },
     pin({ anchor, head }) {
-      // A range holds on to its own characters, and a caret to the one before it. At the start of a block, that would
-      // move the caret into a block that is inserted there.
+      // A range is attached to its own characters, and a caret to the one before it. At the start of a block, a caret
+      // is attached to the next character, or it would move into a block that is inserted there.
       const cursor = (at: number, other: number): Cursor => {
         const [text, end] = [textOf(base), plainModel.length(base)]
         const shown = waiting.reduce(moved, at)

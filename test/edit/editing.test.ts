@@ -26,7 +26,7 @@ const schema = {
 }
 
 test(
-  'edits and cursors count in the version that was shown',
+  'the offsets of edits and cursors refer to the given version',
   withVersions(async ({ start }) => {
     const store = await start(schema, 'a')
     const page = editing(store.page)

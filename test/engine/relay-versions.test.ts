@@ -71,7 +71,7 @@ test.each([100_000, 600])('snapshots of an old store keep unknown fields, with m
 )
 
 test(
-  'a layout outlasts trimming',
+  'the description of a schema (its layout) survives trimming the stream',
   inVirtualTime(async time => {
     const { start, trim } = await world(time)
     const now = await start(second)
@@ -117,7 +117,7 @@ test(
 )
 
 test(
-  'of two types written at once the first counts, and the other is carried',
+  "when two types are written for a field at once, the first wins and the other's data is kept",
   inVirtualTime(async time => {
     const { engine, errors, start, trim } = await world(time)
     const [inner, held] = [engine.relay(), [] as Uint8Array[]]

@@ -11,7 +11,7 @@ import type { WithStatus } from 'meldkit/react'
 export type Side = 'browser' | 'server'
 
 const root = process.cwd()
-// Past Vite, which would transform the compilers first.
+// Bypasses Vite, which would transform the compilers first.
 const load = createRequire(join(root, 'package.json'))
 
 function compile(path: string, side: Side): string {

@@ -133,7 +133,7 @@ test('an edit from a listener of a remote update is written', async () => {
   expect(one.getText()).toBe('ba')
 })
 
-test('the undo commands of Tiptap lead to the store', async () => {
+test("the undo commands of Tiptap use the store's history", async () => {
   const a = await client('a')
   a.append(['tea'])
   const editor = a.tiptap()
@@ -149,7 +149,7 @@ test('the undo commands of Tiptap lead to the store', async () => {
   expect(status()).toEqual(['team', true, false])
 })
 
-test('read-only holds against commands, and the setting of the application stays', async () => {
+test("commands cannot edit a read-only editor, and the application's own setting is kept", async () => {
   const a = await client('a')
   const [locked, own] = [a.tiptap(kit, { readOnly: true }), a.tiptap()]
   own.setEditable(false)

@@ -1,4 +1,4 @@
-/** Connects to a NATS cluster, decides what to retry, and classifies errors. */
+/** Connects to a NATS cluster, decides what to retry, classifies errors, and creates streams on demand. */
 import {
   JetStreamApiError,
   type JetStreamClient,

@@ -1,5 +1,5 @@
 /**
- * The strong engine on PostgreSQL.
+ * The strong engine on PostgreSQL, with batched updates and reads from standbys.
  *
  * One statement changes one key: it waits for the row lock, and then compares the revision. A SERIALIZABLE transaction
  * of such statements changes several keys. Both are linearizable on a single primary.
@@ -93,7 +93,7 @@ export function updatesOn(pool: object, kind: unknown, make: () => Executor, wor
     executor.close()
   }, timeoutReason)
 
-  /** The first update of some keys starts their queue, and works it off. */
+  /** Queues an update. The first update of a set of keys processes their queue until it is empty. */
   async function enqueue(keys: readonly string[], update: Waiting): Promise<void> {
     const name = JSON.stringify(keys)
     const isRunning = queues.has(name)

@@ -114,7 +114,8 @@ export function relayOver(address: RedisAddress): RelayEngine {
   const [snapshots, waiting, polling] = [0, 1, 2].map(() => sharedLink(address)) as [Shared, Shared, Shared]
   const followers = new Map<string, Set<Poller>>()
   /**
-   * A store follows one stream. A room server follows its notices first, and a room only to read its own writes back.
+   * Only the first stream gets a blocking read. That is a store's only stream, or the stream on which room servers
+   * notify each other. They follow a room's stream only to read their own writes back.
    */
   let first: string | undefined
 

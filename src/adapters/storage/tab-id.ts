@@ -29,7 +29,7 @@ export function tabId(): string | undefined {
   }
 }
 
-/** Removes the id. That is always safe: a store without it only starts a new writer. */
+/** Removes the id. That is always safe: a store without it makes its next changes under a new writer id. */
 export function forgetTabId(): void {
   try {
     ;(globalThis as Tab).sessionStorage?.removeItem(tabKey)

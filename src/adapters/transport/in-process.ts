@@ -105,7 +105,7 @@ export function inProcessHub({ delayMs = 0, reconnectMs = 10 }: InProcessOptions
     return route
   }
 
-  /** Two participants may be equals, and either may be the other's server. */
+  /** Two participants can be connected as peers, or with either one as the server. */
   const routesBetween = (a: string, b: string) => [routeOf(a, b), routeOf(a, b, true), routeOf(b, a, true)]
   const routesTo = (server: string) =>
     [...routes.values()].filter(route => route.hasServer && route.names[0] === server)

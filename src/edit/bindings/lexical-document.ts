@@ -95,7 +95,7 @@ export function $number(list: ElementNode): ElementNode {
   return list
 }
 
-/** Returns the element with children. */
+/** Inserts children into an element, and returns the element. */
 export function $filled(element: ElementNode, children: LexicalNode[]): ElementNode {
   return children.length > 0 ? $number(element.splice(0, 0, children)) : element
 }
@@ -146,7 +146,9 @@ function $element(json: NodeJson | undefined): ElementNode | undefined {
   return $isElementNode(node) && !node.isInline() ? node : undefined
 }
 
-/** Returns top-level nodes, and their lines: the given ones, and fillers in tables. */
+/**
+ * Returns top-level nodes and their lines. Those include fillers: lines for missing table cells, which are not stored.
+ */
 export function $blocks(stored: readonly Line[]): [LexicalNode[], Line[]] {
   const placed: Line[] = []
 

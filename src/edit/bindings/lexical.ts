@@ -4,7 +4,7 @@
  * @packageDocumentation
  */
 
-// Newer names come from here, so that an old version gets an explanation instead of a missing export.
+// Exports that older versions lack are read from the namespace, so that the version check can explain the problem.
 import * as lexical from 'lexical'
 import {
   $getSelection,

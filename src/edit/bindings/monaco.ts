@@ -24,7 +24,7 @@ interface TrackedModel extends IDisposable {
 }
 
 const lineFeed: monaco.EndOfLineSequence.LF = 0
-/** Monaco reports this many edits or more, as of "replace all", as one that spans them. */
+/** Monaco reports this many edits or more, as from "replace all", as a single edit that spans them. */
 const collapsedEdits = 1000
 
 /** Returns the lines and columns of two offsets. */

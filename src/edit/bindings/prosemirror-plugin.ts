@@ -61,7 +61,7 @@ interface Session {
   readonly destroy: () => void
 }
 
-/** `causes` has the transaction that made each document. */
+/** `causes` maps each document to the transaction that produced it. */
 function session(
   view: EditorView,
   handle: TextHandle,
@@ -81,7 +81,7 @@ function session(
       hasStandIns ||= kind === 'block'
     },
   )
-  /** The document that the mirror describes; undefined while the view has a foreign one. */
+  /** The document that the mirror describes. Undefined if the view's document did not come from known transactions. */
   let known: Node | undefined
   let replaced: EditorState | undefined
   let latest: Pick<EditorUpdate, 'carets' | 'isReadOnly'> = { carets: [], isReadOnly: !!options.readOnly }

@@ -1,4 +1,4 @@
-/** Placeholder blots. */
+/** Quill nodes (blots) that stand in for stored content that Quill cannot display. */
 
 import type Quill from 'quill'
 import type { Parchment } from 'quill'

@@ -54,7 +54,7 @@ export function useUndo(history: UndoHandle): UndoControls {
 
 const onServer = (): boolean => false
 
-// Newer names come from here, so that an old version gets an explanation instead of a missing export.
+// Exports that older versions lack are read from the namespace, so that the import itself does not fail.
 
 /**
  * Returns a ref that binds a `textarea` or an `input` to a text field.

@@ -89,7 +89,7 @@ export function useReadOnly<S extends WithStatus>(store: S, field: keyof S & str
  */
 export function useRoom<S>(path: RoomPath<S>, room: string): Store<S> {
   const watched = useMemo(() => roomOf('useRoom', path, room), [path, room])
-  // Only a committed component subscribes. The room of any other render closes as an idle one.
+  // Only a committed component subscribes. A room that a discarded render opened closes once it is idle.
   const read = () => watched.value
   const state = useSyncExternalStore(watched.subscribe, read, read)
   if (state.kind === 'open') return state.store

@@ -98,7 +98,7 @@ const nothing: { readonly seen: CausalContext; readonly saved: ReturnType<typeof
 /** The session that the attacker claims. */
 export const session = 7
 
-/** A hello of the attacker. */
+/** The message with which the attacker starts a sync session. */
 export const greeting = (to: 'eventual' | 'causal' = 'eventual', seen = nothing.seen): NodeMessage => ({
   to,
   sync: { kind: 'hello', session, heard: undefined, saved: nothing.saved, seen, epoch: 1 },
