@@ -29,7 +29,7 @@ const ruleMark = '\u0001'
 
 const historyMark = '\u0002'
 
-/** Returns the name that stands for the deleted content of a class. */
+/** Returns the name that stands for the deleted content of eventual or causal data. */
 export const historyOf = (of: DataClass): string => historyMark + of
 export const isHistory = (name: string): boolean => name[0] === historyMark
 

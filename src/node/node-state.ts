@@ -34,7 +34,9 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   readonly isVolatile?: boolean
   /** The interval at which a member checks for data to compact. Default: 60,000. */
   readonly compactMs?: number
-  /** The number of dots that all members must have newly saved before a compaction. Default: 1,000. */
+  /**
+   * The number of dots (units of change) that all members must have newly saved before a compaction. Default: 1,000.
+   */
   readonly compactDots?: number
   readonly limits?: StoreLimits
   /** Checks each incoming change before it is applied. By default, all are allowed. */
@@ -66,7 +68,7 @@ export interface NodeState<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = AnyC
   /** True once this node has learned that it was removed from the members. */
   readonly isRemoved: boolean
   readonly voting: Voting
-  /** The names of the parts that the schema does not need, and that a peer or a record has asked for. */
+  /** The names of the parts that were added on demand, because a message or a stored record needed them. */
   readonly added: readonly string[]
   /** True while the compaction timer runs. Only a change starts it. */
   readonly isCompacting: boolean

@@ -1,5 +1,6 @@
 /**
- * The kernel of a node: it passes each event to the parts, and collects their state and effects.
+ * The kernel of a node, the pure state machine behind a store. It passes each event to the parts (plug-ins, see
+ * `part.ts`), and collects their state and effects.
  */
 
 import { emptyContext } from '../clocks/causal-context'
@@ -39,7 +40,7 @@ import { loadMembers } from './wire/members-codec'
  * the step.
  */
 export interface NodeCode extends ReplicatedCode, OutboxCode {
-  /** Tracks the versions of the schema. Without it, only bytes of the own version are read. */
+  /** Tracks the versions of the schema. Without it, the node reads only data of its own version. */
   readonly schema?: Part
   /** The parts that run from the start, after the replicated one. */
   readonly parts: readonly Part[]

@@ -128,8 +128,6 @@ function limitLeft(a: AnyChamp, b: AnyChamp, limit: number): number {
   return left
 }
 
-// Finds the changed rows of an input, and maintains a map with one result for each row.
-//
 // A *row* is what the input's trie stores under a key. `Show` turns it into the value that callbacks receive.
 
 /** Returns the new result for a key, or `undefined` for none. `row` is `undefined` if it was removed. */

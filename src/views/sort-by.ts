@@ -134,7 +134,7 @@ function positionOf(tree: Parameters<typeof bTreeGet<Item>>[0], item: Item, orde
   return index
 }
 
-/** The entries of a tree in its order. */
+/** Wraps a tree as a read-only list of its entries. */
 const sortedView = /* @__PURE__ */ facadeMaker<Kept>({
   get length() {
     return this[source].tree.root.count

@@ -1,4 +1,4 @@
-// Initial content on plain replicas: the verbs, mistakes, and forged seeds.
+// Initial content on plain replicas: reading, history, invalid content and forgeries.
 
 import {
   type AnyCrdt,
@@ -71,7 +71,7 @@ test.each([
   ['rows', 'Milk', 'Beer'],
   ['tags', 'open', 'paid'],
   ['outline', 'below', 'above'],
-] as const)('other content under the dots of a seed is found: %s', (name, real, other) => {
+] as const)('forged initial content is detected: %s', (name, real, other) => {
   const type: AnyCrdt = templates[name]
   const forged = fromJson(
     type,

@@ -148,7 +148,7 @@ test('a server whose clock has just jumped lowers a stamp to the time before the
   net.run(2000)
   expect(shown(net, 'server').title).toBe('ann')
   expect(stampMs(net, 'server') - nowMs).toBeLessThan(hourMs)
-  // Nobody sets their clock by one that may be wrong.
+  // No client corrects its clock from a server clock that may be wrong.
   expect(corrections(net)).toBe(0)
   // Its changes meanwhile use the time before the jump.
   set(net, 'server', 'meanwhile', 'other')

@@ -10,7 +10,7 @@ const writer = 'ann' as ReplicaId
 const none = new Uint8Array()
 
 /** Returns a message with one compact change at position `at`: four numbers, then a state. */
-function letter(at: number, state: readonly number[], by = writer): NodeMessage {
+function messageAt(at: number, state: readonly number[], by = writer): NodeMessage {
   const brief = { writer: by, bytes: Uint8Array.of(0x80 + (at % 128), 1, 5, 1, 2, ...state) }
   const sync = {
     kind: 'changes',
@@ -30,7 +30,7 @@ test('compact changes arrive unchanged, and omit the prefix of the previous one'
   const long = Array.from({ length: 300 }, (_, i) => i % 100)
   const states = [[1, 2, 3, 4], [1, 2, 3, 5], [1, 2, 3], [1, 2, 3], [], [9], long, long, [9, 9], [9, 9, 1]]
   const sizes = states.map((state, i) => {
-    const message = letter(i + 1, state, i === 5 ? ('bob' as ReplicaId) : writer)
+    const message = messageAt(i + 1, state, i === 5 ? ('bob' as ReplicaId) : writer)
     const bytes = here.encode(message)
     expect(there.decode(bytes, {})).toEqual(message)
     return bytes.length
@@ -44,7 +44,7 @@ test('a shared prefix longer than the previous change is refused', () => {
   const [here, there] = [connectionCodec(true, lastShort()), connectionCodec(true, lastShort())]
   const followsBrief = [0, 64 + 4]
   expect(() => there.decode(Uint8Array.of(...followsBrief, 1, 1, 1, 1, 1), {})).toThrow('the sessions of both ends')
-  there.decode(here.encode(letter(1, [1, 2, 3])), {})
+  there.decode(here.encode(messageAt(1, [1, 2, 3])), {})
   expect(() => there.decode(Uint8Array.of(...followsBrief, 4, 1, 1, 1, 1), {})).toThrow(
     'a prefix of the previous change',
   )

@@ -48,7 +48,7 @@ function pair(clients: readonly string[], old: readonly string[] = []) {
       const recipe = (edit: { readonly likes: { increment(): void } }) => edit.likes.increment()
       const request = { kind: 'change', of: 'eventual', recipe } as const
       const [reply] = net
-        .happen(name, { kind: 'request', operation: `user/${++asked}`, request, isRetry: false } as never)
+        .dispatch(name, { kind: 'request', operation: `user/${++asked}`, request, isRetry: false } as never)
         .flatMap(effect => (effect.kind === 'reply' ? [effect.outcome] : []))
       return reply?.kind === 'ok' && reply.value.kind === 'changed' ? reply.value.operation : undefined
     },

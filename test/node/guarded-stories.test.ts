@@ -37,7 +37,7 @@ const change = (add: readonly string[], remove: readonly string[]): NodeRequest 
 const read: NodeRequest = { kind: 'read', key: 'stock' }
 const name: AskName = { operation: operationId('eve', 1), attempt: 7, call: 1 }
 const deliver = (net: Network, to: string, from: string, message: NodeMessage) =>
-  net.happen(to, { kind: 'message', from, message })
+  net.dispatch(to, { kind: 'message', from, message })
 const asks = (net: Network, from: string, key: string, ask: StrongAsk) =>
   deliver(net, 'ann', from, { to: 'strong', kind: 'ask', epoch: 1, key, name, ask })
 const membersAt = (net: Network, at: string) => [...votersOf(net.state(at).members)].sort()
@@ -112,19 +112,19 @@ describe('a newer member list', () => {
 
   test('is trusted from a peer that may change members, after two missed changes', () => {
     const net = missedTwo(({ from }) => (from === 'dan' ? undefined : 'No.'))
-    net.tell('cy', { kind: 'connected', peer: 'dan' })
+    net.dispatch('cy', { kind: 'connected', peer: 'dan' })
     net.run(10_000)
     expect(membersAt(net, 'cy')).toEqual(['cy', 'dan', 'eli'])
   })
 
   test('is trusted from the members that the store was reopened with', () => {
     const net = missedTwo(nobody)
-    net.tell('cy', { kind: 'connected', peer: 'dan' })
+    net.dispatch('cy', { kind: 'connected', peer: 'dan' })
     net.run(10_000)
     expect(membersAt(net, 'cy')).toEqual(three)
     net.stop('cy')
     net.start('cy', ['cy', 'dan', 'eli'])
-    net.tell('cy', { kind: 'connected', peer: 'dan' })
+    net.dispatch('cy', { kind: 'connected', peer: 'dan' })
     net.run(10_000)
     expect(membersAt(net, 'cy')).toEqual(['cy', 'dan', 'eli'])
     expect(net.ask('cy', read)).toMatchObject({ kind: 'ok' })
@@ -133,7 +133,7 @@ describe('a newer member list', () => {
   test('is trusted from any peer by a new store', () => {
     const net = started()
     net.start('zoe', [])
-    net.tell('zoe', { kind: 'connected', peer: 'ann' })
+    net.dispatch('zoe', { kind: 'connected', peer: 'ann' })
     net.run(5000)
     expect(membersAt(net, 'zoe')).toEqual(three)
   })

@@ -27,7 +27,7 @@ test('a member keeps at most 1,024 registers that it does not know for the other
     const name = { operation: operationId('bob', i), attempt: i, call: 1 }
     const ask = { kind: 'prepare', ballot: { counter: 1, proposer: 'bob' } } as const
     const message = { to: 'strong', kind: 'ask', epoch: 1, key: `register ${i}`, name, ask } as const
-    net.tell('ann', { kind: 'message', from: 'bob', message })
+    net.dispatch('ann', { kind: 'message', from: 'bob', message })
   }
   const { size } = net.state('ann').strong.acceptors
   expect(size).toBeGreaterThan(1000)

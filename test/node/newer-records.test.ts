@@ -62,12 +62,12 @@ const shown = (net: Network, type: typeof Old | typeof New, of: Class) => {
   return { tags: [...tags].sort(), likes }
 }
 /** So large that it is not merged with its neighbours. */
-const large = (letter: string) => tag(letter.repeat(70_000))
-const largeLiked = (letter: string) => (edit: never) => {
-  large(letter)(edit)
+const large = (character: string) => tag(character.repeat(70_000))
+const largeLiked = (character: string) => (edit: never) => {
+  large(character)(edit)
   like(edit)
 }
-const letters = (net: Network, type: typeof Old | typeof New, of: Class) =>
+const characters = (net: Network, type: typeof Old | typeof New, of: Class) =>
   shown(net, type, of)
     .tags.map(each => each[0])
     .join('')
@@ -83,12 +83,12 @@ describe('records of a newer schema', () => {
   test('stay unchanged in eventual data, and all other records are merged', slow, () => {
     const before = new Map(newerDisk('eventual'))
     const net = alone(Old, before)
-    expect(letters(net, Old, 'eventual')).toBe('ac')
+    expect(characters(net, Old, 'eventual')).toBe('ac')
     expect(status(net.state('ann'))).toMatchObject({ damaged: [], kept: ['eventual/2'] })
     ask(net, 'eventual', tag('d'))
     for (const [key, bytes] of before) expect(net.disk('ann').get(key)).toEqual(bytes)
     const newer = alone(New, net.disk('ann'))
-    expect(letters(newer, New, 'eventual')).toBe('abcd')
+    expect(characters(newer, New, 'eventual')).toBe('abcd')
     expect(shown(newer, New, 'eventual').likes).toBe(1)
     expect(status(newer.state('ann')).kept).toEqual([])
   })
@@ -102,21 +102,21 @@ describe('records of a newer schema', () => {
     expect(status(net.state('ann'))).toMatchObject({ damaged: [], kept: [`${of}/1`] })
     ask(net, of, tag('d'))
     expect(net.disk('ann').get(`${of}/1`)).toEqual(broken)
-    expect(letters(alone(New, net.disk('ann')), New, of)).toBe('d')
+    expect(characters(alone(New, net.disk('ann')), New, of)).toBe('d')
   })
 
   test('hold back the causal records after them, but not new writes', slow, () => {
     const before = new Map(newerDisk('causal'))
     const net = alone(Old, before)
-    expect(letters(net, Old, 'causal')).toBe('a')
+    expect(characters(net, Old, 'causal')).toBe('a')
     expect(status(net.state('ann')).kept).toEqual(['causal/2', 'causal/3'])
     ask(net, 'causal', tag('d'))
     const again = alone(Old, net.disk('ann'))
-    expect(letters(again, Old, 'causal')).toBe('ad')
+    expect(characters(again, Old, 'causal')).toBe('ad')
     ask(again, 'causal', tag('e'))
     for (const [key, bytes] of before) expect(again.disk('ann').get(key)).toEqual(bytes)
     const newer = alone(New, again.disk('ann'))
-    expect(letters(newer, New, 'causal')).toBe('abcde')
+    expect(characters(newer, New, 'causal')).toBe('abcde')
     expect(shown(newer, New, 'causal').likes).toBe(1)
     expect([...newer.disk('ann').keys()].filter(key => key.startsWith('causal/kept/'))).toEqual([])
   })
@@ -128,7 +128,7 @@ describe('records of a newer schema', () => {
     expect(seen).not.toEqual(alone(New, disk).state('ann').eventual.sync.replica.seen)
     // Simulate the bug that these tests guard against.
     for (const key of status(net.state('ann')).kept) net.disk('ann').delete(key)
-    expect(letters(alone(New, net.disk('ann')), New, 'eventual')).not.toBe('abc')
+    expect(characters(alone(New, net.disk('ann')), New, 'eventual')).not.toBe('abc')
   })
 
   test('of strong data that are not in the schema stay', () => {

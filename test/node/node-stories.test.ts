@@ -89,7 +89,7 @@ describe('local changes', () => {
     expect(net.state('ann').eventual.sync.replica).toBe(before)
   })
 
-  test('are not made again by a retry', () => {
+  test('are not applied twice by a retry', () => {
     const net = started()
     expect(net.ask('ann', tag('tea'), { isRetry: true })).toMatchObject({ kind: 'unknown' })
     expect(tags(net, 'ann')).toEqual([])
@@ -139,10 +139,10 @@ describe('the disk', () => {
     const first = net.disk('ann').get('causal/1')!
     net.ask('ann', tag('b', 'causal'))
     net.run(1)
-    // The record of the second has replaced that of the first, which is still there.
+    // The second record has replaced the first, which is still on disk.
     const records = new Map([['causal/1', first], ...net.disk('ann')])
     expect([...records.keys()].filter(key => key.startsWith('causal/')).sort()).toEqual(['causal/1', 'causal/2'])
-    net.tell('ann', { kind: 'start', members: ['ann'], epoch: 1, records, damaged: ['causal/1'] })
+    net.dispatch('ann', { kind: 'start', members: ['ann'], epoch: 1, records, damaged: ['causal/1'] })
     expect(tags(net, 'ann', 'causal')).toEqual(['a', 'b'])
     expect(status(net.state('ann')).damaged).toEqual([])
   })
@@ -187,7 +187,7 @@ describe('strong data', () => {
     const requests = [update, update, { kind: 'members', add: ['dan'], remove: [] }] as const
     requests.forEach((request, at) => {
       const asked = { kind: 'request', operation: operationId(`till${at}`, 1), request } as const
-      for (const isRetry of [false, true]) net.tell('ann', { ...asked, isRetry })
+      for (const isRetry of [false, true]) net.dispatch('ann', { ...asked, isRetry })
     })
     net.run(30_000)
     expect(requests.map((_, at) => net.reply(`till${at}`)?.kind)).toEqual(['unknown', 'unknown', 'unknown'])
@@ -308,7 +308,7 @@ describe('members', () => {
     expect(net.state('ann').strong.running).toEqual([])
     expect(net.reply('admin')).toMatchObject({ kind: 'unknown' })
     net.cut.clear()
-    // Nobody but ann has a majority, so nobody else carries anything over.
+    // Only ann reaches a majority, so only ann transfers data.
     for (const pair of ['bob cy', 'bob dan', 'cy dan']) net.cutPairs.add(pair)
     net.ask('ann', { kind: 'read', key: 'stock' }, { id: 'reader' })
     net.ask(

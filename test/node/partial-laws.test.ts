@@ -14,9 +14,9 @@ import type { Wrap } from './support/partial-world'
 const seed = Number(process.env.MELDKIT_SEED ?? 17)
 
 test.each([
-  ['clients that lack fields get the rest, and take nothing from others', {}],
-  ['also where states travel in fragments, or only where they differ', { isFar: true }],
-  ['and no client gets more, or empties anything, that takes its copy for the whole', { liar: 'ann' }],
+  ['clients receive all fields that they may read, and empty no others', {}],
+  ['the same holds with fragments and range comparison', { isFar: true }],
+  ['the same holds if a client claims that its partial copy is complete', { liar: 'ann' }],
 ] as const)(
   '%s',
   (_, options) => {
@@ -49,7 +49,7 @@ const mistakes: readonly (readonly [string, Wrap])[] = [
     received(body => (body.kind === 'hello' ? { ...body, lacks: { eventual: noFields, causal: noFields } } : body)),
   ],
   [
-    'a client that may read more goes on with the copy that it has',
+    'a client keeps its partial copy after gaining a read permission',
     received(body => {
       if (body.kind !== 'answer') return body
       const { eventual, causal } = body.verdicts

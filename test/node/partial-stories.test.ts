@@ -87,11 +87,11 @@ describe('a server', () => {
     expect(copies()).toBe(2)
     link('bob', [])
     expect(copies()).toBe(2)
-    for (const peer of ['ann', 'cy']) net.tell('hub', { kind: 'disconnected', peer })
+    for (const peer of ['ann', 'cy']) net.dispatch('hub', { kind: 'disconnected', peer })
     expect(copies()).toBe(0)
   })
 
-  test('keeps no copy while everybody gets everything', () => {
+  test('keeps no partial copy while all clients read all fields', () => {
     link('ann', [])
     add('ann', 'chat', 'hi')
     net.run(2000)
@@ -118,7 +118,7 @@ describe('a server', () => {
     const name = { operation: 'ann/9' as never, attempt: 1, call: 1 }
     const ask = { kind: 'prepare', ballot: { counter: 1, proposer: 'ann' } } as const
     net.sent.length = 0
-    net.tell('hub', {
+    net.dispatch('hub', {
       kind: 'message',
       from: 'ann',
       message: { to: 'strong', kind: 'ask', epoch: 1, key: 'goods', name, ask },
@@ -147,7 +147,7 @@ describe('a client', () => {
   test('gets a field from the beginning when it may read it later, and loses none of its changes', () => {
     add('hub', 'plans', 'secret')
     link('ann', ['plans'])
-    net.tell('ann', { kind: 'disconnected', peer: 'hub' })
+    net.dispatch('ann', { kind: 'disconnected', peer: 'hub' })
     add('ann', 'chat', 'offline')
     link('ann', [])
     expect([words('ann', 'chat'), words('ann', 'plans')]).toEqual([['offline'], ['secret']])
@@ -170,7 +170,7 @@ describe('a client', () => {
 
   test('reports the changes that are dropped with a field', () => {
     link('ann', [])
-    net.tell('ann', { kind: 'disconnected', peer: 'hub' })
+    net.dispatch('ann', { kind: 'disconnected', peer: 'hub' })
     add('ann', 'chat', 'kept')
     add('ann', 'plans', 'dropped')
     link('ann', ['plans'])
@@ -204,7 +204,7 @@ describe('two tabs', () => {
   test('that lack fields sync their common fields, and forward changes to the server for each other', () => {
     add('hub', 'plans', 'secret')
     for (const name of ['ann', 'bob']) link(name, ['plans'])
-    for (const name of ['ann', 'bob']) net.tell(name, { kind: 'disconnected', peer: 'hub' })
+    for (const name of ['ann', 'bob']) net.dispatch(name, { kind: 'disconnected', peer: 'hub' })
     net.meet('ann', 'bob')
     add('bob', 'chat', 'offline')
     net.run(100)
@@ -217,9 +217,9 @@ describe('two tabs', () => {
     ['ann', 'bob'],
     ['bob', 'ann'],
   ])('that share pending changes and lose a field, %s first', (...order) => {
-    const type = (name: string, letter: string) =>
-      net.ask(name, { kind: 'change', of: 'eventual', recipe: edit => Object(edit).notes.insert(0, letter) })
-    const letters = (name: string) =>
+    const type = (name: string, character: string) =>
+      net.ask(name, { kind: 'change', of: 'eventual', recipe: edit => Object(edit).notes.insert(0, character) })
+    const characters = (name: string) =>
       [...String(view(Board, shownOf(net.state(name), 'eventual') as never).notes)].sort().join('')
 
     test.each([
@@ -233,7 +233,7 @@ describe('two tabs', () => {
       for (const name of order) link(name, [])
       for (const name of order) {
         net.cutPairs.add(`${name} hub`)
-        net.tell(name, { kind: 'disconnected', peer: 'hub' })
+        net.dispatch(name, { kind: 'disconnected', peer: 'hub' })
       }
       net.meet('ann', 'bob')
       type('ann', 'a')
@@ -250,16 +250,16 @@ describe('two tabs', () => {
       type('ann', 'd')
       type('bob', 'e')
       net.run(20_000)
-      expect(['hub', ...order].map(letters)).toEqual(['abcde', 'abcde', 'abcde'])
+      expect(['hub', ...order].map(characters)).toEqual(['abcde', 'abcde', 'abcde'])
       expect(words('hub', 'plans')).toHaveLength(1)
     })
   })
 
-  test('one that restarts and loses a field brings the changes of a closed one', () => {
+  test('a tab that restarts and loses a field still delivers the changes of a closed tab', () => {
     for (const name of ['ann', 'bob']) {
       link(name, [])
       net.cutPairs.add(`${name} hub`)
-      net.tell('hub', { kind: 'disconnected', peer: name })
+      net.dispatch('hub', { kind: 'disconnected', peer: name })
     }
     net.meet('ann', 'bob')
     for (const name of ['ann', 'bob']) add(name, 'chat', name)

@@ -47,7 +47,7 @@ describe('a reader of two servers that do not reach each other', () => {
     const { net, tags } = apart()
     net.run(2000)
     net.stop('one')
-    net.tell('reader', { kind: 'disconnected', peer: 'one' })
+    net.dispatch('reader', { kind: 'disconnected', peer: 'one' })
     net.run(5000)
     expect([tags('two'), tags('reader')]).toEqual([[], []])
   })

@@ -71,7 +71,7 @@ describe('a change that is resumed', () => {
     // The first attempt has come through, and another has written since.
     expect(net.ask('bob', write('locked'))).toMatchObject({ kind: 'ok' })
     const again = { kind: 'request', operation: operationId('app', 1), request: write('open'), isRetry: true } as const
-    expect(net.happen('ann', again)).toMatchObject({ kind: 'ok', value: { value: 'open' } })
+    expect(net.dispatch('ann', again)).toMatchObject({ kind: 'ok', value: { value: 'open' } })
     expect(net.ask('cy', read('door'))).toMatchObject({ value: { value: 'locked' } })
   })
 
@@ -80,7 +80,7 @@ describe('a change that is resumed', () => {
     expect(net.ask('ann', vote, { id: 'app' })).toMatchObject({ kind: 'ok' })
     expect(net.ask('ann', write('open'), { id: 'app' })).toMatchObject({ kind: 'ok' })
     const again = (number: number, request: NodeRequest) =>
-      net.happen('bob', { kind: 'request', operation: operationId('app', number), request, isRetry: true })
+      net.dispatch('bob', { kind: 'request', operation: operationId('app', number), request, isRetry: true })
     expect(again(1, vote)).toMatchObject({ kind: 'unknown', operation: 'app/1' })
     expect(again(2, write('open'))).toMatchObject({ kind: 'ok', value: { value: 'open' } })
     expect(net.ask('cy', read('votes'))).toMatchObject({ value: { value: 1 } })
@@ -91,7 +91,7 @@ test('a running operation reports that its member was removed', () => {
   const net = three()
   net.cut.add('cy')
   net.ask('cy', write('open'), { id: 'app' })
-  net.tell('cy', {
+  net.dispatch('cy', {
     kind: 'message',
     from: 'ann',
     message: { to: 'members', members: membersOf(3, ['ann', 'bob'], undefined, ['cy']) },

@@ -1,4 +1,4 @@
-// Quorum maps by hand: late answers, earlier releases, and messages and records that are damaged.
+// Scripted tests of quorum maps: late answers, earlier releases, and damaged messages and records.
 
 import { type AnyCrdt, lwwMap, operationId, quorum, struct } from 'meldkit'
 import { expect, test } from 'vitest'
@@ -94,7 +94,7 @@ test('a repair of a version that a member never had is refused', () => {
     [heldAt(net, 'ann')!, 'stored'],
   ] as const) {
     const message = { to: 'quorum', kind: 'repair', name, epoch: 1, key: 'seats', base, copies: [] } as const
-    net.tell('ann', { kind: 'message', from: 'bob', message })
+    net.dispatch('ann', { kind: 'message', from: 'bob', message })
     expect(net.sent.at(-1)?.message).toMatchObject({ kind })
   }
 })

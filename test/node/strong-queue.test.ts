@@ -29,7 +29,7 @@ function started(members: readonly string[], clients: readonly string[], changeF
   })
   for (const name of [...members, ...clients]) net.start(name, members)
   for (const name of members) {
-    for (const peer of members) if (peer !== name) net.happen(name, { kind: 'connected', peer })
+    for (const peer of members) if (peer !== name) net.dispatch(name, { kind: 'connected', peer })
   }
   net.run(50)
   return net
@@ -87,7 +87,7 @@ test('a client that is silent in its turn delays the queue only briefly, and no 
   for (const name of ['eve', 'kim']) net.ask(name, read)
   const name = { operation: operationId('eve', 9) as OperationId, attempt: 7, call: 1 }
   const ask = { kind: 'prepare', ballot: { counter: 1, proposer: 'eve' } } as const
-  net.happen('ann', {
+  net.dispatch('ann', {
     kind: 'message',
     from: 'eve',
     message: { to: 'strong', kind: 'proxy ask', epoch: 1, key: 'stock', name, ask },
@@ -104,7 +104,7 @@ test('a client that is silent in its turn delays the queue only briefly, and no 
 function askSilently(net: Network, from: string, attempt: number): void {
   const name = { operation: operationId(from, 9) as OperationId, attempt, call: 1 }
   const ask = { kind: 'prepare', ballot: { counter: 1, proposer: from } } as const
-  net.happen('ann', {
+  net.dispatch('ann', {
     kind: 'message',
     from,
     message: { to: 'strong', kind: 'proxy ask', epoch: 1, key: 'stock', name, ask },
@@ -195,7 +195,7 @@ test('a member checks a change against the state that it sent, not the base that
   net.run(500)
   const ask = (call: number, ask: StrongAsk) => {
     const name = { operation: operationId('eve', 9) as OperationId, attempt: 7, call }
-    net.happen('bob', {
+    net.dispatch('bob', {
       kind: 'message',
       from: 'eve',
       message: { to: 'strong', kind: 'proxy ask', epoch: 1, key: 'stock', name, ask },

@@ -51,19 +51,19 @@ function star(names: readonly string[]): Network {
 /** Ends a connection, and notifies both nodes. */
 function lose(net: Network, a: string, b: string): void {
   net.cutPairs.add(pairOf(a, b))
-  net.tell(a, { kind: 'disconnected', peer: b })
-  net.tell(b, { kind: 'disconnected', peer: a })
+  net.dispatch(a, { kind: 'disconnected', peer: b })
+  net.dispatch(b, { kind: 'disconnected', peer: a })
 }
 
 /** Reconnects two nodes. */
 function find(net: Network, a: string, b: string): void {
   net.cutPairs.delete(pairOf(a, b))
-  net.tell(a, { kind: 'connected', peer: b })
-  net.tell(b, { kind: 'connected', peer: a })
+  net.dispatch(a, { kind: 'connected', peer: b })
+  net.dispatch(b, { kind: 'connected', peer: a })
 }
 
 const publish = (net: Network, name: string, content: Json | undefined, field = 'here') =>
-  net.tell(name, { kind: 'request', operation: 'test/1' as never, request: { kind: 'say', datum: field, content } })
+  net.dispatch(name, { kind: 'request', operation: 'test/1' as never, request: { kind: 'say', datum: field, content } })
 
 function shown(net: Network, name: string, field = 'here'): { readonly [writer: string]: Json } {
   const { weak } = net.state(name)
@@ -185,9 +185,9 @@ test('after sleep, a node neither shows nor sends expired values, although its m
   net.start('hub', ['hub'])
   net.start('bob', ['hub'])
   net.skewMs.set('laptop', todayMs + sleepMs)
-  net.tell('laptop', { kind: 'disconnected', peer: 'hub' })
+  net.dispatch('laptop', { kind: 'disconnected', peer: 'hub' })
   expect(shown(net, 'laptop')).toEqual({ laptop: 'mine' })
-  net.tell('laptop', { kind: 'connected', peer: 'hub' })
+  net.dispatch('laptop', { kind: 'connected', peer: 'hub' })
   net.run(1000)
   for (const name of ['laptop', 'hub', 'bob']) expect(shown(net, name)).toEqual({ laptop: 'mine' })
 })
@@ -200,7 +200,7 @@ test('the live values of a field can be exported as bytes, and imported by an un
   net.run(200)
   const kept = encodeNews(liveNews(net.state('hub'), net.nowMs(), field => field === 'here'))
   const other = star(['cy'])
-  other.tell('hub', {
+  other.dispatch('hub', {
     kind: 'request',
     operation: 'test/2' as never,
     request: { kind: 'hear', news: decodeNews(kept) },
@@ -229,7 +229,7 @@ describe('a writer that disconnects without notice', () => {
     publish(net, 'ann', 'there', 'spot')
     net.run(200)
     net.stop('ann')
-    net.tell('hub', { kind: 'disconnected', peer: 'ann' })
+    net.dispatch('hub', { kind: 'disconnected', peer: 'ann' })
     net.run(4900)
     for (const name of ['hub', 'bob', 'cy']) expect(shown(net, name)).toEqual({ ann: 'hi' })
     net.run(200)
@@ -270,7 +270,7 @@ describe('a writer that disconnects without notice', () => {
     expect(watch(net, 'bob', 'ann', 20_000)).not.toContain(false)
     expect(watch(net, 'cy', 'ann', 20_000)).not.toContain(false)
     net.stop('ann')
-    net.tell('cy', { kind: 'disconnected', peer: 'ann' })
+    net.dispatch('cy', { kind: 'disconnected', peer: 'ann' })
     net.run(5100)
     for (const name of ['bob', 'cy']) expect(shown(net, name)).toEqual({ bob: 0, cy: 0 })
   })
@@ -310,7 +310,7 @@ describe('a writer that disconnects without notice', () => {
     net.run(50)
     for (const name of ['ann', 'bob']) {
       net.stop(name)
-      net.tell('hub', { kind: 'disconnected', peer: name })
+      net.dispatch('hub', { kind: 'disconnected', peer: name })
     }
     net.run(5100)
     for (const name of ['hub', 'cy']) expect(shown(net, name)).toEqual({})
@@ -321,7 +321,7 @@ describe('a writer that disconnects without notice', () => {
     for (const name of ['ann', 'bob', 'cy']) publish(net, name, 0)
     net.run(50)
     net.stop('ann')
-    for (const name of ['bob', 'cy']) net.tell(name, { kind: 'disconnected', peer: 'ann' })
+    for (const name of ['bob', 'cy']) net.dispatch(name, { kind: 'disconnected', peer: 'ann' })
     net.run(5100)
     for (const name of ['bob', 'cy']) expect(shown(net, name)).toEqual({ bob: 0, cy: 0 })
   })
@@ -347,7 +347,7 @@ test('a stopped writer soon disappears everywhere, despite messages still in fli
     net.stop('ann')
     for (const peer of names.slice(1)) {
       net.cutPairs.add(`ann ${peer}`)
-      net.tell(peer, { kind: 'disconnected', peer: 'ann' })
+      net.dispatch(peer, { kind: 'disconnected', peer: 'ann' })
       net.run(draw(60))
     }
     net.run(5500)
@@ -429,7 +429,7 @@ describe('a hostile peer', () => {
       need: [],
       news: [{ datum: field, slots }],
     }
-    net.tell(to, { kind: 'message', from, message })
+    net.dispatch(to, { kind: 'message', from, message })
   }
   let number = 1_000_000
   const slot = { stamp: 1, beat: 0, ageMs: 0, content: 'forged' }
@@ -513,7 +513,7 @@ describe('a hostile peer', () => {
     net.run(50)
     expect(shown(net, 'bob')).toEqual({ eve: 'forged' })
     net.stop('eve')
-    net.tell('hub', { kind: 'disconnected', peer: 'eve' })
+    net.dispatch('hub', { kind: 'disconnected', peer: 'eve' })
     net.run(5100)
     expect(shown(net, 'hub')).toEqual({})
     net.run(7000)
@@ -548,7 +548,7 @@ test('memory and messages do not grow with the number of changes and restarts', 
     // One message to the hub, and one to each connected peer.
     expect(count).toBeLessThanOrEqual(4)
     net.stop(name)
-    net.tell('hub', { kind: 'disconnected', peer: name })
+    net.dispatch('hub', { kind: 'disconnected', peer: name })
     net.run(900)
     most = Math.max(most, sizes().slots)
     net.sent.length = 0
@@ -575,7 +575,7 @@ test('unknown fields are limited in number, slots and time, and leave room for d
     }))
     const timings = names.map(name => ({ name, expireMs: yearMs, gatherMs: 0, repeatDelayMs: 0, isRepeated: false }))
     const news = names.map(field => ({ datum: field, slots }))
-    net.tell('hub', { kind: 'message', from: 'ann', message: { ...sent, number: ++number, news, timings } })
+    net.dispatch('hub', { kind: 'message', from: 'ann', message: { ...sent, number: ++number, news, timings } })
   }
   const carried = () =>
     net

@@ -1,4 +1,4 @@
-// Evolved types under the verbs.
+// Evolved types with drafts, `reconcile`, `why` and undo.
 
 import {
   type AnyCrdt,

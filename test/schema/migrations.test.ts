@@ -264,7 +264,7 @@ test(
 )
 
 test.each(['eventual', 'causal'])(
-  'only a field that became causal waits for a lost question: %s',
+  'only a field that became causal waits for a lost earlier change: %s',
   withVersions(async ({ start, stop, wait }, guarantee: string) => {
     const v1 = { chat: eventual(addWinsSet<string>()) }
     const v2 = evolve(v1, { chat: withGuarantee('chat', type => causal(type)) })

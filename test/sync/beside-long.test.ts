@@ -38,9 +38,9 @@ function written(what: What, delivery: 'arrival' | 'causal', from: 'client' | 's
 test('only the first part carries the causal context, which is long with many writers', () => {
   const net = written('photo', 'arrival', 'server')
   const heads: boolean[] = []
-  for (let letter = net.letters.shift(); letter !== undefined; letter = net.letters.shift()) {
-    if (letter.message.kind === 'part') heads.push(letter.message.head !== undefined)
-    net.deliver(letter)
+  for (let envelope = net.inFlight.shift(); envelope !== undefined; envelope = net.inFlight.shift()) {
+    if (envelope.message.kind === 'part') heads.push(envelope.message.head !== undefined)
+    net.deliver(envelope)
   }
   expect(heads.length).toBeGreaterThan(4)
   expect(heads.filter(hasHead => hasHead)).toEqual([true])
@@ -60,10 +60,10 @@ describe.each(cases)('a long change of $what at the $from', ({ what, from }) => 
     const net = written(what, 'arrival', from)
     const has = () => view(Page, net.replica(net.to)).rows.has('small')
     let parts = 0
-    while (net.letters.length > 0 && !has()) {
-      const letter = net.letters.shift() as (typeof net.letters)[0]
-      if (letter.message.kind === 'fragment' || letter.message.kind === 'part') parts++
-      net.deliver(letter)
+    while (net.inFlight.length > 0 && !has()) {
+      const envelope = net.inFlight.shift() as (typeof net.inFlight)[0]
+      if (envelope.message.kind === 'fragment' || envelope.message.kind === 'part') parts++
+      net.deliver(envelope)
     }
     expect(has()).toBe(true)
     expect(parts).toBeLessThan(4)
@@ -75,8 +75,8 @@ describe.each(cases)('a long change of $what at the $from', ({ what, from }) => 
   test('arrives before later changes in causal data', () => {
     const net = written(what, 'causal', from)
     const before = net.replica(net.to)
-    for (let letter = net.letters.shift(); letter !== undefined; letter = net.letters.shift()) {
-      net.deliver(letter)
+    for (let envelope = net.inFlight.shift(); envelope !== undefined; envelope = net.inFlight.shift()) {
+      net.deliver(envelope)
       const { rows, note, steps, photo: shown } = view(Page, net.replica(net.to))
       const isThere = rows.has('photo') || note.length + steps.length + rows.size + shown.length > 10_000
       expect(isThere || !rows.has('small')).toBe(true)
@@ -88,8 +88,8 @@ describe.each(cases)('a long change of $what at the $from', ({ what, from }) => 
 
   test('is resent after a broken connection', () => {
     const net = written(what, 'arrival', from)
-    for (let i = 0; i < 5; i++) net.deliver(net.letters.shift() as (typeof net.letters)[0])
-    net.letters.length = 0
+    for (let i = 0; i < 5; i++) net.deliver(net.inFlight.shift() as (typeof net.inFlight)[0])
+    net.inFlight.length = 0
     net.step('server', { kind: 'disconnected', peer: 'client' })
     net.step('client', { kind: 'disconnected', peer: 'server' })
     net.connect()

@@ -110,10 +110,10 @@ describe('the parts of a fragment', () => {
     connect(net, 'ann', 'hub')
     const long = Array.from({ length: 600 }, (_, i) => (i * 7919) % 10_007).join()
     net.change('ann', ({ title }) => title.set(long))
-    const offsets = () => net.letters.flatMap(({ message }) => (message.kind === 'part' ? message.from : []))
+    const offsets = () => net.inFlight.flatMap(({ message }) => (message.kind === 'part' ? message.from : []))
     for (const expected of [[0], [], [100, 200, 300, 400], [], [500, 600, 700, 800]]) {
       expect(offsets()).toEqual(expected)
-      net.letters.splice(0).forEach(net.deliver)
+      net.inFlight.splice(0).forEach(net.deliver)
     }
     net.run()
     expect(view(Board, net.replica('hub')).title).toBe(long)
@@ -166,9 +166,9 @@ test('a peer that falls behind the outbox with a message in flight catches up in
   const effects = net.step('ann', { kind: 'pressed', peer: 'hub', isSlow: false })
   expect(effects.filter(({ kind }) => kind === 'send')).toHaveLength(1)
   expect(net.notes('ann')).toContain('state in fragments')
-  const inFlight = net.letters.length
+  const inFlight = net.inFlight.length
   for (let i = 0; i < 5; i++) net.advance(5)
-  expect(net.letters).toHaveLength(inFlight)
+  expect(net.inFlight).toHaveLength(inFlight)
   net.pass(100)
   expect(view(Board, net.replica('hub')).tags.size).toBe(21)
 })

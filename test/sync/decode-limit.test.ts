@@ -14,7 +14,7 @@ const sizeOf = (count: number, fill: (doc: Edit, count: number) => void) =>
 type Edit = Parameters<Parameters<typeof change<typeof Doc>>[2]>[0]
 
 test.each<[string, string, number, (doc: Edit, count: number) => void]>([
-  ['equal letters', 'notes', 2_000_000, (doc, count) => doc.notes.insert(0, 'a'.repeat(count))],
+  ['equal characters', 'notes', 2_000_000, (doc, count) => doc.notes.insert(0, 'a'.repeat(count))],
   [
     'many insertions',
     'notes',

@@ -28,18 +28,18 @@ const full: Delta<typeof Board> = change(Board, replica(Board, 'maker'), ({ todo
 })[0]
 
 /** Starts Alice and Bob from their disks, on a network that drops the messages matching `isLost`. */
-function meeting(disks: readonly (Delta<typeof Board> | undefined)[], isLost?: (letter: Envelope) => boolean) {
+function meeting(disks: readonly (Delta<typeof Board> | undefined)[], isLost?: (envelope: Envelope) => boolean) {
   const net = network(Board, [], 'causal')
   const names = ['alice', 'bob']
   names.forEach((name, i) => net.start(name, disks[i], names))
   let bytes = 0
   const kinds: Record<string, number> = {}
-  net.pass(300_000, letter => {
-    const { message } = letter
+  net.pass(300_000, envelope => {
+    const { message } = envelope
     kinds[message.kind] = (kinds[message.kind] ?? 0) + 1
     if ('bytes' in message) bytes += message.bytes.length
     if ('head' in message) bytes += message.head?.length ?? 0
-    return isLost?.(letter) ?? false
+    return isLost?.(envelope) ?? false
   })
   const both = [net.replica('alice'), net.replica('bob')] as const
   return { net, bytes, kinds, both, isOne: same(Board, both[0], both[1]) }
@@ -78,7 +78,7 @@ describe('a peer that has nothing', () => {
     net.start('alice', full, ['alice', 'bob'])
     net.start('bob', undefined, ['alice', 'bob'])
     const held: Envelope[] = []
-    net.run(letter => letter.message.kind === kind && held.push(letter) > 0)
+    net.run(envelope => envelope.message.kind === kind && held.push(envelope) > 0)
     return { net, first: held[0] as Envelope }
   }
 
@@ -98,7 +98,7 @@ describe('a peer that has nothing', () => {
     expect(net.state('alice') === before).toBe(false)
   })
 
-  test('and has made changes of its own meanwhile', () => {
+  test('gets everything even if it makes changes meanwhile', () => {
     const [busy] = change(Board, replica(Board, 'carol'), ({ todos, likes }) => {
       todos.set('todo-1', 'mine')
       likes.increment(2)
@@ -166,8 +166,8 @@ describe('two schema versions', () => {
     older.start('bob', full, ['alice', 'bob'])
     newer.start('alice', noted, ['alice', 'bob'])
     for (let i = 0; i < 30; i++) {
-      older.pass(100, letter => newer.deliver(letter).length >= 0)
-      newer.pass(100, letter => older.deliver(letter).length >= 0)
+      older.pass(100, envelope => newer.deliver(envelope).length >= 0)
+      newer.pass(100, envelope => older.deliver(envelope).length >= 0)
     }
     expect(older.state('bob').peers.get('alice')?.needsUpgrade).toBe(true)
     expect(same(Board, older.replica('bob'), full)).toBe(true)

@@ -37,7 +37,7 @@ test('saves are reported promptly, and in batches', () => {
     net.saved('alice')
     net.saved('bob')
   }
-  const acks = () => net.letters.filter(({ message }) => message.kind === 'ack').length
+  const acks = () => net.inFlight.filter(({ message }) => message.kind === 'ack').length
   net.advance(5)
   expect(acks()).toBe(2)
   net.run()
@@ -56,9 +56,9 @@ test('reports from non-members and from other epochs do not count', () => {
   expect(net.state('alice').matrix.rows.ids).toEqual(['alice', 'bob'])
   net.saved('bob')
   net.advance(5)
-  const late = net.letters.splice(0)
+  const late = net.inFlight.splice(0)
   net.step('alice', { kind: 'members', members: ['alice', 'bob', 'carol'], epoch: 2 })
-  for (const letter of late) net.deliver(letter)
+  for (const envelope of late) net.deliver(envelope)
   expect(stable()).toBe(0)
   expect(net.state('alice').matrix).toMatchObject({ epoch: 2, rows: { ids: ['alice'] } })
 })

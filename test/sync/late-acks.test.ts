@@ -23,7 +23,7 @@ test('clients acknowledge the same message at different times', () => {
   const ackedAt: number[] = []
   for (let ms = 1; ms <= 1500; ms++) {
     net.advance(1)
-    for (const { message } of net.letters) if (message.kind === 'ack') ackedAt.push(ms)
+    for (const { message } of net.inFlight) if (message.kind === 'ack') ackedAt.push(ms)
     net.run()
   }
   expect(ackedAt.length).toBe(5)
@@ -54,7 +54,7 @@ function streaming(isOnlySource = true) {
   net.step('client', { kind: 'connected', peer: 'server', role: 'server', isOnlySource })
   net.pass(100)
   const countAt = (name: string) => countDots(net.replica(name).seen)
-  const stream = (count: number, gapMs: number, isLost?: (letter: Envelope) => boolean) => {
+  const stream = (count: number, gapMs: number, isLost?: (envelope: Envelope) => boolean) => {
     let behind = 0
     for (let i = 0; i < count; i++) {
       net.change('server', edit => edit.increment(1))

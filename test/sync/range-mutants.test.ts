@@ -66,7 +66,7 @@ function holds(type: AnyCrdt, own: Delta<AnyCrdt>, other: Delta<AnyCrdt>, steps:
 
 const mutants: readonly (readonly [name: string, steps: Partial<RangeSteps>])[] = [
   [
-    'removals ahead of what they remove are forgotten',
+    'removals that arrive before their targets are forgotten',
     {
       take(...args) {
         const next = rightSteps.take(...args)

@@ -55,7 +55,7 @@ describe.each(['causal', 'arrival'] as const)('with delivery %s', delivery => {
     for (let i = 0; i < 20; i++) {
       add('bob', `${i}`)
       // The newest first.
-      net.letters.reverse()
+      net.inFlight.reverse()
       net.pass(50)
     }
     net.pass(5000)
@@ -66,7 +66,7 @@ describe.each(['causal', 'arrival'] as const)('with delivery %s', delivery => {
     const { net, rejected, add } = trio(delivery)
     add('bob', 'bad')
     net.pass(500)
-    const sent = () => net.letters.length
+    const sent = () => net.inFlight.length
     net.pass(20_000)
     expect(rejected('bob')).toHaveLength(1)
     expect(sent()).toBe(0)

@@ -11,10 +11,10 @@ type Changes = Extract<SyncMessage, { kind: 'changes' }>
 type Ack = Extract<SyncMessage, { kind: 'ack' }>
 
 const isChanges = ({ message }: Envelope): boolean => message.kind === 'changes'
-const changesIn = (letters: readonly Envelope[]): Changes[] =>
-  letters.flatMap(({ message }) => (message.kind === 'changes' ? [message] : []))
-const acksIn = (letters: readonly Envelope[]): Ack[] =>
-  letters.flatMap(({ message }) => (message.kind === 'ack' ? [message] : []))
+const changesIn = (inFlight: readonly Envelope[]): Changes[] =>
+  inFlight.flatMap(({ message }) => (message.kind === 'changes' ? [message] : []))
+const acksIn = (inFlight: readonly Envelope[]): Ack[] =>
+  inFlight.flatMap(({ message }) => (message.kind === 'ack' ? [message] : []))
 const like = (
   net: { change: (name: string, recipe: (likes: { increment: (by: number) => unknown }) => unknown) => unknown },
   name = 'alice',
@@ -31,7 +31,7 @@ describe('changes', () => {
   test('a lone change leaves at once, and is acknowledged', () => {
     const net = pair()
     like(net)
-    expect(net.letters).toMatchObject([{ from: 'alice', to: 'bob', message: { kind: 'changes' } }])
+    expect(net.inFlight).toMatchObject([{ from: 'alice', to: 'bob', message: { kind: 'changes' } }])
     net.run()
     expect(view(Likes, net.replica('bob'))).toBe(1)
     expect(net.state('alice').peers.get('bob')?.seen).toEqual(net.replica('alice').seen)
@@ -40,7 +40,7 @@ describe('changes', () => {
   test('are batched while a message is in flight, and sent on its acknowledgement', () => {
     const net = pair()
     for (let i = 0; i < 100; i++) like(net)
-    expect(changesIn(net.letters)).toHaveLength(1)
+    expect(changesIn(net.inFlight)).toHaveLength(1)
     net.run()
     expect(view(Likes, net.replica('bob'))).toBe(100)
     const sent = net.effects('alice').filter(effect => effect.kind === 'send' && effect.message.kind === 'changes')
@@ -52,9 +52,9 @@ describe('changes', () => {
     like(net)
     like(net)
     like(net)
-    expect(changesIn(net.letters)).toHaveLength(1)
+    expect(changesIn(net.inFlight)).toHaveLength(1)
     net.advance(5)
-    expect(changesIn(net.letters).map(({ from, upTo }) => [from, upTo])).toEqual([
+    expect(changesIn(net.inFlight).map(({ from, upTo }) => [from, upTo])).toEqual([
       [0, 2],
       [2, 4],
     ])
@@ -66,7 +66,7 @@ describe('changes', () => {
       like(net)
       net.advance(5)
     }
-    expect(changesIn(net.letters)).toHaveLength(1)
+    expect(changesIn(net.inFlight)).toHaveLength(1)
     net.run()
     expect(view(Likes, net.replica('bob'))).toBe(20)
   })
@@ -87,14 +87,14 @@ describe('changes', () => {
     net.run()
     net.change('alice', tags => tags.add('a'))
     const seen: string[] = []
-    for (let letter = net.letters.shift(); letter !== undefined; letter = net.letters.shift()) {
-      if (isChanges(letter)) seen.push(`${letter.from} to ${letter.to}`)
-      net.deliver(letter)
+    for (let envelope = net.inFlight.shift(); envelope !== undefined; envelope = net.inFlight.shift()) {
+      if (isChanges(envelope)) seen.push(`${envelope.from} to ${envelope.to}`)
+      net.deliver(envelope)
     }
     expect(seen.filter(text => text.endsWith('to alice'))).toEqual([])
     expect(seen.length).toBeLessThanOrEqual(4)
     net.pass(3000)
-    expect(changesIn(net.letters)).toEqual([])
+    expect(changesIn(net.inFlight)).toEqual([])
   })
 
   test('are forwarded to peers that cannot reach their author', () => {
@@ -115,12 +115,12 @@ describe('an early interval', () => {
     // A counter's delta has the sum of its writer.
     like(net, 'alice', 10)
     net.advance(5)
-    const [first, second] = net.letters.splice(0) as [Envelope, Envelope]
+    const [first, second] = net.inFlight.splice(0) as [Envelope, Envelope]
     net.deliver(second)
     const shown = view(Likes, net.replica('bob'))
-    const acks = acksIn(net.letters).map(({ upTo }) => upTo)
+    const acks = acksIn(net.inFlight).map(({ upTo }) => upTo)
     net.deliver(first)
-    return { net, shown, acks, after: acksIn(net.letters).at(-1)?.upTo }
+    return { net, shown, acks, after: acksIn(net.inFlight).at(-1)?.upTo }
   }
 
   test('is held under causal delivery, then merged and acknowledged in order', () => {
@@ -141,7 +141,7 @@ describe('an early interval', () => {
     like(net)
     like(net)
     net.advance(5)
-    net.deliver(net.letters.splice(0)[1] as Envelope)
+    net.deliver(net.inFlight.splice(0)[1] as Envelope)
     expect(net.notes('bob')).toContain('early interval dropped')
     net.pass(1000)
     expect(view(Likes, net.replica('bob'))).toBe(2)
@@ -162,7 +162,7 @@ describe('a peer', () => {
   test('that lags beyond the outbox catches up from its version', () => {
     const net = pair('causal', { outboxMax: 4 })
     for (let i = 0; i < 10; i++) like(net)
-    net.letters.splice(0)
+    net.inFlight.splice(0)
     net.pass(1000)
     expect(net.notes('alice')).toContain('changes since')
     expect(view(Likes, net.replica('bob'))).toBe(10)
@@ -184,7 +184,7 @@ describe('a peer', () => {
   test('drops messages for its previous session', () => {
     const net = pair()
     like(net)
-    const [old] = net.letters.splice(0) as [Envelope]
+    const [old] = net.inFlight.splice(0) as [Envelope]
     net.start('bob')
     net.run()
     net.deliver(old)
@@ -196,13 +196,13 @@ describe('a peer', () => {
   test('is not advanced by an acknowledgement to or from another session', () => {
     const net = pair()
     like(net)
-    net.deliver(net.letters.shift() as Envelope)
-    const old = net.letters.shift() as Envelope
+    net.deliver(net.inFlight.shift() as Envelope)
+    const old = net.inFlight.shift() as Envelope
     expect(old.message.kind).toBe('ack')
     net.start('bob')
     net.run(isChanges)
     like(net)
-    net.letters.splice(0)
+    net.inFlight.splice(0)
     net.deliver(old)
     expect(net.notes('alice')).toContain('old session dropped')
     net.pass(2000)
@@ -228,7 +228,7 @@ describe('a peer', () => {
     const net = pair()
     net.step('alice', { kind: 'disconnected', peer: 'bob' })
     like(net)
-    expect(net.letters).toEqual([])
+    expect(net.inFlight).toEqual([])
     net.step('alice', { kind: 'connected', peer: 'bob' })
     net.run()
     expect(view(Likes, net.replica('bob'))).toBe(1)
@@ -264,7 +264,7 @@ test('a change without peers has no effects, and events before the start are ign
   const net = network(Likes, ['alice'], 'causal')
   expect(like(net)).toEqual([])
   net.stop('alice')
-  expect(network(Likes, [], 'causal').letters).toEqual([])
+  expect(network(Likes, [], 'causal').inFlight).toEqual([])
 })
 
 test('10,000 changes for a peer that was away are one message', () => {
@@ -273,8 +273,8 @@ test('10,000 changes for a peer that was away are one message', () => {
   for (let i = 0; i < 10_000; i++) like(net)
   net.step('alice', { kind: 'connected', peer: 'bob' })
   let messages = 0
-  net.run(letter => {
-    if (isChanges(letter)) messages++
+  net.run(envelope => {
+    if (isChanges(envelope)) messages++
     return false
   })
   expect([view(Likes, net.replica('bob')), messages]).toEqual([10_000, 1])

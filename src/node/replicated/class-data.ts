@@ -220,7 +220,10 @@ export function rewrite(context: StepContext, settings: ClassSettings): void {
   write(context, settings)
 }
 
-/** Writes the queued deltas together with the outbox and its verdicts, unless a write is running. */
+/**
+ * Writes the queued deltas together with the pending changes and the server's decisions on them, unless a write is
+ * running.
+ */
 export function write(context: StepContext, settings: ClassSettings): void {
   const { of } = settings
   if (context[of].disk.writing !== undefined || context.outbox[of].disk.writing !== undefined) return

@@ -1,8 +1,8 @@
 /**
- * Eventual and causal data: requests, messages, timers and writes. Each of the two classes has a replica, a sync
- * machine and records.
+ * Handles the requests, messages, timers and writes of eventual and causal data. Each of these two *classes* has a
+ * replica, a sync machine and stored records. `outbox/part.ts` decides which peers the machines talk to.
  *
- * `outbox/part.ts` decides which peers the machines talk to.
+ * A local change or import is applied atomically, in the step of its request.
  */
 
 import { highestOf } from '../../clocks/causal-context'
@@ -44,9 +44,6 @@ import { elsewhere, memoryFor, sizeProblem } from './memory-limits'
 import { copyFor, emptyPartial, hiddenFor, hidesAll, lacksOf } from './partial-state'
 import type { Replicated } from './peers'
 import type { ReplicatedSettings } from './settings'
-
-// Changes and imports that the application asks for. Each one is applied whole or not at all, in the step of its
-// request.
 
 type RequestOf<Kind> = Extract<ReplicatedRequest, { readonly kind: Kind }>
 
@@ -107,7 +104,7 @@ export function join(context: StepContext, settings: Replicated, request: Reques
   const { replica: before } = context[of].sync
   const shown = shownOf(context, of)
   try {
-    // Pending changes must not become confirmed by an import that adds nothing, not even verdicts.
+    // An import that adds neither data nor rejections must not turn pending changes into confirmed ones.
     if (!(exported && hasDots(exported.voids)) && shown !== before && merge(type, shown, delta) === shown)
       return changed()
     const after = merge(type, before, delta)
@@ -170,7 +167,7 @@ export function loadClasses(context: StepContext, settings: Replicated, event: N
   }
 }
 
-/** Returns the requests that give the data of a node without an outbox to the one that replaces it. */
+/** Returns the requests that import this node's data into its replacement. Only for nodes without an outbox. */
 export function joinsOf(state: NodeState): readonly ReplicatedRequest[] {
   return classes.map(of => ({
     kind: 'join',

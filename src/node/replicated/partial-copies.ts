@@ -49,8 +49,8 @@ import { applyEffect, type SyncInput } from './class-data'
 import { type ClassSettings, reportRejection } from './class-settings'
 import { type PartialCopy, partialWith } from './partial-state'
 
-// Chooses the delta to send to peers that may not read deleted text. A *revocation* is the undo of a deletion.
-// docs/internals/outbox.md#clients-without-history explains the cases.
+// The first functions choose the delta for peers that may not read deleted text. A *revocation* is the undo of a
+// deletion. docs/internals/outbox.md#clients-without-history explains the cases.
 
 /**
  * Returns a delta that has the effect of `gained` on the copy and its peers, and no hidden text. Most changes are

@@ -28,7 +28,8 @@ export interface PartialState {
 }
 
 /**
- * A class without some fields or without history, and the machine that sends it to all peers with those permissions.
+ * Eventual or causal data without some fields or without history, and the machine that sends it to all peers with those
+ * permissions.
  */
 export interface PartialCopy {
   readonly number: number
@@ -77,7 +78,7 @@ export function peersOf(node: OfNode, of: DataClass): ReadonlyMap<string, PeerKn
   return all
 }
 
-/** The fields that are not shared with a peer. Look into the list with `isHidden`. */
+/** Returns the fields that are not shared with a peer. The list may hold rules, so query it with `isHidden`. */
 export function hiddenFor({ outbox }: { readonly outbox: OutboxState }, peer: string): readonly string[] {
   return (outbox.hidesFields && outbox.contacts.get(peer)?.event.hidden) || none
 }

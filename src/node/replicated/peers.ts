@@ -1,4 +1,7 @@
-/** The code for sending confirmed state, which servers and equal peers need. A store loads it on first use. */
+/**
+ * The code for sending confirmed state, which only servers and equal peers load, and the types of all lazily loaded
+ * replication code.
+ */
 
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'

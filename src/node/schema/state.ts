@@ -57,7 +57,7 @@ export interface KnownVersion {
 
 /** A connected peer. */
 export interface PeerVersion {
-  /** The fields that are not shared with it, and not named to it. */
+  /** The fields that it may not read. Even their names are not sent to it. */
   readonly hidden: readonly string[]
   /** Undefined until it is announced. Release 4cafbd4 announces nothing. */
   readonly version: KnownVersion | undefined
@@ -85,7 +85,7 @@ export function versionOfPeer({ schema }: WithSchema, peer: string): KnownVersio
   return schema && champGet(schema.peers, peer)?.version
 }
 
-/** Returns the `schemas` option for decoding the bytes of a peer, or those of the own storage. */
+/** Returns the `schemas` option for decoding the bytes of a peer, or else those of this node's storage. */
 export function schemasOf(node: WithSchema, peer?: string): Schemas | undefined {
   return peer === undefined ? node.schema?.ofDisk : (versionOfPeer(node, peer)?.schemas ?? node.schema?.ofSilent)
 }

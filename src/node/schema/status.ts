@@ -1,6 +1,4 @@
-/**
- * Reports which peers have another version of the schema, and what is kept for them.
- */
+/** Reports which peers have another version of the schema, and the memory taken by fields that only they declare. */
 
 import { memoByIdentity } from '../../core/base/memo'
 import { sortedEntries } from '../../core/collections/champ'
@@ -37,7 +35,7 @@ interface Comparison {
   readonly conflicts: readonly string[]
 }
 
-/** Versions are ordered by their number, else by when they first opened this storage, else by who has more fields. */
+/** Orders versions by their number, then by when they first opened this storage, then by which has more fields. */
 function compare({ own, stored }: SchemaState, { hidden, version }: PeerVersion): Comparison {
   if (version === undefined) return { order: -own.description.version, conflicts: [] }
   const [ours, theirs] = [withoutNames(own.description, hidden), withoutNames(version.description, hidden)]

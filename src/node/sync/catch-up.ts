@@ -1,5 +1,5 @@
 /**
- * Brings a peer up to date without the outbox.
+ * Brings a peer up to date when the outbox (the buffer of recent deltas) does not reach back far enough.
  *
  * A snapshot is encoded for the first empty client and reused for the next ones; newer changes follow from the outbox.
  * It is released when its last recipient acknowledges it.

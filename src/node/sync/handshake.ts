@@ -12,7 +12,7 @@ import { none, type Peer, sessionUnit, unknownPeer } from './sync-state'
 
 /** A client acknowledges this long after the last change, at the latest. */
 export const quietMs = 1500
-/** It also acknowledges before so many messages have arrived, or their share of the window: the sender stops at 256. */
+/** A client also acknowledges within this many messages, or sooner if they are large. The sender stops at 256. */
 const messagesMax = 192
 /**
  * A client that only receives waits this many times `ackMs`. Other clients may have a server of an earlier release,

@@ -20,10 +20,7 @@ import { type AnyChamp, champEntries, champSet, emptyChamp } from '../../core/co
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { eachLeaf } from './leaf-fields'
 
-// Limits the memory that decoding a message may take. A message that does not fit is refused before the memory is
-// allocated.
-
-/** The memory that is available for a message. */
+/** The memory available for decoding a message. A larger message is refused before its memory is allocated. */
 export interface Room {
   readonly bytes: number
   /** The name of the option that sets the limit, for error messages. */

@@ -1,4 +1,7 @@
-/** Receives a peer's deltas: decodes, filters, merges and acknowledges them. */
+/**
+ * Receives a peer's deltas: decodes, filters, merges and acknowledges them. If a check fails, the step only reports
+ * that.
+ */
 
 import {
   type CausalContext,
@@ -23,9 +26,6 @@ import { activePeer, note, refuse } from './step'
 import { advanceInbox, emptyInbox } from './stream'
 import type { MessageOf, SyncSession } from './sync-message'
 import type { Peer, SyncState } from './sync-state'
-
-// Applies a peer's delta: decodes it, filters it and joins it with the replica. If a check fails, the step only reports
-// that.
 
 /** Decodes and applies a delta of a peer's session. Returns true if the replica has it now. */
 export function applyBytes(

@@ -22,10 +22,10 @@ import { editPeer, isMember, note, scheduleBatch, setTimer } from './step'
 import { acknowledge, rewind, seenWith } from './stream'
 import { none, type Peer } from './sync-state'
 
-// Announces what a member has saved. On reliable connections only members and recent authors wait for that, so other
-// clients are spared.
-
-/** Schedules acknowledgements for the peers that wait to learn what is saved here. */
+/**
+ * Schedules acknowledgements that report what is saved here. On reliable connections, only members and recent authors
+ * get them.
+ */
 function announceSaved(step: Step): void {
   const { state, options } = step
   const { members, authors, authorsBefore, peers, saved } = state

@@ -14,8 +14,6 @@ import type { OutStream } from './stream'
 import type { SyncMessage, SyncSession } from './sync-message'
 import { copyPeer, type Peer, unknownPeer } from './sync-state'
 
-// The copy functions list every property, because a spread takes ten times as long and has a different hidden class.
-
 /**
  * Returns the step's own copy of a peer, and adds the peer if it is unknown. For `builder`, see `OrderedMap`. `known`
  * saves a lookup.

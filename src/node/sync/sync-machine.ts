@@ -80,10 +80,7 @@ export function syncMachine<T extends AnyCrdt>(
   return machine as unknown as SyncMachine<T, SyncView<T>>
 }
 
-/**
- * Returns true for an event after which a machine is likely to send: a change, or a connection of any but a plain
- * client.
- */
+/** Returns true if a machine is likely to send after this event: a change, or a connection that is not receive-only. */
 function startsSending(event: SyncEvent<AnyCrdt>): boolean {
   return event.kind === 'connected' ? !event.isOnlySource : event.kind === 'made' && countReplicas(event.delta.seen) > 0
 }

@@ -16,10 +16,10 @@ import { copyStream, type Draft, type Inbox, type OutStream, type SharedStream }
 import type { Barred, Copied, PeerKnowledge, SyncView } from './sync'
 import type { MessageOf, SyncSession } from './sync-message'
 
-// A transfer serves a peer that the outbox cannot bring up to date.
-// Each belongs to one session of the peer. It may be dropped at any time, and then restarts.
-
-/** A running transfer to a peer's current session. The handshake of a new session drops it. */
+/**
+ * A transfer to a peer that the outbox cannot bring up to date. It belongs to one session of the peer. It may be
+ * dropped at any time, and then restarts.
+ */
 type Transfer =
   /** A version is being sent in fragments. */
   | {

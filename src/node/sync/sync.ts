@@ -1,6 +1,4 @@
-/**
- * The public types of anti-entropy for one class of data: options, events, effects and the readable state.
- */
+/** The public types of the sync machine: options, events, effects and the readable state. */
 
 import type { CausalContext } from '../../clocks/causal-context'
 import type { MatrixClock } from '../../clocks/matrix-clock'

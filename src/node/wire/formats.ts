@@ -58,7 +58,7 @@ export const texts: Format<readonly string[]> = /* @__PURE__ */ listOf(text)
 
 export type Formats<Value> = { readonly [Name in keyof Value]: Format<Value[Name]> }
 
-/** Writes the members in the order of `formats`. */
+/** Writes the properties in the order of `formats`. */
 export function recordOf<Value>(formats: Formats<Value>): Format<Value> {
   const names = Object.keys(formats) as (keyof Value)[]
   return {

@@ -1,6 +1,4 @@
-/**
- * The members as bytes, in messages and on disk.
- */
+/** Encodes the member list for messages and the disk, and loads it at the start. */
 
 import { note, votingWith } from '../effects'
 import type { Members } from '../members'

@@ -18,12 +18,13 @@ export type WriterTable = readonly ReplicaId[]
 /** The index in the table follows. Otherwise it is the id after that of the previous cut. */
 const hasIndex = 1
 /**
- * The gap starts with the same `repeatBytes` as the previous one, and omits them. Writers with equally many changes do.
+ * The gap starts with the same `repeatBytes` as the previous one, and omits them. This is common for writers with
+ * equally many changes.
  */
 const isRepeat = 2
 const repeatBytes = 3
 
-/** An incarnation is a number here, and a name is written once for all its writers. */
+/** Writes each id `name#incarnation` as a text and a number. A repeated name is written as an empty text. */
 export function writeTable(to: ByteWriter, table: WriterTable): void {
   let last = ''
   to.list(table, id => {

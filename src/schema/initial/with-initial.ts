@@ -14,7 +14,7 @@ import { isStruct } from '../../types/shape'
 import { type OpenStruct, openStruct, type Struct, struct } from '../../types/struct'
 import { seeding } from './seeding'
 
-// `AnyCrdt` matches every container, so it ends the search.
+// `AnyCrdt` matches every container, so the check of `bottom` ends the recursion.
 /** The plain value that {@link withInitial} accepts for a type. */
 export type InitialContent<T> = T extends AnyCrdt
   ? unknown extends T['bottom']

@@ -24,7 +24,7 @@ export function homeOf({ declarations }: Pick<Slot, 'declarations'>): ReturnType
   return declarations && classOf(declarations.at(-1) as Guaranteed)
 }
 
-/** Rejects a guarantee that a field with these earlier ones cannot keep. */
+/** Rejects a new guarantee that cannot hold while old clients use the earlier ones. */
 function checkGuarantee(declarations: Declarations, next: Guaranteed): void {
   const [last] = declarations
   const home = homeOf({ declarations })
@@ -43,7 +43,7 @@ function checkGuarantee(declarations: Declarations, next: Guaranteed): void {
   if (!sees(last, next)) impossible(`the reads of old clients could miss writes. Keep write: ${show(last.write)}.`)
 }
 
-/** Returns true if one version's reads meet another's writes, among any members for which each version is valid. */
+/** Returns true if one version's read quorums overlap another's write quorums, for any member count that both allow. */
 function sees(reader: Quorum<AnyCrdt>, writer: Quorum<AnyCrdt>): boolean {
   const areMajorities = reader.read === 'majority' && writer.write === 'majority'
   return areMajorities || isAtLeast(reader.read, writer.read) || isAtLeast(writer.write, reader.write)

@@ -1,4 +1,7 @@
-/** The lenses that compute values: `mapped` for registers, `retyped` between any two types, and derived defaults. */
+/**
+ * The lenses (see `lens.ts`) that compute values: derived defaults, `mapped` for registers, and `retyped` between any
+ * two types.
+ */
 
 import { emptyContext } from '../../clocks/causal-context'
 import { replicaId } from '../../clocks/replica-id'
@@ -23,10 +26,10 @@ import {
 } from './lens'
 import type { Conversion } from './steps'
 
-// Defaults derived from older fields. They are computed on reading and never written, so two replicas cannot both add
-// one.
-
-/** Returns the parts of a slot whose default is `initial` of its sources. */
+/**
+ * Gives a field the default that `initial` derives from older fields. It is computed on reading and never written, so
+ * two replicas cannot both add it.
+ */
 export function derivedSlot(
   type: AnyCrdt,
   sources: readonly Slot[],

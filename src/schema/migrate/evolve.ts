@@ -1,8 +1,8 @@
 /**
  * Declares the next version of a schema, and records how that version is stored.
  *
- * A changed field carries its slot, and each call leaves a note under a new symbol. So schemas can be spread and
- * combined.
+ * A changed field carries its history (a `Slot`), and each call adds its metadata under a new symbol. So schemas can be
+ * spread and combined.
  */
 
 import { isPlainObject } from '../../codec/value'

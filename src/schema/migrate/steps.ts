@@ -30,7 +30,7 @@ export type TypeOfField<Field> = Field extends { readonly type: infer T extends 
 /** The value that `mapped` converts: the value of a register, or of one writer in a presence. */
 export type MappedValue<T extends AnyCrdt> = T extends Presence<infer V> ? V : Value<T>
 
-// `AnyCrdt` matches every container, so it ends the search.
+// `AnyCrdt` matches every container, so the check of `bottom` ends the recursion.
 /** The fields of a schema, or of the struct inside a type. */
 export type FieldsIn<T> = T extends AnyCrdt
   ? unknown extends T['bottom']

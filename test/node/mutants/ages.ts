@@ -14,7 +14,7 @@ export interface AgeMutant extends AgingOptions {
   readonly name: string
   /** The maximum number of schedules for finding it. */
   readonly within: number
-  /** Left to `check:nodes` and long runs. */
+  /** True if only `npm run simulate -- nodes` and long runs search for it. */
   readonly isRare?: boolean
 }
 

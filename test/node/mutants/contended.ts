@@ -84,7 +84,7 @@ const mistakes: readonly Wrong[] = [
     },
   },
   {
-    name: 'a change of a failed round is answered as made',
+    name: 'a change of a failed round is reported as applied',
     within: 200,
     after: step => ({
       ...step,

@@ -92,9 +92,9 @@ const strongMistakes: readonly (Found & { readonly wrap: Wrap })[] = [
     within: 100,
     wrap: wrong(event => (event.message.to === 'members' ? { event: { ...event, from: 'n1' } } : {})),
   },
-  { name: 'a member answers a read for a peer from what it holds itself', within: 2000, isRare: true, wrap: hasty },
+  { name: 'a member answers a read of a client without a quorum', within: 2000, isRare: true, wrap: hasty },
   {
-    name: 'a change for a peer is made though another came between',
+    name: 'a change of a client is applied although its base is stale',
     within: 600,
     wrap: wrong((event, { strong }) => {
       const asked = askedIn(event)

@@ -23,7 +23,7 @@ export interface Mistake {
   readonly scenario: AnyScenario
   /** The maximum number of schedules for finding it. */
   readonly within: number
-  /** Left to `check:nodes` and long runs. */
+  /** True if only `npm run simulate -- nodes` and long runs search for it. */
   readonly isRare?: boolean | undefined
   /** True if a stall does not count as finding it, because correct nodes may stall in this scenario too. */
   readonly mayStall?: boolean | undefined

@@ -13,7 +13,7 @@ export interface NodeMutant extends ClusterOptions {
   readonly name: string
   /** The maximum number of schedules for finding it. */
   readonly within: number
-  /** Left to `check:nodes` and long runs. */
+  /** True if only `npm run simulate -- nodes` and long runs search for it. */
   readonly isRare?: boolean
   /** True if a stall does not count as finding it, because correct nodes may stall in this scenario too. */
   readonly mayStall?: boolean
@@ -155,7 +155,7 @@ export const nodeMutants: readonly NodeMutant[] = [
     parts: { machine: hasty(key => key.startsWith('strong/')) },
   },
   {
-    name: 'a change is called saved before it is',
+    name: 'a change is reported as saved too early',
     within: 2000,
     isRare: true,
     kinds: ['eventual'],
@@ -193,7 +193,7 @@ export const nodeMutants: readonly NodeMutant[] = [
     parts: { machine: machine => handing(faithful(machine, ''), '') },
   },
   {
-    name: 'a retried change is made again',
+    name: 'a retried change is applied twice',
     within: 300,
     kinds: ['causal'],
     parts: {
@@ -222,7 +222,7 @@ export const nodeMutants: readonly NodeMutant[] = [
     parts: { machine: named },
   },
   {
-    name: 'one register is taken for another',
+    name: 'two registers are confused',
     within: 100,
     kinds: ['strong'],
     parts: {
@@ -235,7 +235,7 @@ export const nodeMutants: readonly NodeMutant[] = [
     },
   },
   {
-    name: 'an acceptor forgets when it starts again',
+    name: 'an acceptor forgets its votes on restart',
     within: 600,
     isRare: true,
     kinds: ['strong'],

@@ -38,7 +38,7 @@ export const permissionMutants: readonly (Found & PermissionOptions)[] = [
     ),
   },
   {
-    name: 'only the first field of a change is looked at',
+    name: 'only the first field of a change is checked',
     within: 200,
     changeFilter: asked(({ data }) => ({ data: data.slice(0, 1) })),
   },

@@ -8,7 +8,7 @@ export interface QuorumMutant extends QuorumClusterOptions {
   readonly name: string
   /** The maximum number of schedules for finding it. */
   readonly within: number
-  /** Left to `check:nodes` and long runs. */
+  /** True if only `npm run simulate -- nodes` and long runs search for it. */
   readonly isRare?: boolean
 }
 
@@ -75,7 +75,7 @@ export const quorumMutants: readonly QuorumMutant[] = [
     }),
   },
   {
-    name: 'a reader of a quorum map takes its cache for the answer',
+    name: 'a read of a quorum map returns the cached value',
     within: 100,
     kinds: ['keyed'],
     machine: wrong({
@@ -124,7 +124,7 @@ export const quorumMutants: readonly QuorumMutant[] = [
     }),
   },
   {
-    name: 'a retried change of quorum data is made again',
+    name: 'a retried change of quorum data is applied twice',
     within: 1000,
     kinds: ['joined'],
     timeoutMs: 300,

@@ -19,7 +19,7 @@ export const sessionMutants: readonly SessionMutant[] = [
   { ...about, name: 'a read does not wait for what the session has seen', data: { mayRead: () => true } },
   {
     ...about,
-    name: 'a write is made where something is missing that the session has seen',
+    name: 'a write does not wait for what the session has seen',
     data: { mayWrite: () => true },
   },
   {
@@ -34,7 +34,7 @@ export const sessionMutants: readonly SessionMutant[] = [
   },
   {
     ...about,
-    name: 'the last change made here stands for what came after it',
+    name: 'the last local change is assumed to cover later ones',
     machine: machine => ({
       initial: machine.initial,
       step(state, event) {

@@ -11,7 +11,7 @@ export interface WeakMutant extends WeakClusterOptions {
   readonly name: string
   /** The maximum number of schedules for finding it. */
   readonly within: number
-  /** Left to `check:nodes` and long runs. */
+  /** True if only `npm run simulate -- nodes` and long runs search for it. */
   readonly isRare?: boolean
 }
 

@@ -105,7 +105,7 @@ export function connections({
   }
   const after = (ms: number, run: () => void) => at(nowMs + ms, run)
 
-  const happen = (name: string, event: Happening): readonly NodeEffect[] => {
+  const dispatch = (name: string, event: Happening): readonly NodeEffect[] => {
     const running = nodes.get(name)
     if (running === undefined) return []
     const moment = { wallMs: nowMs, monotonicMs: nowMs, random: draw(2_147_483_647) }
@@ -141,7 +141,7 @@ export function connections({
         ifAlive(() => {
           if (timers.get(effect.timer) !== token) return
           timers.delete(effect.timer)
-          happen(name, { kind: 'timer', timer: effect.timer, detail: effect.detail })
+          dispatch(name, { kind: 'timer', timer: effect.timer, detail: effect.detail })
         }),
       )
     } else if (effect.kind === 'cancel') timers.delete(effect.timer)
@@ -158,7 +158,7 @@ export function connections({
           if (value === undefined) disks.get(name)?.delete(key)
           else disks.get(name)?.set(key, value)
           for (const [of, seen] of writing) durable.get(name)![of] = joinContexts(durable.get(name)![of], seen)
-          happen(name, { kind: 'persisted', token })
+          dispatch(name, { kind: 'persisted', token })
         }),
       )
     } else if (effect.kind === 'disconnect') problems.push(`${name} refuses ${effect.peer}: ${effect.reason}`)
@@ -200,7 +200,7 @@ export function connections({
         return
       }
       if (sent !== undefined) other.heard = [...other.heard, sent]
-      happen(to, { kind: 'message', from: name, message })
+      dispatch(to, { kind: 'message', from: name, message })
     })
   }
 
@@ -214,7 +214,7 @@ export function connections({
     if (!end.isOpen) return
     if (before !== undefined) {
       running.wires.delete(other.name)
-      happen(end.name, { kind: 'disconnected', peer: other.name })
+      dispatch(end.name, { kind: 'disconnected', peer: other.name })
       if (endsOf(before, other.name)[0].life < other.life) endsOf(before, end.name)[0].isOpen = false
     }
     end.isMet = true
@@ -223,7 +223,7 @@ export function connections({
     const hasOutbox = !isEarlier(end.name) && !isEarlier(other.name)
     // A node that dials uses the outbox protocol, which earlier releases lack.
     const isDialed = end.role === 'server' && !isEarlier(end.name)
-    happen(end.name, { kind: 'connected', peer: other.name, role: end.role, hidden, hasOutbox, isDialed })
+    dispatch(end.name, { kind: 'connected', peer: other.name, role: end.role, hidden, hasOutbox, isDialed })
   }
 
   const closed = (wire: Wire, end: End) => {
@@ -232,7 +232,7 @@ export function connections({
     const [, other] = endsOf(wire, end.name)
     if (running === undefined || running.life !== end.life || running.wires.get(other.name) !== wire) return
     running.wires.delete(other.name)
-    happen(end.name, { kind: 'disconnected', peer: other.name })
+    dispatch(end.name, { kind: 'disconnected', peer: other.name })
     // An older connection may still be there.
     const left = wires.findLast(
       ({ ends }) =>
@@ -272,7 +272,7 @@ export function connections({
         wires: new Map(),
         state: machine.initial,
       })
-      happen(name, { kind: 'start', members, epoch: 1, records: new Map(disks.get(name)), damaged: [], previous })
+      dispatch(name, { kind: 'start', members, epoch: 1, records: new Map(disks.get(name)), damaged: [], previous })
     },
     /** Stops a node immediately. Its last messages may still arrive. */
     stop(name: string) {
@@ -327,7 +327,7 @@ export function connections({
       nowMs = endMs
       return queue.length > 0
     },
-    happen,
+    dispatch,
     state: (name: string) => nodes.get(name)?.state as NodeState,
     durable: (name: string) => durable.get(name)!,
     sent: () => messages,

@@ -43,7 +43,7 @@ const begins: Readonly<Record<string, number>> = {
   'what a peer has joined counts as saved there': 800,
   'records are deleted before their replacement is saved': 600,
   'a member ignores the write numbers that its peers remember': 600,
-  'a member answers a read for a peer from what it holds itself': 500,
+  'a member answers a read of a client without a quorum': 500,
 }
 
 const gapsOf = ({ of, times }: Extract<Job, { kind: 'search' }>): NodeGaps => {

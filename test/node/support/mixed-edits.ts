@@ -87,7 +87,7 @@ export function mixedEdits(net: ReturnType<typeof connections>, draw: (below: nu
       const of = draw(4) === 0 ? (dataClasses[draw(2)] as DataClass) : usual
       const [effect, recipe] = drawn(by, of)
       const request = { kind: 'change', of, recipe } as const
-      const effects = net.happen(by, {
+      const effects = net.dispatch(by, {
         kind: 'request',
         operation: operationId('user', made.length + 1),
         request,
@@ -132,7 +132,7 @@ function wrongValue(of: DataClass, replica: never, made: readonly Made[]): strin
   if (!sumsOf(made, 'likes').has(likes)) return 'likes are lost or counted twice'
   if (!sumsOf(made, 'votes').has(tasks.get('k')?.votes ?? 0)) return 'votes are lost or counted twice'
   const shown = [...tags, ...note]
-  if (new Set(shown).size < shown.length) return 'a letter is there twice'
+  if (new Set(shown).size < shown.length) return 'a character is there twice'
   for (const each of made) {
     const { added } = each
     if (added === undefined) continue

@@ -148,12 +148,12 @@ export function mixedRun(seed: number, { wrap = same => same }: Mistake = {}, co
     stop(name)
     net.start(name, ['one'], previous)
     for (const request of previous.outbox.role === 'follower' ? [] : joinsOf(previous))
-      net.happen(name, { kind: 'request', operation: operationId('store', 1), request })
+      net.dispatch(name, { kind: 'request', operation: operationId('store', 1), request })
   }
 
   let asked = 0
   const askMembers = (at: string, add: string[], remove: string[]) =>
-    net.happen(at, {
+    net.dispatch(at, {
       kind: 'request',
       operation: operationId('admin', ++asked),
       request: { kind: 'members', add, remove },

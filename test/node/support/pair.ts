@@ -22,8 +22,8 @@ export interface Network {
   ) => Outcome<NodeReply> | undefined
   /** Returns the outcome of this writer's last operation. */
   readonly reply: (id: string) => Outcome<NodeReply> | undefined
-  /** Delivers an event to a node. Returns the outcome if it was a request. */
-  readonly happen: (name: string, event: Happening) => Outcome<NodeReply> | undefined
+  /** Delivers an event to a node, and runs its consequences. Returns the outcome if it was a request. */
+  readonly dispatch: (name: string, event: Happening) => Outcome<NodeReply> | undefined
   /** Runs messages, writes and timers for some milliseconds. */
   readonly run: (ms: number) => void
   /** Connects a client to a server. Their messages wait for the next `step` or `run`. */
@@ -32,8 +32,6 @@ export interface Network {
   readonly meet: (one: string, other: string) => void
   /** Delivers one message, or completes one write. */
   readonly step: () => void
-  /** Delivers an event to a node, and runs its consequences. */
-  readonly tell: (name: string, event: Happening) => void
   /** Queues an event behind the messages in flight to a node. */
   readonly later: (name: string, event: Happening) => void
   /** Delivers events to several nodes at once, and runs their consequences. */
@@ -85,17 +83,17 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
   const latencyMs = new Map<string, number>()
   let [now, random, asked] = [1, 1, 0]
 
-  const happen = (name: string, event: Happening) => {
+  const dispatch = (name: string, event: Happening) => {
     const machine = machines.get(name)
     if (machine === undefined) return
     random = (random * 1_103_515_245 + 12_345) % 4_294_967_296
     const wallMs = now + (skewMs.get(name) ?? 0)
     const step = machine.step(states.get(name)!, { ...event, wallMs, monotonicMs: now, random } as NodeEvent)
     states.set(name, step.state)
-    for (const effect of step.effects.flatMap(unicasts)) carry(name, effect)
+    for (const effect of step.effects.flatMap(unicasts)) applyEffect(name, effect)
   }
 
-  const carry = (name: string, effect: NodeEffect) => {
+  const applyEffect = (name: string, effect: NodeEffect) => {
     if (effect.kind === 'send') {
       // Only the codec of a connection writes the brief form of a change.
       const message = briefIn(effect.message) ? effect.message : decodeMessage(encodeMessage(effect.message))
@@ -131,22 +129,22 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
       const next = queue.splice(at, 1)[0]!
       // Messages in flight are lost when a connection closes.
       if (next.event.kind === 'message' && cutPairs.has(pairOf(next.event.from, next.to))) continue
-      happen(next.to, next.event)
+      dispatch(next.to, next.event)
     }
   }
 
   return {
     step() {
       const next = queue.shift()
-      if (next !== undefined) happen(next.to, next.event)
+      if (next !== undefined) dispatch(next.to, next.event)
     },
     connect(client, server) {
-      happen(server, { kind: 'connected', peer: client, role: 'client', hasOutbox: true })
-      happen(client, { kind: 'connected', peer: server, role: 'server', hasOutbox: true })
+      dispatch(server, { kind: 'connected', peer: client, role: 'client', hasOutbox: true })
+      dispatch(client, { kind: 'connected', peer: server, role: 'server', hasOutbox: true })
     },
     meet(one, other) {
-      happen(one, { kind: 'connected', peer: other, hasOutbox: true })
-      happen(other, { kind: 'connected', peer: one, hasOutbox: true })
+      dispatch(one, { kind: 'connected', peer: other, hasOutbox: true })
+      dispatch(other, { kind: 'connected', peer: one, hasOutbox: true })
       drain()
     },
     start(name, members, own) {
@@ -154,7 +152,7 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
       machines.set(name, machine)
       states.set(name, machine.initial)
       if (!disks.has(name)) disks.set(name, new Map())
-      happen(name, { kind: 'start', members, epoch: 1, records: new Map(disks.get(name)!), damaged: [] })
+      dispatch(name, { kind: 'start', members, epoch: 1, records: new Map(disks.get(name)!), damaged: [] })
     },
     stop(name) {
       machines.delete(name)
@@ -162,13 +160,13 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
     },
     ask(name, request, { isRetry = false, id } = {}) {
       const operation = operationId(id ?? 'client', ++asked)
-      happen(name, { kind: 'request', operation, request, isRetry })
+      dispatch(name, { kind: 'request', operation, request, isRetry })
       if (request.kind !== 'change' && request.kind !== 'offer') drain()
       return replies.get(operation)
     },
     reply: id => [...replies].findLast(([operation]) => operation.startsWith(`${id}/`))?.[1],
-    happen(name, event) {
-      happen(name, event)
+    dispatch(name, event) {
+      dispatch(name, event)
       drain()
       return event.kind === 'request' ? replies.get(event.operation) : undefined
     },
@@ -188,17 +186,13 @@ export function network<E extends AnyCrdt, C extends AnyCrdt>(
         }
         timers.delete(due[0])
         now = Math.max(now, due[1].at)
-        happen(due[1].name, { kind: 'timer', timer: due[1].timer, detail: due[1].detail })
+        dispatch(due[1].name, { kind: 'timer', timer: due[1].timer, detail: due[1].detail })
         drain()
       }
     },
-    tell(name, event) {
-      happen(name, event)
-      drain()
-    },
     later: (to, event) => queue.push({ to, event, at: now }),
     deliverAll(events) {
-      for (const [name, event] of events) happen(name, event)
+      for (const [name, event] of events) dispatch(name, event)
       drain()
     },
     state: name => states.get(name)!,

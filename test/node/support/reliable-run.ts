@@ -154,12 +154,12 @@ export function reliableRun(seed: number, mistake: Mistake = {}): Run {
       else if (what === 'vote') edit.tasks.at('k').votes.increment()
       else {
         // Not in the middle of another word.
-        const starts = [...String(edit.note), '<'].flatMap((letter, i) => (letter === '<' ? [i] : []))
+        const starts = [...String(edit.note), '<'].flatMap((character, i) => (character === '<' ? [i] : []))
         edit.note.insert(starts[at % starts.length], word)
       }
     }
     const request = { kind: 'change', of, recipe } as const
-    const effects = net.happen(name, {
+    const effects = net.dispatch(name, {
       kind: 'request',
       operation: operationId('user', made.length + 1),
       request,

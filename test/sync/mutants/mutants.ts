@@ -19,7 +19,7 @@ import { onReceive, onSend, type Tampering, tampered } from './tampering'
 export interface SyncMutant {
   readonly name: string
   readonly story: string
-  /** The failures in 4,000 random runs, from section 12 of protocols.md: no convergence, and broken causality. */
+  /** The failures in 4,000 random runs of the design prototype: no convergence, and broken causality. */
   readonly known?: readonly [converged: number, causal: number]
   /** The maximum number of schedules for finding it. */
   readonly within: number
@@ -110,7 +110,7 @@ export const syncMutants: readonly SyncMutant[] = [
     },
     { known: [0, 2643] },
   ),
-  mutant('an early interval is acknowledged', 'A gap is no reason not to acknowledge.', {
+  mutant('an early interval is acknowledged', 'The acknowledgement ignores the gap.', {
     more: (event, before) => {
       if (event.kind !== 'message' || event.message.kind !== 'changes') return []
       const { session, to, upTo } = event.message
@@ -121,7 +121,7 @@ export const syncMutants: readonly SyncMutant[] = [
   }),
   mutant(
     'an early interval is acknowledged, on arrival',
-    'A gap is no reason not to acknowledge.',
+    'The acknowledgement ignores the gap.',
     {
       state: after =>
         withPeers(after, peer => {
@@ -149,11 +149,11 @@ export const syncMutants: readonly SyncMutant[] = [
     onReceive('changes', (changes, state) => ({ ...changes, to: state.session })),
   ),
   mutant(
-    'early intervals are joined as they come',
+    'early intervals are merged on arrival',
     'Under causal delivery, held bytes are joined before what precedes them.',
     onReceive('changes', changes => ({ ...changes, from: 0 })),
   ),
-  mutant('saved is told before it is saved', 'What was joined counts as saved.', {
+  mutant('a save is reported too early', 'What was joined counts as saved.', {
     besides: (state, event) => {
       const { wallMs, monotonicMs, random } = event
       return [{ wallMs, monotonicMs, random, kind: 'saved', seen: state.replica.seen }]
@@ -206,7 +206,7 @@ export const syncMutants: readonly SyncMutant[] = [
       session: state.peers.get(from)?.out?.life ?? hello.session,
     })),
   ),
-  mutant('whoever says hello is believed to have everything', 'A stream begins at the end of the outbox.', {
+  mutant('a new peer is assumed to have everything', 'A stream begins at the end of the outbox.', {
     state: (after, _, before) =>
       withPeers(after, (peer, name) => {
         const isNew = peer.out !== undefined && before.peers.get(name)?.out?.life !== peer.out.life
@@ -243,7 +243,7 @@ export const syncMutants: readonly SyncMutant[] = [
     },
   ),
   mutant(
-    'the outbox is taken to begin at nothing',
+    'the state before the outbox is assumed to be empty',
     'All peers are assumed to have the data that was on disk at the start.',
     {
       state: after => {
@@ -252,7 +252,7 @@ export const syncMutants: readonly SyncMutant[] = [
       },
     },
   ),
-  mutant('a hello claims what was only promised', 'Who says hello claims what it heard that others have.', {
+  mutant('a handshake claims changes that have not arrived', 'It includes the versions that peers have reported.', {
     send: (message, state) => {
       if (message.kind !== 'hello') return message
       let seen = message.seen

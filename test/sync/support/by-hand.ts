@@ -42,7 +42,7 @@ export function network<T extends AnyCrdt>(
 ) {
   const machine: Machine<SyncView<T>, SyncEvent<T>, SyncEffect<T>> = machineOf({ type, delivery, ...options })
   const nodes = new Map<string, NodeByHand<T>>()
-  const letters: Envelope[] = []
+  const inFlight: Envelope[] = []
   let nowMs = 0
   let starts = 0
 
@@ -59,10 +59,10 @@ export function network<T extends AnyCrdt>(
     node.state = state
     for (const effect of effects) {
       node.effects.push(effect)
-      if (effect.kind === 'send') letters.push({ from: name, to: effect.to, message: effect.message })
+      if (effect.kind === 'send') inFlight.push({ from: name, to: effect.to, message: effect.message })
       if (effect.kind === 'broadcast')
         for (const [i, to] of effect.to.entries())
-          letters.push({ from: name, to, message: { ...effect.message, to: effect.lives[i] as number } })
+          inFlight.push({ from: name, to, message: { ...effect.message, to: effect.lives[i] as number } })
       if (effect.kind === 'timer') node.timers.set(effect.timer, nowMs + effect.afterMs)
       if (effect.kind === 'cancel') node.timers.delete(effect.timer)
     }
@@ -81,9 +81,9 @@ export function network<T extends AnyCrdt>(
   }
 
   /** Delivers messages in order until none is left, dropping those that match `isLost`. */
-  const run = (isLost: (letter: Envelope) => boolean = () => false) => {
-    for (let letter = letters.shift(); letter !== undefined; letter = letters.shift())
-      if (!isLost(letter)) deliver(letter)
+  const run = (isLost: (envelope: Envelope) => boolean = () => false) => {
+    for (let envelope = inFlight.shift(); envelope !== undefined; envelope = inFlight.shift())
+      if (!isLost(envelope)) deliver(envelope)
   }
 
   /** Advances time and fires timers, without delivering messages. */
@@ -95,7 +95,7 @@ export function network<T extends AnyCrdt>(
   }
 
   /** Lets time pass, timers and messages included. */
-  const pass = (ms: number, isLost?: (letter: Envelope) => boolean) => {
+  const pass = (ms: number, isLost?: (envelope: Envelope) => boolean) => {
     const endMs = nowMs + ms
     for (;;) {
       run(isLost)
@@ -119,7 +119,7 @@ export function network<T extends AnyCrdt>(
     pass,
     advance,
     deliver,
-    letters,
+    inFlight,
     stop: (name: string) => nodes.delete(name),
     state: (name: string) => nodeOf(name).state,
     replica: (name: string) => nodeOf(name).state.replica,

@@ -32,9 +32,8 @@ import {
   type UnknownRange,
 } from './range-codec'
 
-// Answers range queries. An answer depends only on a version and the query.
-//
-// The caller must answer all queries of one comparison from the same version.
+// The answering side. An answer depends only on a version and the query, so the caller must answer all queries of one
+// comparison from the same version.
 
 /** This many entries are sent directly, without a further comparison. */
 const sendDirectlyMax = 4
