@@ -24,7 +24,7 @@ function story(options: Partial<NodeOptions> = {}, hidden: string[] = []) {
   })
   let asked = 0
   const ask = (name: string, request: object, ms = 100) => {
-    net.happen(name, { kind: 'request', operation: operationId('user', ++asked), request } as never)
+    net.dispatch(name, { kind: 'request', operation: operationId('user', ++asked), request } as never)
     net.run(ms)
   }
   const replicaAt = (name: string) => shownOf(net.state(name), 'eventual')
@@ -96,8 +96,8 @@ test('a client with hidden fields sends what it saved before its first connectio
 test('a client repeats its handshake for a server that has changed between two connections', () => {
   const { net, connect, edit, shown } = story()
   connect('ann')
-  net.happen('one', { kind: 'disconnected', peer: 'ann' })
-  net.happen('one', { kind: 'connected', peer: 'ann', role: 'client' })
+  net.dispatch('one', { kind: 'disconnected', peer: 'ann' })
+  net.dispatch('one', { kind: 'connected', peer: 'ann', role: 'client' })
   edit('one', page => page.likes.increment())
   expect(shown('ann').likes).toBe(1)
 })
