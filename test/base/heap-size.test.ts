@@ -1,7 +1,7 @@
 // Memory estimates, and the cache behind them.
 
 import { expect, test } from 'vitest'
-import { heapSize } from '../../src/core/base/heap-size'
+import { heapPart, heapSize } from '../../src/core/base/heap-size'
 import { emptyLog, logPush } from '../../src/core/collections/log'
 
 test('counts strings, arrays and objects with all their content', () => {
@@ -25,4 +25,39 @@ test('counts items that were appended to a cached array', () => {
   const before = heapSize(log)
   for (let i = 0; i < 100; i++) log = logPush(log, 'x'.repeat(100))
   expect(heapSize(log)).toBeGreaterThan(1.9 * before)
+})
+
+test.each([
+  ['64 characters', 80, 'x'.repeat(64)],
+  ['65 characters', 146, 'x'.repeat(65)],
+  ['bytes', 26, new Uint8Array(10)],
+  ['an array', 66, [1, 'ab']],
+  ['an object', 50, { a: 1, b: 'ab' }],
+])('the estimate for %s is %i bytes', (_, bytes, value) => expect(heapSize(value)).toBe(bytes))
+
+class TreeNode {}
+
+test.each(['run', 'parent', 'jump'])('does not follow the link `%s` of a class instance', name => {
+  expect(heapSize(Object.assign(new TreeNode(), { [name]: 'far', own: 'ab' }))).toBe(heapSize({ link: 0, own: 'ab' }))
+})
+
+test('measures only the declared part of a class instance', () => {
+  expect(heapSize(Object.assign(new TreeNode(), { [heapPart]: 'ab', derived: 'abc' }))).toBe(heapSize('ab'))
+})
+
+test.each([
+  ['a large instance', 1, new TreeNode(), 300],
+  ['a small instance', 2, new TreeNode(), 3],
+  ['a plain object', 2, {}, 300],
+  ['a large array of 8 items', 1, new Array(8), 300],
+  ['a large array of 7 items', 2, new Array(7), 300],
+])('measuring %s twice visits it %i times', (_, expected, holder, length) => {
+  let visits = 0
+  const get = () => {
+    visits++
+    return 'x'.repeat(length)
+  }
+  Object.defineProperty(holder, 0, { enumerable: true, get })
+  expect(heapSize(holder)).toBe(heapSize(holder))
+  expect(visits).toBe(expected)
 })

@@ -4,9 +4,12 @@ import { describe, expect, test } from 'vitest'
 import { type CausalContext, contextLeq, contextsDisjoint, subtractContexts } from '../../src/clocks/causal-context'
 import { type ReplicaId, replicaId } from '../../src/clocks/replica-id'
 import {
+  changeReplicas,
   countReplicas,
   eachReplica,
+  emptyReplicaMap,
   everyDifferentReplica,
+  firstReplica,
   foldReplicasOnce,
   getOf,
   joinReplicaMaps,
@@ -16,6 +19,7 @@ import {
   type ReplicaMap,
   replicaMapOf,
   setOf,
+  sortedReplicaMap,
 } from '../../src/clocks/replica-map'
 import type { Node } from '../../src/clocks/replica-tree'
 import { heapPart } from '../../src/core/base/heap-size'
@@ -154,5 +158,20 @@ describe('a map of many replicas', () => {
     added = 0
     expect(sum(after)).toBe(3004)
     expect(added).toBeLessThan(300)
+  })
+})
+
+describe('a map of 300 replicas', () => {
+  const ids = names.slice(0, 300).sort()
+  const map = sortedReplicaMap(ids, ids)
+
+  test('finds the first id at or after any id, also across leaves', () => {
+    expect(ids.map(id => firstReplica(map, id))).toEqual(ids)
+    expect(ids.map(id => firstReplica(map, replicaId(`${id}!`)))).toEqual([...ids.slice(1), undefined])
+  })
+
+  test('ignores changes to absent ids, and becomes empty if all are removed', () => {
+    expect(changeReplicas(map, sortedReplicaMap([replicaId('absent')], [1]), () => ids[0])).toBe(map)
+    expect(changeReplicas(map, map, () => undefined)).toBe(emptyReplicaMap())
   })
 })

@@ -2,7 +2,7 @@
 // same bytes. Each case also runs with a repaired checksum, to reach the checks behind it.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { decode } from '../../src/index'
+import { type DecodeError, decode } from '../../src/index'
 import { byDepth, slow } from '../support/depth'
 import { bytesOf, goldenTypes, typeOf } from './golden'
 import { readGoldens } from './golden-file'
@@ -11,7 +11,7 @@ import { decodeFault, headerSize, resealed } from './support'
 const goldens = readGoldens()
 const of = (name: string) => goldens.filter(golden => golden.type === name).map(({ hex }) => bytesOf(hex))
 
-/** `npm test` flips every n-th bit. Since n is odd, this covers all bit positions. */
+/** The default depth flips every n-th bit. Since n is odd, this covers all bit positions. */
 const flipEvery = byDepth(23, 1, 1)
 
 /** The damaged copies of a message, one bit flipped in each, from a byte on. */
@@ -24,7 +24,9 @@ function* flips(bytes: Uint8Array, from: number): Iterable<Uint8Array> {
 }
 
 const counts = { truncations: 0, flips: 0, accepted: 0 }
-const outer = /^(checksum|malformed|type|version)$/
+/** A flip may also turn the format version into another valid one, which does not match the body. */
+const isHeaderFault = (fault: DecodeError | undefined) =>
+  fault?.code === 'non-canonical' ? fault.offset === 1 : /^(checksum|malformed|type|version)$/.test(`${fault?.code}`)
 /** A field of an open struct may become an unknown one, or one of another type. */
 const inner = /^(limit|malformed|non-canonical|truncated|type|upgrade)$/
 
@@ -50,12 +52,12 @@ describe('a damaged message', () => {
     }
   })
 
-  test.each(goldenTypes)('of %s, with one bit flipped, is refused by its frame', name => {
+  test.each(goldenTypes)('of %s, with one bit flipped, is refused by its frame', slow, name => {
     const type = typeOf(name)
     for (const bytes of of(name)) {
       for (const flipped of flips(bytes, 0)) {
         const fault = decodeFault(type, flipped)
-        if (!outer.test(`${fault?.code}`)) expect.unreachable(`${fault?.code}: ${Buffer.from(flipped).toString('hex')}`)
+        if (!isHeaderFault(fault)) expect.unreachable(`${fault?.code}: ${Buffer.from(flipped).toString('hex')}`)
         counts.flips++
       }
     }
@@ -78,6 +80,16 @@ describe('a damaged message', () => {
       }
     },
   )
+
+  test('is refused after any cut or bit flip of one small sample', () => {
+    const { type, hex } = goldens[0]!
+    const bytes = bytesOf(hex)
+    bytes.forEach((byte, at) => {
+      expect(decodeFault(typeOf(type), resealed(bytes.subarray(0, at)))?.code).toBe('truncated')
+      for (let bit = 0; bit < 8; bit++)
+        expect(decodeFault(typeOf(type), bytes.with(at, byte ^ (1 << bit)))).toSatisfy(isHeaderFault)
+    })
+  })
 
   test('of one type is refused by every other', () => {
     const first = goldenTypes.map(name => of(name)[0] as Uint8Array)
@@ -108,7 +120,7 @@ describe('a damaged message', () => {
     }
   })
 
-  test('has been tried many times', () => {
+  test('has been tried many times', slow, () => {
     console.log(
       `Damaged messages: ${counts.truncations} cut, ${counts.flips} flipped, ${counts.accepted} of these valid`,
     )

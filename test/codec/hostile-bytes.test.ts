@@ -219,15 +219,10 @@ const dots: readonly Row[] = [
 const stamps: readonly Row[] = [
   ['a stamp below 0', Note, [...oneDot, ...firstDot(1, stampMode(2)), 3, 16], 'malformed'],
   ['a stamp beyond the largest', Note, [...oneDot, ...firstDot(1, stampMode(2)), ...varint(2 ** 53 - 2), 16], 'limit'],
-  ['a stamp told in a fourth way', Note, [...oneDot, ...firstDot(1, stampMode(3)), 16], 'malformed'],
+  ['an unknown stamp mode', Note, [...oneDot, ...firstDot(1, stampMode(3)), 16], 'malformed'],
   ['the stamp before, of a removed dot', Note, [...oneDot, ...firstDot(2, gone + stampMode(1))], 'malformed'],
   ['a stamp of a removed dot, announced', Note, [...oneDot, ...firstDot(2, gone + stampMode(2))], 'malformed'],
-  [
-    'a removed dot with a stamp told in a fourth way',
-    Note,
-    [...oneDot, ...firstDot(2, gone + stampMode(3))],
-    'malformed',
-  ],
+  ['a removed dot with an unknown stamp mode', Note, [...oneDot, ...firstDot(2, gone + stampMode(3))], 'malformed'],
   [
     'the stamp before, where no stamps are kept',
     Tags,
@@ -363,7 +358,7 @@ const counters: readonly Row[] = [
   ['a sum as of dot 2^50', Count, [...oneDot, 1, 1, ...varint(2 ** 50), 21, 0], 'malformed'],
   ['a baseline as of dot 2^50', Count, [...oneDot, 1, 1, 0, ...varint(2 ** 50), 21], 'malformed'],
   ['a row that counts nothing', Count, [...oneDot, 1, 1, 0, 0], 'malformed'],
-  ['a sum that is no integer', Count, [...oneDot, 1, 1, 1, ...bigFloat(0.5), 0], 'malformed'],
+  ['a fractional sum', Count, [...oneDot, 1, 1, 1, ...bigFloat(0.5), 0], 'malformed'],
   ['a sum that is a text', Count, [...oneDot, 1, 1, 1, 129, 0x78, 0], 'malformed'],
   ['rows out of order', Count, [...oneDot, 2, 0, ...text('b'), 0, 1, 21, 1, 1, 21, 0], 'malformed'],
 ]

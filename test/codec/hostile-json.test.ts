@@ -147,7 +147,7 @@ describe('canonical JSON', () => {
     ['a state of the wrong kind', Tags, set({}), 'malformed'],
     ['a sparse array', Tags, set(new Array(2)), 'malformed'],
     ['a sparse array of four billion', Tags, set(new Array(2 ** 32 - 1)), 'malformed'],
-    ['a writer too much in a row', Tags, set([], [[...writers[0]!, 1]]), 'malformed'],
+    ['an extra item in a writer row', Tags, set([], [[...writers[0]!, 1]]), 'malformed'],
     ['a row that is cut', Tags, set([], [['a', [1, 1]]]), 'truncated'],
     [
       'writers out of order',

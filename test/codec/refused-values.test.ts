@@ -51,7 +51,7 @@ test.each<[what: string, value: unknown, message: string]>([
   ['undefined as the whole', undefined, 'undefined. Leave the field out or use null.'],
   ['a Map', { of: new Map() }, 'a Map in `of`. Use a plain object, such as Object.fromEntries(map).'],
   ['a Set', [new Set()], 'a Set in `[0]`. Use an array, such as [...set].'],
-  ['a date that is none', { at: new Date(Number.NaN) }, 'an invalid Date in `at`. Use a valid Date or null.'],
+  ['an invalid date', { at: new Date(Number.NaN) }, 'an invalid Date in `at`. Use a valid Date or null.'],
   ['a bigint', { n: 10n }, 'a bigint in `n`. Use a number or String(value).'],
   ['a symbol', { n: Symbol('x') }, 'a symbol in `n`. Use a string.'],
   ['a function', { save: () => 1 }, 'a function in `save`. Leave it out.'],
@@ -72,7 +72,7 @@ test.each<[what: string, value: unknown, message: string]>([
   ['ill-formed text', { a: '\ud800' }, 'the ill-formed text "\\ud800" in `a`. Use text.toWellFormed().'],
   ['an ill-formed key', { '\ud800': 1 }, 'an ill-formed key in `["\\ud800"]`. Use key.toWellFormed().'],
   [
-    'a key that is no name',
+    'a key that is not an identifier',
     { owner: { 'first name': undefined } },
     'undefined in `owner["first name"]`. Leave the field out or use null.',
   ],

@@ -113,6 +113,11 @@ describe('a champ', () => {
     )
   })
 
+  test('built in bulk is canonical also if hashes collide', () => {
+    const keys = [...hardKeys]
+    expect(shape(champFrom(keys, keys))).toEqual(shape(champOf(keys.map(key => [key, key]))))
+  })
+
   test('keeps its reference when an edit changes nothing', () => {
     fc.assert(
       fc.property(edits, key, (history, key) => {

@@ -65,3 +65,12 @@ test('only a method that needs many entries fills the array', () => {
   expect([...array]).toEqual(plain)
   expect(seen.isFilled).toBe(true)
 })
+
+test('an unfilled array knows its keys, and refuses every mutation', () => {
+  const array = lazyArray({ length: 1, at: () => 7, chunks: visit => visit([7]) })
+  expect(['0', '1', 'map', 'other'].map(key => key in array)).toEqual([true, false, true, false])
+  expect(Reflect.set(array, 0, 1)).toBe(false)
+  expect(Reflect.deleteProperty(array, 0)).toBe(false)
+  expect(Reflect.setPrototypeOf(array, null)).toBe(false)
+  expect([array[0], array[1]]).toEqual([7, undefined])
+})

@@ -9,6 +9,7 @@ import {
   logGet,
   logItems,
   logPush,
+  logRelease,
 } from '../../src/core/collections/log'
 
 const range = (length: number, from = 0) => Array.from({ length }, (_, i) => from + i)
@@ -141,4 +142,11 @@ test('the last entry up to a bound is found in logarithmic time', () => {
       expect(questions).toBeLessThanOrEqual(12)
     }),
   )
+})
+
+test.each([5, 1100])('releasing a log of %i entries frees the dropped ones, and keeps the rest', length => {
+  const entries = Array.from({ length }, (_, i) => i)
+  const log = logRelease(logDropFirst(logFrom(entries), 2))
+  expect((log.full[0] ?? log.tail).slice(0, 3)).toEqual([undefined, undefined, 2])
+  expect([...logItems(logPush(log, -1))]).toEqual([...entries.slice(2), -1])
 })

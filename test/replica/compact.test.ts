@@ -118,7 +118,7 @@ describe('a compaction', () => {
 
   test.each([
     ['dots that it has not seen', versionVector({ alice: 2 })],
-    ['a writer of whom it has seen nothing', versionVector({ bob: 1 })],
+    ['an unknown writer', versionVector({ bob: 1 })],
   ])('refuses %s as stable, and reports the counter it has seen', (_, stable) => {
     const [alice] = change(Title, replica(Title, 'alice'), title => title.set('x'))
     expect(() => compact(Title, alice, stable)).toThrow(InvariantError)

@@ -20,10 +20,12 @@ import {
   equal,
   InvariantError,
   indexOfCursor,
+  type Json,
   lwwMap,
   lwwRegister,
   merge,
   openStruct,
+  orMap,
   overhead,
   pnCounter,
   presence,
@@ -146,6 +148,15 @@ describe.each([
 ] as const)('a copy by %s works with every verb', (_, copy) => {
   test.each(fixtures.map(fixture => [fixture.name, fixture] as const))('%s', slow, (_, fixture) => {
     copiesWork(fixture, copy, byDepth(2, 25, 300))
+  })
+
+  test('a map with an edited and a deleted row', () => {
+    const type: AnyCrdt = orMap(lwwRegister<Json>(null), { onConflict: 'keep' })
+    const [first] = reconcile(type, replica(type, 'a'), { x: 1, y: 2 })
+    const [other] = reconcile(type, branch(type, first, 'b'), { x: 1, y: 3 })
+    const [mine, delta] = reconcile(type, first, { x: [{ deep: true }] })
+    const scene = { type, mine, other, delta, recipe: (rows: unknown) => (rows as { clear(): void }).clear() }
+    expect(observe(scene, copy)).toEqual(observe(scene, value => value))
   })
 
   test('cursors and text steps', () => {

@@ -146,11 +146,12 @@ function productionBuild(): typeof meldkit & typeof immer {
   return new Function(`${outputFiles[0]?.text}; return built`)()
 }
 
-test.each([
-  ['development', () => ({ ...meldkit, ...immer })],
-  ['production', productionBuild],
-])('the functions of Immer accept drafts: %s build', slow, (_, load) => {
-  const { current, isDraft, original, produce, ...m } = load()
+describe('the functions of Immer accept drafts', () => {
+  test('in its development build', () => expectImmerWorks({ ...meldkit, ...immer }))
+  test('in its production build', slow, () => expectImmerWorks(productionBuild()))
+})
+
+function expectImmerWorks({ current, isDraft, original, produce, ...m }: typeof meldkit & typeof immer): void {
   const Doc = m.struct({ rows: m.list(m.struct({ tags: m.addWinsSet<string>() })), sums: m.orMap(m.lwwRegister(0)) })
   const [start] = m.reconcile(Doc, m.replica(Doc, 'a'), { rows: [{ tags: ['x'] }], sums: { tea: 1 } })
   const [next] = m.draft(Doc, start, doc => {
@@ -173,4 +174,64 @@ test.each([
     expect(row.tags.size).toBe(2)
   })
   expect(JSON.stringify(m.view(Doc, next).sums)).toBe('{"tea":3}')
+}
+
+describe('a draft of nested collections', () => {
+  const Doc = struct({ row: Row, items: list<number>(), sums: lwwMap<number>(), tags: meldkit.addWinsSet<number>() })
+  const start = filled(Doc, { items: [7], sums: { tea: 1 }, tags: [1] })
+
+  test('has the property descriptors of plain data, and cannot be redefined', () => {
+    draft(Doc, start, ({ row, items }) => {
+      expect(Object.getOwnPropertyDescriptors(row)).toEqual(Object.getOwnPropertyDescriptors(rowOf(0)))
+      for (const key of ['0', '1', 'length', 'map', 'other']) {
+        expect(Object.getOwnPropertyDescriptor(items, key)).toEqual(Object.getOwnPropertyDescriptor([7], key))
+        expect(key in items).toBe(key in [7])
+      }
+      for (const part of [row, items]) {
+        expect(Reflect.defineProperty(part, 'x', {})).toBe(false)
+        expect(Reflect.setPrototypeOf(part, null)).toBe(false)
+        expect(Reflect.preventExtensions(part)).toBe(false)
+        expect(Reflect.set(part, '__proto__', {})).toBe(false)
+      }
+    })
+  })
+
+  test('is revoked for every operation after its recipe', () => {
+    const uses: (() => unknown)[] = []
+    draft(Doc, start, ({ row, items, sums }) => {
+      const { get, set, has, ownKeys, getPrototypeOf, getOwnPropertyDescriptor, deleteProperty } = Reflect
+      for (const trap of [get, set, has, ownKeys, getPrototypeOf, getOwnPropertyDescriptor, deleteProperty])
+        for (const part of [row, items]) uses.push(() => Reflect.apply(trap, undefined, [part, '0']))
+      uses.push(items.shift, () => sums.size)
+    })
+    for (const use of uses) expect(use).toThrow(/revoked/)
+  })
+
+  test('stays unmodified if it is assigned its current values', () => {
+    draft(Doc, start, doc => {
+      doc.row.name = 0
+      doc.items[0] = 7
+      doc.items.splice(0, 0)
+      doc.sums.set('tea', 1).delete('jam')
+      doc.tags.add(1)
+      expect(immer.current(doc)).toBe(immer.original(doc))
+    })
+  })
+
+  test('supports getOrInsert on maps, and -0 in sets', () => {
+    draft(Doc, start, doc => {
+      const sums = doc.sums as unknown as { getOrInsert(key: string, value: number): number }
+      expect([sums.getOrInsert('tea', 5), sums.getOrInsert('jam', 5), doc.sums.size]).toEqual([1, 5, 2])
+      expect([...doc.tags.add(-0).entries()].flat()).toEqual([1, 1, 0, 0])
+    })
+  })
+})
+
+test('deleting a property of a drafted value is an edit', () => {
+  const Note = lwwRegister<Record<string, number>>({})
+  const [next] = draft(Note, filled(Note, { a: 1, b: 2 }), note => {
+    delete note.a
+    expect(['a' in note, 'b' in note]).toEqual([false, true])
+  })
+  expect(view(Note, next)).toEqual({ b: 2 })
 })

@@ -19,7 +19,7 @@ describe('deltas', () => {
     }
   })
 
-  test('may be grouped in any way', () => {
+  test('may be merged in arbitrary groups', () => {
     for (const order of orders(deltas)) {
       for (let cut = 1; cut < order.length; cut++) {
         const group = (part: readonly Delta<typeof Tags>[]) => part.reduce((all, delta) => merge(Tags, all, delta))

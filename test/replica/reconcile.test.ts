@@ -1,24 +1,33 @@
 import fc from 'fast-check'
 import { histories, interpret, plainOf } from 'meldkit/laws'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import {
   type AnyCrdt,
   addWinsSet,
+  causalLengthSet,
   change,
+  disableWinsFlag,
   enableWinsFlag,
   facetsOf,
+  gCounter,
+  growOnlySet,
   InvariantError,
   type Json,
   latticeRegister,
+  lwwMap,
   lwwRegister,
   maxLattice,
   maxRegister,
   merge,
+  minRegister,
+  mvMap,
   mvRegister,
   orMap,
   pnCounter,
   type Replica,
   reconcile,
+  register,
+  removeWinsSet,
   replica,
   struct,
   view,
@@ -264,7 +273,7 @@ describe('an array of records', () => {
   test.each<[string, readonly unknown[]]>([
     ['duplicate keys', [rows[0], rows[0]]],
     ['missing keys', [{ title: 'tea' }]],
-    ['keys that are no text', [{ id: 1 }]],
+    ['keys that are not strings', [{ id: 1 }]],
     ['null', [null]],
     ['holes', new Array(1)],
   ])('is refused for %s', (_, next) => {
@@ -313,4 +322,64 @@ test('addWinsSet takes -0 as 0 and duplicates as one', () => {
   const [one] = reconcile(Numbers, replica(Numbers, 'a'), [-0, 0, 1, 1])
   expect(plainOf(view(Numbers, one))).toEqual([0, 1])
   expect(reconcile(Numbers, one, new Set([1, -0]))[0]).toBe(one)
+})
+
+describe('a type that wraps the mutators of a built-in one', () => {
+  /** Overrides one mutator with a method that needs `this`, and records its arguments. */
+  function wrapped(base: AnyCrdt, name: string) {
+    const called = vi.fn()
+    const type: AnyCrdt = {
+      ...base,
+      edit(scope) {
+        const inner = base.edit(scope)
+        return {
+          ...inner,
+          inner,
+          [name](this: { inner: typeof inner }, argument: unknown) {
+            called(argument)
+            this.inner[name](argument)
+          },
+        }
+      },
+    }
+    return { type, calls: called.mock.calls }
+  }
+
+  test.each([
+    ['raise', 'maxRegister', maxRegister(), 7],
+    ['lower', 'minRegister', minRegister(), 3],
+  ])('reconcile calls `%s` of a %s as a method', (name, _, base, next) => {
+    const { type, calls } = wrapped(base, name)
+    const [five] = reconcile(type, replica(type, 'a'), 5)
+    expect(view(type, reconcile(type, five, next)[0])).toBe(next)
+    expect(calls).toEqual([[5], [next]])
+  })
+
+  test.each([
+    ['remove', 'orMap', orMap(pnCounter())],
+    ['delete', 'lwwMap', lwwMap()],
+  ])('reconcile calls `%s` of an %s as a method', (name, _, base) => {
+    const { type, calls } = wrapped(base, name)
+    const [both] = reconcile(type, replica(type, 'a'), { kept: 1, dropped: 2 })
+    expect(plainOf(view(type, reconcile(type, both, { kept: 1 })[0]))).toEqual({ kept: 1 })
+    expect(calls).toEqual([['dropped']])
+  })
+})
+
+test.each<[AnyCrdt, unknown, unknown]>([
+  [removeWinsSet(), [1, 2], [2, 3]],
+  [causalLengthSet(), [1, 2], [2, 3]],
+  [growOnlySet(), [1], [1, 2]],
+  [disableWinsFlag(), false, true],
+  [register(''), 'a', 'b'],
+  [gCounter(), 2, 3],
+  [pnCounter(), 2, -3],
+  [mvMap(), { a: [1], b: [2] }, { b: [3], c: [4] }],
+])('a $tag reaches each value, and writes nothing for it a second time', (type, ...values) => {
+  let version = replica(type, 'a')
+  for (const value of values) {
+    version = reconcile(type, version, value)[0]
+    expect(plainOf(view(type, version))).toEqual(value)
+    expect(reconcile(type, version, value)[0]).toBe(version)
+  }
 })

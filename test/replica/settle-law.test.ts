@@ -58,9 +58,13 @@ describe('the law finds', () => {
     ['a sum that includes rejected amounts', 'pnCounter', { rebaseDelta: unchanged }],
     ['a write that leaves the value before a rejected one', 'mvRegister', { rebaseDelta: unchanged }],
     ['an accepted edit of a rejected item', 'list of record with text', { rebaseDelta: unchanged }],
-    ['a needless veto', 'lwwRegister', { rebaseDelta: (_, delta, was, now) => (was === now ? delta : undefined) }],
+    [
+      'an unnecessary rejection',
+      'lwwRegister',
+      { rebaseDelta: (_, delta, was, now) => (was === now ? delta : undefined) },
+    ],
     ['a blank with content', 'text', { blankDelta: (_, delta) => delta }],
-    ['text that hangs on missing elements', 'text', { blankDelta: emptyChange, rebaseDelta: unchanged }],
+    ['text whose parents are missing', 'text', { blankDelta: emptyChange, rebaseDelta: unchanged }],
     [
       'a blank that claims to list its keys',
       'addWinsSet',

@@ -24,6 +24,7 @@ import {
   orMap,
   pnCounter,
   type Replica,
+  reconcile,
   record,
   register,
   removeWinsSet,
@@ -244,4 +245,22 @@ test.each([
   },
 ])('the context %j is refused', seen => {
   expect(() => changesSince(Tags, replica(Tags, 'ann'), seen as never)).toThrow(/expected the `seen` of a replica/)
+})
+
+test.each<[string, AnyCrdt, unknown[]]>([
+  ['overwritten values', Row, [{ title: 'a' }, { title: 'b' }, { likes: 1 }]],
+  ['cleared counters', orMap(pnCounter()), [{ a: 1, b: 1 }, { b: 1 }, { a: 2, b: 1 }]],
+  ['edited and hidden rows', orMap(pnCounter(), { onConflict: 'keep' }), [{ a: 1 }, { a: 2 }, { a: 3 }, {}]],
+  ['deleted text', struct({ note: text(), tags: Tags }), [{ note: 'abc' }, { note: 'c' }, { tags: ['x'] }]],
+  ['deleted list rows', list(lwwRegister('')), [['a', 'b'], ['a', 'c'], ['c']]],
+  ['moved items', movableList(), [[1, 2], [2, 1], [1]]],
+])('a loaded replica with %s brings each earlier version up to date', (_, type, values) => {
+  const versions = [replica(type, 'empty')]
+  for (const [i, value] of values.entries())
+    versions.push(reconcile(type, replica(type, `w${i}`, versions[i]), value)[0])
+  versions.forEach((version, i) => {
+    const server = loaded(type, version)
+    for (const client of versions.slice(0, i))
+      expect(hexOf(type, merge(type, client, changesSince(type, server, client.seen).delta))).toBe(hexOf(type, server))
+  })
 })

@@ -1,0 +1,199 @@
+// The small functions that several types share: lattices, layouts, counter rows and view comparison.
+
+import { expect, test } from 'vitest'
+import { jsonReader } from '../../src/codec/json'
+import {
+  type AnyCrdt,
+  boundedCounter,
+  change,
+  childScope,
+  counterMax,
+  dotEntry,
+  emptyContext,
+  growOnlySet,
+  hasFacets,
+  InvariantError,
+  latticeRegister,
+  lexicographicLattice,
+  list,
+  lwwMap,
+  lwwRegister,
+  maxLattice,
+  minLattice,
+  orMap,
+  partScope,
+  pnCounter,
+  productLattice,
+  rangeContext,
+  reconcile,
+  recordLattice,
+  register,
+  replica,
+  replicaId,
+  type Scope,
+  struct,
+  text,
+  unionLattice,
+  upcast,
+} from '../../src/index'
+import { type CounterRow, makeRow } from '../../src/types/counter-rows'
+import { looksSame } from '../../src/types/looks-same'
+import { attempt } from '../../src/types/record-fields'
+import { isLayout, recordDepthMax } from '../../src/types/shape'
+import { showsSame } from '../../src/types/shows-same'
+
+const a = replicaId('a')
+
+test.each([
+  { lattice: minLattice, valid: [null, 0], invalid: ['1', Infinity] },
+  { lattice: unionLattice(), valid: [[], [null, true, 1, 'a']], invalid: ['a', [1, 1], [2, 1], [{}]] },
+  {
+    lattice: productLattice(maxLattice, minLattice),
+    valid: [[1, null]],
+    invalid: [null, [1, 2, 3], ['a', 1], [1, 'a']],
+  },
+  { lattice: recordLattice(maxLattice), valid: [{}, { a: 1 }], invalid: [null, [], { a: 1, b: 'x' }] },
+])('the lattice $lattice.name accepts only its own values', ({ lattice, valid, invalid }) => {
+  expect([...valid, ...invalid].filter(lattice.accepts)).toEqual(valid)
+})
+
+test('a lexicographic lattice merges the second parts only on a tie', () => {
+  const { join } = lexicographicLattice(maxLattice, maxLattice)
+  const pair = [2, 5] as const
+  expect(join(pair, [1, 9])).toBe(pair)
+  expect(join(pair, [2, 4])).toBe(pair)
+  expect(join(pair, [2, 6])).toEqual([2, 6])
+  expect(join(pair, [3, 0])).toEqual([3, 0])
+})
+
+test('a lattice register sorts the keys that a custom join returns', () => {
+  const type = latticeRegister<readonly Record<string, number>[]>({
+    name: 'spread',
+    bottom: [{}],
+    join: ([x], [y]) => [{ ...x, ...y }],
+    accepts: Array.isArray,
+  })
+  const joined = type.join([{ b: 1 }], [{ a: 1 }], emptyContext(), emptyContext(), null)
+  expect(JSON.stringify(joined)).toBe('[{"a":1,"b":1}]')
+})
+
+test('a layout needs sorted, valid field names and a bounded depth', () => {
+  const fields = (...names: unknown[]) => ['s', names.map(name => [name, ['t']])]
+  const nested = (depth: number): unknown => (depth === 0 ? ['t'] : ['s', [['a', nested(depth - 1)]]])
+  const valid = [['t'], fields('a', 'b'), nested(recordDepthMax)]
+  const badNames = [fields('a', 'a'), fields('b', 'a'), fields(1), fields('__proto__'), fields('\ud800')]
+  const badShapes = ['t', [1], ['s', 1], ['s', [null]], nested(recordDepthMax + 1)]
+  expect([...valid, ...badNames, ...badShapes].filter(value => isLayout(value))).toEqual(valid)
+})
+
+test.each([
+  ['the later sum and the later baseline', makeRow(3, 1, 0, 0), makeRow(2, 9, 1, 4), makeRow(3, 1, 1, 4)],
+  ['the larger sum of one dot', makeRow(3, 1, 0, 0), makeRow(3, 2, 0, 0), makeRow(3, 2, 0, 0)],
+  ['the larger baseline of one dot', makeRow(3, 9, 2, 1), makeRow(3, 9, 2, 2), makeRow(3, 9, 2, 2)],
+])('counters merge to %s, in either order', (_, one, other, expected) => {
+  const join = (x: CounterRow, y: CounterRow) =>
+    pnCounter().join({ ids: [a], values: [x] }, { ids: [a], values: [y] }, emptyContext(), emptyContext(), null)
+      .values[0]
+  expect([join(one, other), join(other, one)]).toEqual([expected, expected])
+})
+
+test.each([
+  ['a dot of 0', [0, 1, 0, []], /dot counter/],
+  ['a dot above the maximum', [counterMax + 1, 1, 0, []], /dot counter/],
+  ['no content', [counterMax, 0, 0, []], /non-empty/],
+  ['a transfer of 0', [1, 1, 0, [['b', 0]]], /another replica/],
+  ['a transfer to its own writer', [1, 1, 0, [['a', 1]]], /another replica/],
+])('a bounded counter refuses a row with %s', (_, row, cause) => {
+  expect(() => boundedCounter().read(jsonReader([[['a', ...row]]]))).toThrow(cause)
+})
+
+test('a register keeps its losing writes while offline clients may compete with them', () => {
+  const state = [dotEntry(a, 1, 10, 'lost'), dotEntry(a, 2, 20, 'won')]
+  const compacted = (keepsAfter: number) => {
+    const horizon = { ...rangeContext(a, 1, 2), isOpen: true, keepsAfter }
+    return lwwRegister('').compact(state, horizon)
+  }
+  expect(compacted(19)).toBe(state)
+  expect(compacted(20)).toEqual([state[1]])
+})
+
+test('hasFacets requires facets of every child', () => {
+  const custom = { ...pnCounter(), tag: 'custom' }
+  const types = [custom, orMap(custom), orMap(text()), latticeRegister(maxLattice)]
+  expect(types.map(hasFacets)).toEqual([false, false, true, true])
+})
+
+test('looksSame compares views by content', () => {
+  const views = [
+    null,
+    0,
+    1,
+    'a',
+    [1],
+    [2],
+    [1, 2],
+    { a: 1 },
+    { b: 1 },
+    { a: 1, b: 1 },
+    new Date(10),
+    new Date(20),
+    new Set([3]),
+  ]
+  for (const view of views) expect(views.filter(other => looksSame(structuredClone(view), other))).toEqual([view])
+})
+
+test.each<[AnyCrdt, unknown, unknown]>([
+  [text(), 'ab', 'ac'],
+  [list(pnCounter()), [1, 2], [1, 3]],
+  [lwwMap(), { a: 1, b: 1 }, { a: 2, b: 1 }],
+  [orMap(pnCounter()), { a: 1, b: 1 }, { a: 1, b: 2 }],
+  [orMap(pnCounter()), { a: 1 }, { a: 1, b: 0 }],
+  [struct({ a: text(), b: text() }), { a: 'x', b: 'y' }, { a: 'x', b: 'z' }],
+  [upcast(lwwMap(), map => map.size), { a: 1 }, { a: 1, b: 1 }],
+])('showsSame compares the values of a $tag from two writers: %#', (type, value, other) => {
+  const stateOf = (id: string, next: unknown) => reconcile(type, replica(type, id), next)[0].state
+  expect(showsSame(type, stateOf('a', value), stateOf('b', value))).toBe(true)
+  expect(showsSame(type, stateOf('a', value), stateOf('b', other))).toBe(false)
+})
+
+test.each<[AnyCrdt, unknown]>([
+  [boundedCounter(), 1],
+  [growOnlySet(), [1]],
+  [latticeRegister(maxLattice), 1],
+  [register(0), 1],
+])('a $tag is alive only after a write', (type, value) => {
+  const [{ state }] = reconcile(type, replica(type, 'a'), value)
+  expect([type.bottom, state].map(type.alive)).toEqual([false, true])
+})
+
+test.each(['[["1@a",1,0],["2@a",2,0]]', '[["-3@a"]]'])('a register refuses the state %s', json => {
+  const reader = jsonReader([JSON.parse(json)])
+  reader.expect(rangeContext(a, 1, 2), false)
+  expect(() => register(0).read(reader)).toThrow(/at most one write/)
+})
+
+test('attempt swallows only errors about values and arguments', () => {
+  const failing = (error: Error) => () =>
+    attempt(() => {
+      throw error
+    })
+  for (const code of ['value', 'argument'] as const) expect(failing(new InvariantError(code, 'bad'))()).toBe(false)
+  for (const error of [new InvariantError('closed', 'bad'), new Error('bad')]) expect(failing(error)).toThrow(error)
+})
+
+test('a scope needs no delta only in a first change, and only if it can replace its part', () => {
+  const base = struct({ count: pnCounter() })
+  const type: AnyCrdt = { ...base, edit: scope => scope }
+  const empty = replica(type, 'a')
+  for (const version of [empty, reconcile(type, empty, { count: 1 })[0]])
+    change(type, version, (scope: Scope<readonly unknown[]>) => {
+      expect(partScope(scope, base.bottom, 0).needsDelta()).toBe(version !== empty)
+      expect(
+        childScope(
+          scope,
+          state => state[0],
+          delta => [delta],
+        ).needsDelta(),
+      ).toBe(true)
+    })
+})
