@@ -317,3 +317,30 @@ test('a full visited set may forget records, but has no false positives', () => 
   }
   expect(added).toBe(known.size)
 })
+
+test('a violation ends at the return that proves it, even if the search got stuck earlier', () => {
+  // Until Alice's dequeue returns, it may have taken "a", which would explain Bob's empty queue.
+  const needed = [
+    did('eve', 'enqueue', 'a', 0, 1),
+    did('alice', 'dequeue', undefined, 2, 9, 'b'),
+    did('bob', 'dequeue', undefined, 3, 4, null),
+  ]
+  const later = [10, 12, 14].map(call => did('eve', 'dequeue', undefined, call, call + 1, 'never enqueued'))
+  const verdict = checkLinearizable(queueModel(), [...needed, ...later])
+  const operations = verdict.kind === 'violation' ? verdict.operations : []
+  expect(needed).toEqual(expect.arrayContaining([...operations]))
+  expect(checkLinearizable(queueModel(), operations).kind).toBe('violation')
+})
+
+test.each([
+  [5, '"4". Allow'],
+  [6, '"4" and 1 more. Allow'],
+])('an undecided search of %i keys names five', (length, text) => {
+  const history = Array.from({ length }, (_, key) =>
+    [0, 2, 4].map(call => ({ ...write(`p${key}`, call, call, call + 1), key: `${key}` })),
+  )
+  expect(checkLinearizable(registerModel(), history.flat(), { stepsMax: 1 })).toMatchObject({
+    kind: 'unknown',
+    reason: expect.stringContaining(text),
+  })
+})

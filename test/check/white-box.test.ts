@@ -99,4 +99,16 @@ describe('acknowledged updates', () => {
     expect(checkAcknowledged([add, { ...read, call: 6 }], [], { inReads: true }).kind).toBe('violation')
     expect(checkAcknowledged([add, { ...read, call: 6, key: 'y' }], [], { inReads: true }).kind).toBe('ok')
   })
+
+  test.each(['n1', 'constructor'])('a write of %s with counter 0 is lost on a replica without its entry', writer => {
+    const add: Operation = { process: 'a', key: 'x', name: 'add', dot: [writer, 0], outcome: 'ok', call: 0, return: 5 }
+    const complete = { replica: 'n2', seen: { [writer]: 0 } }
+    expect(checkAcknowledged([add], [complete]).kind).toBe('ok')
+    expect(checkAcknowledged([add], [complete, { replica: 'n3', seen: { n3: 1 } }])).toMatchObject({
+      kind: 'violation',
+      anomaly: 'acknowledged update lost',
+      operations: [add],
+      explanation: expect.stringContaining(`n3 has not seen 0@${writer}`),
+    })
+  })
 })

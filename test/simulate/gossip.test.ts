@@ -204,3 +204,45 @@ test('sends to one random current member, or to all', () => {
   expect(to({ to: 'all' }, 1)).toEqual(['n4', 'n5'])
   expect(new Set([1, 2, 3, 4, 5, 6, 7, 8].flatMap(random => to({}, random)))).toEqual(new Set(['n4', 'n5']))
 })
+
+test('neither a retry nor the end of another write acknowledges an unsaved edit', () => {
+  const edits = [ask(1, { add: 'a' }), ask(2, { add: 'b' })]
+  expect(kinds(ran('n1', [start(), ...edits, ...edits, persisted(2)]).effects)).toEqual(['timer', 'persist'])
+})
+
+test('an edit that the type rejects fails, and any other error is thrown', () => {
+  const { effects } = ran('n1', [start(), ask(1, { add: undefined as never })])
+  expect(effects.at(-1)).toMatchObject({ outcome: { kind: 'failed' } })
+  expect(() => ran('n1', [start(), ask(1, null as never)])).toThrow(TypeError)
+})
+
+describe('the checks of gossipScenario', () => {
+  const subject = { name: 'tags', type: Tags, edits: ['a'], apply() {} }
+  const { settled, check } = gossipScenario(subject, { faults: [] })
+  const cluster = (...nodes: readonly Event[][]) =>
+    new Map(nodes.map((events, at) => [`n${at + 1}`, ran('n1', [start(), ...events]).state]))
+  const saved = (add: string) => [ask(1, { add }), persisted(1)]
+  const call = { process: 'c', key: '', name: 'read', outcome: 'ok', call: 0, return: 1 } as const
+  const edit = { ...call, name: 'edit', dot: ['n1#8', 1] } as const
+
+  test('nodes settle when they have saved the same edits', () => {
+    expect(settled!(cluster(saved('a'), saved('a')), [edit])).toBeUndefined()
+    expect(settled!(cluster(), [])).toBeUndefined()
+    expect(settled!(cluster([ask(1, { add: 'a' })]), [])).toContain('not yet persisted')
+    expect(settled!(cluster(saved('a'), []), [])).toContain('different dots')
+    expect(settled!(cluster(saved('a'), saved('b')), [])).toContain('now or earlier, and shows')
+  })
+
+  test('an acknowledged edit must survive, unless a fault can destroy it', () => {
+    expect(settled!(cluster([]), [edit])).toContain('n1 lacks 1@n1#8')
+    expect(settled!(cluster([]), [{ ...edit, outcome: 'unknown' }])).toBeUndefined()
+    expect(gossipScenario(subject, { faults: ['leave'] }).settled!(cluster([]), [edit])).toBeUndefined()
+  })
+
+  test('reads with equal vectors must agree, and edits need distinct dots', () => {
+    const got = (output: string, n1: number) => ({ ...call, output, seen: { n1 } })
+    expect(check!([got('a', 1), got('a', 1), got('b', 2)]).kind).toBe('ok')
+    expect(check!([got('a', 1), got('b', 1)])).toMatchObject({ anomaly: 'divergent read' })
+    expect(check!([edit, edit])).toMatchObject({ anomaly: 'dot used twice' })
+  })
+})

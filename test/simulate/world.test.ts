@@ -283,3 +283,13 @@ describe('many seeds', () => {
     expect(faultsText({})).toBe('none')
   })
 })
+
+test('forgetfulNodes limits data loss to the first nodes, and no other fault', () => {
+  const targets = (fault: 'rollback' | 'crash') => {
+    const scenario = { ...register, faults: [fault], forgetfulNodes: 2 }
+    const actions = Array.from({ length: 20 }, (_, seed) => scheduleOf(scenario, seed).actions).flat()
+    return [...new Set(actions.flatMap(action => ('node' in action ? action.node : [])))].sort()
+  }
+  expect(targets('rollback')).toEqual(['n1', 'n2'])
+  expect(targets('crash')).toEqual(['n1', 'n2', 'n3'])
+})
