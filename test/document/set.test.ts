@@ -73,6 +73,55 @@ test.each(['*a **b** c*', '**a *b* c**', '***a***', '**[a](/b) c**', '[**a** b](
   async source => expect(getMarkdown(await pageOf(source))).toBe(`${source}\n`),
 )
 
+test.each([
+  ['<p># a</p><p>1. b</p><p>_c_d &amp;amp;</p>', '\\# a\n\n1\\. b\n\n\\_c_d \\&amp;'],
+  ['<h6>a #</h6>', '###### a \\#'],
+  ['<p><code>`a</code></p><p><code> </code>b</p>', '`` `a ``\n\n` `b'],
+  ['<pre>```</pre>', '````\n```\n````'],
+  ['<p><b>a </b><i>b</i></p>', '<strong>a </strong>*b*'],
+  ['<p>a<b>(b)</b>c<br>d</p>', 'a<strong>(b)</strong>c<br>d'],
+  ['<p><a href="/a b">c</a></p>', '[c](</a b>)'],
+  ['<p><a href="/a"><img src="/b"></a></p>', '[![](/b)](/a)'],
+  ['<p><img src="/b"></p>', '<p><img src="/b" alt=""></p>'],
+  ['<h1>a<br>b</h1>', '# a<br>b'],
+  ['<ol start="0"><li>a</ol><ol><li>b</ol><ol><li>c</ol>', '0. a\n\n1) b\n\n1. c'],
+  ['<ul><li><hr><li></ul>', '- ___\n-'],
+  ['<ul><li><ul><li></ul></ul>', '-\n  -'],
+  ['<ul><li>a<ol start="2"><li>b</ol></ul>', '- a\n\n  2. b'],
+  ['<ul><li data-checked="true"><p></p><h1>a</h1><li data-checked="false"></ul>', '- [x]\n\n  # a\n- [ ]'],
+  ['<table><tr><th>a<br>b</table>', '| a<br>b |\n| --- |'],
+])('the HTML %j is the Markdown %j, in both directions', async (html, markdown) => {
+  const page = await pageWith()
+  setHtml(page, html)
+  expect(getMarkdown(page)).toBe(`${markdown}\n`)
+  expect(getHtml(await pageOf(markdown))).toBe(getHtml(page))
+})
+
+test.each([
+  ['no header', '<td>a'],
+  ['a header in the body', '<th>a<tr><th>b'],
+  ['two blocks in a cell', '<th><p>a<p>b'],
+  ['a heading in a cell', '<th><h1>a</h1>'],
+  ['merged columns', '<th colspan=2>a<tr><td>b<td>c'],
+  ['merged rows', '<th rowspan=2>a<th>b<tr><td>c'],
+  ['a space at the end of a cell', '<th><p>a </p>'],
+])('a table with %s stays HTML in Markdown', async (_, cells) => {
+  const page = await pageWith()
+  setHtml(page, `<table><tr>${cells}</table>`)
+  expect(getMarkdown(page)).toBe(`${getHtml(page)}\n`)
+})
+
+test.each([
+  ['heading', { level: 7 }, '<h1>a</h1>'],
+  ['heading', { level: 2.5 }, '<h1>a</h1>'],
+  ['codeBlock', { language: 'a"b' }, '<pre><code>a</code></pre>'],
+  ['paragraph', { level: 2, language: 'ts', checked: true, start: 2, align: 'left', src: '/a' }, '<p>a</p>'],
+  ['image', { src: 'javascript:a' }, '<p>a</p>'],
+  ['image', { src: '/b', alt: 5 }, '<p>a</p><img src="/b" alt="">'],
+])('a stored %s with the invalid attributes %j reads as %s', async (type, attrs, html) => {
+  expect(getHtml(await pageWith([['a'], ['\n', { block: { type, attrs } as never }]]))).toBe(html)
+})
+
 test('a link stays in one piece when another mark ends inside it', async () => {
   const page = await pageWith([
     ['a', { bold: true }],

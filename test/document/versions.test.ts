@@ -27,6 +27,9 @@ test.each([
   ['- a\n  - b', '- a\n  - b\n- x', '- a\n  1. b', '- a\n  1. b\n- x'],
   ['## a b\n\nc', '## a\n\n## b\n\nc', '### a b\n\nc', '### a\n\n## b\n\nc'],
   ['- [ ] a b', '- [ ] a\n- [ ] b', '- [x] a b', '- [x] a\n- [ ] b'],
+  ['# a\n\nb', 'a\n\nb', '# a x\n\nb', 'a x\n\nb'],
+  ['- [x] a\n- [x] b', '- [ ] a\n- [x] b', '- [x] a\n- [ ] b', '- [ ] a\n- [ ] b'],
+  ['- a\n\nb', '1. a\n\nb', '- ## a\n\nb', '1. ## a\n\nb'],
   ['a', 'a\n\nb', '# a', '# a\n\nb'],
 ])('%j, edited to %j and to %j, becomes %j', async (base, one, other, expected) => {
   expect(getMarkdown(await merged(base, one, other))).toBe(`${expected}\n`)

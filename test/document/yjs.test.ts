@@ -132,6 +132,18 @@ test('a video is a block, and other embeds are inline', async () => {
   ])
 })
 
+test('a fragment with only inline content becomes a paragraph', async () => {
+  const [doc, words] = [new Y.Doc(), new Y.XmlText()]
+  doc.getXmlFragment('page').push([words, new Y.XmlElement('hard_break')])
+  words.insert(0, 'a', { link: { href: '/a', title: null }, strong: {}, size: 2 })
+  const store = await opened({ page })
+  importYjs(store, doc)
+  expect(store.page.value.spans.slice(0, 2).map(span => span.marks)).toEqual([
+    { bold: true, link: '/a', size: 2 },
+    { embed: { type: 'hardBreak' } },
+  ])
+})
+
 const fields = {
   note: causal(text()),
   settings: eventual(lwwMap<Json>()),

@@ -5,22 +5,29 @@ import {
   change,
   compact,
   list,
+  lwwRegister,
   merge,
   movableList,
+  reconcile,
   replica,
   richText,
   text,
   tree,
   versionOf,
   view,
+  why,
 } from 'meldkit'
 import { expect, test } from 'vitest'
 import { addRange, rangeContext } from '../../src/clocks/causal-context'
 import { replicaId } from '../../src/clocks/replica-id'
+import { changeInScope } from '../../src/replica/change'
 import { isIndex, longestIncreasing, mapItems } from '../../src/types/sequences/arrays'
+import { deletionOf } from '../../src/types/sequences/delete-log'
 import { isSettled, splitBy } from '../../src/types/sequences/dots'
 import { opsOf } from '../../src/types/sequences/rich-text/mark-op'
-import { pathTo } from '../../src/types/sequences/state'
+import { deleteDelta, pathTo } from '../../src/types/sequences/state'
+import { textChanges } from '../../src/types/sequences/text/text-changes'
+import { textBetween } from '../../src/types/sequences/text/text-value'
 import { topFinder } from '../../src/types/sequences/tree/tree-moves'
 import { hasTotals } from '../../src/types/settle/rebase'
 import { meetsWaiting, neighborsOf, staysWaiting } from '../../src/types/settle/waiting'
@@ -115,4 +122,49 @@ test.each<[string, AnyCrdt]>([
     expect([early, three].map(({ state }) => isPending(type, delta.state, state))).toEqual([true, false])
   expect(neighborsOf(type, delta.state)).toEqual(rangeContext(id, 3, 3))
   expect(hasTotals(type, delta.state)).toBe(false)
+})
+
+test('if a faulty peer deletes half of a surrogate pair, the other half reads as U+FFFD', () => {
+  const [whole] = reconcile(Text, replica(Text, id), 'a😀bc')
+  const [broken] = changeInScope(
+    Text,
+    whole,
+    scope => scope.emit(deleteDelta(id, [deletionOf(scope.take(), id, 3, 1)])),
+    {},
+  )
+  const [{ state }] = change(Text, broken, edit => edit.insert(4, '!'))
+  expect(textBetween(state, 1, 3)).toBe('\ufffdb')
+  expect(textChanges(whole.state, state)).toEqual([
+    { retain: 1 },
+    { insert: '\ufffd' },
+    { delete: 2 },
+    { retain: 2 },
+    { insert: '!' },
+  ])
+})
+
+test.each<[string, AnyCrdt, unknown, string | number, string | number]>([
+  ['list', list(lwwRegister('')), ['x'], 0, 1],
+  ['movable list', movableList(lwwRegister('')), ['x'], 0, 1],
+  ['tree', tree(lwwRegister('')), [{ value: 'x' }], '1@alice', '9@alice'],
+])('why finds the conflict inside a row of a %s, and rejects a missing row', (_, type, value, key, missing) => {
+  const [start] = reconcile(type, replica(type, id), value)
+  const by = (writer: string) => change(type, replica(type, writer, start), edit => edit.at(key).set(writer))[0]
+  const both = merge(type, by('b'), by('c'))
+  expect(why(type, both, [key])).toMatchObject({ winners: [{ value: 'c' }], losers: [{ value: 'b' }] })
+  expect(why(type, both).losers).toMatchObject([{ value: 'b' }])
+  expect(() => why(type, both, [missing])).toThrow(expect.objectContaining({ code: 'argument' }))
+})
+
+test('reconcile writes one operation for a mark that continues over several spans', () => {
+  const Rich = richText({ bold: {}, note: { overlaps: true } })
+  const marks = { bold: true, note: { draft: 1 } }
+  const [next] = reconcile(Rich, replica(Rich, id), [
+    { text: 'a' },
+    { text: 'b', marks },
+    { text: 'c', marks },
+    { text: 'd' },
+  ] as never)
+  expect(view(Rich, next).spans.map(span => span.text)).toEqual(['a', 'bc', 'd'])
+  expect(opsOf(next.state[1])).toHaveLength(2)
 })

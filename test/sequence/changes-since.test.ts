@@ -61,6 +61,10 @@ test('looking changes up by dot equals a diff against the past state, for texts 
     expect(answers(Page, seed), `seed ${seed}`).toEqual(answers(FromPast, seed))
 })
 
+test('the lookup equals the diff in one history', () => {
+  expect(answers(Page, 2)).toEqual(answers(FromPast, 2))
+})
+
 test('the comparison catches an answer that looks up the wrong dots', () => {
   const since: AnyCrdt['since'] = (newer, older, gap) => Page.since(newer, older, { ...gap, claimed: gap.seenByOlder })
   expect(answers({ ...Page, since }, 1)).not.toEqual(answers(FromPast, 1))

@@ -1,6 +1,6 @@
 // Long texts and lists are split into parts. Joining those in any order restores the same bytes.
 
-import { type AnyCrdt, type Delta, encode } from 'meldkit'
+import { type AnyCrdt, type Delta, encode, list, reconcile, replica, richText } from 'meldkit'
 import { expect, test } from 'vitest'
 import { emptyContext } from '../../src/clocks/causal-context'
 import { decodeState, encodeState } from '../../src/node/sync/fragments/fragment'
@@ -42,4 +42,22 @@ test.each(['text', 'list'])('%s: the parts of any version make the version, in a
         expect(encode(type, together(type, version, parts))).toEqual(bytes)
         expect(encode(type, together(type, version, parts.reverse()))).toEqual(bytes)
       }
+})
+
+test('a part of a list has at most the requested number of elements', () => {
+  const type = list<number>()
+  const [{ state, seen }] = reconcile(type, replica(type, 'a'), [1, 2, 3, 4, 5])
+  const sizes = partsOf(type, state, 2).map(part => type.cutting!.size(decodeState(type, part, seen)[0]))
+  expect(sizes).toEqual([2, 2, 1])
+})
+
+test.each([
+  [63, true],
+  [64, false],
+])('%i characters of one writer count as tangled: %s', (length, isTangled) => {
+  const type = richText()
+  const [{ state }] = reconcile(type, replica(type, 'a'), [{ text: 'x'.repeat(length), marks: { bold: true } }])
+  expect(type.cutting!.isTangled(state)).toBe(isTangled)
+  // A mark weighs as much as 64 characters.
+  expect(type.cutting!.size(state)).toBe(1 + length / 64)
 })

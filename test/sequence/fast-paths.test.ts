@@ -163,6 +163,27 @@ function history(type: Text, seed: number) {
   return { observed, sent, counts }
 }
 
+/** Returns a text that counts how often its fast reader succeeds. */
+function counting() {
+  let made = 0
+  const counted: typeof editDelta = (...parts) => {
+    made++
+    return editDelta(...parts)
+  }
+  const Counting: Text = { ...Fast, read: Object.assign(Fast.read.bind(null), { editDelta: counted }) }
+  return { Counting, fastReads: () => made }
+}
+
+/** Returns the decoded message or the error, as a string. */
+const outcome = (type: AnyCrdt, ...rest: [ReturnType<typeof deltaStream>, Uint8Array]): unknown => {
+  try {
+    const [delta, { ids, marks }] = decodeNext(type, ...rest, { stampMax: 160 })
+    return JSON.stringify([encode(Plain, delta as Delta<Text>).join(), delta.ahead, ids, marks])
+  } catch (error) {
+    return String(error)
+  }
+}
+
 describe('the fast paths of a text', () => {
   const seeds = Array.from({ length: byDepth(24, 200, 5_000) }, (_, i) => i + 1)
 
@@ -176,6 +197,39 @@ describe('the fast paths of a text', () => {
     expect(Math.min(...Object.values(all))).toBeGreaterThan(seeds.length)
   })
 
+  test('match the general code in one history with concurrent edits', () => {
+    expect(history(Fast, 3).observed).toEqual(history(Plain, 3).observed)
+  })
+
+  test.each<[string, (edit: TextEdit) => void]>([
+    ['typing on', edit => edit.insert(7, 'x')],
+    ['typing inside a word', edit => edit.insert(5, 'xy')],
+    ['typing in the text of another writer', edit => edit.insert(1, 'é')],
+    ['a deletion', edit => edit.delete(4)],
+    ['a replacement', edit => edit.replace(5, 2, 'x')],
+    ['a deletion of the text of two writers', edit => edit.delete(1, 4)],
+  ])('read %s, and agree with the general code if a byte is off by one or missing', (_, recipe) => {
+    const [first, one] = change(Fast, replica(Fast, 'a'), edit => edit.insert(0, 'tea'))
+    const [second, two] = change(Fast, replica(Fast, 'b', first), edit => edit.insert(3, 'cups'))
+    let [out, into] = [deltaStream(), deltaStream()]
+    for (const delta of [one, two]) {
+      const [bytes, next] = encodeNext(Fast, out, delta)
+      ;[out, into] = [next, decodeNext(Fast, into, bytes)[1]]
+    }
+    const [, delta] = change(Fast, second, recipe)
+    const [bytes] = encodeNext(Fast, out, delta)
+    expect(bytes).toEqual(encodeNext(Plain, out, delta)[0])
+    const { Counting, fastReads } = counting()
+    expect([outcome(Counting, into, bytes), fastReads()]).toEqual([outcome(Plain, into, bytes), 1])
+    const damaged = [...bytes].flatMap((byte, at) => [
+      bytes.with(at, byte + 1),
+      bytes.with(at, byte - 1),
+      bytes.slice(0, at),
+    ])
+    for (const message of [...damaged, Uint8Array.of(...bytes, 0)])
+      expect(outcome(Fast, into, message), `${message}`).toBe(outcome(Plain, into, message))
+  })
+
   test('the comparison catches a join that leaves out the deletions of a replacement', () => {
     const kept = (b: TextState) => (isEdit(b) && b.piece ? editDelta(b.writer, [], b.piece) : b)
     const Mutant: Text = { ...Fast, join: (a, b, ...rest) => Fast.join(a, kept(b), ...rest) }
@@ -183,20 +237,7 @@ describe('the fast paths of a text', () => {
   })
 
   test('write the messages of a stream, and read damaged ones, as the general code does', slow, () => {
-    let made = 0
-    const counted: typeof editDelta = (...parts) => {
-      made++
-      return editDelta(...parts)
-    }
-    const Counting: Text = { ...Fast, read: Object.assign(Fast.read.bind(null), { editDelta: counted }) }
-    const outcome = (type: AnyCrdt, ...rest: [ReturnType<typeof deltaStream>, Uint8Array]): unknown => {
-      try {
-        const [delta, { ids, marks }] = decodeNext(type, ...rest, { stampMax: 160 })
-        return JSON.stringify([encode(Plain, delta as Delta<Text>).join(), delta.ahead, ids, marks])
-      } catch (error) {
-        return String(error)
-      }
-    }
+    const { Counting, fastReads } = counting()
     let tried = 0
     for (const seed of seeds.slice(0, seeds.length / 4)) {
       const roll = diceFrom(seed)
@@ -219,7 +260,7 @@ describe('the fast paths of a text', () => {
         into = decodeNext(Fast, into, bytes)[1]
       }
     }
-    expect(made).toBeGreaterThan(tried / 12)
+    expect(fastReads()).toBeGreaterThan(tried / 12)
   })
 
   test('a delta and a version with a tail can be copied by JSON', () => {

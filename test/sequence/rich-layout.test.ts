@@ -88,67 +88,67 @@ const steps = fc.array(
   { maxLength: 60, size: 'max' },
 )
 
+const agreesWithWalk = fc.property(steps, script => {
+  const pages = ['a', 'b', 'c'].map(id => replica(Page, id))
+  const histories = pages.map(() => undoHistory(Page))
+  const versions = [pages[0]!]
+  const deltas: Delta<typeof Page>[] = []
+  let isCompacted = false
+  const sent = ([page, delta]: readonly [Page, Delta<typeof Page>]) => {
+    deltas.unshift(decode(Page, encode(Page, delta)))
+    return page
+  }
+  const all = (page: Page) => pages.reduce((sum, other) => merge(Page, sum, other), page)
+  for (const { kind, who, pick, ops, looks } of script) {
+    const before = pages[who]!
+    let page = before
+    if (kind === 'edit' || kind === 'block') {
+      page = sent(
+        change(Page, page, edit => {
+          if (kind === 'block') edit.insert(pick % (edit.length + 1), '\n', { block: pick % 2, [`m${pick % 3}`]: 1 })
+          else for (const op of ops) applyRich(edit, op)
+        }),
+      )
+      histories[who] = record(Page, histories[who]!, before, page)
+    } else if (kind === 'deliver') page = merge(Page, page, deltas[pick % 4] ?? page)
+    else if (kind === 'merge') page = merge(Page, page, decode(Page, encode(Page, pages[pick % 3]!)))
+    else if (kind === 'undo') ({ replica: page, history: histories[who] } = undo(Page, page, histories[who]!))
+    else if (pick % 2 === 0) {
+      pages.splice(0, 3, ...pages.map(all))
+      page = sent(compact(Page, pages[who]!, versionOf(pages[who]!.seen)))
+      isCompacted = true
+    }
+    pages[who] = page
+    versions.push(page)
+    if (looks === 0) continue
+    const units = walked(page.state)
+    const other = versions[pick % versions.length]!
+    expect(view(Page, page)).toEqual({ text: units.map(unit => unit.text).join(''), spans: spansOf(units) })
+    change(Page, page, edit => expect(units.map((_, i) => edit.marksAt(i))).toEqual(units.map(unit => unit.marks)))
+    expectChanges(before.state, page.state)
+    expectChanges(page.state, other.state)
+  }
+  const last = all(pages[0]!)
+  // An undo that is concurrent with a compaction may use a dropped tombstone as a parent.
+  if (last.state[0].pending.pieces.length > 0) return
+  for (const version of versions.filter(({ seen }) => seen.values.every(runs => runs.length === 2 && runs[0] === 1))) {
+    let past: Delta<typeof Page>
+    try {
+      past = at(Page, last, versionOf(version.seen))
+    } catch (error) {
+      expect([isCompacted, error]).toMatchObject([true, { code: 'history' }])
+      continue
+    }
+    expect(view(Page, past).spans).toEqual(spansOf(walked(version.state)))
+  }
+})
+
 test('views, marksAt, changes and history agree with the walk', slow, () => {
-  fc.assert(
-    fc.property(steps, script => {
-      const pages = ['a', 'b', 'c'].map(id => replica(Page, id))
-      const histories = pages.map(() => undoHistory(Page))
-      const versions = [pages[0]!]
-      const deltas: Delta<typeof Page>[] = []
-      let isCompacted = false
-      const sent = ([page, delta]: readonly [Page, Delta<typeof Page>]) => {
-        deltas.unshift(decode(Page, encode(Page, delta)))
-        return page
-      }
-      const all = (page: Page) => pages.reduce((sum, other) => merge(Page, sum, other), page)
-      for (const { kind, who, pick, ops, looks } of script) {
-        const before = pages[who]!
-        let page = before
-        if (kind === 'edit' || kind === 'block') {
-          page = sent(
-            change(Page, page, edit => {
-              if (kind === 'block')
-                edit.insert(pick % (edit.length + 1), '\n', { block: pick % 2, [`m${pick % 3}`]: 1 })
-              else for (const op of ops) applyRich(edit, op)
-            }),
-          )
-          histories[who] = record(Page, histories[who]!, before, page)
-        } else if (kind === 'deliver') page = merge(Page, page, deltas[pick % 4] ?? page)
-        else if (kind === 'merge') page = merge(Page, page, decode(Page, encode(Page, pages[pick % 3]!)))
-        else if (kind === 'undo') ({ replica: page, history: histories[who] } = undo(Page, page, histories[who]!))
-        else if (pick % 2 === 0) {
-          pages.splice(0, 3, ...pages.map(all))
-          page = sent(compact(Page, pages[who]!, versionOf(pages[who]!.seen)))
-          isCompacted = true
-        }
-        pages[who] = page
-        versions.push(page)
-        if (looks === 0) continue
-        const units = walked(page.state)
-        const other = versions[pick % versions.length]!
-        expect(view(Page, page)).toEqual({ text: units.map(unit => unit.text).join(''), spans: spansOf(units) })
-        change(Page, page, edit => expect(units.map((_, i) => edit.marksAt(i))).toEqual(units.map(unit => unit.marks)))
-        expectChanges(before.state, page.state)
-        expectChanges(page.state, other.state)
-      }
-      const last = all(pages[0]!)
-      // An undo that is concurrent with a compaction may use a dropped tombstone as a parent.
-      if (last.state[0].pending.pieces.length > 0) return
-      for (const version of versions.filter(({ seen }) =>
-        seen.values.every(runs => runs.length === 2 && runs[0] === 1),
-      )) {
-        let past: Delta<typeof Page>
-        try {
-          past = at(Page, last, versionOf(version.seen))
-        } catch (error) {
-          expect([isCompacted, error]).toMatchObject([true, { code: 'history' }])
-          continue
-        }
-        expect(view(Page, past).spans).toEqual(spansOf(walked(version.state)))
-      }
-    }),
-    { numRuns: byDepth(30, 60, 1000) },
-  )
+  fc.assert(agreesWithWalk, { numRuns: byDepth(30, 60, 1000) })
+})
+
+test('the layout agrees with the walk in a few histories', () => {
+  fc.assert(agreesWithWalk, { numRuns: 4 })
 })
 
 const [base] = change(Page, replica(Page, 'a'), edit => {

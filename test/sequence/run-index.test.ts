@@ -58,6 +58,12 @@ describe('an index of runs', () => {
     )
   })
 
+  test('splits a full last chunk for a late run', () => {
+    const runs = Array.from({ length: 512 }, (_, i) => runAt(10 * i + 10))
+    const late = runAt(15)
+    expectLike([...runs, late].reduce(addRun, emptyRunIndex()), sorted([...runs, late]), [9, 15, 2559, 2560, 5120])
+  })
+
   test('fills many chunks, and takes late runs into any of them', () => {
     let index = emptyRunIndex()
     const naive: Run[] = []

@@ -22,6 +22,8 @@ describe.each(Object.entries(subjects))('%s', (_, subject) => {
   })
 })
 
+test('one history of a text matches the model', () => void undoWorld(subjects.text, 1))
+
 const Text = text()
 const { inverse } = Text.facets!
 const emitting = (keeps: (next: TextState, now: TextState) => boolean): AnyCrdt => ({

@@ -1,4 +1,4 @@
-// Cases of undo that random histories do not cover: map keys, marks, discarded history and cursors.
+// Cases of undo that random histories do not cover: map keys, marks, moves, discarded history and cursors.
 
 import {
   type AnyCrdt,
@@ -11,6 +11,7 @@ import {
   list,
   lwwRegister,
   merge,
+  movableList,
   orMap,
   type Replica,
   reconcile,
@@ -18,7 +19,9 @@ import {
   redo,
   replica,
   richText,
+  type TreeNode,
   text,
+  tree,
   undo,
   undoHistory,
   versionOf,
@@ -228,5 +231,95 @@ describe('marks', () => {
       text: 'cats',
       marks: { bold: true },
     })
+  })
+})
+
+describe('trees', () => {
+  const Outline = tree(text())
+  type Recipe = (edit: Edit<typeof Outline>) => unknown
+  const [a, b, c, d] = ['1@x', '2@x', '3@x', '4@x'] as const
+  const users = () =>
+    pair(Outline, [
+      { id: a, value: 'a', children: [{ id: b, value: 'b' }] },
+      { id: c, value: 'c' },
+      { id: d, value: 'd' },
+    ])
+  const line = (nodes: readonly TreeNode<string>[]): string =>
+    nodes.map(({ value, children }) => (children[0] ? `${value}(${line(children)})` : value)).join(' ')
+  const create: Recipe = edit => edit.at(edit.create(null)).set('n')
+
+  test.each<[string, Recipe]>([
+    ['moving two neighbours', edit => [edit.move(d, b), edit.move(c, b)]],
+    ['swapping a parent and its child', edit => [edit.move(b, null), edit.move(a, b)]],
+    ['editing and deleting a subtree', edit => [edit.at(b).set('b!'), edit.delete(a)]],
+    ['moving a child out of a deleted node', edit => [edit.move(b, d), edit.delete(a)]],
+    ['wrapping a node in new ones', edit => edit.move(c, edit.create(edit.create(null)))],
+  ])('%s is undone and redone, also after a compaction', (_, recipe) => {
+    for (const ann of [users()[0].edit(recipe), users()[0].edit(recipe).compact()]) {
+      const edited = line(ann.view.roots)
+      expect([undo, redo, undo].map(verb => line(ann.undo(verb).view.roots))).toEqual(['a(b) c d', edited, 'a(b) c d'])
+    }
+  })
+
+  test.each<[string, Recipe, Recipe, string]>([
+    ['a move, if that would form a cycle', edit => edit.move(b, null), edit => edit.move(a, b), 'c d b(a)'],
+    ['a move, if the old parent is deleted', edit => edit.move(b, null), edit => edit.delete(a), 'c d b'],
+    ['a creation, if the node was edited', create, edit => edit.at('1@ann').set('n!'), 'a(b) c d n!'],
+    ['a creation, if the node was moved', create, edit => edit.move('1@ann', c), 'a(b) c(n) d'],
+  ])('an undo keeps %s', (_, first, second, expected) => {
+    const [ann, bob] = users()
+    bob.hear(ann.edit(first)).edit(second)
+    expect(line(ann.hear(bob).undo().view.roots)).toBe(expected)
+  })
+
+  test('undoing a move applies the concurrent move that it had overridden', () => {
+    const [ann, bob] = users()
+    bob.edit(edit => edit.move(b, d)).hear(ann.edit(edit => edit.move(b, c)))
+    expect([line(bob.view.roots), line(bob.undo().view.roots)]).toEqual(['a c d(b)', 'a c(b) d'])
+  })
+
+  test('a node that two writers deleted returns once both undo', () => {
+    const [ann, bob] = users()
+    ann.edit(edit => edit.delete(c)).hear(bob.edit(edit => edit.delete(c)))
+    expect(line(ann.undo().view.roots)).toBe('a(b) d')
+    expect(line(bob.hear(ann).undo().view.roots)).toBe('a(b) c d')
+    expect(line(ann.undo(redo).hear(bob).view.roots)).toBe('a(b) d')
+  })
+
+  test.each<[string, Recipe, string]>([
+    ['edited', edit => edit.at(b).set('b!'), 'a(b!) c d'],
+    ['moved into', edit => edit.move(c, b), 'a(b(c)) d'],
+  ])('a redo does not delete a subtree that another writer has %s', (_, recipe, expected) => {
+    const [ann, bob] = users()
+    bob.hear(ann.edit(edit => edit.delete(a)).undo()).edit(recipe)
+    expect(line(ann.hear(bob).undo(redo).view.roots)).toBe(expected)
+  })
+})
+
+describe.each<AnyCrdt>([list(text()), movableList(text())])('the rows of a $tag', type => {
+  test('return in order after a compaction has dropped them', () => {
+    const [ann] = pair(type, ['a', 'e'])
+    ann
+      .set([...'abcde'])
+      .edit(edit => edit.delete(1, 3))
+      .compact()
+    expect([undo, undo, redo].map(verb => ann.undo(verb).view.join(''))).toEqual(['abcde', 'ae', 'abcde'])
+  })
+
+  test('return after their nearest remaining neighbour if their tombstone was dropped', () => {
+    const [ann, bob] = pair(type, [...'abde'])
+    ann.edit(edit => edit.insert(2).set('c')).edit(edit => edit.delete(2))
+    bob.hear(ann).edit(edit => edit.delete(1, 2))
+    expect(ann.hear(bob).compact().undo().view.join('')).toBe('ace')
+  })
+
+  test('are edited back and removed after another writer has deleted and restored them', () => {
+    const [ann, bob] = pair(type, ['a'])
+    ann.edit(edit => [edit.at(0).set('a!'), edit.push().set('b')])
+    bob
+      .hear(ann)
+      .edit(edit => edit.delete(0, 2))
+      .undo()
+    expect([...ann.hear(bob).undo().view]).toEqual(['a'])
   })
 })
