@@ -4,8 +4,9 @@ import { abdReplica, counts, grid, weights } from 'meldkit'
 import { type SimulationReport, simulate, usualFaults } from 'meldkit/simulate'
 import { afterAll, describe, expect, test } from 'vitest'
 import { byDepth, isLong, slow } from '../support/depth'
-import { type AbdMutant, abdMutants } from './mutants/abd'
+import { abdMutants } from './mutants/abd'
 import { type AbdScenarioOptions, abdScenario, operateOn, persistent, type Value } from './support/abd'
+import { gapsOf, gapText } from './support/gaps'
 
 const from = Number(process.env.MELDKIT_SEED ?? 1)
 const seeds = byDepth(80, 400, 20_000)
@@ -56,26 +57,14 @@ describe('every known mistake is found', () => {
     '%s',
     { ...slow, timeout: 600_000 },
     (name, mutant) => {
-      const { gap, found } = gapOf(mutant, byDepth(1, 3, 10))
-      lines.push(`${name}: every ${gap} schedules here, every ${mutant.known} in protocols.md`)
-      expect(found).toBeGreaterThan(0)
+      const gaps = gapsOf(abdScenario(mutant.options), byDepth(1, 3, 10), mutant.within, from)
+      lines.push(`${name}: every ${gapText(gaps)} schedules here, every ${mutant.known} in protocols.md`)
+      expect(gaps.found).toBeGreaterThan(0)
     },
   )
 })
 
-/** Returns the mean number of schedules needed to detect a mutant. */
-function gapOf({ options, within }: AbdMutant, times: number) {
-  const scenario = abdScenario(options)
-  let found = 0
-  let schedules = 0
-  while (found < times && schedules < within) {
-    const report = simulate(scenario, { seeds: within - schedules, from: from + schedules, shrink: false })
-    schedules += report.schedules
-    if (report.failure?.problem.kind === 'check') found++
-  }
-  return { found, gap: Math.round(schedules / Math.max(found, 1)) }
-}
-
+// Reads the notes of the correct registers above, so it needs the same tags.
 test('every rare state is reached', () => {
   const rare = [
     'fast path taken',

@@ -19,13 +19,15 @@ import {
   membersFromJson,
   renewal,
 } from '../../src/guarantees/strong/members-register'
-import { repeats } from '../../src/guarantees/strong/messages'
-import { classifyProposal } from '../../src/guarantees/strong/permissions'
+import { strongCodec } from '../../src/guarantees/strong/message-codec'
+import { repeats, type StrongMessage } from '../../src/guarantees/strong/messages'
+import { classifyProposal, isReadOnly } from '../../src/guarantees/strong/permissions'
 import type { RegisterValue } from '../../src/guarantees/strong/register-value'
-import { digestOf, keepRuns, takeRuns, withDigest, withinBytes } from '../../src/guarantees/strong/results'
-import { isSameState } from '../../src/guarantees/strong/state-diff'
-import { membersOf } from '../../src/node/members'
+import { digestOf, keepRuns, takeRuns, trimRows, withDigest, withinBytes } from '../../src/guarantees/strong/results'
+import { diffOf, isSameState, withDiffs } from '../../src/guarantees/strong/state-diff'
+import { membersKey, membersOf } from '../../src/node/members'
 import type { CasState } from '../../src/quorum/protocols/cas-state'
+import { decodeMessage, encodeMessage } from '../node/support/full-node'
 
 type Context = Parameters<typeof recordAnswer>[0]
 
@@ -67,6 +69,18 @@ describe('timeouts', () => {
     }
     expect(answerWaitMs(node, ['b'])).toBe(600)
     expect(roundTripMs(node, 'c')).toBe(0)
+  })
+
+  test.each([
+    [16, 8, 600],
+    [17, 8, 200],
+    [17, 0, 600],
+  ])('time at most 16 requests, including the oldest: of %i, answer %i results in %i ms', (count, call, ms) => {
+    const node = memberA({ b: 10 })
+    for (let each = 0; each < count; each++) recordRequest(node, 'b', requestName(each))
+    node.moment.monotonicMs += 300
+    recordAnswer(node, 'b', requestName(call))
+    expect(answerWaitMs(node, ['b'])).toBe(ms)
   })
 
   test('double up to a limit, and more slowly without a connection', () => {
@@ -189,10 +203,67 @@ describe('results', () => {
     expect(withDigest(digestOf(older), [newer, older])).toEqual(older)
   })
 
+  test('that are large outlast one more write, unless they are much larger than the value', () => {
+    const large = ['x'.repeat(17_000)]
+    const rows = Array.from({ length: 300 }, (_, at) => row(`${at}`, 1, at + 1, at >= 297 ? large : null))
+    const keptBeside = (n: unknown) => trimRows(rows, { n }).flatMap((each, at) => (each.result === large ? at : []))
+    expect([keptBeside(large), keptBeside(1)]).toEqual([[298], []])
+  })
+
   test('of an unknown operation are returned once, and only to its own store', () => {
     const [store, id] = [{}, operationId('ann', 1)]
     keepRuns(store, id, [[1]])
     expect([takeRuns({}, id), takeRuns(store, id), takeRuns(store, id)]).toEqual([[], [[1]], []])
+  })
+})
+
+test('a client is read-only only if the filter rejects it without reading the value', () => {
+  expect(isReadOnly(() => 'No.', 'n', 'eve', { n: 1 })).toBe(true)
+  expect(isReadOnly(({ value }) => `Not ${value.n}.`, 'n', 'eve', { n: 1 })).toBe(false)
+  expect(isReadOnly(() => 'No.', membersKey, 'eve', undefined)).toBe(false)
+})
+
+test('a difference can remove a field, the value or the oldest operation', () => {
+  const before = stateOf(row('ann', 1, 1))
+  for (const change of [{ value: {} }, { value: undefined }, { rows: [], dropped: 1 }]) {
+    const diff = diffOf(before, { ...before, ...change })
+    expect([withDiffs(before, [diff]), diff.hasAllRows]).toEqual([{ ...before, ...change }, false])
+  }
+  expect(withDiffs(before, [])).toBe(before)
+})
+
+describe('a strong message', () => {
+  const about = { to: 'strong', key: 'n', name: requestName(1) }
+  const ballot = { counter: 1, proposer: 'a' }
+  const accept = (value: unknown) =>
+    ({ ...about, kind: 'ask', epoch: 1, ask: { kind: 'accept', ballot, value } }) as StrongMessage
+  const names = (count: number) => Array.from({ length: count }, (_, i) => `${i}`)
+  const withFields = (count: number) =>
+    accept({ ...stateOf(), value: Object.fromEntries(names(count).map(name => [name, 0])) })
+  const reading = (fields: string[]) => ({
+    ...about,
+    kind: 'rows ask',
+    uses: fields.map(name => ({ name, digest: 0, layout: 0 })),
+  })
+
+  test.each([
+    ['a state to accept', accept(stateOf()), accept(undefined)],
+    ['at most 1024 data', withFields(1024), withFields(1025)],
+    ['at most 1024 fields', reading(names(1024)), reading(names(1025))],
+    ['each once', reading(['a', 'b']), reading(['a', 'a'])],
+  ])('is decoded only with %s', (cause, valid, invalid) => {
+    const resent = (message: object) => decodeMessage(encodeMessage(message as StrongMessage))
+    expect(resent(valid)).toMatchObject(about)
+    expect(() => resent(invalid)).toThrow(cause)
+  })
+
+  test.each([
+    ['a field of bytes', Uint8Array.of(1), [true, true]],
+    ['nested bytes', [Uint8Array.of(1)], [false, true]],
+    ['a date', new Date(0), [false, false]],
+  ])('with %s reaches only the earlier releases that can read it', (_, n, expected) => {
+    const message = accept({ ...stateOf(), value: { n } })
+    expect([false, true].map(isLate => strongCodec.forEarlier!(message, isLate) === message)).toEqual(expected)
   })
 })
 

@@ -2,7 +2,7 @@
 
 import type { QuorumPolicy } from 'meldkit'
 import { addReports, runSchedule, type SimulationReport, scheduleOf, simulate } from 'meldkit/simulate'
-import { afterAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { byDepth, isLong, slow } from '../support/depth'
 import { plainMutants } from './mutants/plain-quorums'
 import { hinting } from './support/moving-plain'
@@ -62,13 +62,13 @@ describe('guarantees', () => {
     expect(runSchedule(scenario, hinting(scheduleOf(scenario, 2742))).problem).toBeUndefined()
   })
 
+  // Reads the reports of the cases above, so it needs the same tags.
   test('all rare states were reached', () => {
     const { notes } = reports.reduce(addReports)
+    console.log(`rare states: ${JSON.stringify(notes)}`)
     const rare = ['quorum refused', 'repair sent', 'hint sent', 'hint stored', 'hint replayed', 'hint expired']
     for (const note of [...rare, 'late answer', 'one more asked']) expect(notes, note).toHaveProperty([note])
   })
-
-  afterAll(() => console.log(`rare states: ${JSON.stringify(reports.reduce(addReports).notes)}`))
 })
 
 describe('expected anomalies', () => {
