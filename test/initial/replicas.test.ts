@@ -8,6 +8,7 @@ import {
   change,
   cursorAt,
   draft,
+  enableWinsFlag,
   fromJson,
   indexOfCursor,
   list,
@@ -102,4 +103,15 @@ test('a type that cannot have initial content throws', () => {
   expect(() => evolve(Row, { title: retyped('title', templates.note) })).toThrow(/original type/)
   for (const type of [presence(), boundedCounter()] as AnyCrdt[])
     expect(() => replica(withInitial(type, {}), 'a')).toThrow(/does not support it/)
+})
+
+test('nested, omitted and empty fields get their content, and a cleared one stays empty', () => {
+  const Page = withInitial(struct({ inner: struct({ on: enableWinsFlag() }), omitted: text(), empty: text() }), {
+    inner: { on: true },
+    empty: '',
+  })
+  expect(view(Page, replica(Page, 'a'))).toEqual({ inner: { on: true }, omitted: '', empty: '' })
+  const [edited] = change(Page, replica(Page, 'a'), ({ inner, empty }) => [inner.on.disable(), empty.insert(0, 'a')])
+  expect(view(Page, edited)).toEqual({ inner: { on: false }, omitted: '', empty: 'a' })
+  expect(edited.seen.ids).toHaveLength(2)
 })

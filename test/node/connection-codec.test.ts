@@ -3,7 +3,7 @@
 import { DecodeError, emptyContext, type SyncMessage, versionVector } from 'meldkit'
 import { expect, test } from 'vitest'
 import { lastShort } from '../../src/node/wire/connection-codec'
-import { byDepth, slow } from '../support/depth'
+import { byDepth } from '../support/depth'
 import type { NodeMessage } from './support/full-node'
 import { connectionCodec } from './support/full-node'
 
@@ -90,8 +90,8 @@ test('delaying a long message after encoding does not affect later messages', ()
   expect(there.decode(here.encode(message(9, 10, 3)), {})).toEqual(message(9, 10, 3))
 })
 
-test('a peer of an earlier release gets a long fragment whole in place of its first part', slow, () => {
-  const whole = new Uint8Array(300_000).fill(7)
+test('a peer of an earlier release gets a long fragment whole in place of its first part', () => {
+  const whole = new Uint8Array(300).fill(7)
   const fragment = { session: 1, to: 2, upTo: 5, number: 0, isLast: true, head: new Uint8Array(3) }
   const sync = { ...fragment, kind: 'part', from: 0, size: whole.length, bytes: whole.subarray(0, 9), whole } as const
   const [old, here] = [false, true].map(isShort => connectionCodec(isShort, lastShort()))

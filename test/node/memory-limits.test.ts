@@ -41,3 +41,10 @@ test('a new writer counts against writersMax', () => {
   expect(problem({ writersMax: 2 })).toBeUndefined()
   expect(problem({ writersMax: 1 })).toContain('limits.writersMax')
 })
+
+test('a store over writersMax still accepts its known writers', () => {
+  const [after, delta] = change(type, filled, ({ small }) => small.set('b', ''))
+  expect(
+    sizeProblem(heldLimits({ writersMax: 0 }), { type, before: filled, after, delta, elsewhere: 0 }),
+  ).toBeUndefined()
+})

@@ -1,8 +1,9 @@
 // Scripted tests of peers that may not read all fields.
 
-import { addWinsSet, lwwRegister, openStruct, type Replica, text, view } from 'meldkit'
+import { addWinsSet, type Edit, lwwRegister, openStruct, type Replica, text, view } from 'meldkit'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { ChangeFilter } from '../../src/node/change-filter'
+import { historyOf } from '../../src/node/field-set'
 import { shownOf } from '../../src/node/outbox/context'
 import { emptyPartial, peersOf } from '../../src/node/replicated/partial-state'
 import { status } from '../../src/node/status'
@@ -40,15 +41,15 @@ beforeEach(() => {
 })
 
 const link = (client: string, hidden: readonly string[], server = 'hub') => {
-  const way = [client, server].sort().join(' ')
+  const pair = [client, server].sort().join(' ')
   hiddenNow = hidden
-  net.cutPairs.add(way)
+  net.cutPairs.add(pair)
   if (net.state(client) === undefined) net.start(client, ['hub'])
   net.deliverAll([
     [server, { kind: 'disconnected', peer: client }],
     [client, { kind: 'disconnected', peer: server }],
   ])
-  net.cutPairs.delete(way)
+  net.cutPairs.delete(pair)
   net.deliverAll([
     [server, { kind: 'connected', peer: client, role: 'client', hidden, hasOutbox: true }],
     [client, { kind: 'connected', peer: server, role: 'server', hidden, denied: hidden, hasOutbox: true }],
@@ -294,4 +295,16 @@ test('fields of non-text types are hidden too', () => {
     { shown: 9, cost: 7 },
     { shown: 9, cost: 0 },
   ])
+})
+
+test('a client without history never receives text that was deleted while another one was connected', () => {
+  const edit = (recipe: (notes: Edit<typeof Board>['notes']) => unknown) =>
+    net.ask('hub', { kind: 'change', of: 'eventual', recipe: board => recipe(Object(board).notes) })
+  link('ann', [historyOf('eventual')])
+  edit(notes => notes.insert(0, 'SECRET kept'))
+  edit(notes => notes.delete(0, 7))
+  link('bob', [historyOf('eventual')])
+  for (const name of ['ann', 'bob'])
+    expect(view(Board, shownOf(net.state(name), 'eventual') as never).notes).toBe('kept')
+  expect([copies(), sentTo('ann').includes('SECRET'), sentTo('bob').includes('SECRET')]).toEqual([1, true, false])
 })

@@ -20,6 +20,7 @@ import { added, evolve, inside, mapped, removed, renamed, retyped, withGuarantee
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'
+import { applySteps } from '../../src/schema/migrate/apply-steps'
 
 const first = {
   name: eventual(lwwRegister('')),
@@ -73,6 +74,12 @@ const cases: [string, unknown, unknown?][] = [
     after({ a: retyped(name, pnCounter()) }),
     after({ a: retyped(name, pnCounter(), { to: Number, back: String } as never) }),
   ],
+  ['expected a default', after({ a: added(eventual(pnCounter()), { from: ['name'] } as never) })],
+  ['expected a default', after({ a: added(eventual(pnCounter()), { initial: () => 0 } as never) })],
+  ['retyped needs a type', after({ a: retyped(name, eventual(text()) as never) })],
+  ['a field of a struct has no guarantee', after({ rows: inside(rows, declared('a', causal) as never) })],
+  ['expected a function', after(declared('name', 'causal' as never))],
+  ['expected the previous schema', evolve([] as never, {})],
   ['one direction', after({ a: retyped('hits' as never, pnCounter()) })],
   ['a tree cannot', after({ a: retyped(name, list(tree())) })],
   ['weak data keeps', after({ a: retyped('here' as never, pnCounter()) })],
@@ -124,4 +131,23 @@ test.each(cases)('open rejects before it touches the storage: %s', async (messag
   })
   expect(storage.open).not.toHaveBeenCalled()
   if (corrected !== undefined) await (await open(corrected as typeof first)).close()
+})
+
+test.each([
+  [{ read: 3, write: 3 }, undefined],
+  [{ read: 2, write: 2 }, undefined],
+  [{ read: 1, write: 3 }, 'Keep read: 2'],
+  [{ read: 3, write: 1 }, 'Keep write: 2'],
+  [{ read: 'majority', write: 'majority' }, 'Keep read: 2'],
+] as const)('quorums of two may only grow: %j', (sizes, problem) => {
+  const old = quorum(register(''), { read: 2, write: 2 })
+  const slot = { name: 'a', label: 'a', type: old.type, declarations: [old] } as const
+  const apply = () =>
+    applySteps(
+      [slot],
+      declared('a', type => quorum(type, sizes)),
+      true,
+    )
+  if (problem === undefined) expect(apply()).toMatchObject([{ declarations: [sizes, old] }])
+  else expect(apply).toThrow(problem)
 })

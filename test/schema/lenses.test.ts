@@ -122,3 +122,53 @@ test('an evolved openStruct reads the data of the previous version', () => {
   const [liked] = change(First, replica(First, 'ann'), ({ likes }) => likes.increment())
   expect(view(Second, as(First, liked, Second))).toEqual({ likes: 1, views: 0 })
 })
+
+test('a row that overwrites another one takes its removed values along', () => {
+  const both = as(Old, reconcile(Old, replica(Old, 'old'), { a: row, b: { name: 'mate', old: 1 } })[0], New)
+  const [copied] = reconcile(New, both, { b: view(New, both).get('a') })
+  expect(view(Old, as(New, copied, Old)).get('b')).toMatchObject({ name: 'tea', old: 7 })
+})
+
+test('why explains a row by its visible fields and converted values', () => {
+  const values = why(New, start, ['a']).winners.map(({ value }) => value)
+  expect(values).toEqual(expect.arrayContaining([123, 'tea']))
+  expect(values).not.toContain(7)
+})
+
+test('two mapped steps convert in order, in both directions', () => {
+  const Doubled = evolve(struct({ n: lwwRegister(0) }), { n: mapped('n', { to: n => 2 * n, back: n => n / 2 }) })
+  const Twice: AnyCrdt = evolve(Doubled, { n: mapped('n', { to: n => n + 1, back: n => n - 1 }) })
+  const values = Twice.lens?.shape.children[0]?.[1].lens?.values
+  expect([values?.to(3), values?.back(7), values?.to(undefined)]).toEqual([7, 3, undefined])
+})
+
+test('reconcile writes a register with a derived default only if its value differs', () => {
+  const Row = evolve(struct({ name: lwwRegister('tea') }), {
+    size: added(lwwRegister(0), { from: ['name'], initial: ({ name }) => name.length }),
+  })
+  const shown = [4, 0].map(size => {
+    const [first] = reconcile(Row, replica(Row, 'a'), { name: 'mate', size })
+    return view(Row, reconcile(Row, first, { name: 'coffee' })[0]).size
+  })
+  expect(shown).toEqual([6, 0])
+  // A node replays changes by their stored value, in which "never written" is undefined.
+  const Stored = (Row as AnyCrdt).lens!.stored
+  const [written] = reconcile(Stored, replica(Stored, 'a'), { size: 0 })
+  expect(view(Row, as(Stored, written, Row)).size).toBe(0)
+  expect(view(Row, as(Stored, reconcile(Stored, written, { size: undefined })[0], Row)).size).toBe(3)
+})
+
+test.each([
+  [2.6, 3],
+  [Number.NaN, 0],
+])('a counter with the derived default %d shows %d', (initial, n) => {
+  const Row = evolve(struct({}), { n: added(pnCounter(), { from: [], initial: () => initial }) })
+  expect(view(Row, replica(Row, 'a'))).toEqual({ n })
+})
+
+test('the mutators of a retyped field start from the converted value', () => {
+  const Before = struct({ n: lwwRegister('5') })
+  const After = evolve(Before, { n: retyped('n', pnCounter(), { to: Number, back: String }) })
+  const [edited] = change(After, replica(After, 'a'), ({ n }) => [n.increment(2), n.increment(3)])
+  expect(view(Before, as(After, edited, Before))).toEqual({ n: '10' })
+})

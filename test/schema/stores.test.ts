@@ -172,20 +172,23 @@ test(
   }),
 )
 
-test.each(['a', 'z'])(
-  'large states travel in fragments, then only their differences (old store %s)',
-  slow,
+/** Syncs `count` rows, one with `padding`, and then a few changes, which must take `saving` times fewer bytes. */
+const syncsDifferences = (count: number, saving: number, options = {}, padding = '') =>
   withVersions(async ({ start, stop, pass, traffic }, name: string) => {
     const schema = {
       ...second,
       more: eventual(struct({ tags: addWinsSet<string>(), photo: lwwRegister(new Uint8Array()) })),
     }
-    const disks = [{ storage: memoryStorage() }, { storage: memoryStorage() }]
+    const disks = [
+      { storage: memoryStorage(), ...options },
+      { storage: memoryStorage(), ...options },
+    ]
     const both = async (on = [0]) =>
       [await start(first, name, { ...disks[0], on }), await start(schema, 'new', { ...disks[1], on })] as const
     let [old, now] = await both()
     now.transaction('eventual', ({ items, prices }) => {
-      for (let i = 0; i < 5500; i++) {
+      if (padding) items.at('item 0').title.set(padding)
+      for (let i = 0; i < count; i++) {
         items.at(`item ${i}`).amount.set(i)
         prices.set(`item ${i}`, i)
       }
@@ -204,14 +207,24 @@ test.each(['a', 'z'])(
     await stop(old, now)
     ;[old, now] = await both()
     await pass(1000)
-    expect(traffic.bytes - whole).toBeLessThan(whole / 20)
+    expect(traffic.bytes - whole).toBeLessThan(whole / saving)
     await stop(now)
-    const late = await start(schema, 'late')
+    const late = await start(schema, 'late', options)
     await pass(1000)
-    expect([late.items.value.size, late.prices.value.size, late.more.value.tags.size]).toEqual([5499, 5499, 1])
+    expect([late.items.value.size, late.prices.value.size, late.more.value.tags.size]).toEqual([
+      count - 1,
+      count - 1,
+      1,
+    ])
     expect(Buffer.compare(late.export(), now.export())).toBe(0)
-  }),
-)
+  })
+
+describe.each(['a', 'z'])('states travel in fragments, then only their differences (old store %s)', name => {
+  const padding = Array.from({ length: 8000 }, (_, i) => (i * 7919) % 10_007).join()
+  const options = { members: [name, 'new'], sync: { largeEntries: 1 } }
+  test('between members with a low threshold', () => syncsDifferences(40, 3, options, padding)(name))
+  test('with large states', slow, () => syncsDifferences(5500, 20)(name))
+})
 
 test(
   'status lists other versions, and what is kept for them',

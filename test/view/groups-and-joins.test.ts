@@ -182,3 +182,28 @@ test('a query ends in a sum, a count, a fold or an order, and its prefix is shar
       .get(1)?.size,
   ).toBe(2)
 })
+
+test('a joined query follows removals on both sides, and rows without a key', () => {
+  const names = query(Shop, shop => shop.orders)
+    .join(
+      shop => shop.customers,
+      order => order.customer || undefined,
+      (_, customer) => customer?.name,
+    )
+    .filter(() => true)
+  let shop = replica(Shop, 'a')
+  const after = (recipe: (edit: Edit<typeof Shop>) => void) => {
+    shop = change(Shop, shop, recipe)[0]
+    return Object.fromEntries(names(view(Shop, shop)))
+  }
+  const order = (key: string, customer: string) => after(({ orders }) => orders.set(key, { customer, cents: 1 }))
+  const rename = (name: string) => after(({ customers }) => customers.set('c', { name }))
+  expect(order('a', 'c')).toStrictEqual({ a: undefined })
+  expect(rename('Ann')).toStrictEqual({ a: 'Ann' })
+  expect(after(({ customers }) => customers.delete('c'))).toStrictEqual({ a: undefined })
+  expect(order('b', 'c')).toStrictEqual({ a: undefined, b: undefined })
+  expect(rename('Amy')).toStrictEqual({ a: 'Amy', b: 'Amy' })
+  expect(order('a', '')).toStrictEqual({ a: undefined, b: 'Amy' })
+  expect(after(({ orders }) => orders.delete('b'))).toStrictEqual({ a: undefined })
+  expect(rename('Ada')).toStrictEqual({ a: undefined })
+})
