@@ -6,8 +6,9 @@ import type { OperationId, Outcome } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { action, actionsOf, callsOf, open, rulesOf } from 'meldkit/store'
 import { broadcastChannel } from 'meldkit/transport/broadcast-channel'
-import { describe, expect, expectTypeOf, test } from 'vitest'
+import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
+import { callsCode } from '../../src/guarantees/runtimes'
 import { storeContexts } from '../../src/store/context'
 import { A1, actions, callsTo, contentOf, empty, holdMs, oneSale, queue, schema, type World, withShop } from './shop'
 
@@ -733,5 +734,73 @@ test(
     await shop.wait(Promise.all([slowDisk(), ...works.map(repeat)]))
     expect(Math.min(...counts)).toBeGreaterThan(3)
     expect(await shop.wait(server.stock.read())).toMatchObject({ value: counts.slice(0, 5).reduce((a, b) => a + b) })
+  }),
+)
+
+test('an action that exceeds a limit or throws a plain value fails with that cause, and changes nothing', async () => {
+  let lateCall = () => {}
+  const own = actionsOf(schema)({
+    grow: action(z.number(), ({ edit }, length) => edit.cart.set('x'.repeat(length), 1)),
+    raise: action(z.any(), ({ edit, later }, thrown) => {
+      lateCall = () => later({ action: 'raise' })
+      expect(Reflect.get(edit, 'missing')).toBeUndefined()
+      throw thrown
+    }),
+  })
+  const store = await open(schema, { actions: own, connections: { messageBytesMax: 1000 } })
+  const { grow, raise } = callsOf<typeof own>(store)
+  expect(await Promise.all([grow(2000), grow(1), raise('Sold out'), raise(7)])).toMatchObject([
+    failure('cart'),
+    { kind: 'ok' },
+    failure(/^Sold out$/),
+    failure(/^7$/),
+  ])
+  expect([...store.cart.value.keys()]).toEqual(['x'])
+  expect(lateCall).toThrow(/after the action raise had ended/)
+  await store.close()
+})
+
+test(
+  'a server limits the memory growth of clients but not its own, and accepts follow-ups from no client',
+  withShop(async shop => {
+    const rules = { ...rulesOf(schema, {}), checkGrowth: (bytes: number) => (bytes > 0 ? 'No memory' : undefined) }
+    const [own, calls] = [callsTo(await shop.server({ rules })), callsTo(await shop.client('ann'))]
+    const followUp = { operation: '~a.1/1' as OperationId }
+    const outcomes = [own.note('a'), calls.who(), calls.note('a'), calls.hold(A1), calls.who(undefined, followUp)]
+    expect(await shop.wait(Promise.all(outcomes))).toMatchObject([
+      { kind: 'ok' },
+      { kind: 'ok' },
+      failure('No memory'),
+      failure('No memory'),
+      failure('Only the server'),
+    ])
+  }),
+)
+
+test(
+  'the outcome of a call that was never made is unknown, online and offline',
+  withShop(async shop => {
+    const { calls } = await connected(shop)
+    const operation = `ann.${shop.clock.wallMs().toString(36)}/1` as OperationId
+    expect(await shop.wait(calls.outcome(operation))).toMatchObject(doubt('has no result'))
+    shop.hub.cut('ann', 'server')
+    expect(await shop.wait(calls.outcome(operation, { deadline: 50 }))).toMatchObject(doubt('Not connected'))
+  }),
+)
+
+test(
+  'calls fail while their code cannot load, and keep their order while it loads',
+  withShop(async shop => {
+    const { calls, ann } = await connected(shop)
+    const [isLoaded, load] = [vi.spyOn(callsCode, 'isLoaded').mockReturnValue(false), vi.spyOn(callsCode, 'load')]
+    onTestFinished(() => void vi.restoreAllMocks())
+    load.mockRejectedValueOnce(new Error('offline'))
+    expect(await calls.note('0')).toMatchObject(failure('offline'))
+    const first = calls.note('1')
+    isLoaded.mockRestore()
+    await shop.wait(Promise.all([first, calls.note('2')]))
+    expect([...ann.orders.value]).toEqual(['ann 1', 'ann 2'])
+    void calls.note('3')
+    expect(calls.pending).toHaveLength(1)
   }),
 )

@@ -1,7 +1,7 @@
 // Limits and edge cases in the building blocks of guarantees, which whole stores rarely reach.
 
 import { describe, expect, test } from 'vitest'
-import { emptyContext, rangeContext } from '../../src/clocks/causal-context'
+import { emptyContext, joinContexts, rangeContext } from '../../src/clocks/causal-context'
 import type { ReplicaId } from '../../src/clocks/replica-id'
 import { operationId } from '../../src/core/base/outcome'
 import { callerOf, followUpId, rememberedMs } from '../../src/guarantees/actions/messages'
@@ -9,6 +9,7 @@ import { acknowledge, findResult, forgetExpired, keepResult, noResults } from '.
 import { emptyAge, withAnswer, withGrowth, withPoll } from '../../src/guarantees/bounded/age'
 import { assembly, cut, decodePart, encodePart, partOverhead } from '../../src/guarantees/eventual/engine-chunks'
 import { pauseAfter, snapshotDuty } from '../../src/guarantees/eventual/engine-stream'
+import { isTokenLong, missingIn, tokenIn } from '../../src/guarantees/session/frontier'
 import { latestOf } from '../../src/guarantees/weak/state'
 
 describe('the results of calls', () => {
@@ -74,4 +75,28 @@ describe('a relay stream', () => {
 test('a weak register breaks a tie of timestamps by the writer name', () => {
   const slots = Object.entries({ a: 2, b: 2, c: 1 }).map(([writer, stamp]) => ({ writer, stamp, content: writer }))
   expect(latestOf(slots, 'none')).toBe('b')
+})
+
+describe('a session token', () => {
+  const writers = (length: number) =>
+    Array.from({ length }, (_, i) => rangeContext(`w${i}#1` as ReplicaId, 1, 1)).reduce(
+      (all, dots) => joinContexts(all, dots),
+      emptyContext(),
+    )
+  const node = (seen: number, past = 0, self = 'a') =>
+    ({
+      self,
+      members: { members: ['a'] },
+      past: writers(past),
+      outbox: { causal: {} },
+      causal: { sync: { replica: { id: 'w0#1', seen: writers(seen) } } },
+    }) as never
+
+  test('names only the last own change and the writers since then', () => {
+    expect(missingIn(node(0), tokenIn(node(9, 7)))).toBe(3)
+  })
+
+  test('is shortened only by members, above ten writers plus the members', () => {
+    expect([node(11), node(12), node(12, 0, 'client')].map(state => isTokenLong(state))).toEqual([false, true, false])
+  })
 })

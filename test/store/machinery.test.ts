@@ -1,55 +1,20 @@
 // The parts of the shell by themselves, on a clock that the test moves.
 
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { memoryStorage } from '../../src/adapters/storage/memory'
 import { contextOf } from '../../src/clocks/causal-context'
 import { failed, type Outcome, ok, versionVector } from '../../src/index'
 import { FirstSyncWatch } from '../../src/open/status-report'
 import type { StorageSession } from '../../src/store/adapter'
-import { Queue } from '../../src/store/collections'
+import { FewMap, Queue, setNewest } from '../../src/store/collections'
+import { lazy, NotLoadedError, suspended } from '../../src/store/lazy'
 import { Disk } from '../../src/store/persistence/disk'
-import type { Clock } from '../../src/store/platform'
-import { InboundQueue } from '../../src/store/shell'
-import { Timers } from '../../src/store/timers'
+import { InboundQueue, Shell } from '../../src/store/shell'
+import { repeating, Timers } from '../../src/store/timers'
 import { Waiters } from '../../src/store/waiters'
 import type { NodeState } from '../node/support/full-node'
+import { fakeClock } from './fake-clock'
 import { pause } from './support'
-
-interface FakeClock extends Clock {
-  readonly forward: (ms: number) => void
-  /** How many timers were set in all, how many wait, and how many of those hold the process. */
-  readonly counts: () => { readonly set: number; readonly waiting: number; readonly holding: number }
-}
-
-function fakeClock(): FakeClock {
-  let nowMs = 0
-  let set = 0
-  let timers: { readonly dueMs: number; readonly run: () => void; readonly holds: boolean }[] = []
-  return {
-    wallMs: () => 1_000_000 + nowMs,
-    monotonicMs: () => nowMs,
-    after(ms, run, holds) {
-      set++
-      const timer = { dueMs: nowMs + ms, run, holds }
-      timers.push(timer)
-      return () => {
-        timers = timers.filter(other => other !== timer)
-      }
-    },
-    forward(ms) {
-      const endMs = nowMs + ms
-      for (;;) {
-        const next = timers.filter(({ dueMs }) => dueMs <= endMs).sort((a, b) => a.dueMs - b.dueMs)[0]
-        if (next === undefined) break
-        timers = timers.filter(other => other !== next)
-        nowMs = next.dueMs
-        next.run()
-      }
-      nowMs = endMs
-    },
-    counts: () => ({ set, waiting: timers.length, holding: timers.filter(({ holds }) => holds).length }),
-  }
-}
 
 describe('named timers', () => {
   test('fire once, in place of one of the same name, and not when cancelled', () => {
@@ -240,5 +205,126 @@ describe('a disk', () => {
     disk.flush()
     await disk.writing
     expect([saved, failures, disk.isIdle(), storage.records().size]).toEqual([[], ['full'], true, 0])
+  })
+})
+
+test('a small map behaves like a Map as it grows and shrinks', () => {
+  const [few, model] = [new FewMap<string, number>(), new Map<string, number>()]
+  const contentOf = (map: typeof few | typeof model) => [
+    map.size,
+    map.has('a'),
+    map.get('a'),
+    [...map.keys()],
+    [...map.values()],
+    [...map.entries()],
+  ]
+  for (const [i, step] of '-a +a +a -b +b +c -a -a -b +a -c -a +b -b'.split(' ').entries()) {
+    const key = step.slice(1)
+    if (step[0] === '-') expect(few.delete(key)).toBe(model.delete(key))
+    else for (const map of [few, model]) map.set(key, i)
+    expect(contentOf(few)).toEqual(contentOf(model))
+  }
+})
+
+test('setNewest evicts the least recently set entry', () => {
+  const map = new Map<string, number>()
+  for (const key of 'abac') setNewest(map, key, 0, 2)
+  expect([...map.keys()]).toEqual(['a', 'c'])
+})
+
+test('repeating timers with one interval share a timer, which keeps no process alive', () => {
+  const [clock, first, second] = [fakeClock(), vi.fn(), vi.fn()]
+  const [stopFirst, stopSecond] = [repeating(clock, 10, first), repeating(clock, 10, second)]
+  expect(clock.counts()).toMatchObject({ waiting: 1, holding: 0 })
+  clock.forward(20)
+  stopFirst()
+  clock.forward(10)
+  expect(clock.counts()).toMatchObject({ waiting: 1, holding: 0 })
+  stopSecond()
+  expect([first.mock.calls.length, second.mock.calls.length, clock.counts().waiting]).toEqual([2, 3, 0])
+})
+
+test('a stopped inbound queue drops its events, and releases those that wait for it', () => {
+  const [clock, take, idle] = [fakeClock(), vi.fn(), vi.fn()]
+  const queue = new InboundQueue<number>({ ...clock, afterTurn: run => clock.after(1, run, false) }, take, () => {})
+  queue.push(1)
+  queue.push(2)
+  queue.idle(idle)
+  expect([clock.counts().set, idle.mock.calls.length]).toEqual([1, 0])
+  queue.stop()
+  expect(idle).toHaveBeenCalledOnce()
+  queue.push(3)
+  clock.forward(10)
+  expect([take.mock.calls.length, idle.mock.calls.length]).toEqual([0, 1])
+})
+
+describe('work that waits for code', () => {
+  function offline() {
+    const [clock, onError, resume] = [fakeClock(), vi.fn(), vi.fn()]
+    const fetch = vi.fn<() => Promise<object>>().mockRejectedValue(new Error('offline'))
+    const work = suspended(clock, onError)
+    work.add(new NotLoadedError('rows', lazy('rows', fetch).load), resume)
+    return { clock, onError, resume, fetch, work }
+  }
+
+  test('reports the first failure, retries with backoff, and resumes once', async () => {
+    const { clock, onError, resume, fetch, work } = offline()
+    for (const [i, ms] of [500, 1000, 2000].entries()) {
+      await work.settled()
+      clock.forward(ms - 1)
+      expect([fetch.mock.calls.length, work.isWaiting(), clock.counts().holding]).toEqual([i + 1, true, 0])
+      if (i === 2) fetch.mockResolvedValue({})
+      clock.forward(1)
+    }
+    await work.settled()
+    expect([onError.mock.calls.length, resume.mock.calls.length, work.isWaiting()]).toEqual([1, 1, false])
+  })
+
+  test.each(['during', 'after'])('leaves no timer when it is stopped %s a failing load', async when => {
+    const { clock, work } = offline()
+    if (when === 'after') await work.settled()
+    work.stop()
+    await work.settled()
+    expect(clock.counts().waiting).toBe(0)
+  })
+})
+
+describe('a shell', () => {
+  function started() {
+    const [clock, onError] = [fakeClock(), vi.fn()]
+    const step = vi.fn((): object => ({ effects: [] }))
+    const afterTurn = (run: () => void) => clock.after(0, run, false)
+    const shell = new Shell({ clock: { ...clock, afterTurn }, onError, random: () => 0, settled() {} } as never)
+    shell.start({ step } as never, {} as never, { flush() {} } as never, {} as never)
+    step.mockClear()
+    function sendEvents() {
+      shell.saved(1)
+      shell.inbound.push({ kind: 'disconnected', peer: 'ann' })
+      clock.forward(0)
+    }
+    return { clock, onError, step, shell, sendEvents }
+  }
+
+  test('reports each step that throws, and continues', () => {
+    const { step, sendEvents, onError } = started()
+    step.mockImplementation(() => {
+      throw new Error('bug')
+    })
+    sendEvents()
+    expect(onError.mock.calls.join()).toBe('Error: bug,Error: bug')
+  })
+
+  test('runs its remaining effects when it stops, and no step or timer afterwards', () => {
+    const { step, sendEvents, onError, shell, clock } = started()
+    step.mockReturnValue({
+      effects: [
+        { kind: 'timer', timer: 'a', afterMs: 9 },
+        { kind: 'error', text: 'last' },
+      ],
+    })
+    shell.saved(1)
+    shell.stop()
+    sendEvents()
+    expect([step.mock.calls.length, onError.mock.calls.join(), clock.counts().waiting]).toEqual([1, 'Error: last', 0])
   })
 })

@@ -4,19 +4,16 @@ import { addWinsSet, eventual, type OperationId, register, strong } from 'meldki
 import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { afterEach, describe, expect, test } from 'vitest'
-import { until } from './support'
+import { describe, expect, test } from 'vitest'
+import { closedAfterEach, until } from './support'
 
 const schema = { cart: eventual(addWinsSet<string>()), stock: strong(register(10)) }
-const opened: { close(): Promise<void> }[] = []
+const opened = closedAfterEach()
 const start = async (options?: StoreOptions) => {
   const store = await open(schema, options)
   opened.push(store)
   return store
 }
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
 
 /** Removes the name from a storage, like a release that saved none. */
 async function withoutName(storage = memoryStorage()) {

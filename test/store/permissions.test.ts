@@ -3,8 +3,8 @@
 import { eventual, pnCounter, quorum, register, strong } from 'meldkit'
 import { open, type Permissions, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { localFields, quick, until } from './support'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
+import { closedAfterEach, localFields, quick, until } from './support'
 
 const schema = {
   ...localFields,
@@ -14,7 +14,7 @@ const schema = {
 }
 const local = ['cart', 'likes', 'notes', 'seen', 'price', 'cursor']
 const agreed = ['stock', 'sold', 'votes']
-const opened: { close(): Promise<void> }[] = []
+const opened = closedAfterEach()
 const hubs = () => {
   const hub = inProcessHub({ reconnectMs: 1 })
   const start = async (replica: string, options: StoreOptions = {}) => {
@@ -26,9 +26,6 @@ const hubs = () => {
 }
 const warnings = vi.spyOn(console, 'warn')
 beforeEach(() => void warnings.mockReset())
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
 const members = ['server']
 
 describe('authorize', () => {

@@ -3,12 +3,12 @@
 import { addWinsSet, eventual, lwwMap, pnCounter } from 'meldkit'
 import { open, type Rejection, type StoreOptions } from 'meldkit/store'
 import { type InProcessHub, inProcessHub } from 'meldkit/transport/in-process'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { Refusals } from '../../src/store/connections/refusals'
-import { ownTime, quick, until } from './support'
+import { closedAfterEach, ownTime, quick, until } from './support'
 
 const schema = { likes: eventual(pnCounter()) }
-const opened: { close(): Promise<void> }[] = []
+const opened = closedAfterEach()
 const start = async (hub: InProcessHub, place: string, options: StoreOptions = {}, of = schema) => {
   const store = await open(of, { replica: place, peers: [hub.transport(place)], sync: quick, ...options })
   opened.push(store)
@@ -16,9 +16,6 @@ const start = async (hub: InProcessHub, place: string, options: StoreOptions = {
 }
 const warnings = vi.spyOn(console, 'warn')
 beforeEach(() => void warnings.mockReset())
-afterEach(async () => {
-  await Promise.all(opened.splice(0).map(store => store.close()))
-})
 const logged = () => warnings.mock.calls.map(([text]) => String(text))
 
 test('one of two stores with the same name is refused, and reports it', async () => {

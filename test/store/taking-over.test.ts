@@ -7,7 +7,9 @@ import { addWinsSet, causal, eventual, presence, weak } from '../../src/index'
 import type { Storage, StorageSession, StoreOptions, Transport } from '../../src/open/index'
 import { open } from '../../src/open/index'
 import { systemClock } from '../../src/store/platform'
+import { inVirtualTime } from '../support/virtual-time'
 import { pause, quick, until } from './support'
+import { virtualGroup } from './virtual-group'
 
 const schema = { cart: eventual(addWinsSet<string>()) }
 
@@ -203,3 +205,31 @@ test('peers always see a second tab exactly once while it takes over the storage
   expect(new Set(seen)).toEqual(new Set(['second']))
   for (const store of [second, server]) await store.close()
 })
+
+test(
+  'a storage that opens only after its store has closed is released untouched',
+  inVirtualTime(async time => {
+    const late: ((session: never) => void)[] = []
+    const store = await virtualGroup(time).openStore(schema, {
+      storage: {
+        label: 'locked',
+        open: whenFree =>
+          new Promise(resolve => {
+            late.push(whenFree ?? resolve)
+            if (whenFree) resolve({ kind: 'waiting', cancel() {} })
+          }),
+      },
+    })
+    await time.wait(store.close())
+    const calls: string[] = []
+    for (const pass of late)
+      pass({
+        records: new Map(),
+        damaged: [],
+        write: async () => calls.push('write'),
+        close: async () => calls.push('close'),
+      } as never)
+    await time.pass(0)
+    expect([calls, store.status().storage.kind]).toEqual([['close', 'close'], 'waiting'])
+  }),
+)

@@ -282,3 +282,25 @@ test(
     expect(durations?.dataPoints).toMatchObject([{ attributes: { 'error.type': 'unknown' }, value: { sum: 1.5 } }])
   }),
 )
+
+test('room metrics are summed over the servers, which are ready only if all are', async () => {
+  const { observer, series } = collector()
+  const idle = {
+    clients: 0,
+    unsavedWrites: 0,
+    feedsBehind: 0,
+    memoryBytes: 0,
+    memoryBytesMax: 0,
+    takeovers: 0,
+    throttled: 0,
+  }
+  const serve = (isReady: boolean, rooms: number) =>
+    observer.served!(() => ({ ...idle, isReady, rooms, refusals: { memory: 2 } }) as never)
+  serve(true, 1)
+  const stop = serve(false, 2)
+  expect(await series('meldkit.rooms.open')).toEqual({ '': 3 })
+  expect(await series('meldkit.rooms.refusals')).toEqual({ memory: 4 })
+  expect(await series('meldkit.rooms.ready')).toEqual({ '': 0 })
+  stop()
+  expect(await series('meldkit.rooms.ready')).toEqual({ '': 1 })
+})

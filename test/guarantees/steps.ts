@@ -1,0 +1,27 @@
+// A minimal step context, for testing one part of a node in isolation.
+
+import type { NodeStart } from '../../src/node/node-event'
+import type { NodeState } from '../../src/node/node-state'
+import type { StepContext } from '../../src/node/part'
+
+/** Returns the context of the node `a`, with the state that the tested part needs. */
+export function stepContext<Added>(state: Added, more: object = {}): StepContext & NodeState & Added {
+  const moment = { wallMs: 1_800_000_000_000, monotonicMs: 0, random: 0 }
+  const usual = { self: 'a', life: 1, token: 0, saved: 0, effects: [], local: [], damaged: [], outbox: {}, moment }
+  return { ...usual, ...state, ...more } as never
+}
+
+/** Removes all effects, and returns the sent messages with their receivers. */
+export const takeSent = <Message>({ effects }: StepContext) =>
+  effects.splice(0).flatMap(each => (each.kind === 'send' ? [{ ...(each.message as Message), peer: each.to }] : []))
+
+/** Returns a start event with the records that the effects have written. */
+export function startAfter({ effects }: StepContext, damaged: readonly string[] = []): NodeStart {
+  const records = new Map<string, Uint8Array>()
+  for (const effect of effects) {
+    if (effect.kind !== 'persist') continue
+    if (effect.value === undefined) records.delete(effect.key)
+    else records.set(effect.key, effect.value)
+  }
+  return { records, damaged } as never
+}
