@@ -18,10 +18,9 @@ import type { AnyCrdt } from '../types/contract'
 import type { RoomServerOptions } from './options'
 import type { Admitted, Holding } from './room'
 
-// Bounds what all connections of a server hold together: unfinished messages, frames that wait, and output that is not
-// read.
+// The buffer budget covers all connections together: unfinished messages, queued frames and unread output.
 //
-// Above the budget it closes the connections that have held the most for the longest. Their clients retry, and lose
+// Above it, the server closes the connections that have held the most for the longest. Their clients retry, and lose
 // nothing.
 
 export interface BufferHost {

@@ -57,8 +57,8 @@ export function limiter(limits: RateLimits, clock: Clock): Limiter {
 }
 
 /**
- * The generic cell rate algorithm: each key has the time at which all that it has sent is paid for. That outlasts a
- * reconnect.
+ * The generic cell rate algorithm (GCRA): each key stores the time at which its bucket is empty again. A reconnect does
+ * not reset it.
  */
 function buckets({ messages = Infinity, bytes = Infinity }: RateLimit, clock: Clock): (key: string | number) => Bucket {
   const paid = new Map<string | number, readonly [messagesMs: number, bytesMs: number]>()

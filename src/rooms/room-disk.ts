@@ -1,6 +1,6 @@
 /**
- * Stands between the store of a room and its storage. So the server can read the records while the room is open, and
- * feeds can add theirs to each write.
+ * Wraps the storage of a room, so that the server can read its records while it is open, and feeds can add theirs to
+ * each write.
  */
 
 import type { RecordChange, Storage, StorageSession } from '../store/adapter'

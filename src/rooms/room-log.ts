@@ -1,6 +1,6 @@
 /**
- * The entries of a room's stream in an engine, and the state that they produce. All processes read the same order, so
- * they agree on the owner.
+ * A room's stream in an engine: its entries, the state that they produce, and its reader. All processes read the same
+ * order, so they agree on the owner.
  *
  * A claim wins if the room has no owner, or if it names the current one. Only the current owner's writes count, each
  * once. This fences off a process that was wrongly declared dead.
@@ -109,11 +109,8 @@ export const decodeSnapshot = (snapshot: Uint8Array): LogState => ({
   parts: [],
 })
 
-// Reads the stream of a room in an engine.
-//
-// It follows the stream only while a caller waits, since following costs queries. Each time it starts with the message
-// that it read last. An engine that has lost data may give out the same positions again, and only that message shows
-// it.
+// A reader subscribes only while a caller waits, since a subscription costs queries. It resumes by reading its last
+// message again. An engine that has lost data may reuse positions, and only that message reveals it.
 
 /** The stream of one room. */
 export interface LogSource {

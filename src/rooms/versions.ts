@@ -1,5 +1,6 @@
 /**
- * Named versions of a room. Each is a compressed export, kept in a second room that is opened only for them.
+ * Saves, compares and restores named versions of a room. Each is a compressed export, kept in a second room that is
+ * opened only for them.
  */
 
 import { randomUUID } from 'node:crypto'

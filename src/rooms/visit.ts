@@ -1,5 +1,5 @@
 /**
- * A *visit* is one connection to a room server, from its handshake until it closes.
+ * Authorizes clients and connects them to their rooms. A *visit* is one connection, from its handshake until it closes.
  *
  * The `hello` frame is decoded here, so that only an authorized client opens a room. It is then replayed to the room's
  * store, which sees an ordinary connection. A client sends nothing else until it is answered.

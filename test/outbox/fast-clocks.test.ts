@@ -1,4 +1,4 @@
-// A server lowers the stamps of a clock that is far ahead, so that later writes still win.
+// A server lowers the timestamps (stamps) of a clock that is far ahead, so that later writes still win.
 
 import { change, decode, encode, merge, pnCounter, replica } from 'meldkit'
 import { undoOf } from 'meldkit/edit'

@@ -57,7 +57,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
       const receipt = client[field].change(edit => void edit.insert(1, 'a'))
       await w.pass(1000)
       line.latencyMs = 4000
-      // The void is saved, but not what had waited for it.
+      // The rejection is saved, but not the change that had waited for it.
       expect(await w.until(() => crashing[field].value.length === 1)).toBe(true)
       await w.pass(500)
       line.cut()
@@ -91,7 +91,7 @@ describe.each(variants)('%s', (_, of, schema, hasRoles) => {
       one.tags.change(edit => edit.add('bad'))
       const receipt = two.total.change(total => total.increment())
       await w.pass(500)
-      // Both voids wait for the same write.
+      // Both rejections wait for the same write.
       disk.delayMs = 2500
       server.title.change(title => title.set('busy'))
       first.heal()

@@ -1,4 +1,4 @@
-// A follower of several sources never mixes their versions of one change, whichever message arrives first.
+// A client of several servers or tabs never mixes their versions of one change, whichever message arrives first.
 
 import { rulesOf, type Store } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'

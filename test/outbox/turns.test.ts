@@ -17,19 +17,19 @@ function dueTimes(...holds: (readonly [sender: string, writer: string, nowMs: nu
 }
 
 describe('turns', () => {
-  test('three servers with the same dots decide 2 s apart', () => {
+  test('three servers with the same change decide 2 s apart', () => {
     expect(dueTimes(['a', 'ann', 0], ['b', 'ann', 10], ['c', 'ann', 20])).toEqual([2000, 4000, 6000])
   })
 
-  test('a hold for other dots, or one that is over, delays nobody', () => {
+  test('a reservation that has ended, or is for other changes, delays no server', () => {
     expect(dueTimes(['a', 'ann', 0], ['b', 'bob', 10], ['b', 'ann', 5000])).toEqual([2000, 2010, 7000])
   })
 
-  test('the holds of one server end in their order, because each stands for the earlier ones', () => {
+  test('the reservations of one server end in order, because each includes the earlier ones', () => {
     expect(dueTimes(['a', 'ann', 0], ['b', 'ann', 10], ['b', 'bob', 20])).toEqual([2000, 4000, 4000])
   })
 
-  test('a hold of unknown age delays the same dots for 4 s', () => {
+  test('a reservation of unknown age delays the same change for 4 s', () => {
     const turns = withOldHold({ open: [] }, dotsOf('ann'), 0)
     const waits = (writer: string, nowMs: number) => mustWait(turns, dotsOf(writer), nowMs)
     expect([waits('ann', 3999), waits('ann', 4000), waits('bob', 0)]).toEqual([true, false, false])
@@ -37,7 +37,7 @@ describe('turns', () => {
 })
 
 test(
-  'a new server decides about a change that a crashed one had held',
+  'a new server decides about a change that a crashed one had reserved',
   story(true, async w => {
     const [, , schema] = variants[0]!
     const stream = w.relay()

@@ -1,4 +1,4 @@
-// When the owner of a room may take a snapshot of its stream.
+// The owner of a room stores it in an engine's stream, and takes snapshots of it.
 
 import { failed, ok } from 'meldkit'
 import type { RelayEngine, RelayListener, StorageSession } from 'meldkit/store'
@@ -40,21 +40,21 @@ async function claimed(delivered: (message: Uint8Array, count: number) => readon
   return { session, write, saveSnapshot, count: () => count }
 }
 
-test('after a large write', async () => {
+test('a snapshot is taken after a large write', async () => {
   const { write, saveSnapshot, session } = await claimed(message => [message])
   await write(300_000)
   await session.close()
   expect(saveSnapshot).toHaveBeenCalledTimes(1)
 })
 
-test('not when another claim has come right behind that write: the snapshot would undo it', async () => {
+test('no snapshot is taken if another claim follows that write, since it would undo the claim', async () => {
   const other = encodeEntry({ kind: 'claim', key: 'b', address: 'ws://b', replaces: 'a' })
   const { write, saveSnapshot } = await claimed((message, count) => (count === 2 ? [message, other] : [message]))
   await write(300_000)
   expect(saveSnapshot).not.toHaveBeenCalled()
 })
 
-test('not in the middle of a write, whose last part may still arrive', async () => {
+test('no snapshot is taken in the middle of a write, whose last part may still arrive', async () => {
   const { write, saveSnapshot, session, count } = await claimed((message, count) => (count <= 2 ? [message] : []))
   const writing = write(500_000).catch(error => error.code)
   await until(() => count() > 2)

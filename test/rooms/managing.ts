@@ -1,4 +1,4 @@
-// The story of managing rooms, which every kind of storage and engine has to pass.
+// A scenario of managing rooms, which every kind of storage and engine must pass.
 
 import { memoryStorage } from 'meldkit/storage/memory'
 import { expect } from 'vitest'

@@ -62,7 +62,7 @@ test('only the owner writes, a write is whole, and only a claim that names the o
 test.each<[string, (entry: LogEntry, owner: string) => LogEntry]>([
   ['an old owner can write', (entry, key) => (entry.kind === 'write' ? { ...entry, key } : entry)],
   ['every claim wins', (entry, replaces) => (entry.kind === 'claim' ? { ...entry, replaces } : entry)],
-])('the law notices when %s', (_, mutate) => {
+])('the property fails when %s', (_, mutate) => {
   const mutant: typeof applyEntry = (state, entry) => applyEntry(state, mutate(entry, state.owner?.key ?? ''))
   expect(fc.check(law(mutant), { numRuns: 500, endOnFailure: true }).failed).toBe(true)
 })

@@ -1,4 +1,4 @@
-// Faults that the model found in single rows, as short stories that do not depend on its seeds.
+// Regression tests for bugs in row sync that `outbox/model.test.ts` found. They do not depend on its seeds.
 
 import { addWinsSet, causal, eventual, lwwMap } from 'meldkit'
 import { rulesOf } from 'meldkit/store'

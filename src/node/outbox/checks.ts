@@ -97,7 +97,7 @@ export function forgetsRemoval(type: AnyCrdt, { replica, ledger }: Confirmed, ..
   return inputs.some(({ state, ahead }) =>
     fieldsAcross(type, state, replica.state).some(({ name, type: field, parts }) => {
       const dots = subtractContexts(commonDots(ahead, missingIn(ledger, name)), ledger.voids)
-      // A sequence keeps its deletions.
+      // Texts and lists keep such a deletion, so check whether it is really gone.
       return hasDots(dots) && !contextLeq(commonDots(dots, aheadIn(field, parts[0])), aheadIn(field, parts[1]))
     }),
   )

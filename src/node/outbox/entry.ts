@@ -37,7 +37,8 @@ export interface Entry {
    */
   readonly isForeign?: boolean
   /**
-   * The pending changes that its author had gained since its previous entry. Undefined stands for all earlier entries.
+   * The pending changes that its author had received since its previous entry. Undefined stands for all earlier
+   * entries.
    */
   readonly saw?: CausalContext | undefined
 }

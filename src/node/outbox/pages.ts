@@ -24,7 +24,9 @@ import { decodeEntries, dotsOf, type Entry, encodeEntries } from './entry'
 import { commonDots } from './ledger'
 
 export const pageEntries = 1000
-/** Offline, a write makes a page of fewer entries, unless the outbox has many pages already. */
+/**
+ * While offline, a disk write already makes a page of this many entries, unless the outbox has `earlyPagesMax` pages.
+ */
 export const earlyPageEntries = 64
 export const earlyPagesMax = 200
 

@@ -184,7 +184,8 @@ function sendChanges(
   const brief = short && short.bytes.length < briefBytesMax ? short : undefined
   const bytes = brief ? nothing : encode(type, delta)
   if (bytes.length > chunkBytes(settings)) return bytes
-  // The real sessions and running positions cost no bytes on a connection. Only `from` means something: 0 is a restart.
+  // Connections compress the real session ids and consecutive positions to nothing. The receiver reads only `from`,
+  // where 0 means a restart.
   const { session, peers } = context[of].sync
   const to = peers.get(name)?.out?.life ?? 1
   const sync = { kind: 'changes', session, to, from: count, upTo: count + 1, bytes, brief, isPatient: true } as const

@@ -120,7 +120,7 @@ export function dotsBy(dots: CausalContext, writers: Iterable<ReplicaId>): Causa
   )
 }
 
-/** Returns some cells of a version as a version of their own. It has only the writers that they name, and `more`. */
+/** Returns a version with only some cells. It lists only the writers that they refer to, and those in `more`. */
 export function versionOfCells(
   type: AnyCrdt,
   version: Delta<AnyCrdt>,

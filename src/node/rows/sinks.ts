@@ -114,7 +114,7 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
       sent: seen,
     }
   }
-  // Its hashes describe the rows that it had in that round.
+  // The hashes in a request from an earlier handshake are outdated.
   const current = want?.round === round ? want : want && { ...want, held: [] }
   const streams = byClass(streamOf)
   setSink(context, peer, { want: current, streams, queue: [], delayed: [] })

@@ -42,7 +42,7 @@ export interface Cache {
   readonly kept: ReadonlyMap<string, readonly [map: RowMap, key: string]>
   /** The round in which the upstream has started to keep them up to date. */
   readonly round: number | undefined
-  /** The confirmed dots, the first entry and the hidden fields, when the rows were last made to fit them. */
+  /** The confirmed dots, the first outbox position and the hidden fields at the last update of the cache. */
   readonly seen: CausalContext
   readonly first: number
   readonly lacks: readonly string[] | undefined

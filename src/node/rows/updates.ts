@@ -181,7 +181,7 @@ export function differenceOf(
 export type FilterStep = readonly [before: Filters, after: Filters]
 
 /**
- * Returns what changed rows and changed filters mean for a follower, or undefined if nothing.
+ * Returns a follower's update for the changed rows and filters, or undefined if they do not affect it.
  *
  * @param writers gains the writers of deletions, so that the follower's next stamps are later.
  */

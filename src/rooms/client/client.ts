@@ -50,7 +50,7 @@ async function signOut(
   }
 }
 
-/** The write that ends the sign-in, unless `check` throws. */
+/** Records the sign-out in the list of rooms, unless `check` throws. */
 async function decide(host: Host, tab: Tab, check: (draft: Draft) => void): Promise<void> {
   await noteLeaving(host)
   await tab.edit(draft => {
@@ -127,7 +127,7 @@ export function roomClient<const Schemas extends { readonly [Path in keyof Schem
     },
     closeRooms() {
       sender.stop()
-      // At once, so that a page replaces its rooms in the render in which they fail.
+      // Notify synchronously, so that a page sees the sign-out in the same render as the errors of its rooms.
       watchers.notify()
       return pool.closeAll()
     },

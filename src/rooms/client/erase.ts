@@ -49,7 +49,7 @@ export function withTimeout<T>(
 export const tabsStopped = ({ locks }: Host, device: string, signal: AbortSignal): Promise<unknown> =>
   locks.request(tabsName(device), { signal }, async () => {})
 
-/** Records that the user may be signed out next. */
+/** Records the intent to sign out, so that another client can finish the deletion after a crash. */
 export const noteLeaving = (host: Host): Promise<unknown> =>
   transact(host.storage(leavingName), users => users.set(listName(host.user), true))
 

@@ -1,4 +1,7 @@
-/** Opens the store of one room, counts its unsent changes, and keeps that count in the list of rooms. */
+/**
+ * Opens the store of one room, counts its unsent changes, and records that count in the user's list of rooms
+ * (`room-list.ts`).
+ */
 
 import { broadcastChannel } from '../../adapters/transport/broadcast-channel'
 import { webSocket } from '../../adapters/transport/websocket'

@@ -135,7 +135,7 @@ export function newPool(host: Host, tab: Tab, changed: () => void): Pool {
   function close(key: string): void {
     slots.get(key)?.cancelTimer()
     slots.delete(key)
-    // At once, so that the store accepts no more changes.
+    // Close synchronously, so that the store accepts no more changes.
     const closing = rooms.get(key)?.close()
     enqueue(busy, key, async () => {
       await closing

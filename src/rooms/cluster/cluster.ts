@@ -231,7 +231,7 @@ export function cluster(host: ClusterHost): Cluster {
         return (await keeperOf(room, key, at, isForced)) === undefined
       },
       won({ key }, before) {
-        // An owner without writes would go on serving its clients.
+        // Notify the previous owner. It would otherwise keep serving its clients until its next write.
         if (before !== undefined) board.post({ kind: 'moved', room, key: before.key })
         board.post({ kind: 'owns', room, key })
       },

@@ -1,5 +1,5 @@
 /**
- * A room that another process has: the connections of its clients are passed on to that process, frame by frame.
+ * Proxies the connections of a room's clients to the process that owns the room, frame by frame.
  *
  * This process has authorized the client. It sends the permissions in a header, signed with the secret that the two
  * processes share.
@@ -151,7 +151,7 @@ function watchPipes({ clock, processes, pipes }: Forwarder, owner: Process): Set
     const reading = active.delete(sockets) ? [] : [...sockets].filter(socket => !socket.isPaused)
     const silent = reading.length === 0 ? 0 : before + 1
     if (silent > 0) reading[silent % reading.length]?.ping()
-    // Through the engine too, since the owner may have paused these connections.
+    // Also ask through the engine, since the owner may have paused these connections.
     if (silent % silentTicks === 4)
       processes.answers(owner, silentTicks - 4).then(isAlive => isAlive || terminate(), ignore)
     if (owner.isDead || silent >= ticksMax) terminate()

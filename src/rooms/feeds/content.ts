@@ -33,10 +33,10 @@ import { identityIn, type Records } from '../records'
 import { keptStorage, type Loaded } from '../saved-storage'
 import { ignore } from '../scheduling'
 
-// The saved copies of a room's quorum fields. A write costs as much as its records, and unchanged rows keep their
-// identity.
-
-/** Copies by key. That of an unreadable field is `null`. */
+/**
+ * The saved state of each quorum field, by key; `null` if it is unreadable. An update costs as much as the written
+ * records, and unchanged rows keep their identity.
+ */
 type QuorumCopies = Champ<string, Copy | null>
 
 /** Returns the copies of a store that has just read its records. */
@@ -89,7 +89,7 @@ function strongCopiesAfter(before: StrongCopies, changes: readonly RecordChange[
   let copies = before
   for (const [key, { whole, diffs }] of recordsByKey(votePrefix, written)) {
     const start = whole ? decodeAcceptor(whole) : before.get(key)
-    // Number 0 has only ballots.
+    // Record 0 has only Paxos ballots, and no data.
     const records = [...diffs].filter(([number]) => number > 0).sort(([a], [b]) => a - b)
     if (start !== undefined)
       copies = copies.with(

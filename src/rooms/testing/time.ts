@@ -134,7 +134,7 @@ export function testTime(onError: (error: unknown) => void): Time {
   function watch(): void {
     if (isStopped) return
     if (fake || fakeBehind(setTimeout)) setAlarm()
-    // Without a reference it does not wake the event loop.
+    // `unref` keeps this from waking the event loop.
     real(setImmediate, 'setImmediate')(watch).unref()
   }
 
@@ -159,7 +159,7 @@ export function testTime(onError: (error: unknown) => void): Time {
         if (fake && timer.dueMs < (alarm?.dueMs ?? Infinity)) setAlarm()
         return () => void timers.delete(timer)
       },
-      // A tick that a microtask asks for runs after all microtasks.
+      // A `nextTick` that is scheduled from a microtask runs after all microtasks.
       afterTurn: run => soon(() => (fakeBehind(nextTick) ? soon : nextTick)(run)),
     },
     hurry: () => fireDue() || fire(first(timer => timer.ms <= shortMs && isLively(timer), 'monotonicMs')),

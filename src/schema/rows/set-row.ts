@@ -1,7 +1,7 @@
 /**
- * Writes a whole row of an `orMap` inside a recipe.
+ * Writes a whole row of an `orMap` inside a `change` callback.
  *
- * It is a function and not a mutator, so that only its users bundle the `reconcile` facets.
+ * It is a function and not a method, so that only its users bundle the code of `reconcile`.
  */
 
 import { invariant, show } from '../../core/base/error'
@@ -41,7 +41,7 @@ export function setRow<Child extends AnyCausalCrdt>(
   })
   // A row that equals the initial values needs no edit, and must exist all the same.
   if (!rows.has(key)) rows.create(key)
-  // `at` takes the work, because wrappers of mutators observe method calls: migrations, and strong maps for their keys.
+  // Go through `at`, because migrations and strong maps wrap the mutators and observe their method calls.
   const visit: RowVisitor = (type, scope) => reconcileIn(type, scope, row, {}, [key])
   ;(rows.at as (key: string, visit: RowVisitor) => unknown)(key, visit)
 }
