@@ -45,8 +45,9 @@ export function newBrowser(url: string) {
     const listeners = new Set<(event: PageEvent) => void>()
     let isDead = false
     let stepsLeft = Number.POSITIVE_INFINITY
-    /** The messages that wait while the tab is busy. */
+    /** The events that wait while the tab is busy. */
     let backlog: (() => void)[] | undefined
+    const whenIdle = (run: () => void): void => void (backlog ? backlog.push(run) : run())
 
     function crash(): void {
       isDead = true
@@ -80,7 +81,13 @@ export function newBrowser(url: string) {
 
     async function openDisk(name: string, whenFree?: (session: StorageSession) => void) {
       await step()
-      const opened = await disk(name).open(whenFree && (session => whenFree(sessionOf(name, session))))
+      const freed = (session: StorageSession): void => {
+        const own = sessionOf(name, session)
+        // Only the storage of a room is delayed. Holding the shared lists would block the other tabs.
+        if (name.includes(':events:')) whenIdle(() => whenFree?.(own))
+        else whenFree?.(own)
+      }
+      const opened = await disk(name).open(whenFree && freed)
       if ('records' in opened) {
         if (!isDead) return sessionOf(name, opened)
         await opened.close()
@@ -126,8 +133,7 @@ export function newBrowser(url: string) {
         atCrash.add(() => this.close())
       }
       receive(data: unknown): void {
-        if (backlog) backlog.push(() => this.receive(data))
-        else if (channels.has(this)) this.onmessage?.({ data } as never)
+        whenIdle(() => channels.has(this) && this.onmessage?.({ data } as never))
       }
       postMessage(message: unknown): void {
         if (!channels.has(this)) return
@@ -167,7 +173,7 @@ export function newBrowser(url: string) {
 
     const mortal = (clock: Clock): Clock => ({
       ...clock,
-      after: (ms, run) => clock.after(ms, () => isDead || run(), false),
+      after: (ms, run) => clock.after(ms, () => whenIdle(() => isDead || run()), false),
     })
 
     const client: Client = roomClient({
@@ -209,13 +215,13 @@ export function newBrowser(url: string) {
       crashAfter(steps: number) {
         stepsLeft = steps
       },
-      /** Delays the messages to this tab until the returned function is called. */
+      /** Delays this tab's messages, timers and takeovers of rooms until the returned function is called. */
       busy() {
         const waiting: (() => void)[] = []
         backlog = waiting
         return () => {
           backlog = undefined
-          for (const receive of waiting) receive()
+          for (const run of waiting) run()
         }
       },
       /** Returns the unsent counts by room. */

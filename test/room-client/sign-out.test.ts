@@ -2,7 +2,7 @@
 
 import { roomClient } from 'meldkit/rooms/client'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { pause, socketTo } from '../rooms/support'
 import { slow } from '../support/depth'
 import { type Browser, newBrowser, type Tab } from './browser'
@@ -156,6 +156,8 @@ test('a tab that does not respond blocks it, and finishes a forced one later', a
   ] as const) {
     let outcome: unknown
     void one.client.signOut({ discard }).then(result => (outcome = result))
+    // Both tabs get as far as they can before the timeout.
+    for (let i = 0; i < 100; i++) await new Promise(resolve => setImmediate(resolve))
     await eventually(() => outcome ?? browser.pass(10_000)).toMatchObject({
       kind: 'failed',
       reason: expect.stringMatching(reason),
@@ -165,6 +167,20 @@ test('a tab that does not respond blocks it, and finishes a forced one later', a
   resume()
   await isSignedOut(two)
   await isEmpty(browser)
+})
+
+test('stores refuse changes and imports while it waits for another tab', async () => {
+  const { one, two, rooms } = await twoTabs()
+  const [resume, bytes] = [two.busy(), rooms[0].export()]
+  const signingOut = one.client.signOut()
+  const refusal = /^The user is signing out/
+  await vi.waitFor(() => expect(() => rooms[0].count.change(() => {})).toThrow(refusal), {
+    interval: 2,
+    timeout: 30_000,
+  })
+  expect(() => rooms[0].import(bytes)).toThrow(refusal)
+  resume()
+  expect(await signingOut).toMatchObject(ok)
 })
 
 test('after a crash at any step, the next client of any user finishes it, or all data is there', slow, async () => {
