@@ -1,5 +1,4 @@
 // A server confirms a change, loses it, and then rejects it. Another user has made pending changes on top of it.
-// @module-tag slow
 
 import {
   addWinsSet,
@@ -16,6 +15,7 @@ import {
 } from 'meldkit'
 import { rulesOf } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { type AnyEdit, type Story, story } from './stories'
 
 type Recipe = (edit: AnyEdit) => unknown
@@ -216,17 +216,24 @@ const restored: Record<string, Partial<Case>> = {
   'the deletion of a row that it had edited': { outcomes: ['unknown', 'ok'] },
 }
 
+const pendingStory = (order: string) =>
+  story(true, async (w, name: string) => {
+    const each = cases[name]!
+    const { outcomes, values } = await overturn(w, order, each)
+    expect([outcomes, values]).toEqual([each.outcomes, values.map(() => each.value)])
+    expect(w.rejections).toHaveLength(1 + outcomes.filter(kind => kind === 'failed').length)
+  })
+
+test.each(['writes of three tabs over it in an mvRegister', 'a count after the reset of its count'])(
+  'only the dependent changes are rejected: %s',
+  pendingStory('last'),
+)
+
 describe.each(['before the rejection is saved', 'before its author writes again', 'last'])(
   'the other user returns %s',
+  slow,
   order => {
-    test.each(Object.entries(cases))(
-      '%s keeps its effect, or is rejected',
-      story(true, async (w, _: string, each: Case) => {
-        const { outcomes, values } = await overturn(w, order, each)
-        expect([outcomes, values]).toEqual([each.outcomes, values.map(() => each.value)])
-        expect(w.rejections).toHaveLength(1 + outcomes.filter(kind => kind === 'failed').length)
-      }),
-    )
+    test.each(Object.keys(cases))('%s keeps its effect, or is rejected', pendingStory(order))
 
     test.each(Object.keys(cases).flatMap(name => ['its author', 'a reader'].map(restorer => [name, restorer])))(
       '%s was confirmed too, and cancels no later count if %s restores it',

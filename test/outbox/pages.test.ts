@@ -1,9 +1,19 @@
-// The join of a page's entries, against plain merges.
-// @module-tag slow
+// The pages of an outbox: their positions, and their merged deltas against plain merges.
+// @module-tag deep
 
 import { addWinsSet, change, type Delta, encode, lwwMap, merge, pnCounter, replica, struct, text } from 'meldkit'
 import { expect, test } from 'vitest'
-import { joinOf } from '../../src/node/outbox/pages'
+import { dotsOfAll } from '../../src/node/outbox/entry'
+import {
+  allEntries,
+  emptyOutbox,
+  endOf,
+  joinOf,
+  standingDots,
+  withEntry,
+  withoutFirst,
+} from '../../src/node/outbox/pages'
+import { isDeep } from '../support/depth'
 
 const Doc = struct({ count: pnCounter(), notes: text(), rows: lwwMap<number>(), tags: addWinsSet<number>() })
 
@@ -35,10 +45,10 @@ function history(random: (below: number) => number, writers: number): readonly D
 }
 
 test('entries in a row, with gaps, or of two writers join as their merges do', () => {
-  for (let seed = 1; seed <= 12; seed++) {
+  for (let seed = 1; seed <= (isDeep ? 12 : 2); seed++) {
     const random = randomOf(seed)
     const deltas = history(random, 1 + (seed % 2))
-    for (let round = 0; round < 6; round++) {
+    for (let round = 0; round < (isDeep ? 6 : 2); round++) {
       const from = random(60)
       const some = deltas.slice(from, from + 2 + random(100)).filter((_, i) => round > 0 || i !== 1)
       const plain = some.reduce((all, delta) => merge(Doc, all, delta))
@@ -48,5 +58,20 @@ test('entries in a row, with gaps, or of two writers join as their merges do', (
         expect(joined[part], `${part} of seed ${seed}`).toEqual(plain[part])
       expect(encode(Doc, joined)).toEqual(encode(Doc, plain))
     }
+  }
+})
+
+test('saved entries leave the outbox from its start, and a page only as a whole', () => {
+  const entries = history(randomOf(1), 1)
+    .slice(0, 8)
+    .map((delta, at) => ({ delta, undoes: undefined, isVoid: at === 4 }))
+  const outbox = entries.reduce((all, entry) => withEntry(Doc, all, entry, 3), emptyOutbox(10))
+  expect(outbox.pages.map(({ voids }) => voids)).toEqual([dotsOfAll([]), dotsOfAll([entries[4]!])])
+  expect(standingDots(outbox)).toEqual(dotsOfAll(entries.filter(({ isVoid }) => !isVoid)))
+  expect(withoutFirst(outbox, dotsOfAll(entries.slice(1)))).toBe(outbox)
+  for (const [saved, dropped] of [0, 0, 0, 3, 3, 3, 6, 7, 8].entries()) {
+    const rest = withoutFirst(outbox, dotsOfAll(entries.slice(0, saved)))
+    expect([rest.first, endOf(rest), rest.dots]).toEqual([10 + dropped, 18, dotsOfAll(entries.slice(dropped))])
+    expect(dotsOfAll(allEntries(Doc, rest, undefined))).toEqual(rest.dots)
   }
 })

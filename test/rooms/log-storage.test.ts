@@ -54,7 +54,7 @@ test('no snapshot is taken if another claim follows that write, since it would u
   expect(saveSnapshot).not.toHaveBeenCalled()
 })
 
-test('no snapshot is taken in the middle of a write, whose last part may still arrive', async () => {
+test('no snapshot is taken during a write, whose last part may still arrive', async () => {
   const { write, saveSnapshot, session, count } = await claimed((message, count) => (count <= 2 ? [message] : []))
   const writing = write(500_000).catch(error => error.code)
   await until(() => count() > 2)

@@ -177,6 +177,28 @@ describe.each([
   )
 
   test(
+    'two offline tabs keep the newer version of each row, also if that is its deletion',
+    rowStory(async w => {
+      addCards(w.server)
+      const channel = w.channel()
+      channel.cut('stale')
+      const tab = (name: string) => w.client(`ann:${name}`, { name, onDemand, peers: [channel] })
+      const [stale, fresh] = [await tab('stale'), await tab('fresh')]
+      stale.store.cards.rows({}).subscribe(nothing)
+      fresh.store.cards.rows({ prefix: 'a' }).subscribe(nothing)
+      await w.pass(500)
+      stale.line.cut()
+      w.server.cards.change(cards => [cards.at('a1').votes.increment(), cards.delete('a2')])
+      await w.pass(500)
+      fresh.line.cut()
+      channel.heal('stale')
+      await w.pass(1000)
+      for (const { store } of [stale, fresh])
+        expect([keysOf(store.cards.value), store.cards.value.get('a1')?.votes]).toEqual([['a1', 'b1', 'b2'], 1])
+    }, serving),
+  )
+
+  test(
     'a storage can start and stop loading on demand, with pending changes',
     rowStory(async w => {
       addCards(w.server)

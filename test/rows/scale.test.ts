@@ -184,6 +184,27 @@ const throttled = (peer: Peer, link: { isFull: boolean }): Peer => ({
 })
 
 test(
+  'rows that need several messages appear together with the rest of their transaction, also after backpressure',
+  story(true, async w => {
+    const link = { isFull: false }
+    const { server, client } = await shop(w, { peers: [throttled(w.at, link)] })
+    const [{ store }, bob] = [await client('ann'), await client('bob')]
+    await w.pass(100)
+    const differences = new Set<number>()
+    store.subscribe(({ orders, sold }) => differences.add(orders.size - sold))
+    for (const [step, length] of [40_000, 40_000, 1, 1].entries()) {
+      link.isFull = step === 1 || step === 2
+      server.transaction('eventual', ({ orders, sold }) => {
+        for (const key of 'abc') orders.set(key + step, order('ann', key.repeat(length)))
+        sold.increment(3)
+      })
+      await w.pass(100)
+    }
+    expect([[...differences], store.orders.value.size, bob.store.sold.value]).toEqual([[0], 12, 12])
+  }),
+)
+
+test(
   'on a slow connection, many rows arrive at once, and never after the rest of their transactions',
   { ...slow, timeout: 60_000 },
   story(true, async w => {

@@ -97,7 +97,7 @@ export function forgetsRemoval(type: AnyCrdt, { replica, ledger }: Confirmed, ..
   return inputs.some(({ state, ahead }) =>
     fieldsAcross(type, state, replica.state).some(({ name, type: field, parts }) => {
       const dots = subtractContexts(commonDots(ahead, missingIn(ledger, name)), ledger.voids)
-      // Texts and lists keep such a deletion, so check whether it is really gone.
+      // Texts and lists keep such a deletion, so check whether the merge has really dropped it.
       return hasDots(dots) && !contextLeq(commonDots(dots, aheadIn(field, parts[0])), aheadIn(field, parts[1]))
     }),
   )

@@ -62,7 +62,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     // Without blanks on both sides nothing goes wrong, because the rebase then gives insertions new neighbors.
-    name: 'the server publishes a void without its blank',
+    name: 'the server publishes a rejection without its placeholder',
     seed: 125,
     apply: replacing(
       checks,
@@ -72,7 +72,7 @@ export const mutants: readonly Mutant[] = [
     ),
   },
   {
-    name: 'a blank keeps the content of its change',
+    name: 'the placeholder of a rejected change keeps its content',
     seed: 1,
     apply: replacing(checks, 'safeBlank', () => ({ settings, of }, before, delta) => ({
       delta,
@@ -80,7 +80,7 @@ export const mutants: readonly Mutant[] = [
     })),
   },
   {
-    name: 'the undo of a void change is kept',
+    name: 'the undo of a rejected change is kept',
     seed: 81,
     apply: replacing(
       settleStep,
@@ -89,12 +89,12 @@ export const mutants: readonly Mutant[] = [
     ),
   },
   {
-    name: 'an undo restores what a void change had written',
+    name: 'an undo restores what a rejected change had written',
     seed: 15,
     apply: replacing(undoAfterVoid, 'undoRevealsVoid', () => () => false),
   },
   {
-    name: 'a void is published before it is saved',
+    name: 'a rejection is published before it is saved',
     seed: 6,
     apply: replacing(deciding, 'receiveSubmit', real => (inbound, submit) => {
       const { settings, of } = inbound
@@ -118,12 +118,12 @@ export const mutants: readonly Mutant[] = [
     apply: replacing(deciding, 'receiveRepair', () => () => {}),
   },
   {
-    name: 'missing dots are not recorded',
+    name: 'a partial repair does not record what is still lost',
     seed: 2,
     apply: replacing(ledger, 'ledgerOf', real => (voids, fields) => real(voids, fields, () => emptyContext())),
   },
   {
-    name: 'a server voids without asking the others',
+    name: 'a server rejects a change without asking the other servers',
     seed: 1_000_112,
     apply: replacing(holds, 'hasEqualServers', () => () => false),
   },
@@ -157,7 +157,7 @@ export const mutants: readonly Mutant[] = [
     ),
   },
   {
-    name: 'a writer counts on after it has lost the row with its total',
+    name: 'a writer keeps counting after it has lost the row with its total',
     seed: 2_000_159,
     kind: 'lost',
     apply: replacing(rowCache, 'finish', real => (draft, isLive) => {

@@ -1,0 +1,64 @@
+// The rows that a filter selects, and the limits on the filters that a store keeps.
+
+import { expect, test } from 'vitest'
+import { endIdle, keepRows, subscribe } from '../../src/node/rows/demand'
+import { filterOf, isCovered, matches, type RowFilter } from '../../src/node/rows/filter'
+import { receiveFilters } from '../../src/node/rows/sinks'
+import { emptyRows, filtersOf, type RowsContext } from '../../src/node/rows/state'
+
+const cards = (filter: RowFilter) => filterOf('cards', filter)
+const names = (count: number) => Array.from({ length: count }, (_, at) => `${at}`)
+const newContext = () => ({ rows: emptyRows(), effects: [] }) as unknown as RowsContext
+
+test('a condition selects an object with that value, or the conflicting values of a row if one has it', () => {
+  const rows = [{ length: 1 }, [null, { length: 1 }], { length: '1' }, [{}], 'a', null]
+  expect(rows.filter(row => matches(cards({ where: { length: 1 } }), 'key', row))).toEqual(rows.slice(0, 2))
+})
+
+test.each<[RowFilter, RowFilter[], boolean]>([
+  [{ prefix: 'ab' }, [{ prefix: 'a' }], true],
+  [{ prefix: 'a' }, [{ prefix: 'ab' }, { keys: ['a'] }], false],
+  [{ keys: ['a', 'b'] }, [{ keys: ['a'] }, { prefix: 'b' }], true],
+  [{ keys: ['a', 'b'] }, [{ keys: ['a'] }, { prefix: 'c' }], false],
+  [{ where: { x: 1, y: 2 } }, [{ where: { x: 1 } }], true],
+  [{ where: { x: 1 } }, [{ where: { x: 2 } }, { where: { y: 1 } }], false],
+])('%j is covered by %j: %s', (filter, loaded, expected) => {
+  expect(isCovered(cards(filter), filtersOf([...loaded.map(cards), filterOf('other', {})]))).toBe(expected)
+})
+
+test('a filter expires only after its last subscriber has left', () => {
+  const [context, filter] = [newContext(), cards({})]
+  const sizes = [2, -1, -1].map(count => {
+    subscribe(context, filter, count)
+    endIdle(context, filter.id)
+    return context.rows.own.size
+  })
+  expect(sizes).toEqual([1, 1, 0])
+  expect(context.effects).toMatchObject([{ kind: 'cancel' }, { kind: 'cancel' }, { kind: 'timer', afterMs: 30_000 }])
+})
+
+test('of the unused filters without keys, the 100 most recent ones stay', () => {
+  const context = newContext()
+  const all = [cards({}), cards({ keys: ['a'] }), ...names(101).map(prefix => cards({ prefix }))]
+  for (const [at, filter] of all.entries()) subscribe(context, filter, at === 0 ? 1 : 0)
+  expect(context.rows.own.size).toBe(103)
+  subscribe(context, all[2]!, -1)
+  expect(all.filter(({ id }) => !context.rows.own.has(id))).toEqual([all[3]])
+})
+
+test('the last 1,000 written rows stay for an undo', () => {
+  const context = newContext()
+  for (const keys of [['old'], names(1000)]) keepRows(context, { name: 'cards', of: 'causal', at: 0 } as never, keys)
+  expect([...context.rows.written.values()].flatMap(({ keys = [] }) => [...keys])).toEqual(names(1000))
+})
+
+test('a client may have 1,000 filters without keys, and is disconnected with one more', () => {
+  const context = newContext()
+  const change = (added: RowFilter[], removed: RowFilter[] = []) =>
+    receiveFilters(context, 'ann', { kind: 'filters', added: added.map(cards), removed: removed.map(cards) })
+  change([{ keys: ['a'] }, ...names(1000).map(prefix => ({ prefix }))])
+  change([{ prefix: 'new' }], [{ prefix: '0' }])
+  expect(context.effects).toEqual([])
+  change([{}])
+  expect(context.effects).toMatchObject([{ kind: 'disconnect', peer: 'ann' }])
+})
