@@ -11,6 +11,7 @@ import { open } from 'meldkit/store'
 import { expect, onTestFinished, test } from 'vitest'
 import { caretDecorations } from '../../src/edit/bindings/codemirror-carets'
 import { slow } from '../support/depth'
+import { sharedNote } from './dom-support'
 
 const schema = { note: causal(text()), likes: causal(pnCounter()) }
 const tick = () => new Promise(resolve => setTimeout(resolve))
@@ -230,4 +231,24 @@ test("undo in a widget's input belongs to that input", async () => {
     input.dispatchEvent(new KeyboardEvent('keydown', { key: 'z', ctrlKey: true, bubbles: true, cancelable: true })),
   ).toBe(true)
   await holds('teapot')
+})
+
+test('options apply to open and later views, and redo returns whether it did anything', async () => {
+  const { note } = await sharedNote('')
+  const binding = codeMirror(note)
+  const view = new EditorView({ extensions: binding })
+  onTestFinished(() => view.destroy())
+  view.dispatch({ changes: { from: 0, insert: 'a' } })
+  expect([binding.undo(), binding.redo(), binding.redo()]).toEqual([true, true, false])
+  binding.setOptions({ readOnly: true })
+  await tick()
+  expect([view.state.readOnly, EditorState.create({ extensions: binding }).readOnly]).toEqual([true, true])
+})
+
+test('a caret is redrawn only for another user, name or color, and sits inside its selection', () => {
+  const specOf = (change: object) =>
+    caretDecorations([{ id: 'a', name: 'Al', color: 'red', anchor: 1, head: 1, ...change }]).iter().value?.spec
+  const changes = [{ anchor: 2, head: 2 }, { id: 'b' }, { name: 'Bo' }, { color: 'blue' }]
+  expect(changes.map(change => specOf({}).widget.eq(specOf(change).widget))).toEqual([true, false, false, false])
+  expect([specOf({}).side, specOf({ anchor: 2 }).side]).toEqual([-1, 1])
 })

@@ -7,6 +7,7 @@ import { editing } from 'meldkit/edit'
 import { bindTextarea } from 'meldkit/editor/textarea'
 import { open } from 'meldkit/store'
 import { expect, onTestFinished, test } from 'vitest'
+import { fakeEditMenu, mounted, sharedNote } from './dom-support'
 
 async function bound(tag: 'textarea' | 'input', content: string) {
   const store = await open({ note: causal(text()) })
@@ -56,4 +57,45 @@ test('an element that the application made read-only stays so', async () => {
   binding.destroy()
   expect(element.readOnly).toBe(true)
   expect(() => bindTextarea(note, null as never)).toThrow('expected a textarea')
+})
+
+test.each([
+  ['aaaa', 1, 'aaa', 1, [{ retain: 1 }, { delete: 1 }]],
+  ['abab', 1, 'aXbab', 5, [{ retain: 1 }, { insert: 'X' }]],
+  ['abcd', 4, 'aXcd', 0, [{ retain: 1 }, { insert: 'X' }, { delete: 1 }]],
+])(
+  'from %s with the caret at %i to %s with the caret at %i, only the difference is stored',
+  async (before, start, after, caret, changes) => {
+    const { note, input } = await bound('textarea', before)
+    const { version } = note
+    input(before, start)
+    input(after, caret)
+    expect(note.changesSince(version)).toEqual(changes)
+  },
+)
+
+test("the selection survives a remote change, the context menu and the browser's own undo", async () => {
+  const [{ note, options, receive, published }, element, commands] = [
+    await sharedNote('teapot'),
+    mounted('textarea'),
+    fakeEditMenu(),
+  ]
+  const binding = bindTextarea(note, element, options)
+  const selected = () => [element.selectionStart, element.selectionEnd, element.selectionDirection]
+  element.setSelectionRange(1, 3, 'backward')
+  element.focus()
+  await receive(0, 'my ')
+  element.dispatchEvent(new Event('contextmenu'))
+  expect([selected(), await published(), commands]).toEqual([[4, 6, 'backward'], [6, 4], []])
+  element.setRangeText('x', 4, 6, 'select')
+  for (const type of ['input', 'contextmenu']) element.dispatchEvent(new Event(type))
+  expect([element.selectionStart, commands.slice(-4)]).toEqual([4, ['insertText', 'delete', 'insertText', 'undo']])
+  element.value = 'an older value'
+  element.dispatchEvent(new InputEvent('input', { inputType: 'historyUndo' }))
+  expect([note.value, selected()]).toEqual(['my teapot', [4, 6, 'backward']])
+  binding.setOptions({ readOnly: true })
+  expect([await published(), element.readOnly]).toEqual([[], true])
+  binding.destroy()
+  await receive(0, '!')
+  expect([element.value, element.readOnly]).toEqual(['my teapot', false])
 })

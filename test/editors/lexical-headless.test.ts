@@ -231,13 +231,15 @@ test('binds once, and leaves a read-only editor so', async () => {
   }
 })
 
-const seeds = Array.from({ length: byDepth(4, 12, 200) }, (_, i) => i + Number(process.env.MELDKIT_SEED ?? 1))
+/** test/edit/lexical.test.ts also runs this file among the quick tests, with one short fuzz run. */
+const [seedCount, stepCount] = process.env.MELDKIT_TESTS === 'editors' ? [byDepth(4, 12, 200), 80] : [1, 28]
+const seeds = Array.from({ length: seedCount }, (_, i) => i + Number(process.env.MELDKIT_SEED ?? 1))
 
 test.each(seeds)('fuzz %i: concurrent commands end equal', async seed => {
   const dice = seededDice(seed)
   const field = (['page', 'page', 'page', 'note', 'page', 'rich'] as const)[seed % 6]
   const [a, b] = [await user([], { field }), await user([], { field, replica: 'b' })]
-  for (let step = 0; step < 80; step++) {
+  for (let step = 0; step < stepCount; step++) {
     const one = dice.pick([a, b])
     await one.edit(() => $randomCommand(dice))
     if (dice.below(5) === 0) await sync(a, b)
@@ -251,7 +253,7 @@ test.each(seeds)('fuzz %i: any document shows all its characters', async seed =>
   const dice = seededDice(seed)
   const a = await user()
   const letters = (text: string) => text.replace(/[\n\ufffc]/g, '')
-  for (let step = 0; step < 20; step++) {
+  for (let step = 0; step < stepCount / 4; step++) {
     a.store.page.change(holding(nonsense(dice)))
     const { value } = a.store.page
     await tick()

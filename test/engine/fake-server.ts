@@ -21,7 +21,10 @@ export async function fakeServer(banner = '', respond?: (received: string) => st
     server.close()
   })
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
-  return { address, held: () => sockets.size, connections: () => connections }
+  function drop() {
+    for (const socket of sockets) socket.destroy()
+  }
+  return { address, drop, held: () => sockets.size, connections: () => connections }
 }
 
 /** A NATS server that answers only pings. */

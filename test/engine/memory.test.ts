@@ -5,6 +5,7 @@ import { engineLaws } from 'meldkit/laws'
 import { describe, expect, test } from 'vitest'
 import { slow } from '../support/depth'
 import { inVirtualTime } from '../support/virtual-time'
+import { testLaws } from './support'
 
 describe.each([
   ['the engine in memory', 0],
@@ -17,6 +18,12 @@ describe.each([
   }
   // Each law has an engine of its own, since it cuts the network, and waits most of the time.
   for (const [at, { name }] of laws().entries()) test.concurrent(name, slow, () => laws()[at]?.run())
+})
+
+describe('in virtual time', () => {
+  const engine = memoryEngine({ delayMs: 2 })
+  // The strong laws copy values of 16 MiB, which is too slow here.
+  testLaws({ relay: engine.relay, cache: engine.cache, faults: engine }, engine.lose)
 })
 
 test.each([

@@ -59,7 +59,11 @@ function valueRevisions(engine: StrongEngine): StrongEngine {
 
 const mutants: readonly Mutant[] = [
   { name: 'a replica that lags behind', caughtBy: 'strong: reads see writes', strong: lagging },
-  { name: 'revisions that stand for values', caughtBy: 'strong: old revisions are refused', strong: valueRevisions },
+  {
+    name: 'revisions that are derived from values',
+    caughtBy: 'strong: old revisions are refused',
+    strong: valueRevisions,
+  },
   {
     name: 'a check and a write that are two steps',
     caughtBy: 'strong: one wins',
@@ -102,7 +106,7 @@ const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'a value that is cut',
+    name: 'a truncated value',
     caughtBy: 'strong: any size that is promised',
     strong: engine => ({
       ...engine,
@@ -158,7 +162,7 @@ const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'a timeout that is called a failure',
+    name: 'a timeout that is reported as failed',
     caughtBy: 'strong: deadlines hold',
     strong: engine => ({
       ...engine,
@@ -227,7 +231,7 @@ const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'an old snapshot over a new one',
+    name: 'an old snapshot that overwrites a newer one',
     caughtBy: 'relay: snapshots',
     relay: engine => ({
       ...engine,
@@ -290,7 +294,7 @@ const mutants: readonly Mutant[] = [
     }),
   },
   {
-    name: 'a lost server that is an error',
+    name: 'a cache that throws when its server is unreachable',
     caughtBy: 'cache: never in the way',
     cache: (engine, server) => ({
       ...engine,

@@ -1,9 +1,13 @@
-// The NATS relay on a JetStream in memory. test/servers has the tests on real servers.
+// The NATS engines on a JetStream in memory. test/servers has the tests on real servers.
 
+import { EventEmitter } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
 import type { NatsLink } from '../../src/adapters/engine/nats-link'
 import { relayOver } from '../../src/adapters/engine/nats-relay'
-import { ok } from '../../src/core/base/outcome'
+import { strongOver } from '../../src/adapters/engine/nats-strong'
+import { failed, ok } from '../../src/core/base/outcome'
+import { inVirtualTime } from '../support/virtual-time'
+import { entry, recorder, testLaws } from './support'
 
 type Message = { seq: number; subject: string; data: Uint8Array; header: unknown; time: Date }
 type Config = { name: string; subjects: [string] }
@@ -14,8 +18,8 @@ const born = 1000
 const matches = (subject: string, pattern = '>') =>
   /[*>]$/.test(pattern) ? subject.startsWith(pattern.slice(0, -1)) : subject === pattern
 
-/** Returns a relay with messages of up to 300 bytes, whose stream `s` has the messages 1 to 6. */
-async function filledRelay() {
+/** Returns a server, and a function that connects to it. */
+function fakeJetStream(bytesMax: number) {
   const all: { config: Config; messages: Message[]; last: number }[] = []
   function named(name: string) {
     const stream = all.find(({ config }) => config.name === name)
@@ -28,7 +32,7 @@ async function filledRelay() {
       return { config, created: new Date(born).toISOString(), state: { first_seq: messages[0]?.seq, last_seq: last } }
     },
     add(config: Config) {
-      all.push({ config, messages: [], last: 0 })
+      if (!all.some(each => each.config.name === config.name)) all.push({ config, messages: [], last: 0 })
       return streams.info(config.name)
     },
     list: (pattern: string) =>
@@ -48,19 +52,36 @@ async function filledRelay() {
     return { seq: stream.last }
   }
   const client = { manager: { streams, direct: streams }, jetstream: { publish } }
-  const send = async (request: (client: unknown) => unknown) => ok(await request(client))
-  const link = {
-    name: 'x',
-    read: send,
-    write: send,
-    bytesMax: () => 300,
-    breaks: () => 0,
-    notify() {},
-    listen: () => () => {},
-    isClosed: () => false,
-    isConnected: () => true,
+  const news = new EventEmitter().setMaxListeners(0)
+  function connect(): NatsLink {
+    let isClosed = false
+    const send = async (request: (client: unknown) => Promise<unknown>) =>
+      isClosed ? failed('closed') : request(client).then(ok, error => failed(error.message))
+    return {
+      name: 'x',
+      read: send,
+      write: send,
+      bytesMax: () => bytesMax,
+      breaks: () => 0,
+      notify: (subject: string) => news.emit(subject),
+      listen(subject: string, listener: () => void) {
+        news.on(subject, listener)
+        return () => news.off(subject, listener)
+      },
+      isClosed: () => isClosed,
+      isConnected: () => !isClosed,
+      async close() {
+        isClosed = true
+      },
+    } as unknown as NatsLink
   }
-  const relay = relayOver(link as unknown as NatsLink, 'nats')
+  return { named, news, connect }
+}
+
+/** Returns a relay with messages of up to 300 bytes, whose stream `s` has the messages 1 to 6. */
+async function filledRelay() {
+  const { named, connect } = fakeJetStream(300)
+  const relay = relayOver(connect(), 'nats')
   for (let seq = 1; seq <= 6; seq++)
     expect(await relay.publish('s', Uint8Array.of(seq), deadline)).toEqual(ok(`${born}-${seq}`))
   return {
@@ -117,3 +138,45 @@ test('an oversized message is not stored, and the inspector lists only streams w
   expect([await streams('', deadline), await streams('t', deadline)]).toEqual([ok(['s']), ok([])])
   expect([await end('s', deadline), await end('u', deadline)]).toEqual([ok(`${born}-6`), ok(undefined)])
 })
+
+let server: ReturnType<typeof fakeJetStream>
+testLaws(
+  { relay: () => relayOver(server.connect(), 'nats'), strong: () => strongOver(server.connect(), 'nats') },
+  () => {
+    server = fakeJetStream(65_536)
+  },
+)
+
+test(
+  'followers and watchers are notified without polling, and unsubscribe when they end',
+  inVirtualTime(async ({ pass, pending }) => {
+    const { connect, news } = fakeJetStream(300)
+    const [relay, strong, follower] = [relayOver(connect(), ''), strongOver(connect(), ''), recorder()]
+    const ends = [
+      await relay.follow('s', undefined, follower),
+      await strong.watch(['x'], ({ value }) => follower.events.push(value?.[0])),
+    ]
+    await pass(1)
+    await relay.publish('s', Uint8Array.of(1), deadline)
+    await pass(1)
+    await strong.compareAndSet([entry(0, 2)], deadline)
+    await pass(1)
+    for (const end of ends) end()
+    expect([follower.events, news.eventNames(), pending()]).toEqual([['up', 1, 2], [], []])
+  }),
+)
+
+test(
+  'old values are purged at every eighth write, and a write that must lose is not sent',
+  inVirtualTime(async ({ pass }) => {
+    const { connect, named } = fakeJetStream(300)
+    const strong = strongOver(connect(), '')
+    const counts: number[] = []
+    for (const revision of ['0', '0', `${born - 1}-1`, ...[1, 2, 3, 4, 5, 6, 7].map(seq => `${born}-${seq}`)]) {
+      await strong.compareAndSet([{ ...entry(0, 1), revision }], deadline)
+      await pass(1)
+      counts.push(named('x-values').messages.filter(({ subject }) => subject.endsWith('.value')).length)
+    }
+    expect(counts).toEqual([1, 1, 1, 2, 3, 4, 5, 6, 7, 1])
+  }),
+)

@@ -2,10 +2,12 @@
 // The components of docs/frameworks/, compiled and run by Vue, Svelte and Solid, and the bindings on their own.
 
 import { causal, eventual, lwwRegister, pnCounter, register, session, strong, text } from 'meldkit'
+import * as primitives from 'meldkit/solid'
 import { open, type StoreOptions } from 'meldkit/store'
 import { readableField, readableStatus } from 'meldkit/svelte'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { useField, useStatus } from 'meldkit/vue'
+import * as solid from 'solid-js'
 import { afterAll, afterEach, beforeEach, describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
 import { effectScope, isProxy, nextTick, reactive, shallowRef } from 'vue'
 import { shop as example } from '../../examples/frameworks/shop'
@@ -195,6 +197,23 @@ test.each(['solid-js', 'solid-js-1'])('an accessor follows a replaced field with
   expect(status()).toBe(two.store.status())
   dispose()
   expect(two.count()).toBe(0)
+})
+
+test("with Solid's server build, each accessor has the current value", async () => {
+  const { store, count } = counting(await openShop(), ['title'])
+  solid.createRoot(dispose => {
+    expect([
+      primitives.createField(store.title)(),
+      primitives.createView(
+        () => store.title,
+        title => `${title}!`,
+      )(),
+      primitives.createStatus(store)(),
+      count(),
+    ]).toEqual(['Tea', 'Tea!', store.status(), 3])
+    dispose()
+  })
+  expect(count()).toBe(0)
 })
 
 test('a missing store, a promise and a session field throw an error with advice', async () => {

@@ -33,7 +33,7 @@ async function start(limits: NatsOptions) {
 }
 
 describe.skipIf(!haveServers('nats'))('NATS', () => {
-  test('a change above max_payload or max_msg_size is cut, and a strong value fails', async () => {
+  test('a change above max_payload or max_msg_size is split, and a strong value fails', async () => {
     const { options, strong, configure } = await start({ messageBytesMax: 65_536 })
     expect(await strong.compareAndSet(put('a', 100_000), deadline)).toEqual(failure('at most 64512 bytes'))
     const store = await open(

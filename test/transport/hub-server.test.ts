@@ -36,7 +36,7 @@ test('clients connect only to their server, with the roles of a WebSocket', asyn
   expect(others.map(({ role }) => role)).toEqual(['server', 'client', 'server', undefined])
 })
 
-test('one name can be a server, a client of two servers and an equal, and each stops alone', async () => {
+test('one name can be a server, a client of two servers and a peer, and each role stops independently', async () => {
   const hub = inProcessHub()
   const transports = [hub.server('edge'), hub.client('edge', 'a'), hub.client('edge', 'b'), hub.transport('edge')]
   const edge = await Promise.all(transports.map(bare))

@@ -134,7 +134,7 @@ test.each<readonly [string, Pair]>([...tabs, ['a WebSocket', sockets]])(
 )
 
 test.each<readonly [string, Pair]>([...tabs, ['in-process', inProcess]])(
-  '%s: bytes count as buffered until they are received, and a refusal arrives as one',
+  '%s: bytes count as buffered until they are received, and a refusal keeps its close code',
   inVirtualTime(async (time, _, make) => {
     const { ours, theirs } = await connected(time, make())
     const { connection } = ours.seen[0]!

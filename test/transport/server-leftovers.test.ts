@@ -74,7 +74,7 @@ test(
   }),
 )
 
-test('a refusal reaches the client as one', async () => {
+test('a refused client receives the close code of a refusal', async () => {
   const { serve, client } = await application()
   const { seen } = await serve()
   const closed = once(await client(), 'close')
