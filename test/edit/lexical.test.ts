@@ -4,6 +4,7 @@
 import '../editors/lexical-headless.test'
 import '../editors/lexical-headless-versions.test'
 import { AutoLinkNode } from '@lexical/link'
+import { MarkNode } from '@lexical/mark'
 import * as lexical from 'lexical'
 import type { EditorOptions, TextHandle } from 'meldkit/edit'
 import { bindLexical } from 'meldkit/editor/lexical'
@@ -15,7 +16,7 @@ import { $select, richEditor } from '../editors/support/lexical-editor'
 import { embed, end, manualFrames, mounted, sharedNote, storeWith, tick } from './dom-support'
 
 function bound(handle: TextHandle, options: EditorOptions = {}) {
-  const editor = richEditor([AutoLinkNode])
+  const editor = richEditor([AutoLinkNode, MarkNode])
   const binding = bindLexical(handle, editor, options)
   onTestFinished(binding.destroy)
   return { editor, binding, edit: ($edit: () => unknown) => editor.update($edit, { discrete: true }) }
@@ -124,4 +125,23 @@ test('a root element shows remote carets, publishes the selection, and follows r
   expect(await published()).toEqual([1, 3])
   editor.setRootElement(null)
   expect([await published(), root.nextSibling]).toEqual([[], null])
+})
+
+test('a remote edit of any line of a plain text leaves the other lines', async () => {
+  const { note } = await sharedNote('a\nb\nc\nd\ne')
+  const { editor } = bound(note)
+  for (const text of ['a bx c d e', 'a b x c d e', 'a b xc d e', 'a b  d e', 'a b  d ey', 'd ey']) {
+    note.reconcile(text.replaceAll(' ', '\n'))
+    await tick()
+    expect(editor.read(() => lexical.$getRoot().getTextContent())).toBe(note.value)
+  }
+})
+
+test('overlapping comments keep their ids', async () => {
+  const [x, y] = [{ ids: ['x'] }, { ids: ['y'] }]
+  const content: Spans = [['a', { mark: x }], ['b', { mark: [x, y] }], ['\n']]
+  const [source, target] = [await storeWith(content), await storeWith([['\n']])]
+  const copy = bound(target.store.page).editor
+  copy.setEditorState(copy.parseEditorState(bound(source.store.page).editor.getEditorState().toJSON()))
+  expect(target.spans()).toEqual(content)
 })

@@ -97,3 +97,8 @@ test(
     expect([await wait(pending), states[0], link.breaks()]).toEqual([outcome('unknown', 'broke'), false, 1])
   }),
 )
+
+test('invalid options are refused', () => {
+  expect(() => natsLink({} as never)).toThrow('expected options')
+  expect(() => natsLink({ servers: ['127.0.0.1:1'], name: 'a.b' })).toThrow('name "a.b"')
+})

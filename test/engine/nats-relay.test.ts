@@ -180,3 +180,41 @@ test(
     expect(counts).toEqual([1, 1, 1, 2, 3, 4, 5, 6, 7, 1])
   }),
 )
+
+/** Returns a link whose request with this number fails unsent, and that counts its requests. */
+function failingAt(link: NatsLink, number: number) {
+  let count = 0
+  const send: NatsLink['read'] = async (request, limit) =>
+    ++count === number ? failed('lost') : link.read(request, limit)
+  return { ...link, read: send, write: send as never, count: () => count }
+}
+
+test('whichever request fails, a snapshot is saved and loaded completely or not at all', async () => {
+  for (let number = 1; ; number++) {
+    const { connect } = fakeJetStream(300)
+    const link = failingAt(connect(), number)
+    const relay = relayOver(link, '')
+    const [saved, loaded] = [
+      await relay.saveSnapshot('s', snapshotAt(1), deadline),
+      await relay.loadSnapshot('s', deadline),
+    ]
+    const stored = await relayOver(connect(), '').loadSnapshot('s', deadline)
+    expect(stored).toEqual(ok(saved.kind === 'failed' ? undefined : snapshotAt(1)))
+    expect([stored, failed('lost')]).toContainEqual(loaded)
+    if (link.count() < number) break
+  }
+})
+
+test('of two snapshots that are saved at once, the newer one wins', async () => {
+  const { save, load } = await filledRelay()
+  await Promise.all([save(2), save(4)])
+  expect(await load()).toEqual(ok(snapshotAt(4)))
+})
+
+test.each([
+  ['Authorization Violation', 'failed'],
+  ['timeout', 'unknown'],
+])('a check that meets "%s" is %s', async (reason, kind) => {
+  const link = { ...fakeJetStream(300).connect(), read: async () => failed(reason) }
+  expect(await relayOver(link, '').inspector?.check(deadline)).toEqual({ kind, reason })
+})

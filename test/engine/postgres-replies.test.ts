@@ -193,3 +193,31 @@ test('the check warns of unsafe settings, and fails only for lasting problems', 
   expect(await check(() => [{ follows: true }])).toEqual(outcome('failed', 'standby'))
   expect(await check(() => Promise.reject(new Error('reset')))).toEqual(outcome('unknown', 'reset'))
 })
+
+test.each([
+  [{ connect() {}, on() {}, connectionParameters: {} }, 'got a pg.Client'],
+  [() => {}, 'postgres.js'],
+  [{ connect() {} }, 'expected a pg.Pool'],
+  [{ transaction() {} }, 'expected a pg.Pool'],
+  [null, 'expected a pg.Pool'],
+])('another driver is refused (%#)', (driver, cause) => {
+  expect(() => postgresRelay(driver as never)).toThrow(cause)
+})
+
+test(
+  'PGlite gets serializable transactions, and is listened to only during a watch',
+  inVirtualTime(async ({ pass }) => {
+    const [query, unlisten] = [
+      vi.fn(async (_: string) => ({ rows: [{ there: true, key: null }] })),
+      vi.fn(async () => {}),
+    ]
+    const engine = postgresStrong({ query, transaction: work => work({ query }), listen: async () => unlisten })
+    await engine.compareAndSet([entry(0, 1), entry(0, 1, 'y')], deadline)
+    expect(query).toHaveBeenCalledWith('SET TRANSACTION ISOLATION LEVEL SERIALIZABLE')
+    const end = await engine.watch(['x'], () => {})
+    await pass(1)
+    expect(unlisten).not.toHaveBeenCalled()
+    end()
+    expect(unlisten).toHaveBeenCalledOnce()
+  }),
+)

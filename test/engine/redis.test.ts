@@ -286,3 +286,34 @@ describe('strong data', () => {
     }),
   )
 })
+
+test(
+  'closed engines open no connection for a late subscriber',
+  inVirtualTime(async ({ pass }) => {
+    const [server] = fakeRedis()
+    const [cache, relay] = [redisCache(a), redisRelay(a)]
+    await Promise.all([cache.close(), relay.close()])
+    await Promise.all([cache.listen?.(['x'], () => {}), relay.follow('s', undefined, recorder())])
+    await pass(1)
+    expect(server.clients.size).toBe(0)
+    expect(await relay.saveSnapshot('s', { bytes: byte, upTo: '1-0' }, deadline)).toEqual(outcome('failed', 'closed'))
+  }),
+)
+
+test(
+  'a watch completes a write that only a minority has accepted',
+  inVirtualTime(async ({ pass }) => {
+    const servers = fakeRedis()
+    await introduceRedis(addresses)
+    const [engine, changed] = [redisStrong(addresses), vi.fn()]
+    await engine.compareAndSet([entry(0, 7)], deadline)
+    await pass(1)
+    servers[1].registers.clear()
+    servers[2].cut()
+    await engine.watch(['x'], changed)
+    await pass(49)
+    expect(changed).not.toHaveBeenCalled()
+    await pass(1)
+    expect(changed.mock.calls).toEqual([[entry(1, 7)]])
+  }),
+)
