@@ -218,3 +218,9 @@ test.each([
   const link = { ...fakeJetStream(300).connect(), read: async () => failed(reason) }
   expect(await relayOver(link, '').inspector?.check(deadline)).toEqual({ kind, reason })
 })
+
+test('the strong engine has no transactions, and refuses a write of two keys', async () => {
+  const { isTransactional, compareAndSet } = strongOver(fakeJetStream(300).connect(), '')
+  expect(isTransactional).toBe(false)
+  expect(await compareAndSet([entry(0, 1), entry(0, 1, 'y')], deadline)).toMatchObject({ kind: 'failed' })
+})

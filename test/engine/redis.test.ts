@@ -226,6 +226,8 @@ describe('strong data', () => {
       for (const write of [entry(1, 8), entry(0, 9, 'y')]) await engine.compareAndSet([write], deadline)
       await pass(50)
       expect(changed.mock.calls).toEqual([[entry(2, 8)]])
+      await pass(2000)
+      expect(changed).toHaveBeenCalledOnce()
       end()
       expect(servers[0].clients.size).toBe(2)
       await engine.close()

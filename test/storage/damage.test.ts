@@ -1,13 +1,15 @@
-// Small cases of damaged LevelDB folders. test/processes/damaged-folders.test.ts flips random bits.
+// Small cases of damaged and locked LevelDB folders. test/processes/damaged-folders.test.ts flips random bits.
 
 import { ChildProcess } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { ClassicLevel } from 'classic-level'
 import { type ClassicLevelOptions, classicLevelStorage } from 'meldkit/storage/classic-level'
-import type { StorageSession } from 'meldkit/store'
+import type { StorageSession, WaitingForLock } from 'meldkit/store'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { lostWrites } from '../../src/core/base/protocol'
+import { inVirtualTime } from '../support/virtual-time'
 
 /** Returns a folder whose log has the record `a`. */
 async function written() {
@@ -19,6 +21,8 @@ async function written() {
   await first.write([{ key: 'a', value: Uint8Array.of(7) }])
   await first.close()
   return {
+    folder,
+    open,
     file: (part: string) => join(folder, readdirSync(folder).find(name => name.includes(part))!),
     async keys(options?: ClassicLevelOptions) {
       const session = await open(options)
@@ -57,3 +61,21 @@ test('only a damaged table is tried in a child process, and a rebuild keeps the 
   expect(await keys({ whenDamaged: 'rebuild' })).toEqual([lostWrites])
   expect(readdirSync(file('damaged-'))).toEqual(copied)
 })
+
+test(
+  'a wait that is cancelled during a successful attempt releases the folder',
+  inVirtualTime(async ({ pass, until }) => {
+    const { folder, open, keys } = await written()
+    const [holder, whenFree] = [await open(), vi.fn()]
+    const waiting = (await classicLevelStorage(folder, { whenLocked: 'wait' }).open(whenFree)) as WaitingForLock
+    await holder.close()
+    const close = vi.spyOn(ClassicLevel.prototype, 'close')
+    onTestFinished(() => close.mockRestore())
+    await pass(500)
+    waiting.cancel()
+    await until(() => close.mock.calls.length + whenFree.mock.calls.length > 0)
+    expect(whenFree).not.toHaveBeenCalled()
+    await close.mock.results[0]?.value
+    expect(await keys()).toEqual(['a'])
+  }),
+)

@@ -1,7 +1,9 @@
-// How ports and broadcast channels treat single messages, including those of other protocols.
+// How ports and broadcast channels treat single messages, and the locks by which they detect a crashed peer.
 
 import { broadcastChannel } from 'meldkit/transport/broadcast-channel'
+import { messagePort } from 'meldkit/transport/message-port'
 import { expect, test, vi } from 'vitest'
+import { livenessLock } from '../../src/adapters/transport/liveness-lock'
 import { portLink } from '../../src/adapters/transport/port-connection'
 import { inVirtualTime } from '../support/virtual-time'
 import { recordingHost } from './support'
@@ -56,6 +58,42 @@ test(
     for (let tab = 0; tab < 70; tab++)
       for (const meldkit of ['open', 'close']) receive({ from: `${tab}`, to: '4-4', word: { meldkit, mine: 9, to: 5 } })
     expect(pending()).toHaveLength(65)
+    await stop()
+  }),
+)
+
+/** Web Locks that grant nothing by themselves. The participants `b` and `c` hold theirs. */
+const manualLocks = () => ({
+  request: vi.fn(async (_name: string, _options: { signal?: AbortSignal }, _hold: () => unknown) => {}),
+  query: async () => ({ held: ['b', 'c'].map(id => ({ name: `meldkit participant ${id}` })) }),
+})
+
+test(
+  'a peer is watched once, and only if its lock is visible and it was not forgotten',
+  inVirtualTime(async ({ pass }) => {
+    const locks = manualLocks()
+    const lock = livenessLock({ locks }, 'a', () => {})
+    for (const peer of 'bbcd') lock.awaitEnd(peer, () => {})
+    lock.forget('c')
+    await pass(1)
+    expect(locks.request.mock.calls.map(([name]) => name.at(-1))).toEqual(['a', 'b'])
+  }),
+)
+
+test(
+  'a port announces its lock once it is granted, and again to each new peer',
+  inVirtualTime(async ({ pass }) => {
+    const [locks, port] = [manualLocks(), Object.assign(new EventTarget(), { postMessage: vi.fn() })]
+    const stop = await messagePort(port, { locks }).start(recordingHost('a').host)
+    async function announcementsAfter(by: string) {
+      port.dispatchEvent(new MessageEvent('message', { data: { meldkit: 'held', by } }))
+      await pass(1)
+      return port.postMessage.mock.calls.filter(([{ meldkit }]) => meldkit === 'held').length
+    }
+    expect(await announcementsAfter('b')).toBe(0)
+    locks.request.mock.calls[0]?.[2]()
+    expect([await announcementsAfter('b'), await announcementsAfter('c')]).toEqual([1, 2])
+    expect(locks.request.mock.calls.map(([, { signal }]) => signal?.aborted)).toEqual([undefined, true, false])
     await stop()
   }),
 )
