@@ -44,3 +44,17 @@ test.each([
   expect(view(text(), net.replica('bob'))).toBe(characters)
   expect((net.state('bob') as SyncState<ReturnType<typeof text>>).outbox.known).toHaveLength(count)
 })
+
+test.each([true, false])('recent deltas are dropped once they take over 32 MiB (sending: %s)', isLoaded => {
+  const machine = syncMachine({ type: Files, delivery: 'arrival' }, { ...allExtensions, isLoaded: () => isLoaded })
+  const start = { ...now, kind: 'start', replica: replica(Files, 'alice'), members: ['alice'], epoch: 1 } as const
+  let { state } = machine.step(machine.initial, start)
+  // Recording one delta of 200 KB again and again is much quicker than making many.
+  const [next, delta] = change(Files, state.replica, files => files.set('photo', 'x'.repeat(100_000)))
+  const fitting = Math.floor(2 ** 25 / heapSize(delta.state))
+  for (let count = 1; count <= fitting + 2; count++) {
+    state = machine.step(state, { ...now, kind: 'made', replica: next, delta }).state
+    expect([...loggedDeltas(state.replica.log)]).toHaveLength(count === fitting + 1 ? 0 : 1)
+    expect((state as SyncState<typeof Files>).outbox.entries.dropped > 0).toBe(isLoaded && count > fitting)
+  }
+})
