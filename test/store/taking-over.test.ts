@@ -8,7 +8,7 @@ import type { Storage, StorageSession, StoreOptions, Transport } from '../../src
 import { open } from '../../src/open/index'
 import { systemClock } from '../../src/store/platform'
 import { inVirtualTime } from '../support/virtual-time'
-import { pause, quick, until } from './support'
+import { fakePage, pause, quick, until } from './support'
 import { virtualGroup } from './virtual-group'
 
 const schema = { cart: eventual(addWinsSet<string>()) }
@@ -231,5 +231,32 @@ test(
       } as never)
     await time.pass(0)
     expect([calls, store.status().storage.kind]).toEqual([['close', 'close'], 'waiting'])
+  }),
+)
+
+test(
+  'a page that is left disconnects at once, and releases a slow storage only after its last write',
+  inVirtualTime(async time => {
+    const [{ page, say }, calls] = [fakePage(), [] as string[]]
+    const session = {
+      records: new Map(),
+      damaged: [],
+      async write() {
+        await new Promise(resolve => setTimeout(resolve, 10))
+        calls.push('written')
+      },
+      close: async () => void calls.push('closed'),
+    }
+    const store = await virtualGroup(time).openStore(schema, {
+      page,
+      storage: { label: 'slow', open: async () => session },
+      peers: [{ label: 'test', start: async () => async () => void calls.push('disconnected') }],
+    })
+    store.cart.change(cart => cart.add('tea'))
+    say('hide')
+    expect(calls).toEqual(['disconnected'])
+    await time.pass(100)
+    expect(calls.slice(-2)).toEqual(['written', 'closed'])
+    await time.wait(store.close())
   }),
 )
