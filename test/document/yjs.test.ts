@@ -144,6 +144,15 @@ test('a fragment with only inline content becomes a paragraph', async () => {
   ])
 })
 
+test('undefined entries of a map are left out', async () => {
+  const doc = new Y.Doc()
+  doc.getMap('pages').set('kept', 'a')
+  doc.getMap('pages').set('unset', undefined)
+  const store = await opened({ pages: causal(orMap(richDocument())) })
+  importYjs(store, doc)
+  expect([...store.pages.value.keys()]).toEqual(['kept'])
+})
+
 const fields = {
   note: causal(text()),
   settings: eventual(lwwMap<Json>()),

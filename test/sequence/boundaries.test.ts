@@ -29,6 +29,7 @@ import { deleteDelta, pathTo } from '../../src/types/sequences/state'
 import { textChanges } from '../../src/types/sequences/text/text-changes'
 import { textBetween } from '../../src/types/sequences/text/text-value'
 import { topFinder } from '../../src/types/sequences/tree/tree-moves'
+import { comparePositions, makeStep } from '../../src/types/sequences/tree/tree-position'
 import { hasTotals } from '../../src/types/settle/rebase'
 import { meetsWaiting, neighborsOf, staysWaiting } from '../../src/types/settle/waiting'
 
@@ -167,4 +168,20 @@ test('reconcile writes one operation for a mark that continues over several span
   ] as never)
   expect(view(Rich, next).spans.map(span => span.text)).toEqual(['a', 'bc', 'd'])
   expect(opsOf(next.state[1])).toHaveLength(2)
+})
+
+test('tree positions are ordered by side, writer, chain, and then outwards within the chain', () => {
+  const [parent, bob] = [makeStep(id, 1, false, 1), replicaId('bob')]
+  const child = (...step: Parameters<typeof makeStep>) => [parent, makeStep(...step)]
+  const ascending = [
+    child(bob, 2, true, 3),
+    child(bob, 2, true, 2),
+    [parent],
+    child(id, 4, false, 4),
+    child(id, 4, false, 9),
+    child(id, 5, false, 5),
+    child(bob, 1, false, 1),
+  ]
+  for (const [i, a] of ascending.entries())
+    expect(ascending.map(b => Math.sign(comparePositions(a, b)))).toEqual(ascending.map((_, j) => Math.sign(i - j)))
 })

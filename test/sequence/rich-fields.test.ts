@@ -101,6 +101,7 @@ function merges(base: Page, one: Changes, other: Changes): Page[] {
 test.each([
   ['text typed into a deleted line keeps its own line', remove(3, 3), insert(4, 'X'), 'ab|X#ef|'],
   ['text typed at the start of a deleted line keeps its own line', remove(3, 3), insert(3, 'X'), 'ab|X#ef|'],
+  ['text typed into a deleted paragraph stays a paragraph', remove(6, 3), insert(7, 'X'), 'ab|cd#X|'],
   ['text typed after a deleted line stays in its line', remove(3, 3), insert(6, 'X'), 'ab|Xef|'],
   [
     'text typed at the start of a line stays there when a line is inserted',
