@@ -158,3 +158,10 @@ function text(lanes: Lanes, of: string): void {
   word(lanes, of.length)
   for (let i = 0; i < of.length; i++) word(lanes, of.charCodeAt(i))
 }
+
+/** Returns the hash of a state's encoding, without producing its bytes. */
+export function hashOfState<State>(type: { write(writer: Writer, state: State): void }, state: State): number {
+  const writer = hashWriter(0)
+  type.write(writer, state)
+  return writer.hash()
+}

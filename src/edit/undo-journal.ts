@@ -7,7 +7,7 @@
 import { contextLeq } from '../clocks/causal-context'
 import type { Dot } from '../clocks/dot'
 import type { ReplicaId } from '../clocks/replica-id'
-import { hashWriter } from '../codec/hash-writer'
+import { hashOfState } from '../codec/hash-writer'
 import { type Json, valuesEqual } from '../codec/value'
 import { type Champ, champDelete, champGet, champOf, champSet } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
@@ -143,7 +143,7 @@ export function readRecord(journal: Journal, bytes: Uint8Array, schemas: Schemas
 /** Identifies the initial content, which the snapshot before the first edit shows but does not hold. */
 function initialHash({ type, at }: Journal): number {
   const state: unknown = shownState(type, type.bottom)[at]
-  return state === type.bottom[at] ? 0 : hashOf(type.children[at]?.[1], state)
+  return state === type.bottom[at] ? 0 : hashOfState(type.children[at]![1], state)
 }
 
 /** A known step has grown: its last edit has a new end, and more edits may follow. */
@@ -183,16 +183,11 @@ function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): vo
   const delta = follows ? diff(type, version, tip) : version
   // A row enters or leaves without new dots, which a difference cannot express.
   const isExact =
-    follows && (!journal.isOfRows || hashOf(type, merge(type, tip, delta).state) === hashOf(type, version.state))
+    follows &&
+    (!journal.isOfRows || hashOfState(type, merge(type, tip, delta).state) === hashOfState(type, version.state))
   to.head.uint(Number(isExact))
   to.blob(encodeQuickly(type, isExact ? delta : version))
   journal.tip = version
-}
-
-function hashOf(type: AnyCrdt | undefined, state: unknown): number {
-  const writer = hashWriter(0)
-  type?.write(writer, state)
-  return writer.hash()
 }
 
 function readSnapshot(journal: Journal, from: BlobReader, schemas: Schemas | undefined): Snapshot {

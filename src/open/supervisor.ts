@@ -6,7 +6,7 @@
  * share one. Each new instance merges the previous instance's state with the stored data.
  */
 
-import { invariant } from '../core/base/error'
+import { invariant, messageOf } from '../core/base/error'
 import type { NodeRequest } from '../node/node-event'
 import { classes } from '../node/node-message'
 import { heldElsewhere } from '../node/outbox/queries'
@@ -14,7 +14,7 @@ import type { StorageSession, WaitingForLock } from '../store/adapter'
 import type { NodeInstance } from '../store/context'
 import type { StoreHost } from '../store/host'
 import { withCode } from '../store/lazy'
-import { isVote, messageOf, trialKey } from '../store/persistence/disk'
+import { isVote, trialKey } from '../store/persistence/disk'
 import {
   checkMembership,
   earlyRoom,

@@ -5,7 +5,6 @@
  * Load this file lazily: it imports the undo code of all types.
  */
 
-import { hashWriter } from '../codec/hash-writer'
 import { type CarriedField, compareFields, hiddenIn } from '../types/carried'
 import type { AnyCrdt, Restored } from '../types/contract'
 import { facetsOf } from '../types/facets'
@@ -53,7 +52,7 @@ export function undoRevealsVoid(
       const [asRebased, rebasedDelta] = undo(nowBefore, nowAfter)
       // Most deltas are equal, and they are cheaper to compare than a long text.
       const isSame =
-        hashOf(field, madeDelta) === hashOf(field, rebasedDelta) ||
+        hashOfState(field, madeDelta.state) === hashOfState(field, rebasedDelta.state) ||
         sameInAllVersions(field, asMade.state, asRebased.state)
       // An undo without effect proves nothing: a concurrent deletion may hide what the author's history restores.
       const hidesVoid = (): boolean =>
@@ -73,12 +72,6 @@ export function mayHideVoid(type: AnyCrdt, change: unknown, was: unknown, now: u
     hasPlainWrites(type, change) ||
     somePart(type, change, [was, now], (field, part, [old, next]) => old !== next && !onlyAdds(field, part, old, next))
   )
-}
-
-function hashOf(type: AnyCrdt, { state }: Delta<AnyCrdt>): number {
-  const writer = hashWriter(0)
-  type.write(writer, state)
-  return writer.hash()
 }
 
 /** Also compares the fields of other schema versions, so that a server and a client with different schemas agree. */

@@ -6,10 +6,10 @@
  */
 
 import * as client from 'etcd3'
-import { invariant } from '../../core/base/error'
+import { invariant, messageOf } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineEntry, EngineOutcome } from '../../store/engine-adapter'
-import { absent, asRead, closedReason, countdown, lateReason, messageOf, pendingRequests, uncertain } from './requests'
+import { absent, asRead, closedReason, countdown, lateReason, pendingRequests, uncertain } from './requests'
 
 /** Connection options of `etcd`. */
 export interface EtcdOptions {

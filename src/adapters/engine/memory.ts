@@ -1,5 +1,6 @@
 /** An in-memory engine for application tests. It behaves like etcd, Redis or PostgreSQL, and can simulate faults. */
 
+import { getOrAdd } from '../../core/base/objects'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type {
   CacheEngine,
@@ -21,7 +22,6 @@ import {
   closedReason,
   conflict,
   connectionReporter,
-  getOrAdd,
   lateReason,
   oversizedMessage,
   oversizedValue,

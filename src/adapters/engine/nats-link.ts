@@ -1,4 +1,5 @@
 /** Connects to a NATS cluster, decides what to retry, classifies errors, and creates streams on demand. */
+
 import {
   JetStreamApiError,
   type JetStreamClient,
@@ -11,7 +12,7 @@ import {
   type StreamInfo,
 } from '@nats-io/jetstream'
 import { type ConnectionOptions, connect, headers, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node'
-import { invariant } from '../../core/base/error'
+import { invariant, messageOf } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 import {
@@ -22,7 +23,6 @@ import {
   countdown,
   interruptedReason,
   lateReason,
-  messageOf,
   pendingRequests,
   uncertain,
 } from './requests'

@@ -1,5 +1,6 @@
 /** The relay engine on NATS JetStream. */
 
+import { getOrAdd } from '../../core/base/objects'
 import { failed, ok } from '../../core/base/outcome'
 import type {
   EngineDeadline,
@@ -29,7 +30,7 @@ import {
   streamAddress,
 } from './nats-stream'
 import { strongOver } from './nats-strong'
-import { getOrAdd, mapOk, oversizedMessage, timeLeft, uncertain } from './requests'
+import { mapOk, oversizedMessage, timeLeft, uncertain } from './requests'
 
 // Stores the snapshots of streams in NATS. A snapshot may exceed the message size, so it is split into parts, which a
 // head record lists.

@@ -3,9 +3,10 @@
  *
  * `postgres.ts` adapts the drivers to the interfaces here.
  */
+import { messageOf } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
-import { asRead, closedReason, lateReason, messageOf, pendingRequests, uncertain } from './requests'
+import { asRead, closedReason, lateReason, pendingRequests, uncertain } from './requests'
 
 /** A prepared statement. Changed text needs a new name, because connections cache statements by name. */
 export interface Statement {

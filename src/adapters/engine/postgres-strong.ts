@@ -5,6 +5,8 @@
  * of such statements changes several keys. Both are linearizable on a single primary.
  */
 
+import { messageOf } from '../../core/base/error'
+import { getOrAdd } from '../../core/base/objects'
 import { failed, ok } from '../../core/base/outcome'
 import type {
   EngineCopies,
@@ -25,8 +27,6 @@ import {
   closedReason,
   conflict,
   countdown,
-  getOrAdd,
-  messageOf,
   oversizedValue,
   pendingRequests,
   poller,

@@ -3,9 +3,10 @@
  *
  * Changes are always read from the tables, so only latency depends on notifications.
  */
+import { getOrAdd } from '../../core/base/objects'
 import { channel } from './postgres-schema'
 import type { Database, Session } from './postgres-session'
-import { addTo, callAll, getOrAdd, removeFrom } from './requests'
+import { addTo, callAll, removeFrom } from './requests'
 
 /** The subscriptions of one engine. */
 export interface Wake {

@@ -5,13 +5,14 @@
  * is applied at most once. A connection is used only after the server has reported its mode and role. Clusters and
  * replicas are rejected.
  */
+
 import type { Redis, RedisOptions } from 'ioredis'
 import * as ioredis from 'ioredis'
-import { InvariantError } from '../../core/base/error'
+import { InvariantError, messageOf } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import { checkPeer } from '../../core/base/peer-version'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
-import { asRead, closedReason, countdown, lateReason, messageOf, pendingRequests, uncertain } from './requests'
+import { asRead, closedReason, countdown, lateReason, pendingRequests, uncertain } from './requests'
 
 /**
  * The address of a server: a URL such as `redis://127.0.0.1:6379`, options of ioredis, or an ioredis client.

@@ -1,5 +1,6 @@
 /** The parts that all engines share: outcomes, deadlines and subscriptions. */
 
+import { getOrAdd } from '../../core/base/objects'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
 import type {
   EngineDeadline,
@@ -20,8 +21,6 @@ export const brokenReason = 'The connection broke.'
 
 /** The revision of a key that was never written. */
 export const absent = '0'
-
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
 /** Returns the outcome of a request that may or may not have taken effect. */
 export const uncertain = (reason: string): EngineUnknown => ({ kind: 'unknown', reason })
@@ -144,16 +143,6 @@ export function callAll<Args extends unknown[]>(
   ...args: Args
 ): void {
   for (const listener of [...(listeners ?? [])]) listener(...args)
-}
-
-export function getOrAdd<Key, Value>(
-  map: { get(key: Key): Value | undefined; set(key: Key, value: Value): unknown },
-  key: Key,
-  make: () => NoInfer<Value>,
-): Value {
-  const value = map.get(key) ?? make()
-  map.set(key, value)
-  return value
 }
 
 export function addTo<Item>(sets: Map<string, Set<Item>>, key: string, item: Item): void {

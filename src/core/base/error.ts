@@ -119,3 +119,6 @@ export function named<Result>(label: () => string, write: () => Result): Result 
     throw Object.assign(error as InvariantError, { message: whole, stack: stack.replace(message, () => whole) })
   }
 }
+
+/** Returns the message of anything that was thrown. */
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))

@@ -39,3 +39,17 @@ export function arrayIndex(key: string | symbol): number {
   const index = typeof key === 'string' ? Number(key) >>> 0 : -1
   return String(index) === key ? index : -1
 }
+
+/** Returns the value of a key in a `Map` or `WeakMap`, and creates it first if it is missing. */
+export function getOrAdd<Key, Value>(
+  map: { get(key: Key): Value | undefined; set(key: Key, value: Value): unknown },
+  key: Key,
+  create: () => NoInfer<Value>,
+): Value {
+  let value = map.get(key)
+  if (value === undefined) {
+    value = create()
+    map.set(key, value)
+  }
+  return value
+}

@@ -5,6 +5,7 @@
 
 import { duration } from '../../core/base/duration'
 import type { InvariantError } from '../../core/base/error'
+import { messageOf } from '../../core/base/error'
 import type { Outcome } from '../../core/base/outcome'
 import { type OperationId, operationId } from '../../core/base/outcome'
 import type { NodeReply } from '../../node/node-event'
@@ -257,7 +258,7 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
         outcome = await (change === undefined ? runRead(run, registers) : runUpdate(named(run), change, registers))
       } catch (error) {
         // The function returned something other than plain data, or the entry is not a register.
-        outcome = ended(run, `${engine.label}: ${error instanceof Error ? error.message : String(error)}`)
+        outcome = ended(run, `${engine.label}: ${messageOf(error)}`)
       }
       waiters.settle()
     }

@@ -1,6 +1,6 @@
 /** Checks durability: acknowledged writes survive and, optionally, are visible to every later read. */
 
-import { getOrAdd } from './collections'
+import { getOrAdd } from '../../core/base/objects'
 import { endOf, type History, type Operation, operationText } from './history'
 import { dotText, hasSeen } from './seen'
 import { isReadName, refuseNoDots, requireDots, wellFormed } from './validation'

@@ -3,6 +3,7 @@
  * other objects, see `causal-dots.ts`.
  */
 
+import { getOrAdd } from '../../core/base/objects'
 import {
   type CausalOrder,
   causalOrder,
@@ -26,7 +27,7 @@ import {
   writeCoInitRead,
   writeCoRead,
 } from './causal-patterns'
-import { defined, entryOf, getOrAdd } from './collections'
+import { defined, entryOf } from './collections'
 import { byCall, type History, isRead, isWrite, type Operation } from './history'
 import { smallestPart } from './shrink-history'
 import { satisfied, type Verdict, violation } from './verdict'

@@ -1,16 +1,7 @@
 /** Small helpers that all of `lab/` shares, mostly for arrays, maps and records. */
 
 import { DecodeError } from '../../codec/format'
-
-/** Returns the value of a key, and creates it if it is missing. */
-export function getOrAdd<Key, Value>(map: Map<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {
-  let value = map.get(key)
-  if (value === undefined) {
-    value = create()
-    map.set(key, value)
-  }
-  return value
-}
+import { getOrAdd } from '../../core/base/objects'
 
 export function entryOf<Key, Item>(map: Map<Key, Item[]>, key: Key): Item[] {
   return getOrAdd(map, key, () => [])

@@ -1,7 +1,7 @@
 /** Records the calls of real clients and their outcomes as a history. */
 
 import { show } from '../../core/base/error'
-import { getOrAdd } from './collections'
+import { getOrAdd } from '../../core/base/objects'
 import { type History, type Operation, refuse } from './history'
 
 /** The name, key and input of a recorded call. */

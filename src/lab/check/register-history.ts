@@ -1,7 +1,8 @@
 /** Splits a history of reads and writes by key, for the register checkers that need no search. */
 
 import { checkValue } from '../../codec/check-value'
-import { getOrAdd, isObject } from './collections'
+import { getOrAdd } from '../../core/base/objects'
+import { isObject } from './collections'
 import { type History, isRead, type Operation, operationText, refuse } from './history'
 import { requireValue, wellFormed } from './validation'
 

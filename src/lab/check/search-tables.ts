@@ -1,6 +1,6 @@
 /** The two caches of a search: the transitions of a model, and the visited configurations. */
 
-import { getOrAdd } from './collections'
+import { getOrAdd } from '../../core/base/objects'
 import type { Operation } from './history'
 import { illegal, type Model, valueText } from './model'
 

@@ -1,6 +1,7 @@
 /** Checks the four session guarantees from the versions of keys. Reports only definite violations. */
 
-import { getOrAdd, times, unique } from './collections'
+import { getOrAdd } from '../../core/base/objects'
+import { times, unique } from './collections'
 import { byCall, type History, isOk, isRead, isWrite, type Operation, operationText } from './history'
 import { sameValue } from './model'
 import { checkGuarantees, type SessionGuarantee, sessionGuarantees } from './sessions'

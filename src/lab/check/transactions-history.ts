@@ -5,7 +5,8 @@
  */
 
 import { show } from '../../core/base/error'
-import { entryOf, getOrAdd } from './collections'
+import { getOrAdd } from '../../core/base/objects'
+import { entryOf } from './collections'
 import { type History, isOk, type Operation, operationText, refuse, spanText } from './history'
 import { valueKey } from './register-history'
 import { refuseNoOutput, wellFormed } from './validation'

@@ -1,8 +1,10 @@
 /** Parses and validates command-line arguments. */
+
 import { type ParseArgsConfig, parseArgs } from 'node:util'
+import { messageOf } from '../../core/base/error'
 import { isCount } from '../check/collections'
 import { countText } from '../check/report-text'
-import { messageOf, usageError } from './shell'
+import { usageError } from './shell'
 
 /** Parses the arguments after the command's name. `names` take a value and `flags` do not. */
 export function parseCommand<Name extends string, Flag extends string = never>(

@@ -1,6 +1,7 @@
 /** `meldkit check`: checks recorded histories against a guarantee. */
 
 import { join } from 'node:path'
+import { messageOf } from '../../core/base/error'
 import { escapeControls } from '../../core/base/log-text'
 import { byKey, byProcess, type History, type Operation, operationText } from '../check/history'
 import { historyHtml } from '../check/history-html'
@@ -23,7 +24,7 @@ import {
 } from './checkers'
 import { historyFormats, readHistory } from './read-history'
 import type { Shell } from './shell'
-import { type ExitCode, exitCode, isUsersFault, messageOf, usageError, worst } from './shell'
+import { type ExitCode, exitCode, isUsersFault, usageError, worst } from './shell'
 import { fileName, prettyJson, progressBar } from './terminal'
 
 /** Ctrl-C needs no handler, because each verdict is printed as soon as it is known. */

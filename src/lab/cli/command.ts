@@ -1,5 +1,6 @@
 /** Dispatches to a command, prints its help, and reports its errors. */
 
+import { messageOf } from '../../core/base/error'
 import { escapeControls } from '../../core/base/log-text'
 import { type Question, questions } from '../../guarantees/planner/questions'
 import { faultNames } from '../simulate/fault'
@@ -8,7 +9,7 @@ import { checkers, models } from './checkers'
 import { explainCommand } from './explain-command'
 import { recommendCommand } from './recommend-command'
 import type { Shell } from './shell'
-import { type ExitCode, exitCode, isUsersFault, messageOf, usageError } from './shell'
+import { type ExitCode, exitCode, isUsersFault, usageError } from './shell'
 import { simulateCommand } from './simulate-command'
 import { shownLines, table, wrapped } from './terminal'
 

@@ -1,5 +1,6 @@
 /** `meldkit explain`: predicts the behavior and cost of fields in a topology. */
 
+import { messageOf } from '../../core/base/error'
 import { compare, compareText, explainText } from '../../guarantees/planner/explain-text'
 import type { Topology } from '../../guarantees/planner/topology'
 import { type Guaranteed, guarantees } from '../../schema/catalog'
@@ -16,7 +17,7 @@ import { register } from '../../types/register'
 import { defined, isObject, times } from '../check/collections'
 import { commaList, onlyFile, optional, parseCommand, positiveNumber } from './arguments'
 import type { Shell } from './shell'
-import { type ExitCode, exitCode, messageOf, usageError } from './shell'
+import { type ExitCode, exitCode, usageError } from './shell'
 import { prettyJson } from './terminal'
 
 type Fields = Readonly<Record<string, Guaranteed>>

@@ -36,10 +36,6 @@ export function usageError(message: string, cause?: unknown): never {
   throw new UsageError(message, defined({ cause }))
 }
 
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
-}
-
 /** True for errors about bad input, which need no stack trace. */
 export function isUsersFault(error: unknown): boolean {
   return error instanceof UsageError || error instanceof InvariantError || error instanceof DecodeError

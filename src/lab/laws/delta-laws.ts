@@ -15,7 +15,8 @@ import {
   highestOf,
   versionOf,
 } from '../../clocks/causal-context'
-import { getOrAdd, unique } from '../check/collections'
+import { getOrAdd } from '../../core/base/objects'
+import { unique } from '../check/collections'
 import { diffText, joinText, type Law, law, pairs, sameBytes } from './law'
 import type { AnyReplica } from './subject'
 import { diffOf, isEmpty, mergeAll } from './subject'

@@ -5,9 +5,9 @@
  * real ones.
  */
 
+import { getOrAdd } from '../../core/base/objects'
 import { randomFrom, randomShuffle } from '../../core/base/random'
 import type { State } from '../../types/contract'
-import { getOrAdd } from '../check/collections'
 import { type Change, hasDelta, type Version, type World } from './interpret'
 import type { AnyDelta, AnyReplica } from './subject'
 import { bytesText, groupOf, mergeAll, replicaFor, shown } from './subject'

@@ -1,6 +1,7 @@
 /** Reconstructs the messages, client operations and faults of a timeline from the trace. */
 
-import { countWhere, getOrAdd } from '../check/collections'
+import { getOrAdd } from '../../core/base/objects'
+import { countWhere } from '../check/collections'
 import { byKey } from '../check/history'
 import { numbering, operationLabel } from '../check/history-html'
 import type { FaultKind } from './fault'

@@ -5,7 +5,8 @@
  * very long run is cropped.
  */
 
-import { compare, getOrAdd, times } from '../check/collections'
+import { getOrAdd } from '../../core/base/objects'
+import { compare, times } from '../check/collections'
 import type { Run, TraceEntry } from './run'
 import { plainWords } from './trace-text'
 

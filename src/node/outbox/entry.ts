@@ -12,7 +12,6 @@ import { countReplicas } from '../../clocks/replica-map'
 import { type ByteReader, readerLender } from '../../codec/byte-reader'
 import { type ByteWriter, byteWriter } from '../../codec/byte-writer'
 import type { Limits } from '../../codec/format'
-import { hashWriter } from '../../codec/hash-writer'
 import { readContext, writeContext } from '../../codec/replica-map'
 import type { Mark } from '../../replica/chain'
 import { decode, encodeQuickly } from '../../replica/encode'
@@ -186,9 +185,3 @@ function readNext(
 }
 
 const lend = /* @__PURE__ */ readerLender()
-
-export function hashOfState(type: AnyCrdt, state: unknown): number {
-  const writer = hashWriter(0)
-  type.write(writer, state)
-  return writer.hash()
-}

@@ -6,7 +6,7 @@
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { getOf, mapReplicas, replicaMapOf } from '../../clocks/replica-map'
-import { hashWriter } from '../../codec/hash-writer'
+import { hashOfState, hashWriter } from '../../codec/hash-writer'
 import { collectIds } from '../../codec/size-writer'
 import { memoByIdentity } from '../../core/base/memo'
 import { type Champ, champEach, champEntries, champOf, emptyChamp } from '../../core/collections/champ'
@@ -18,7 +18,6 @@ import type { Show } from '../../types/champ-view'
 import type { AnyCrdt } from '../../types/contract'
 import { type DotFun, latestEntry } from '../../types/dot-fun'
 import type { DataClass } from '../node-message'
-import { hashOfState } from '../outbox/entry'
 import type { ReplicatedSettings } from '../replicated/settings'
 
 /** Returns why rows of a field cannot be loaded or hidden one by one, or undefined if they can. */

@@ -1,10 +1,9 @@
 /** Assembles a room client, keeps its status, and signs its user out. */
 
 import { forgetTabId } from '../../adapters/storage/tab-id'
-import { show } from '../../core/base/error'
+import { messageOf, show } from '../../core/base/error'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import type { Schema } from '../../schema/schema'
-import { messageOf } from '../../store/persistence/disk'
 import { soon } from '../../store/platform'
 import { Watchers } from '../../store/watchers'
 import { exclusively, finishSignOuts, noteLeaving, tabsStopped, withTimeout } from './erase'

@@ -1,11 +1,11 @@
 /** The open rooms of a tab. Each has one store, which all its users share, and which closes when it is idle. */
 
+import { messageOf } from '../../core/base/error'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import type { Store } from '../../open/store'
 import type { Schema } from '../../schema/schema'
 import { StorageError, type StorageSession } from '../../store/adapter'
 import { propertiesOf } from '../../store/made-when-read'
-import { messageOf } from '../../store/persistence/disk'
 import { checkRoomName } from '../names'
 import { type Host, keyOf, nothing, roomName } from './host'
 import { listedStorage, type OpenRoom, openRoom } from './open-room'

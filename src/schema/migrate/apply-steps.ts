@@ -3,7 +3,7 @@
  */
 
 import { isPlainObject } from '../../codec/value'
-import { InvariantError, show } from '../../core/base/error'
+import { InvariantError, messageOf, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import type { AnyCrdt } from '../../types/contract'
 import { openStruct, struct } from '../../types/struct'
@@ -11,7 +11,7 @@ import type { Guaranteed } from '../catalog'
 import type { Quorum, QuorumSize } from '../fields/quorum'
 import { classOf } from '../schema'
 import { checkMapped, checkRetyped, derivedSlot, mappedType, retypedType } from './converted'
-import { copyInstead, impossible, messageOf, recordLens, type Slot, slotsOf, storedType } from './lens'
+import { copyInstead, impossible, recordLens, type Slot, slotsOf, storedType } from './lens'
 import type { Added, Removed, Step } from './steps'
 
 type Declarations = NonNullable<Slot['declarations']>

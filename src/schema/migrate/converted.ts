@@ -7,23 +7,13 @@ import { emptyContext } from '../../clocks/causal-context'
 import { replicaId } from '../../clocks/replica-id'
 import { checkValue } from '../../codec/check-value'
 import { frozenMap, isDate, isPlainObject, valuesEqual } from '../../codec/value'
-import { InvariantError, show } from '../../core/base/error'
+import { InvariantError, messageOf, show } from '../../core/base/error'
 import { type AnyCrdt, type Contribution, emitClear, type Scope, shownType } from '../../types/contract'
 import { facetsOf } from '../../types/facets'
 import { refuse, storedValue } from '../../types/plain'
 import { layoutOf, outlineOf } from '../../types/shape'
 import { memoIfObject } from '../../views/view'
-import {
-  copyInstead,
-  impossible,
-  lensType,
-  messageOf,
-  orElse,
-  type Slot,
-  storedType,
-  type TypedState,
-  withSurface,
-} from './lens'
+import { copyInstead, impossible, lensType, orElse, type Slot, storedType, type TypedState, withSurface } from './lens'
 import type { Conversion } from './steps'
 
 /**

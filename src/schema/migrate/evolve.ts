@@ -6,12 +6,12 @@
  */
 
 import { isPlainObject } from '../../codec/value'
-import { show } from '../../core/base/error'
+import { messageOf, show } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
 import type { Guaranteed } from '../catalog'
 import { classOf, type Migrating, type Migration, type Schema } from '../schema'
 import { applySteps, checkNames, evolvedType, homeOf, isDeclaration, isType, needsOrder } from './apply-steps'
-import { impossible, messageOf, recordLens, type Slot, storedType, valueIn } from './lens'
+import { impossible, recordLens, type Slot, storedType, valueIn } from './lens'
 import type { Evolved, FieldsIn, Steps } from './steps'
 
 /** The metadata that one call of `evolve` adds to a schema. */

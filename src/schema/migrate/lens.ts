@@ -52,11 +52,6 @@ export function impossible(message: string): never {
   throw new InvariantError('schema', message)
 }
 
-/** Returns the message of anything thrown. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
-}
-
 /** The instruction for changes that no lens can make. */
 export const copyInstead =
   'Add a field with a new name using added(…), and let one replica copy the value after all clients have upgraded.'

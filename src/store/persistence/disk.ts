@@ -4,6 +4,7 @@
  * A failed write ends the storage session, so nothing is written or reported as saved after it. `open/supervisor.ts`
  * then reopens the storage.
  */
+import { messageOf } from '../../core/base/error'
 import { isReliedOn } from '../../node/members'
 import type { RecordChange, StorageSession } from '../adapter'
 
@@ -163,8 +164,6 @@ export class Disk {
 }
 
 const changesOf = (changes: Changes): readonly RecordChange[] => Array.from(changes, ([key, value]) => ({ key, value }))
-
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
 /** The record that a store writes and deletes to see whether a storage works again. */
 export const trialKey = 'trial'

@@ -14,8 +14,6 @@ import { hasDot, onlyIn, without } from '../sequences/dots'
 import { countsApart } from './counters'
 import { cellOf, isCounter, isDotStore, joinDeltas, somePart } from './structure'
 
-export { without }
-
 type Store = DotFun<unknown>
 
 /** Rebases the delta of a register, a flag, or one key of a set or map. `own` is a dot of its author. */
