@@ -130,7 +130,8 @@ export function authorsOf(
   })
   invariant(!!anchor?.from && !!anchor.to, 'argument', () => `authorsOf: expected an anchor, got ${show(anchor)}.`)
   const sequence = textOf(state)
-  const [from, to] = [indexOf(sequence, anchor.from), indexOf(sequence, anchor.to)]
+  const from = indexOf(sequence, anchor.from)
+  const to = indexOf(sequence, anchor.to)
   if (from === undefined || to === undefined) return undefined
   const parts: { author: string | undefined; text: string }[] = []
   let at = 0
@@ -164,7 +165,8 @@ function positionsOf<Position>(call: string, binding: BindingControls<Position>)
 function displayed(text: Positions<unknown>[0], offset: number): number {
   const located = (at: number): number => text.locate(text.pin({ anchor: at, head: at }))?.head ?? at
   if (located(offset) === offset && (offset === 0 || located(offset - 1) < offset)) return offset
-  let [low, high] = [0, 2 ** 30]
+  let low = 0
+  let high = 2 ** 30
   while (low < high) {
     const middle = (low + high) >> 1
     if (located(middle) < offset) low = middle + 1

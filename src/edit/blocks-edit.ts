@@ -18,7 +18,7 @@ import {
   sharedDepth,
   type Values,
 } from './blocks'
-import { changedLines, filler, type Line, type Span, sliced } from './blocks-lines'
+import { changedLines, filler, type Line, type Span, sliced, storedLength } from './blocks-lines'
 import { commonItems, commonText, type Run } from './blocks-match'
 import { isCell, tableIds } from './blocks-tables'
 import { treesOf } from './blocks-tree'
@@ -68,7 +68,8 @@ function sameParents({ parents: a = [] }: Block, { parents: b = [] }: Block): Ma
  * @param ids the ids for the parents of `now`.
  */
 function mergedBlock(stored: Block, was: Block, now: Block, ids: readonly string[] = []): Block {
-  const [shownAt, keptAt] = [sameParents(stored, was), sameParents(was, now)]
+  const shownAt = sameParents(stored, was)
+  const keptAt = sameParents(was, now)
   const { parents: wanted = [], opens = 0 } = now
   const parents: Parent[] = []
   const opening: boolean[] = []
@@ -125,10 +126,11 @@ export function editOf(
       Object(last).retain += step.retain
     else changes.push(compact<object>({ ...step, marks }) as Changes[number])
   }
-  let [index, offset] = [0, 0]
+  let index = 0
+  let offset = 0
   const deleteUpTo = (line: number, from: number): void => {
     let count = from - offset
-    for (const { text, isFiller } of stored.slice(index, line)) count += text.length + Number(!isFiller)
+    for (const each of stored.slice(index, line)) count += storedLength(each)
     if (count > 0) push({ delete: count })
     index = line
     offset = from
@@ -149,7 +151,10 @@ export function editOf(
       )
       offset += length
       at = to + length
-      if (at > text.length) [ended, offset] = [stored[index++], 0]
+      if (at > text.length) {
+        ended = stored[index++]
+        offset = 0
+      }
     }
     insertUpTo(text.length)
     const block = blocks[j]
@@ -196,10 +201,14 @@ function keptPieces(older: readonly Line[], newer: readonly Line[], caret = Infi
   const size = (line: Line | undefined): number => (line as Line).text.length + 1
   const joined = (lines: readonly Line[]): string => lines.map(line => `${line.text}\n`).join('')
   const same = commonItems(older, newer, (a, b) => a.key === b.key && a.text === b.text)
-  let [i, j, passed] = [0, 0, 0]
+  let i = 0
+  let j = 0
+  let passed = 0
   for (const [oldEnd, newEnd] of [...same, [older.length, newer.length] as const]) {
-    const [a, b] = [joined(older.slice(i, oldEnd)), joined(newer.slice(j, newEnd))]
-    let [oldStart, newStart] = [0, 0]
+    const a = joined(older.slice(i, oldEnd))
+    const b = joined(newer.slice(j, newEnd))
+    let oldStart = 0
+    let newStart = 0
     for (let [from, to, left] of a && b ? commonText(a, b, Math.min(caret - passed, b.length - 1)) : [])
       while (left > 0) {
         while (from >= oldStart + size(older[i])) oldStart += size(older[i++])
@@ -264,7 +273,8 @@ function blocksToStore(
   // A new line inherits its block from the old line of its first kept character, or else from the line that it was
   // inserted into.
   const heirs = newer.map((line, j) => {
-    const [first, last] = [pieces[j]?.[0], pieces[j]?.at(-1)]
+    const first = pieces[j]?.[0]
+    const last = pieces[j]?.at(-1)
     const i = first?.[0] ?? next
     const isEnded = !!last && last[2] + last[3] > line.text.length
     const follows = i === next

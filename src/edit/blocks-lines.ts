@@ -32,7 +32,7 @@ export function filler(spans: readonly Span[] = []): Line {
   return lineOf(spans, paragraph, true)
 }
 
-function storedLength(line: Line): number {
+export function storedLength(line: Line): number {
   return line.text.length + (line.isFiller ? 0 : 1)
 }
 
@@ -78,7 +78,8 @@ export function changedLines(
   while (lines[from - 1]?.isFiller) from--
   const changed: Line[] = []
   let spans: Span[] = []
-  let [to, offset] = [from, 0]
+  let to = from
+  let offset = 0
   const add = (text: string, marks: Values): void => {
     const last = spans.at(-1)
     if (last && valuesEqual(last.marks, marks)) spans[spans.length - 1] = { text: last.text + text, marks }

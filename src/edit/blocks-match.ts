@@ -17,7 +17,8 @@ export function commonItems<T>(
   isSame: (a: T, b: T) => boolean = Object.is,
 ): [from: number, to: number][] {
   const pairs: [number, number][] = []
-  let [i, j] = [older.length, newer.length]
+  let i = older.length
+  let j = newer.length
   const fromEnd = replacements(i, j, (x, y) => isSame(older.at(~x) as T, newer.at(~y) as T), differencesMax)
   for (const { at, removed, from, to } of [...fromEnd, { at: i, removed: 0, from: 0, to: 0 }]) {
     while (i > older.length - at) pairs.push([--i, --j])
@@ -52,7 +53,8 @@ export function commonText(older: string, newer: string, caret = newer.length): 
   const left = shorter - start - end
   const words = (text: string): RegExpExecArray[] =>
     left > 0 ? [...text.slice(start, text.length - end).matchAll(/[\p{L}\p{N}]+|./gsu)] : []
-  const [a, b] = [words(older), words(newer)]
+  const a = words(older)
+  const b = words(newer)
   const middle = commonItems(a, b, (x, y) => x[0] === y[0]).map(([i, j]): Run => {
     const [x, y] = [a[i], b[j]] as [RegExpExecArray, RegExpExecArray]
     return [start + x.index, start + y.index, x[0].length]
@@ -68,7 +70,8 @@ export function differingRange(
   grown: number,
   isSame: (oldIndex: number, newIndex: number) => boolean,
 ): [from: number, to: number] {
-  let [from, to] = [0, length]
+  let from = 0
+  let to = length
   while (from < to && isSame(from, from)) from++
   while (from < Math.min(to, to + grown) && isSame(to - 1, to - 1 + grown)) to--
   return [from, to]

@@ -61,7 +61,8 @@ export function mirror<Shown extends Line>(areTied?: (a: Shown, b: Shown) => boo
     stored,
     shown,
     around(start, end) {
-      let [from, to] = [Math.max(start - 1, 0), Math.min(end + 1, shown.length)]
+      let from = Math.max(start - 1, 0)
+      let to = Math.min(end + 1, shown.length)
       while (isInside(from)) from--
       while (isInside(to)) to++
       return [from, to]

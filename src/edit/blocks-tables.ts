@@ -54,7 +54,8 @@ export function squared(children: readonly Tree[], isRagged = false): Tree[] {
         !!rows[y + down]?.children.some(
           other => other.id && other !== cell && [cell.id, plainColumns[x + across]?.id].includes(other.id),
         )
-      let [colspan, rowspan] = [1, 1]
+      let colspan = 1
+      let rowspan = 1
       while (isCovered(x)) x++
       while (colspan < span(wanted) && !isCovered(x + colspan) && !isTaken(colspan, 0)) colspan++
       while (

@@ -32,7 +32,8 @@ export function differences(before: unknown, after: unknown, path: Path = []): r
       return { kind: 'splice', path, index: from, before: before.slice(at, at + removed), after: after.slice(from, to) }
     })
   }
-  const [old, now] = [entriesOf(before), entriesOf(after)]
+  const old = entriesOf(before)
+  const now = entriesOf(after)
   if (!old || !now) return valuesEqual(before, after) ? [] : [{ kind: 'set', path, before, after }]
   return [...new Set([...old.keys(), ...now.keys()])].flatMap(key =>
     differences(old.get(key), now.get(key), [...path, key]),

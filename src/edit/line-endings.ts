@@ -31,7 +31,8 @@ export function hidingReturns(model: TextModel): ShownModel {
   const toStored = (state: unknown, at: number): number => at + hidden(state).filter((cr, i) => cr - i < at).length
   const toShown = (state: unknown, at: number): number => at - hidden(state).filter(cr => cr < at).length
   const mapped = (changes: Changes, state: unknown, map: typeof toShown, newer?: unknown): Changes => {
-    let [at, to] = [0, 0]
+    let at = 0
+    let to = 0
     return changes.map(step => {
       const from = at
       at += oldLength(step)

@@ -129,7 +129,8 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
       // A range is attached to its own characters, and a caret to the one before it. At the start of a block, a caret
       // is attached to the next character, or it would move into a block that is inserted there.
       const cursor = (at: number, other: number): Cursor => {
-        const [text, end] = [textOf(base), plainModel.length(base)]
+        const text = textOf(base)
+        const end = plainModel.length(base)
         const shown = waiting.reduce(moved, at)
         const stored = Math.min(model.toStored(base, moved(shown, inverted(repairs))), end)
         const startsBlock =
@@ -142,7 +143,8 @@ export function shownText(field: StoreField, path: Path, modelOf: EditorAdapter[
       if (selection?.text !== name) return undefined
       try {
         const [anchor, head] = [selection.anchor, selection.head].map(({ dot, side }) => {
-          const [text, shift] = [textOf(base), Number(side !== 'after')]
+          const text = textOf(base)
+          const shift = Number(side !== 'after')
           const index =
             dot === null
               ? shift * text.root.visible

@@ -39,11 +39,11 @@ export interface Journal {
   readonly steps: Map<number, FieldStep>
   restored: RestoredDots
   /** The last snapshot, as a version of that struct. */
-  tip?: Snapshot
+  last?: Snapshot
   /** The number of records. */
   length: number
   /** True for a partially loaded map. Its snapshots have only the rows of their edit. */
-  isOfRows: boolean
+  isPartial: boolean
 }
 
 /** The content of a record. */
@@ -54,8 +54,8 @@ export interface Update {
   readonly restored: RestoredDots
 }
 
-export function emptyJournal(type: AnyCrdt, at: number, isOfRows: boolean): Journal {
-  return { type, at, steps: new Map(), restored: noneRestored(), length: 0, isOfRows }
+export function emptyJournal(type: AnyCrdt, at: number, isPartial: boolean): Journal {
+  return { type, at, steps: new Map(), restored: noneRestored(), length: 0, isPartial }
 }
 
 /** Returns the keys that an edit of a map has changed. */
@@ -66,8 +66,8 @@ export function keysOfEdit({ before, after }: FieldEdit): string[] {
 }
 
 /** Returns an edit in the form that is saved. */
-function savedEdit({ isOfRows }: Journal, edit: FieldEdit): FieldEdit {
-  if (!isOfRows) return edit
+function savedEdit({ isPartial }: Journal, edit: FieldEdit): FieldEdit {
+  if (!isPartial) return edit
   const keys = keysOfEdit(edit)
   const onlyRows = (snapshot: Snapshot): Snapshot => {
     const cells = keys.map(key => [key, champGet(snapshot.state as Champ<string, unknown>, key)] as const)
@@ -77,9 +77,9 @@ function savedEdit({ isOfRows }: Journal, edit: FieldEdit): FieldEdit {
 }
 
 /** Returns true if the last saved edit of a step has grown to other rows, which its saved start lacks. */
-function hasOtherRows({ isOfRows, steps }: Journal, [id, { edits }]: Update['changed'][number]): boolean {
-  const known = isOfRows ? steps.get(id)?.edits : undefined
-  if (known === undefined) return false
+function hasOtherRows({ isPartial, steps }: Journal, [id, { edits }]: Update['changed'][number]): boolean {
+  const known = isPartial ? steps.get(id)?.edits : undefined
+  if (!known) return false
   return !valuesEqual(keysOfEdit(known.at(-1) as FieldEdit), keysOfEdit(edits[known.length - 1] as FieldEdit))
 }
 
@@ -91,7 +91,7 @@ export function updateFor({ steps }: Journal, track: Track): Update {
   for (const side of stack.persist ? [stack.undo, stack.redo] : [])
     for (const step of side) {
       const edits = step.edits.get(track)
-      if (edits === undefined) continue
+      if (!edits) continue
       removed.delete(step.id)
       if (steps.get(step.id)?.edits.at(-1) !== edits.at(-1))
         changed.push([step.id, { isRedo: side === stack.redo, selection: step.selection, edits: [...edits] }])
@@ -149,7 +149,7 @@ function initialHash({ type, at }: Journal): number {
 /** A known step has grown: its last edit has a new end, and more edits may follow. */
 function writeStep(journal: Journal, to: BlobWriter, known: FieldStep | undefined, step: FieldStep): void {
   const count = known?.edits.length ?? 0
-  if (known === undefined) {
+  if (!known) {
     to.head.uint(Number(step.isRedo))
     to.head.optional(step.selection)
   } else writeSnapshot(journal, to, savedEdit(journal, step.edits[count - 1] as FieldEdit).after)
@@ -171,31 +171,31 @@ function readStep(from: BlobReader, known: FieldStep | undefined, snapshot: () =
 }
 
 function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): void {
-  const { type, at, tip } = journal
+  const { type, at, last } = journal
   const { seen, state } = snapshot
   const version = { ...snapshot, state: state === type.bottom[at] ? type.bottom : type.bottom.with(at, state) }
   // After a rejected change or a compaction, the snapshot does not extend the previous one.
   const follows =
-    !!tip &&
-    (tip.ledger ?? emptyLedger) === (snapshot.ledger ?? emptyLedger) &&
-    contextLeq(tip.seen, seen) &&
-    editionOf(tip.seen) === editionOf(seen)
-  const delta = follows ? diff(type, version, tip) : version
+    !!last &&
+    (last.ledger ?? emptyLedger) === (snapshot.ledger ?? emptyLedger) &&
+    contextLeq(last.seen, seen) &&
+    editionOf(last.seen) === editionOf(seen)
+  const delta = follows ? diff(type, version, last) : version
   // A row enters or leaves without new dots, which a difference cannot express.
   const isExact =
     follows &&
-    (!journal.isOfRows || hashOfState(type, merge(type, tip, delta).state) === hashOfState(type, version.state))
+    (!journal.isPartial || hashOfState(type, merge(type, last, delta).state) === hashOfState(type, version.state))
   to.head.uint(Number(isExact))
   to.blob(encodeQuickly(type, isExact ? delta : version))
-  journal.tip = version
+  journal.last = version
 }
 
 function readSnapshot(journal: Journal, from: BlobReader, schemas: Schemas | undefined): Snapshot {
-  const { type, at, tip } = journal
-  const base = readFlag(from) ? (tip ?? from.head.refuse('a whole snapshot', 'a difference')) : undefined
+  const { type, at, last } = journal
+  const base = readFlag(from) ? (last ?? from.head.refuse('a whole snapshot', 'a difference')) : undefined
   const delta = decode(type, from.blob(), { ...noLimits, schemas })
-  journal.tip = base === undefined ? delta : merge(type, base, delta)
-  return { ...journal.tip, state: journal.tip.state[at] }
+  journal.last = base ? merge(type, base, delta) : delta
+  return { ...journal.last, state: journal.last.state[at] }
 }
 
 type Generation = RestoredDots['young']
@@ -206,7 +206,7 @@ function writeDots({ head }: BlobWriter, known: Generation, dots: Generation): v
   eachDifference(known, dots, (key, _, entry) => changed.push([key, entry]))
   head.list(changed, ([key, entry]) => {
     head.value(key)
-    head.uint(Number(entry !== undefined))
+    head.uint(entry ? 1 : 0)
     for (const { id, counter } of entry ? [entry.older, entry.newer, entry.now] : []) {
       head.value(id)
       head.value(counter)

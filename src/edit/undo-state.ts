@@ -118,7 +118,8 @@ export function hasEdit(seen: CausalContext, { writer, after }: FieldEdit): bool
 
 /** Returns the dots (change ids) of an edit. */
 export function dotsOfEdit({ writer, before, after }: FieldEdit): CausalContext {
-  const [from, to] = [highestOf(before.seen, writer) + 1, highestOf(after.seen, writer)]
+  const from = highestOf(before.seen, writer) + 1
+  const to = highestOf(after.seen, writer)
   return rangeContext(writer, Math.min(from, to), to)
 }
 

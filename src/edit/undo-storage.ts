@@ -34,7 +34,7 @@ interface Saving {
   /** The storage in use; undefined while there is none. */
   records?: UndoRecords | undefined
   /** Keys that the next write deletes. */
-  readonly garbage: string[][]
+  readonly stale: string[][]
 }
 
 type Changes = Map<string, Uint8Array | undefined>
@@ -47,11 +47,11 @@ export function saveUndo(recorder: Recorder): void {
 
 function startSaving(recorder: Recorder): () => void {
   const { context, tracks } = recorder
-  const saving: Saving = { recorder, stored: new Map(), garbage: [] }
+  const saving: Saving = { recorder, stored: new Map(), stale: [] }
   let hasStorage = false
   let found: ReturnType<typeof keysIn> = []
   const keysOf = (isWanted: (field: string) => boolean): string[] =>
-    found.filter(({ name }) => isWanted(name)).map(({ key }) => key)
+    found.filter(each => isWanted(each.name)).map(each => each.key)
 
   function save(): void {
     const records = context.currentNode().disk.undo
@@ -63,8 +63,8 @@ function startSaving(recorder: Recorder): () => void {
       saving.stored.clear()
       found = keysIn(saving.records)
       numberAfter(recorder, found.at(-1)?.number ?? 0)
-      const names = shownFields(context.plan.local).map(({ name }) => name)
-      saving.garbage.push(keysOf(name => !names.includes(name) || isHidden(context, name)))
+      const names = shownFields(context.plan.local).map(field => field.name)
+      saving.stale.push(keysOf(name => !names.includes(name) || isHidden(context, name)))
     }
     for (const track of tracks.values()) {
       const isNew = !saving.stored.has(track)
@@ -74,7 +74,7 @@ function startSaving(recorder: Recorder): () => void {
           track,
           keysOf(name => name === track.place.name),
         )
-      const isOutdated = hasSomeRows(context, track) && !saving.stored.get(track)?.journal.isOfRows
+      const isOutdated = hasSomeRows(context, track) && !saving.stored.get(track)?.journal.isPartial
       if (isOutdated) keepRows(context, track)
       if (isOutdated || (isNew && saving.records !== context.undoRecords)) restart(saving, track)
       if (isHidden(context, track.place.name)) for (const step of allSteps(track.stack)) step.edits.delete(track)
@@ -82,10 +82,10 @@ function startSaving(recorder: Recorder): () => void {
     soon(() => context.watchers.notify())
     if (records !== saving.records) {
       saving.records = records
-      saving.garbage.push(keysIn(records).map(({ key }) => key))
+      saving.stale.push(keysIn(records).map(each => each.key))
       for (const track of tracks.values()) restart(saving, track)
     }
-    if (records === undefined) return
+    if (!records) return
     records.collect = (changes, token) => {
       if (records === context.currentNode().disk.undo) collect(saving, changes, token)
     }
@@ -96,8 +96,8 @@ function startSaving(recorder: Recorder): () => void {
   return save
 }
 
-function allSteps({ undo, redo }: Steps): Step[] {
-  return [...undo, ...redo]
+function allSteps(stack: Steps): Step[] {
+  return stack.undo.concat(stack.redo)
 }
 
 /** Returns true if the store may not read a field. Then no copy of it stays in a history. */
@@ -137,19 +137,19 @@ function numberAfter(recorder: Recorder, highest: number): void {
 }
 
 /** Starts an empty journal for a field, and deletes its previous one with the next write. */
-function restart({ recorder, stored, garbage }: Saving, track: Track, keys: string[] = []): Stored {
+function restart({ recorder, stored, stale }: Saving, track: Track, keys: string[] = []): Stored {
   const { context } = recorder
   const { of, at } = track.place
   // Records that were found may have been written while the store had the whole map.
   const journal = emptyJournal(context.plan[of], at, keys.length === 0 && hasSomeRows(context, track))
   const fresh: Stored = { journal, keys, room: slackBytes }
-  garbage.push(stored.get(track)?.keys ?? [])
+  stale.push(stored.get(track)?.keys ?? [])
   stored.set(track, fresh)
   return fresh
 }
 
 /** Counts the record that was just read or written. */
-function account(stored: Stored, { length }: Uint8Array): void {
+function account(stored: Stored, length: number): void {
   stored.room += stored.journal.length === 1 ? length : -length - overheadBytes
 }
 
@@ -161,7 +161,7 @@ function load(saving: Saving, track: Track, keys: string[]): void {
     for (const key of keys) {
       const bytes = context.undoRecords?.found.records.get(key) ?? new Uint8Array()
       readRecord(stored.journal, bytes, schemasOf(context.state()))
-      account(stored, bytes)
+      account(stored, bytes.length)
     }
   } catch {
     // The data does not depend on a history, so an unreadable one is dropped.
@@ -191,7 +191,7 @@ function collect(saving: Saving, changes: Changes, token: number): void {
       restart(saving, track)
       saving.recorder.context.onError(error)
     }
-  for (const key of saving.garbage.splice(0).flat()) changes.set(key, undefined)
+  for (const key of saving.stale.splice(0).flat()) changes.set(key, undefined)
   for (const [key, bytes] of added) changes.set(key, bytes)
 }
 
@@ -208,10 +208,10 @@ function isSaved(context: StoreContext, { place }: Track, { changed }: Update, t
   const last = changed.at(-1)?.[1].edits.at(-1)
   const state = context.state()
   const { follower, disk: outboxDisk } = state.outbox[place.of]
-  const disk = follower === undefined ? state[place.of].disk : outboxDisk
+  const disk = follower ? outboxDisk : state[place.of].disk
   const { id, seen } = shownOf(state, place.of)
-  const saved = disk.writing !== undefined && disk.writing.token <= token ? disk.writing.seen : (disk.saved ?? seen)
-  if (last !== undefined) return hasEdit(saved, last) || !hasEdit(seen, last)
+  const saved = disk.writing && disk.writing.token <= token ? disk.writing.seen : (disk.saved ?? seen)
+  if (last) return hasEdit(saved, last) || !hasEdit(seen, last)
   // A step may have been removed by an undo that is not saved yet.
   return highestOf(saved, id) >= highestOf(seen, id)
 }
@@ -222,7 +222,7 @@ function append(saving: Saving, track: Track, known: Stored, update: Update, cha
   if (isEmpty) return
   const bytes = writeRecord(stored.journal, stored === known ? update : updateFor(stored.journal, track))
   const key = `undo/${++saving.recorder.count}/${track.place.name}`
-  account(stored, bytes)
+  account(stored, bytes.length)
   stored.keys.push(key)
   changes.set(key, bytes)
 }

@@ -5,6 +5,7 @@
  * Load this file lazily: it imports the undo code of all types.
  */
 
+import { hashOfState } from '../codec/hash-writer'
 import { type CarriedField, compareFields, hiddenIn } from '../types/carried'
 import type { AnyCrdt, Restored } from '../types/contract'
 import { facetsOf } from '../types/facets'

@@ -27,7 +27,8 @@ export function caretOverlay(
   let frame = 0
 
   function rectangles(from: number, to: number): DOMRect[] {
-    const [start, end] = [pointAt(from), pointAt(to)]
+    const start = pointAt(from)
+    const end = pointAt(to)
     if (!start || !end) return []
     const range = document.createRange()
     range.setStart(...start)
@@ -48,8 +49,10 @@ export function caretOverlay(
     const visible = root.getBoundingClientRect()
     const drawn = document.createDocumentFragment()
     const place = (element: HTMLElement, box: DOMRect, style = ''): void => {
-      const [left, top] = [Math.max(box.left, visible.left), Math.max(box.top, visible.top)]
-      const [width, height] = [Math.min(box.right, visible.right) - left, Math.min(box.bottom, visible.bottom) - top]
+      const left = Math.max(box.left, visible.left)
+      const top = Math.max(box.top, visible.top)
+      const width = Math.min(box.right, visible.right) - left
+      const height = Math.min(box.bottom, visible.bottom) - top
       if (width < 0 || height <= 0) return
       element.style.cssText +=
         `;position:absolute;left:${left - origin.left}px;top:${top - origin.top}px;width:${width}px;` +

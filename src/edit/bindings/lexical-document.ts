@@ -59,7 +59,8 @@ export function $patch(
   older: LexicalNode[],
   newer: LexicalNode[],
 ): void {
-  const [a, b] = [older.map($describe), newer.map($describe)]
+  const a = older.map($describe)
+  const b = newer.map($describe)
   const result = [...newer]
   const $keep = (from: number, to: number): void => {
     const [{ node, text }, wanted] = [a[from], b[to]] as [Described, Described]
@@ -67,7 +68,8 @@ export function $patch(
     else if ($isTextNode(node) && text !== wanted.text) node.setTextContent(wanted.text)
     result[to] = node
   }
-  let [i, j] = [0, 0]
+  let i = 0
+  let j = 0
   for (const [from, to] of [
     ...commonItems(a, b, (x, y) => x.kind === y.kind && x.text === y.text),
     [a.length, b.length] as const,
@@ -289,7 +291,8 @@ export function lexicalDocument(tag: string): LexicalDocument {
 
   /** Returns the lines between the unchanged top-level nodes at both ends. */
   function $dirtyRange({ dirtyLeaves, dirtyElements }: UpdateListenerPayload): LineRange {
-    let [from, to] = [0, shown.length]
+    let from = 0
+    let to = shown.length
     // `setEditorState` marks only the root.
     if (dirtyLeaves.size + dirtyElements.size === 1) return [from, to]
     const keys = $getRoot().getChildrenKeys()

@@ -109,7 +109,8 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
   }
 
   function $addTree(trees: Tree<Content>[], node: LexicalNode, top: string): void {
-    const [type, shape] = [$typeOf(node), $shapeOf(node)]
+    const type = $typeOf(node)
+    const shape = $shapeOf(node)
     const nodes = $isElementNode(node) ? node.getChildren() : []
     const isContainer = nodes.some($isBlock) || type === 'tablecell'
     const last = trees.at(-1)

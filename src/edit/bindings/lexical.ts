@@ -203,7 +203,8 @@ export function bindLexical(
 
   /** The browser reports a moved caret late. A remote change before that would move it back. */
   function readMovedCaret(): void {
-    const [before, now] = [Object.values(knownRange ?? {}), domRange()]
+    const before = Object.values(knownRange ?? {})
+    const now = domRange()
     if (!now || Object.values(now).every((part, i) => part === before[i])) return
     knownRange = now
     editor.update(() => {

@@ -29,7 +29,8 @@ const collapsedEdits = 1000
 
 /** Returns the lines and columns of two offsets. */
 function rangeOf(model: monaco.ITextModel, from: number, to: number): IRange {
-  const [start, end] = [model.getPositionAt(from), model.getPositionAt(to)]
+  const start = model.getPositionAt(from)
+  const end = model.getPositionAt(to)
   return {
     startLineNumber: start.lineNumber,
     startColumn: start.column,
@@ -122,7 +123,9 @@ function caretPainter(
 
   function add(caret: ShownCaret): CaretWidget {
     const document = editor.getContainerDomNode().ownerDocument
-    const [node, style, key] = [document.createElement('div'), document.createElement('style'), keyOf(caret)]
+    const node = document.createElement('div')
+    const style = document.createElement('style')
+    const key = keyOf(caret)
     // A decoration has no style of its own, only a class.
     style.textContent = `.${classOf(caret)}{background:${selectionColor(caret)}}`
     // The zero-width space gives the caret a line.
@@ -200,7 +203,8 @@ export function bindMonaco(handle: TextHandle, editor: monaco.ICodeEditor, optio
     const range = editor.getSelection()
     // Monaco may report a selection before the edit that caused it.
     if (!range || !isShown() || !text.isReported()) return
-    const [anchor, head] = [model.getOffsetAt(range.getSelectionStart()), model.getOffsetAt(range.getPosition())]
+    const anchor = model.getOffsetAt(range.getSelectionStart())
+    const head = model.getOffsetAt(range.getPosition())
     core.select({ anchor, head }, editor.hasTextFocus())
   }
 

@@ -56,7 +56,7 @@ export function built(
       return !!wrapper
     }
     const enter = (node: Node, children: readonly Tree[]): void => {
-      const inner = (schema.nameOf(node.type) === 'table' ? squared(children) : children).toReversed()
+      const inner = (schema.shapeOf(node).type === 'table' ? squared(children) : children).toReversed()
       add(node.copy(Fragment.from(fill(inner, node.type, node.type.contentMatch, true)[0])))
       putBack(inner.reverse())
     }

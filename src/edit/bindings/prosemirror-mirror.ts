@@ -46,7 +46,8 @@ export function mirror(schema: Translator, content: Changes): Mirror {
   let hasTail = false
 
   const isBorder = (i: number): boolean => {
-    const [line, { node, block }] = [lines[i] as Line, shown[i] as ShownLine]
+    const line = lines[i] as Line
+    const { node, block } = shown[i] as ShownLine
     return (
       !line.isFiller &&
       !line.block.parents &&
@@ -63,7 +64,8 @@ export function mirror(schema: Translator, content: Changes): Mirror {
     let [from, to] = lines.length === shown.length ? [first, last] : [0, shown.length]
     while (from > 0 && !isBorder(from - 1)) from--
     while (to < shown.length && !isBorder(to)) to++
-    const [before, after] = [shown[from - 1], shown[to]]
+    const before = shown[from - 1]
+    const after = shown[to]
     return [from, to, before ? endOf(before) + 1 : 0, after ? after.at - 1 : doc.content.size]
   }
 
@@ -102,14 +104,11 @@ export function mirror(schema: Translator, content: Changes): Mirror {
     const now = shownLines(schema, result.nodes, start)
     const finder = (all: ShownLine[], own: Line[]) => (position: number) => all[0] && own[lineAround(all, position)[0]]
     const moved = rewrapped(shown.slice(from, to), now)
+    const current = doc.content.cut(start, end)
     let isPatched = false
     try {
-      if (!moved || !rewrap(tr, start, doc.content.cut(start, end), wanted, ...moved))
-        patchBlocks(
-          tr,
-          [doc.content.cut(start, end), start, finder(shown, lines)],
-          [wanted, start, finder(now, result.lines)],
-        )
+      if (!moved || !rewrap(tr, start, current, wanted, ...moved))
+        patchBlocks(tr, [current, start, finder(shown, lines)], [wanted, start, finder(now, result.lines)])
       isPatched = tr.doc.content.cut(start, end + growthOf(tr)).eq(wanted)
     } catch {
       // The single replacement below has no invalid intermediate states.
@@ -134,7 +133,8 @@ export function mirror(schema: Translator, content: Changes): Mirror {
       const slice = isWithin ? tr.doc.slice(line.at, endOf(line) + growth) : undefined
       const isInline =
         slice?.content.firstChild?.isInline && !unitsOf(slice.content).includes('\n') && !lines[from]?.isFiller
-      let [older, newer]: [Line[], ShownLine[]] = [[line], []]
+      let older: Line[] = [line]
+      let newer: ShownLine[]
       if (isInline) newer = [shownLine(schema, { ...line, content: slice.content }, line.block)]
       else {
         const range = widened(tr.before, from, lineAround(shown, end)[0] + 1)
@@ -154,7 +154,8 @@ export function mirror(schema: Translator, content: Changes): Mirror {
       return changes
     },
     keepTail(tr) {
-      const [{ doc }, growth] = [tr, growthOf(tr)]
+      const { doc } = tr
+      const growth = growthOf(tr)
       if (growth !== 2 && (growth || !lines.at(-1)?.isFiller)) return false
       const tail = readBlocks(doc, doc.content.size - 2, doc.content.size)
       hasTail = true
@@ -171,7 +172,8 @@ export function mirror(schema: Translator, content: Changes): Mirror {
       const isInline =
         changed.length === to - from &&
         changed.every((line, i) => {
-          const [old, view] = [lines[from + i] as Line, shown[from + i]]
+          const old = lines[from + i] as Line
+          const view = shown[from + i]
           if (line === old) return true
           // How a line shows may depend on whether it is empty.
           if (!view?.text || !line.text || old.isFiller || old.block !== line.block) return false
@@ -190,9 +192,14 @@ export function mirror(schema: Translator, content: Changes): Mirror {
       return tr
     },
     settle(state, isForeign) {
-      if (isForeign) [lines, shown, settled] = [withoutFillers(lines), [], [0, 0]]
+      if (isForeign) {
+        lines = withoutFillers(lines)
+        shown = []
+        settled = [0, 0]
+      }
       if (!settled) return undefined
-      const [from, to] = [settled[0], lines.length - settled[1]]
+      const from = settled[0]
+      const to = lines.length - settled[1]
       settled = undefined
       return redraw(state, from, to, lines.slice(from, to))
     },
@@ -219,7 +226,8 @@ export function mirror(schema: Translator, content: Changes): Mirror {
 function rewrapped(older: ShownLine[], newer: ShownLine[]): readonly [Range, Range] | undefined {
   const isMoved = ({ block }: ShownLine, i: number): boolean =>
     block.parents?.length !== newer[i]?.block.parents?.length
-  const [first, last] = [older.findIndex(isMoved), older.findLastIndex(isMoved)]
+  const first = older.findIndex(isMoved)
+  const last = older.findLastIndex(isMoved)
   const rangeIn = (lines: ShownLine[]): Range => {
     const line = lines[last] as ShownLine
     return [(lines[first] as ShownLine).at - 1, endOf(line) + Number(!line.node.isLeaf)]
@@ -234,7 +242,8 @@ export function growthOf(tr: Transaction): number {
 
 /** Returns the range of the old document that a transaction touched. A step of an unknown kind touches everything. */
 function changedRange({ steps, docs, before }: Transaction): readonly [number, number] {
-  let [start, rest] = [before.content.size, before.content.size]
+  let start = before.content.size
+  let rest = before.content.size
   steps.forEach((step, i) => {
     const { size } = (docs[i] as Node).content
     const {

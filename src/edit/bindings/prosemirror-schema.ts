@@ -21,7 +21,6 @@ export interface Translator {
   readonly knowsMark: (name: string) => boolean
   readonly canOverlap: (name: string) => boolean
   readonly isCode: (name: string) => boolean
-  readonly nameOf: (type: NodeType) => string
   readonly shapeOf: (node: Node) => Shape
   readonly spansOf: (content: Fragment) => Span[]
   /** Returns a node without content, or undefined if the schema has no such node. */
@@ -52,7 +51,8 @@ export function translator(
     renamed.get(name) ?? name.replace(/_(.)/g, (_, letter) => letter.toUpperCase())
   const byName = <T extends NodeType | MarkType>(types: Record<string, T>): Map<string, T> =>
     new Map(Object.values(types).map(type => [nameOf(type), type]))
-  const [nodes, marks] = [byName(schema.nodes), byName(schema.marks)]
+  const nodes = byName(schema.nodes)
+  const marks = byName(schema.marks)
   const attrNames = (type: NodeType | MarkType): [stored: string, own: string][] =>
     Object.keys(type.spec.attrs ?? {}).map(name => [renamed.get(`${nameOf(type)}.${name}`) ?? name, name])
   const made = new Map<string, Node | Mark | undefined>()
@@ -114,7 +114,8 @@ export function translator(
   function valuesOf(set: readonly Mark[]): Values {
     const values: Record<string, Json> = {}
     for (const mark of set) {
-      const [name, attrs] = [nameOf(mark.type), attrsOf(mark)]
+      const name = nameOf(mark.type)
+      const attrs = attrsOf(mark)
       const keys = Object.keys(attrs).join()
       const value = (name === 'link' && keys === 'href' && attrs.href) || !keys || attrs
       values[name] = Object.hasOwn(values, name) ? asSet([values[name] as Json, value].flat()) : value
@@ -163,7 +164,8 @@ export function translator(
   function inlineOf(spans: readonly Span[], parent: NodeType): Fragment {
     return Fragment.from(
       spans.flatMap(({ text, marks: values }) => {
-        const [set, shape] = [marksOf(values, parent), readShape(values.embed)]
+        const set = marksOf(values, parent)
+        const shape = readShape(values.embed)
         const node = shape && nodeOf(shape, parent)
         if (node?.isInline && parent.contentMatch.matchType(node.type))
           return Array.from(text, unit => (unit === objectUnit ? node.mark(set) : schema.text(unit, set)))
@@ -179,7 +181,6 @@ export function translator(
     knowsMark: name => name === 'block' || name === 'embed' || marks.has(name) || !!report('mark', name),
     canOverlap: name => marks.get(name)?.excludes(marks.get(name) as MarkType) === false,
     isCode: name => nodes.get(name)?.whitespace === 'pre',
-    nameOf,
     shapeOf,
     spansOf,
     nodeOf,

@@ -24,13 +24,16 @@ export function replace(tr: Transform, from: number, to: number, content: Fragme
 export function patchInline(tr: Transform, at: number, older: Fragment, newer: Fragment): void {
   if ([older, newer].some(({ content }) => content.some(node => node.childCount)))
     return void patchRange(tr, at, older, newer)
-  let [oldEnd, newEnd] = [older.size, newer.size]
+  let oldEnd = older.size
+  let newEnd = newer.size
   for (const [from, to, length] of commonText(unitsOf(older), unitsOf(newer)).reverse()) {
     replace(tr, at + from + length, at + oldEnd, newer.cut(to + length, newEnd))
-    const [was, now] = [older.cut(from, from + length), newer.cut(to, to + length)]
+    const was = older.cut(from, from + length)
+    const now = newer.cut(to, to + length)
     if (!was.eq(now))
       now.forEach((node, offset) => {
-        const [start, end] = [at + from + offset, at + from + offset + node.nodeSize]
+        const start = at + from + offset
+        const end = at + from + offset + node.nodeSize
         for (const old of was.cut(offset, offset + node.nodeSize).content) {
           if (old.sameMarkup(node)) continue
           if (old.type !== node.type) replace(tr, start, end, Fragment.from(node))
@@ -52,7 +55,8 @@ function patchAttrs(tr: Transform, at: number, older: Node, newer: Node): void {
 
 /** Replaces what lies between the first and the last difference. For a split or a join, that is only the boundary. */
 function patchRange(tr: Transform, at: number, older: Fragment, newer: Fragment): void {
-  const [start, end] = [older.findDiffStart(newer), older.findDiffEnd(newer)]
+  const start = older.findDiffStart(newer)
+  const end = older.findDiffEnd(newer)
   if (start === null || !end) return
   const overlap = Math.max(start - Math.min(end.a, end.b), 0)
   const step = new ReplaceStep(at + start, at + end.a + overlap, tr.doc.copy(newer).slice(start, end.b + overlap))
@@ -71,7 +75,8 @@ function stepTo(tr: Transform, step: Step, at: number, content: Fragment): boole
 
 /** Wraps, lifts or indents blocks without replacing them. Returns false if the change is of another kind. */
 export function rewrap(tr: Transform, at: number, older: Fragment, newer: Fragment, was: Range, now: Range): boolean {
-  const [start, end] = [older.findDiffStart(newer), older.findDiffEnd(newer)]
+  const start = older.findDiffStart(newer)
+  const end = older.findDiffEnd(newer)
   if (start === null || !end) return true
   const from = Math.min(start, was[0] - at, now[0] - at)
   const rest = Math.min(older.size - end.a, older.size - was[1] + at, newer.size - now[1] + at)
@@ -111,11 +116,13 @@ export function patchBlocks(tr: Transform, older: Side, newer: Side): void {
     if (now.isTextblock) patchInline(tr, at + 1, was.content, now.content)
     else patchBlocks(tr, [was.content, at + 1, older[2]], [now.content, newAt + 1, newer[2]])
   }
-  const [a, b] = [children(older), children(newer)]
+  const a = children(older)
+  const b = children(newer)
   const fragment = (list: readonly Child[]): Fragment => Fragment.from(list.map(child => child.node))
   let end = older[1] + older[0].size
   for (const [i, j] of [...commonItems(a, b, (x, y) => x.line === y.line).reverse(), [-1, -1] as const]) {
-    const [gone, added] = [a.splice(i + 1), b.splice(j + 1)]
+    const gone = a.splice(i + 1)
+    const added = b.splice(j + 1)
     if (gone.length !== added.length) patchRange(tr, gone[0]?.at ?? end, fragment(gone), fragment(added))
     else while (gone.length > 0) patch(gone.pop() as Child, added.pop() as Child)
     if (i < 0) return

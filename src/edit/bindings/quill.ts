@@ -73,7 +73,8 @@ export function bindQuill(handle: TextHandle, quill: Quill, options: EditorOptio
     if (!range) return undefined
     const { anchorNode, anchorOffset } = getSelection() as Selection
     const isForward = anchorNode === found.native.startContainer && anchorOffset === found.native.startOffset
-    const [start, end] = [range.index, range.index + range.length]
+    const start = range.index
+    const end = range.index + range.length
     return isForward ? { anchor: start, head: end } : { anchor: end, head: start }
   }
 

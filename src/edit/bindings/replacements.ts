@@ -39,7 +39,8 @@ export function toReplacements(changes: Changes): readonly Replacement[] {
 export function replacementsBetween(before: string, after: string, start = 0): readonly Replacement[] {
   return textReplacements(before, after).flatMap(({ at, removed, from, to }) => {
     const insert = after.slice(from, to)
-    const [old, lines] = [before.slice(at, at + removed).split('\n'), insert.split('\n')]
+    const old = before.slice(at, at + removed).split('\n')
+    const lines = insert.split('\n')
     let end = start + at
     if (old.length === 1 || old.length !== lines.length) return { from: end, to: end + removed, insert }
     // The comparison gives up on a passage with many edits. After "replace all" or indenting, its lines still pair up.

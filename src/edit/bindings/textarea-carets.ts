@@ -46,7 +46,8 @@ export function caretMirror(element: HTMLTextAreaElement | HTMLInputElement, ren
     // The zero-width space gives a caret on an empty last line its height.
     copy.replaceChildren(...pieces(document, element.value, carets, renderCaret), '\u200b')
     element.after(frame)
-    const [box, origin] = [element.getBoundingClientRect(), frame.getBoundingClientRect()]
+    const box = element.getBoundingClientRect()
+    const origin = frame.getBoundingClientRect()
     frame.style.translate = `${box.x + clientLeft - origin.x}px ${box.y + clientTop - origin.y}px`
   }
 

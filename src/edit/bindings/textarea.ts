@@ -58,7 +58,9 @@ export function bindTextarea(
   }
 
   function report(): void {
-    const [before, start, end] = [value, element.selectionStart as number, element.selectionEnd as number]
+    const before = value
+    const start = element.selectionStart as number
+    const end = element.selectionEnd as number
     value = element.value
     if (value !== before) core.edit(replacement(before, value, lastStart, end))
     lastStart = start
