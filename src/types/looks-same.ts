@@ -4,17 +4,18 @@ import type { AnyCrdt } from './contract'
 /** Compares two views, without recursion: a tree can be very deep. */
 export function looksSame(before: unknown, after: unknown): boolean {
   const pairs = [[before, after]] as { readonly size?: number }[][]
-  // A migration can make views such as dates, which differ only in their primitive value.
+  // Dates differ only in their primitive value. The nested entries keep an object apart from bytes and sets.
   const parts = (view: object) =>
     Symbol.iterator in view
       ? [...(view as [])]
-      : [typeof view.valueOf === 'function' && view.valueOf() !== view && view.valueOf(), ...Object.entries(view)]
+      : [typeof view.valueOf === 'function' && view.valueOf() !== view && view.valueOf(), Object.entries(view)]
   for (const [a, b] of pairs) {
     if (a === b) continue
     if (!a || !b || typeof a !== 'object' || typeof b !== 'object') return false
     if (typeof a.size === 'number' && a.size !== b.size) return false
-    if (Array.isArray(a) && a.length !== (b as []).length) return false
-    const [left, right] = [parts(a), parts(b)]
+    if ((Array.isArray(a) && a.length) !== (Array.isArray(b) && b.length)) return false
+    const left = parts(a)
+    const right = parts(b)
     if (left.length !== right.length) return false
     for (let i = 0; i < left.length; i++) if (left[i] !== right[i]) pairs.push([left[i], right[i]] as object[])
   }
