@@ -1,7 +1,8 @@
 // Undo skips steps without a visible effect. Values of different kinds are never the same, whatever they contain.
 
-import { change, lwwRegister, record, replica, type Storable, undo, undoHistory, view } from 'meldkit'
+import { change, lwwRegister, record, replica, undo, undoHistory, view } from 'meldkit'
 import { expect, test } from 'vitest'
+import type { Storable } from '../../src/codec/value'
 
 const Register = lwwRegister<Storable>('initial')
 const values: Storable[] = [
