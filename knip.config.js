@@ -29,7 +29,7 @@ export default {
     'bench/*.bench.ts',
     'bench/engines/main.ts',
     'scripts/*.mjs',
-'scripts/check/*.mjs',
+    'scripts/check/*.mjs',
     'scripts/runtimes/*.mjs',
     'scripts/servers/{main,one-of-each}.ts',
     'scripts/site/search-box.js',

@@ -13,7 +13,10 @@ const filesIn = report => (existsSync(report) ? JSON.parse(readFileSync(report, 
 
 /** Returns the titles of flaky tests, which the minimal reporter does not show. */
 export const readRetried = report =>
- filesIn(report).flatMap(file => file.assertionResults).filter(test => test.status === 'passed' && test.failureMessages.length > 0).map(test => test.fullName)
+  filesIn(report)
+    .flatMap(file => file.assertionResults)
+    .filter(test => test.status === 'passed' && test.failureMessages.length > 0)
+    .map(test => test.fullName)
 
 /** A test in several reports counts once. A missing report, or a file that fails outside its tests, is one failure. */
 export function readCounts(reports) {

@@ -172,8 +172,7 @@ const store = [
     summary: 'Serve many documents, authorize clients, and collect metrics.',
     guide: 'docs/rooms.md',
     first: ['rooms', 'RoomServerOptions', 'ManagedRoomServer'],
-    pattern:
-      /^meldkit\/(rooms|telemetry) |src\/store\/(access|observer|connections)|\/(content-rules|change-filter)/,
+    pattern: /^meldkit\/(rooms|telemetry) |src\/store\/(access|observer|connections)|\/(content-rules|change-filter)/,
     subtopics: { Rooms: /^meldkit\/rooms /, Telemetry: /telemetry|observer/, 'Tokens and permissions': /./ },
   },
   {

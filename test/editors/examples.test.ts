@@ -1,4 +1,4 @@
-// Each page of `npm run notes` runs, syncs and shows carets. `npm test -- --editors examples -- -t quill` runs one.
+// Each page of `npm run notes` runs, syncs and shows carets. `npm test -- --editors examples -t quill` runs one.
 
 import { expect, test } from 'vitest'
 import { editors } from '../../examples/editors/notes/server'
