@@ -305,6 +305,28 @@ describe('a shell', () => {
     return { clock, onError, step, shell, sendEvents }
   }
 
+  test('fires a timer with its detail, unless it was cancelled', () => {
+    const { step, sendEvents, clock } = started()
+    const timers = ['a', 'b'].map(timer => ({ kind: 'timer', timer, afterMs: 9, detail: 7 }))
+    step.mockReturnValueOnce({ effects: [...timers, { kind: 'cancel', timer: 'a' }] })
+    sendEvents()
+    step.mockClear()
+    clock.forward(9)
+    expect(step.mock.calls).toEqual([
+      [undefined, { kind: 'timer', timer: 'b', detail: 7, wallMs: 1_000_009, monotonicMs: 9, random: 0 }],
+    ])
+  })
+
+  test('returns only the reply to a synchronous request, and skips events that decode to nothing', () => {
+    const { step, shell, clock, onError } = started()
+    const reply = (operation: string) => ({ kind: 'reply', operation, outcome: ok(operation) })
+    step.mockReturnValueOnce({ effects: [reply('ann/1'), reply('local/1')] })
+    expect(shell.request({ kind: 'flush' })).toEqual(ok('local/1'))
+    shell.inbound.push(() => undefined)
+    clock.forward(0)
+    expect([step.mock.calls.length, onError.mock.calls]).toEqual([1, []])
+  })
+
   test('reports each step that throws, and continues', () => {
     const { step, sendEvents, onError } = started()
     step.mockImplementation(() => {
