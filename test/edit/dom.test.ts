@@ -165,3 +165,45 @@ test('the mirror of a textarea has its text up to the line of the last caret', (
   fire(element, 'scroll')
   expect([paint(), frame.isConnected]).toEqual([0, false])
 })
+
+test.each([
+  ['left of', 9, 10, 0],
+  ['at the left edge of', 10, 10, 1],
+  ['at the right edge of', 20, 10, 1],
+  ['right of', 21, 10, 0],
+  ['above', 15, 5, 0],
+  ['partly above', 15, 6, 1],
+  ['below', 15, 20, 0],
+])('a caret %s the editor, at %i and %i, is drawn %i times', (_, x, y, count) => {
+  const [paint, root] = [manualFrames(), mounted('div')]
+  root.getBoundingClientRect = () => new DOMRect(10, 10, 10, 10)
+  const layout = vi.spyOn(Range.prototype, 'getClientRects').mockReturnValue([new DOMRect(x, y, 0, 5)] as never)
+  onTestFinished(() => layout.mockRestore())
+  const overlay = caretOverlay(root, () => [root, 0], undefined)
+  overlay.draw([bob(0, 0)])
+  paint()
+  expect(root.nextElementSibling?.children).toHaveLength(count)
+  overlay.destroy()
+  fire(root, 'scroll')
+  expect(paint()).toBe(0)
+})
+
+test('the overlay and the mirror observe sizes until they are removed', () => {
+  const [paint, element, observed] = [manualFrames(), mounted('textarea'), new Set<unknown>()]
+  vi.stubGlobal(
+    'ResizeObserver',
+    class {
+      observe = (target: unknown) => observed.add(target)
+      disconnect = () => observed.clear()
+    },
+  )
+  const overlay = () => caretOverlay(element, () => undefined, undefined)
+  for (const start of [overlay, () => caretMirror(element)]) {
+    const layer = start()
+    expect(observed.has(element)).toBe(true)
+    layer.draw([bob(0, 0)])
+    if ('remove' in layer) layer.remove()
+    else layer.destroy()
+    expect([observed.size, paint()]).toEqual([0, 0])
+  }
+})

@@ -5,6 +5,9 @@ import type { EditorOptions, TextHandle } from 'meldkit/edit'
 import { bindQuill } from 'meldkit/editor/quill'
 import Quill, { type Op, type QuillOptions } from 'quill'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { quillFormats } from '../../src/edit/bindings/quill-formats'
+import { type Block, paragraph, type Values } from '../../src/edit/blocks'
+import { lineOf } from '../../src/edit/blocks-lines'
 import { endIn, foreign, type Spans } from '../editors/support/documents'
 import { embed, end, mounted, sharedNote, storeWith, tick } from './dom-support'
 
@@ -172,4 +175,42 @@ test('binds once, and leaves the editor as the application set it', async () => 
   quill.insertText(0, 'x')
   quill.history.undo()
   expect([note.value, quill.getText()]).toEqual(['tea', 'tea\n'])
+})
+
+const formats = () => quillFormats(new Quill(mounted('div')))
+
+test.each<[string, Block, Values]>([
+  ['an unknown level', { type: 'heading', attrs: { level: 7 } }, { header: 1 }],
+  ['a language', { type: 'codeBlock', attrs: { language: 'js' } }, { 'code-block': 'js' }],
+  ['a malformed language', { type: 'codeBlock', attrs: { language: 1 } }, { 'code-block': 'plain' }],
+  ['malformed attributes', { ...paragraph, attrs: { indent: '2', textAlign: 'up', color: 'red' } }, {}],
+  ['a type that Quill reserves', { type: 'header' }, {}],
+  ['text in a rule', { type: 'horizontalRule' }, {}],
+  [
+    'ten levels of lists',
+    { ...paragraph, parents: Array(10).fill({ type: 'bulletList' }) },
+    { list: 'bullet', indent: 8 },
+  ],
+])('a line with %s gets only valid formats', (_, block, attributes) => {
+  expect(
+    formats()
+      .opsOf(lineOf([{ text: 'a', marks: {} }], block), '')
+      .at(-1),
+  ).toEqual({ insert: '\n', attributes })
+})
+
+test.each<[Values, Values]>([
+  [{ link: { href: '/a' } }, { link: '/a' }],
+  [{ link: { href: 1 }, bold: false, size: 'odd', header: 1, inline: true }, {}],
+  [{ embed: { type: 'poll' }, bold: true }, { bold: true }],
+])('text with the marks %j has the formats %j', (marks, attributes) => {
+  expect(formats().opsOf(lineOf([{ text: 'a', marks }], paragraph), '')[0]).toEqual({ insert: 'a', attributes })
+})
+
+test.each<[Values, unknown]>([
+  [{ 'code-block': true }, { type: 'codeBlock' }],
+  [{ 'code-block': 'js' }, { type: 'codeBlock', attrs: { language: 'js' } }],
+  [{ list: 'bullet', indent: 1 }, endIn('bulletList listItem bulletList listItem', 3)[1].block],
+])('a first line with the formats %j is read as a block', (attributes, block) => {
+  expect(formats().read(line(attributes)).block).toEqual(block)
 })
