@@ -132,6 +132,38 @@ describe('a client', () => {
     expect([kim.cancel(2), kim.cancel(1), kim.timers.size]).toEqual(['failed', 'unknown', 0])
   })
 
+  test('cancels the timer of a cancelled read, and withdraws only a write', () => {
+    const [reader, writer] = [nodeOf('kim', 'a'), writing()]
+    reader.request(read)
+    expect([reader, writer].map(kim => [kim.cancel(), sent(kim).kind, kim.timers.size])).toEqual([
+      ['failed', 'rows ask', 0],
+      ['unknown', 'refusal', 0],
+    ])
+  })
+
+  test('ignores the heartbeat and the refusal of a member that it has left', () => {
+    const kim = writing('ab')
+    expect(kim.wait(1300)).toEqual(['1200 write > b'])
+    const timers = new Map(kim.timers)
+    expect(['queued', 'refusal'].flatMap(kind => kim.respond('a', { kind }))).toEqual([])
+    expect(kim.timers).toEqual(timers)
+    expect(kim.respond('b', { kind: 'refusal' })).toEqual(['failed'])
+  })
+
+  test('resumes a write from the start of the history', () => {
+    const kim = nodeOf('kim', 'a')
+    expect([kim.request(sell, 1, true), kim.respond('a', answer(rows))]).toEqual([['write > a'], ['write > a']])
+    expect(sent(kim).write?.since).toBe(0)
+  })
+
+  test('sends the whole field with its layout to a member that takes no patch', () => {
+    const kim = writing()
+    expect(Object.keys(sent(kim).write!.entries)).toEqual(['n'])
+    kim.respond('a', answer({ ...whole, canPatch: false }))
+    expect(sent(kim).uses).toMatchObject([{ keys: undefined, layout: 0 }])
+    expect(Object.keys(sent(kim).write!.entries)).toEqual(['n', '\u0001type n'])
+  })
+
   test('gives up after 100 conflicts', () => {
     const kim = writing('a', { change: (data: RegisterValue) => ({ data, result: null }) })
     let conflicts = 0
@@ -326,6 +358,52 @@ describe('a member', () => {
         expect(fetch(a, name)).toEqual([...denial, 'failed > eve'])
         expect(a.lastTo('eve')).toMatchObject({ verdict: { reason: expect.stringContaining(cause) } })
       }
+    })
+
+    test('confirms the subscription of a restricted client, and is silent after its end', () => {
+      const a = serving()
+      a.connect('eve', { readers })
+      expect(a.receive('eve', watch)).toEqual(['changed > eve'])
+      fetch(a)
+      expect([a.receive('eve', { ...watch, kind: 'unwatch' }), buy(a, 'eve', 'A1')]).toEqual([[], ['done > eve']])
+    })
+
+    test.each([
+      ['b', true, true, ['accept > b', 'accept > c']],
+      ['b', true, false, []],
+      ['b', false, true, []],
+      ['ann', true, true, []],
+    ])('after a notice of %s (a client watches: %s, has read: %s) sends %j', (from, isWatching, hasRead, expected) => {
+      const a = serving('abc')
+      a.connect('eve', { readers })
+      if (isWatching) a.receive('eve', watch)
+      if (hasRead) {
+        fetch(a)
+        for (const answer of [promised, accepted]) a.respond('b', answer)
+      }
+      expect(a.receive(from, { ...watch, kind: 'changed' })).toEqual(expected)
+    })
+
+    test('notifies the watchers of filters when a member leaves, but not when a client does', () => {
+      const a = serving('abc')
+      a.receive('eve', { to: 'strong rows', kind: 'watch', names: [rowA.id] })
+      expect(['ann', 'b'].map(a.disconnect)).toEqual([[], ['changed > eve']])
+    })
+
+    test.each([
+      ['eve', 'eve:1', ['secret'], ['secret']],
+      ['eve', 'ann:1', ['secret'], { digest: [0, 0] }],
+      ['eve', 'ann:1', [], []],
+      ['eve', 'ann:1', null, null],
+      ['bob', 'ann:1', ['secret'], ['secret']],
+    ])('answers %s, who repeats an operation of %s with the result %j, with %j', (from, writer, result, expected) => {
+      const a = serving()
+      a.connect('eve', { readers })
+      const write = { entries: {}, result, since: 0, turnMs: 0 }
+      const more = { name: requestName(writer), uses: [], write }
+      buy(a, 'ann', '', { more })
+      buy(a, from, '', { more: { ...more, write: { ...write, result: ['secret'] } } })
+      expect(a.lastTo(from)).toHaveProperty('verdict.result', expected)
     })
 
     test('applies no write of a client that has left', () => {

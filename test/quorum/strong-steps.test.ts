@@ -445,6 +445,16 @@ describe('the queue of clients', () => {
       expect(reads(contended({ name: requestName('own') }), 'bob')).toEqual(accepts)
     })
 
+    test('leaves no retry behind when it yields', () => {
+      const a = contended()
+      reads(a, 'bob')
+      a.wait(150)
+      expect(a.state().strong.running).toEqual([])
+      expect([...a.timers.keys()].filter(timer => timer.includes('run'))).toEqual([])
+      expect(a.state().strong.hints.get('n')).toEqual({ counter: 9 })
+      expect(a.respond('b', refused(9))).toEqual([])
+    })
+
     test('takes over from a member that never pauses, and yields again after a conflict', () => {
       const a = contended()
       reads(a, 'bob')
