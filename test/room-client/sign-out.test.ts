@@ -3,6 +3,7 @@
 import { roomClient } from 'meldkit/rooms/client'
 import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
 import { expect, test, vi } from 'vitest'
+import { transact } from '../../src/rooms/client/room-list'
 import { pause, socketTo } from '../rooms/support'
 import { slow } from '../support/depth'
 import { type Browser, newBrowser, type Tab } from './browser'
@@ -79,6 +80,23 @@ test('it fails for the changes of a tab that has just crashed, unless they are d
   expect(await one.client.signOut({ discard: true })).toMatchObject(ok)
   expect(one.client.status()).toMatchObject({ isSignedOut: true, unsent: [] })
   await isEmpty(browser)
+})
+
+test.each([
+  [{ count: 1, isOpen: false }, unsent],
+  [{ count: 1, isOpen: true }, unsent],
+  [
+    { count: 0, isOpen: true, clearedFor: 'an earlier attempt' },
+    { reason: expect.stringContaining('events/rock may') },
+  ],
+  [{ count: 0, isOpen: false }, ok],
+])('it checks a room that is stored as %j, although no tab has announced it', async (listed, outcome) => {
+  const browser = newBrowser((await serve()).url)
+  const { client } = browser.tab()
+  await eventually(() => client.status().isReady).toBe(true)
+  await transact(browser.disk('rooms:ann'), records => records.set('events:rock', listed))
+  expect(await client.signOut()).toMatchObject(outcome)
+  expect(client.status().isSignedOut).toBe(outcome === ok)
 })
 
 test('it can discard the data when the disk is too full to record that', async () => {
