@@ -2,6 +2,7 @@
 
 import * as lexical from 'lexical'
 import { expect, test } from 'vitest'
+import { $blocks, $patch } from '../../src/edit/bindings/lexical-document'
 import { lexicalReader } from '../../src/edit/bindings/lexical-read'
 import {
   $create,
@@ -12,7 +13,8 @@ import {
   textJson,
   wrapperJson,
 } from '../../src/edit/bindings/lexical-shapes'
-import type { Values } from '../../src/edit/blocks'
+import type { Block, Values } from '../../src/edit/blocks'
+import { lineOf } from '../../src/edit/blocks-lines'
 import { richEditor } from '../editors/support/lexical-editor'
 
 const inEditor = ($run: () => void) =>
@@ -144,3 +146,43 @@ test('a link needs an address, and is a usual link in an editor without automati
     expect(wrapperJson('link', { href: '/a', auto: true })).toEqual({ type: 'link', url: '/a', rel: 'noreferrer' })
     expect(['strike', 'bold', 'link', 'toString'].filter(isBuiltInMark)).toEqual(['strike', 'bold'])
   }))
+
+test.each([
+  ['abc', 'ac', [0, 2]],
+  ['ab', 'axb', [0, -1, 1]],
+  ['abcd', 'bxd', [1, 2, 3]],
+  ['ab', 'xyaz', [-1, -1, 0, 1]],
+])('a patch from the paragraphs %s to %s reuses the nodes %j', (before, after, reused) =>
+  inEditor(() => {
+    const $paragraphs = (texts: string) => [...texts].map(text => $build(['paragraph', text]))
+    const [first, ...older] = $paragraphs(`_${before}`)
+    const root = lexical.$getRoot().append(first!, ...older)
+    $patch(root, first!, older, $paragraphs(after))
+    expect(root.getTextContent().split('\n\n')).toEqual(['_', ...after])
+    expect(
+      root
+        .getChildren()
+        .slice(1)
+        .map(node => older.indexOf(node)),
+    ).toEqual(reused)
+  }),
+)
+
+test.each<[Block, Values, string]>([
+  [{ type: 'horizontalRule' }, {}, 'paragraph'],
+  [{ type: 'bulletList' }, {}, 'paragraph'],
+  [{ type: 'tableRow' }, {}, 'paragraph'],
+  [{ type: 'link', attrs: { url: '/a' } }, {}, 'paragraph'],
+  [
+    { type: 'paragraph', parents: ['heading', 'codeBlock', 'tableCell', 'image'].map(type => ({ type })) },
+    {},
+    'paragraph',
+  ],
+  [{ type: 'codeBlock' }, { embed: { type: 'hardBreak' } }, 'code'],
+  [{ type: 'heading' }, { heading: true, textNode: { type: 'linebreak' } }, 'heading'],
+])('a character in %j with the marks %j falls back to text in a %s', (block, marks, type) =>
+  inEditor(() => {
+    const [[node]] = $blocks([lineOf([{ text: '\ufffc', marks }], block)])
+    expect([node!, ...(node as lexical.ElementNode).getChildren()].map(each => each.getType())).toEqual([type, 'text'])
+  }),
+)

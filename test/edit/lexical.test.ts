@@ -145,3 +145,33 @@ test('overlapping comments keep their ids', async () => {
   copy.setEditorState(copy.parseEditorState(bound(source.store.page).editor.getEditorState().toJSON()))
   expect(target.spans()).toEqual(content)
 })
+
+test('a remote change neither scrolls nor takes the focus, but an undo does', async () => {
+  const { note, receive } = await sharedNote('tea')
+  const { editor, binding, edit } = bound(note)
+  edit(() => $select(3).insertText('pot'))
+  await tick()
+  const skips: boolean[][] = []
+  editor.registerUpdateListener(({ tags }) => {
+    skips.push([lexical.SKIP_SCROLL_INTO_VIEW_TAG, lexical.SKIP_DOM_SELECTION_TAG].map(tag => tags.has(tag)))
+  })
+  await receive(0, 'my ')
+  binding.undo()
+  expect([skips[0], skips.at(-1)]).toEqual([
+    [true, true],
+    [false, false],
+  ])
+})
+
+test.each([true, false])('unbinding stores a pending edit, and restores editable: %s', async isEditable => {
+  const { note } = await sharedNote('tea')
+  const { editor, binding } = bound(note)
+  editor.update(() => $select(3).insertText('pot'))
+  binding.destroy()
+  editor.setEditable(isEditable)
+  const { destroy } = bindLexical(note, editor, { readOnly: true })
+  await tick()
+  expect(editor.isEditable()).toBe(false)
+  destroy()
+  expect([editor.isEditable(), note.value]).toEqual([isEditable, 'teapot'])
+})

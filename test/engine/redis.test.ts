@@ -319,3 +319,59 @@ test(
     expect(changed.mock.calls).toEqual([[entry(1, 7)]])
   }),
 )
+
+test.each([
+  [{ enableReadyCheck: false }, 'failed'],
+  [{ disableClientInfo: true }, 'failed'],
+  [{ enableReadyCheck: false, disableClientInfo: true }, 'ok'],
+])(
+  'only both proxy options skip the check of the server: %j is %s',
+  inVirtualTime(async ({ wait }, options, kind) => {
+    fakeRedis()[0].replies.HELLO = 'mode,cluster'
+    expect(await wait(redisLink({ ...a, ...options }).read(['GET'], deadline))).toMatchObject({ kind })
+  }),
+)
+
+test(
+  'an error reply does not count as silence, and a late watcher learns of the connection',
+  inVirtualTime(async ({ pass, wait }) => {
+    const [server] = fakeRedis()
+    server.replies = { GET: replyError('OOM'), SET: new Promise(() => {}) }
+    const [link, changed] = [redisLink(a), vi.fn()]
+    await link.read(['GET'], deadline)
+    link.watch(changed)
+    await pass(5000)
+    await wait(link.write(['SET'], deadline))
+    expect(changed.mock.calls).toEqual([[true]])
+  }),
+)
+
+test.each([
+  ['GET', 0],
+  ['EVAL', 1],
+])(
+  'a cache update gives up after a failed %s',
+  inVirtualTime(async ({ wait }, command, calls) => {
+    fakeRedis()[0].replies[command] = replyError('OOM')
+    const change = vi.fn(() => byte)
+    await wait(redisCache(a).update('x', change, 1000, deadline))
+    expect(change).toHaveBeenCalledTimes(calls)
+  }),
+)
+
+test(
+  'a failed poll keeps the shared connection, and a follower can stop within a batch',
+  inVirtualTime(async ({ pass }) => {
+    const [server] = fakeRedis()
+    const [relay, follower, message] = [redisRelay(a), recorder(), vi.fn()]
+    const endFirst = await relay.follow('s', undefined, recorder())
+    endFirst()
+    for (const _ of [1, 2]) await relay.publish('t', byte, deadline)
+    server.replies.XREAD = replyError('LOADING')
+    message.mockImplementation(await relay.follow('t', undefined, { ...follower, message }))
+    await pass(1)
+    server.replies = { XREAD: [['t', ['1-0', '2-0'].map(id => [id, ['m', byte]])]] }
+    await pass(500)
+    expect([follower.events, message.mock.calls.length]).toEqual([['up'], 1])
+  }),
+)

@@ -5,9 +5,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFile
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
+import { openLevel } from 'meldkit/storage/abstract-level'
 import { type ClassicLevelOptions, classicLevelStorage } from 'meldkit/storage/classic-level'
 import type { StorageSession, WaitingForLock } from 'meldkit/store'
+import { MemoryLevel } from 'memory-level'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { audited } from '../../src/adapters/storage/classic-level-damage'
 import { lostWrites } from '../../src/core/base/protocol'
 import { inVirtualTime } from '../support/virtual-time'
 
@@ -79,3 +82,19 @@ test(
     expect(await keys()).toEqual(['a'])
   }),
 )
+
+test.each([
+  ['the same', [lostWrites]],
+  ['another', []],
+])('a record that vanished under %s manifest leaves the keys %j', async (manifest, keys) => {
+  const [level, folder] = [new MemoryLevel(), mkdtempSync(join(tmpdir(), 'meldkit-damage-'))]
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const first = await openLevel(audited(level, folder), 'level')
+  await first.write([{ key: 'a', value: Uint8Array.of(7) }])
+  await level.del('a')
+  await first.close()
+  if (manifest === 'another') writeFileSync(join(folder, 'CURRENT'), 'MANIFEST-2')
+  const second = await openLevel(audited(level, folder), 'level')
+  await second.close()
+  expect([...second.records.keys()]).toEqual(keys)
+})
