@@ -1,5 +1,6 @@
 // @vitest-environment happy-dom
 // The app of docs/frameworks/expo.md, with the globals of React Native and stand-ins for its native modules.
+// @module-tag slow
 
 import { createRequire } from 'node:module'
 import { eventual, pnCounter } from 'meldkit'

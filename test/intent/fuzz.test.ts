@@ -41,7 +41,7 @@ test.each(seeds)('typing stays with the characters of its own line, seed %i', as
   expect([ann.lines(), bob.lines()]).toEqual([lines.filter(Boolean), lines.filter(Boolean)])
 })
 
-test.each(seeds)('an undo leaves remote typing in its own lines, seed %i', async seed => {
+test.each(seeds)('an undo leaves remote typing in its own lines, seed %i', slow, async seed => {
   const dice = seededDice(seed)
   const { ann, view, fill, exchange } = await users(html, seed % 3 ? 'tiptap' : 'lexical', seed % 2 ? 'ab' : 'ba')
   for (let step = 0; step < 4; step++) {

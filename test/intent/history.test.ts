@@ -5,6 +5,7 @@
 import { richDocument } from 'meldkit'
 import { editing, undoOf } from 'meldkit/edit'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import type { Edit } from './laws'
 import { users } from './run'
 
@@ -70,6 +71,7 @@ describe.each(['tiptap', 'lexical', 'quill'] as const)('undo in %s', editor => {
   ]
   test.each(cases.slice(0, editor === 'quill' ? 1 : 3))(
     'keeps %s that another user has typed in',
+    slow,
     async (_, html, add, result) => {
       for (const isConcurrent of [false, true]) {
         const { ann, fill, exchange } = await users(html, editor)
@@ -122,7 +124,7 @@ test.each<[string, string, Step[], string]>([
   ['an empty item keeps the type of its list', '<ul><li>milk</li><li><p></p></li></ul><p>end</p>',
     [({ ann }) => ann.number('milk'), ({ view }) => view.chain().setTextSelection(11).setTextAlign('center').run(),
     ({ view }) => view.commands.undo()], '1. milk / 1. / end'],
-])('undo and redo: %s', async (_, html, steps, result) => {
+])('undo and redo: %s', slow, async (_, html, steps, result) => {
   const all = await users(html)
   for (const step of steps) {
     step(all)

@@ -125,6 +125,7 @@ test.each([
   ['in a row', (at: number) => at >= 1000 && at < 1200, 1.3],
 ])(
   'forbidden changes %s cost the server few checks each',
+  slow,
   story(true, async (w, _: string, isForbidden: (at: number) => boolean, checksMax: number) => {
     let checks = 0
     const rules = rulesOf(schema, { cells: ({ after }) => (checks++ >= 0 && !after.has('forbidden')) || 'No' })

@@ -2,6 +2,7 @@
 
 import type { ChainedCommands, Editor } from '@tiptap/core'
 import { describe, expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { client, exchange, startOf } from './support'
 
 /** A command with the caret behind a text. */
@@ -70,7 +71,7 @@ describe.each(['ab', 'ba'])('concurrent edits by the stores %s', names => {
     ['a', 'deleteRow', 'a', 'addColumnAfter', '_ _ _ _ / d _ e f'],
     ['a', 'addRowAfter', 'b', 'deleteColumn', 'a _ c / _ _ _ / d _ f'],
     ['a', 'splitBlock', 'a', 'splitBlock', 'a b c / d e f'],
-  ] as const)('table: in %s %s, in %s %s', async (x, one, y, two, expected) => {
+  ] as const)('table: in %s %s, in %s %s', slow, async (x, one, y, two, expected) => {
     expect(grid(await merged(table, [x, c => c[one]()], [y, c => c[two]()]))).toBe(expected)
   })
 

@@ -1,4 +1,5 @@
 // A change that edits nothing travels, is stored and is joined as any other, in every type.
+// @module-tag slow
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'

@@ -89,7 +89,7 @@ test.each(backends)('a room in %s that is deleted and created again does not sto
   expect(await sell(bob)).toMatchObject({ value: 9 })
 })
 
-test('a room stops when load returns older bytes', async () => {
+test('a room stops when load returns older bytes', slow, async () => {
   const { rows, hooks } = table()
   const { ann, restart } = await moving(hooks)
   await sell(ann)

@@ -11,6 +11,7 @@ import { z } from 'zod'
 import { feedTable } from '../rooms/feed-table'
 import { serve } from '../rooms/support'
 import { until } from '../store/support'
+import { slow } from '../support/depth'
 import { network } from './support'
 
 const [early, late] = [new Date('1969-07-20T20:17:00Z'), new Date('2030-05-06T12:00:00.001Z')]
@@ -25,7 +26,7 @@ const schema = {
   visits: quorum(lwwMap<Date>()),
 }
 
-test.each(['members', 'an engine'])('fields of every guarantee hold dates, with strong ones on %s', async how => {
+test.each(['members', 'an engine'])('fields of every guarantee hold dates, with strong ones on %s', slow, async how => {
   const [net, engine, storage] = [network(schema), memoryEngine(), memoryStorage()]
   const options = () => (how === 'members' ? {} : { engine: { strong: engine.strong() } })
   const [first, ann] = [await net.open('server', { storage, ...options() }), await net.open('ann', options())]

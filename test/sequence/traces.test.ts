@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url'
 import { gunzipSync } from 'node:zlib'
 import { change, decode, encode, merge, type Replica, replica, text, view } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { isDeep } from '../support/depth'
+import { isDeep, slow } from '../support/depth'
 import { emptySequence, type Sequence, withEdits } from './naive-fugue'
 import { naiveReplace, textOfUnits } from './naive-text'
 import { applyPatch, type Patch, patchesOf, readTrace, typing, writeTrace } from './typing'
@@ -100,6 +100,7 @@ describe('a session of typing with slips, jumps and pastes', () => {
 describe.skipIf(!isHere)('real sessions of one writer', () => {
   test.each(['rustcode', 'seph-blog1', 'automerge-paper'])(
     '%s produces the expected text for the writer and a receiver',
+    slow,
     name => {
       const { txns, endContent } = begun(read(`sequential/${name}`))
       const ends = retype(txns, 100)

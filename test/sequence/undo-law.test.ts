@@ -17,7 +17,7 @@ describe.each(Object.entries(subjects))('%s', (_, subject) => {
     for (const seed of seeds(byDepth(8, 16, 1000))) undoWorld(subject, seed)
   })
 
-  test.each(['history', 'tombstones'] as const)('replicas agree while compactions drop %s', forgets => {
+  test.each(['history', 'tombstones'] as const)('replicas agree while compactions drop %s', slow, forgets => {
     for (const seed of seeds(byDepth(3, 6, 1000))) undoWorld(subject, seed, forgets)
   })
 })

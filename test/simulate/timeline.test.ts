@@ -163,7 +163,7 @@ function hostileRun(): Run {
 }
 
 describe('highlighting', () => {
-  test.each(runs.slice(0, 3))('a click leaves exactly the causal past of a step visible: %s', (_, run) => {
+  test.each(runs.slice(0, 3))('a click leaves exactly the causal past of a step visible: %s', slow, (_, run) => {
     const document = parse(timelineHtml(run))
     const data = JSON.parse(textOf(document.querySelector('#data'))) as { rows: number[]; lanes: number[] }
     const names = [...document.querySelectorAll('.heads span')].map(head => textOf(head).split(' → '))

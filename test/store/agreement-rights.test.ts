@@ -70,7 +70,7 @@ describe.each([[['a']], [three]])('a client of %j that may not write', members =
     expect(given(await server.motto.read(soon))).toBe('closed')
   })
 
-  test('cannot change the members, not even to itself', async () => {
+  test('cannot change the members, not even to itself', slow, async () => {
     const { enter, server } = await shop(members, () => false)
     const reader = await enter('reader')
     expect(await reader.members.add(['reader'], soon)).toMatchObject({

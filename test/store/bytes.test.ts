@@ -6,6 +6,7 @@ import { memoryStorage } from 'meldkit/storage/memory'
 import { open, type StoreOptions } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
+import { slow } from '../support/depth'
 import { closedAfterEach, until } from './support'
 
 const schema = {
@@ -74,6 +75,7 @@ test('a photo of 2 MB syncs with at most 1 % overhead', async () => {
 
 test.each(['agreed on by the members', 'in an engine'])(
   'fields of every guarantee hold bytes: strong ones %s',
+  slow,
   async how => {
     const engine = memoryEngine()
     const options = () => (how === 'in an engine' ? { engine: { strong: engine.strong() } } : {})

@@ -63,7 +63,7 @@ test('a value that fits no message is refused by the limit of the connections', 
 })
 
 describe('data larger than one message arrives, and so do later changes', () => {
-  test.each(['at a server', 'at other clients'])('%s', async who => {
+  test.each(['at a server', 'at other clients'])('%s', slow, async who => {
     const start = small()
     const [server, phone, desk] = [await start('server'), await start('phone'), await start('desk')]
     const other = who === 'at a server' ? server : desk

@@ -141,7 +141,7 @@ async function outdatedReads(stores: Stores, field: keyof typeof fields, seed: n
   return outdated
 }
 
-test.each(['disconnected', 'afterEvent'] as const)('the law notices a part without %s', hook =>
+test.each(['disconnected', 'afterEvent'] as const)('the law notices a part without %s', slow, hook =>
   withStores(async stores => {
     const mutant = (...args: Parameters<typeof livePart>) => ({ ...livePart(...args), [hook]: undefined })
     const spies = await Promise.all(

@@ -34,6 +34,7 @@ async function keysOnDisk(world: World, name: string, field: Name): Promise<stri
 describe('a reader', () => {
   test(
     'gets the whole value from a change, and keeps the identity of other rows',
+    { tags: ['slow'] },
     inHall(async world => {
       const [a] = await world.openMembers()
       await world.fill(a.seats, size)
@@ -170,6 +171,7 @@ describe.each(fields)('read repair of %s', field => {
 
   test(
     'costs no more for a reader that may not write',
+    { tags: ['slow'] },
     inHall(async world => {
       const { a, reader } = await behind(world, { canApply: ({ from }) => from !== 'reader' })
       const traffic = await world.trafficOf(async () => {
