@@ -235,10 +235,11 @@ describe('timing', () => {
 
   test(
     'polling backs off to 100 ms, and fails only after the deadline',
-    inVirtualTime(async ({ wait, now, pass }) => {
+    inVirtualTime(async ({ wait, stopwatch, pass }) => {
       await pass(1000)
+      const elapsed = stopwatch()
       const polls: number[] = []
-      await expect(wait(until(world, 'x', () => void polls.push(now() - 1000)))).rejects.toThrow('within 227 ms')
+      await expect(wait(until(world, 'x', () => void polls.push(elapsed())))).rejects.toThrow('within 227 ms')
       expect(polls).toEqual([0, 1, 3, 7, 15, 31, 63, 127, 227, 327])
     }),
   )

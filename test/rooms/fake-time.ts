@@ -30,3 +30,10 @@ export async function finish<T>(work: Promise<T>): Promise<T> {
   }
   return work
 }
+
+/** Returns a function that reports the fake milliseconds since this call. Throws if the timers are real. */
+export function stopwatch(): () => number {
+  const fakeMs = () => vi.getMockedSystemTime()!.getTime()
+  const startMs = fakeMs()
+  return () => fakeMs() - startMs
+}

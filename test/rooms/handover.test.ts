@@ -11,7 +11,7 @@ import { cluster } from '../../src/rooms/cluster/cluster'
 import { outranks, profileOf } from '../../src/rooms/cluster/notices'
 import { revisionIn } from '../../src/rooms/records'
 import type { RoomSession } from '../../src/rooms/saved-storage'
-import { fakeClock, finish, pass } from './fake-time'
+import { fakeClock, finish, pass, stopwatch } from './fake-time'
 import { schema } from './schema'
 
 const plan = planOf(schema)
@@ -75,9 +75,9 @@ test.each([
   const { first, second, session } = await twoProcesses(options)
   if (why.includes('shutting down')) await finish(first.beginClosing())
   await pass(10)
-  const startMs = Date.now()
+  const elapsed = stopwatch()
   expect(keysOf(await second.own(why === 'forces it'))).toEqual(['x'])
-  expect(Date.now() - startMs).toBeLessThan(500)
+  expect(elapsed()).toBeLessThan(500)
   expect(first.retire.mock.calls).toEqual([['a']])
   expect(second.tookOver).toHaveBeenCalledTimes(takeovers)
   await expect(session.write(record('late'))).rejects.toMatchObject({ code: 'closed' })
@@ -96,9 +96,9 @@ test('a silent owner is replaced after 5 s, is notified, and can write no more',
   const { first, second, session } = await twoProcesses({ version: '2' })
   first.faults.dropsNotices = true
   first.retire.mockImplementation(async () => {})
-  const startMs = Date.now()
+  const elapsed = stopwatch()
   await second.own()
-  expect(Math.floor((Date.now() - startMs) / 500)).toBe(10)
+  expect(Math.floor(elapsed() / 500)).toBe(10)
   expect(first.evict).toHaveBeenCalledOnce()
   await expect(finish(session.write(record('late')))).rejects.toMatchObject({ code: 'locked' })
   expect(first.errors).toMatchObject([{ message: expect.stringContaining('silent for too long') }])
@@ -112,9 +112,9 @@ test.each([
   const { first, start } = await twoProcesses()
   await first.relay.close()
   const next = await start(port)
-  const startMs = Date.now()
+  const elapsed = stopwatch()
   expect(keysOf(await next.own())).toEqual(['x'])
-  expect(Math.floor((Date.now() - startMs) / 500)).toBe(2 * seconds)
+  expect(Math.floor(elapsed() / 500)).toBe(2 * seconds)
   expect(next.tookOver).toHaveBeenCalledOnce()
 })
 

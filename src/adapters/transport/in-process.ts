@@ -11,7 +11,7 @@ import { openPair, type Route } from './in-process-pair'
 export interface InProcessOptions {
   /** The delivery time of a frame, in milliseconds. Default: 0, which delivers it in a microtask. */
   readonly delayMs?: number
-  /** The first delay before a reconnect, in milliseconds. It doubles, up to 100 times this value. Default: 10. */
+  /** The first delay before a reconnect, in milliseconds. It grows, up to 100 times this value. Default: 10. */
   readonly reconnectMs?: number
 }
 
