@@ -48,6 +48,9 @@ export function reconcileTree(
     }
 }
 
+/** Stored nodes may have a fractional counter. No new one gets such an id, since it cannot be encoded as a parent. */
+const isUsableId = (shape: Shape, id: string): boolean => isNodeId(id) && (/^\d+@/.test(id) || isVisible(shape, id))
+
 /** A new node is named after its dot. Skips the dots of imported ids, so that no later node gets such an id. */
 function reserveIds(scope: Scope<TreeState>, ids: ReadonlySet<NodeId>): void {
   let last = 0
@@ -109,7 +112,8 @@ function readForest(
     if (!Array.isArray(children)) return refuse('an array of children', children)
     if (child === null && (value ?? null) !== null) refuse('no value, because this tree has no child type', value)
     if (id !== undefined) {
-      if (typeof id !== 'string' || !isNodeId(id)) return refuse('the id of a node, or none for a new one', id)
+      if (typeof id !== 'string' || !isUsableId(before, id))
+        return refuse('the id of a node, or none for a new one', id)
       if (ids.has(id)) return refuse('each node once', id)
       ids.add(id)
     }
