@@ -99,7 +99,7 @@ function mergedBlock(stored: Block, was: Block, now: Block, ids: readonly string
   })
 }
 
-/** A run within one old line and one new line. It may include their line feeds. */
+/** A range of text that an edit kept, within one old line and one new line. It may include their line feeds. */
 type Piece = readonly [line: number, ...Run]
 
 /**

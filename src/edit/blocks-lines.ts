@@ -66,8 +66,8 @@ export function sliced(spans: readonly Span[], from: number, to: number): Span[]
 }
 
 /**
- * Applies changes: the lines `from` up to `to` are to be replaced by `changed`. That has no fillers, and untouched
- * lines keep their identity in it. `changedLines([], content)[2]` reads a whole document.
+ * Applies changes, and returns the lines `changed` that replace those from `from` up to `to`. None of them has
+ * `isFiller`, and untouched lines keep their identity. `changedLines([], content)[2]` reads a whole document.
  */
 export function changedLines(
   lines: readonly Line[],

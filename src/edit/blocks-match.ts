@@ -64,7 +64,10 @@ export function commonText(older: string, newer: string, caret = newer.length): 
   return [[0, 0, start], ...(isRelated ? middle : []), [older.length - end, newer.length - end, end]]
 }
 
-/** Returns the range of an old list that lies between its common start and end with a list that is `grown` longer. */
+/**
+ * Returns the range of an old list that remains without the prefix and suffix that it shares with a new list. The new
+ * list has `grown` more items.
+ */
 export function differingRange(
   length: number,
   grown: number,

@@ -14,7 +14,10 @@ import type { Changes } from './changes'
 /** The lines `from` up to `to`. */
 export type LineRange = readonly [from: number, to: number]
 
-/** Both lists have the same texts. */
+/**
+ * The stored and the displayed lines of one editor. Lines at the same index have the same text, but their formatting
+ * may differ.
+ */
 export interface Mirror<Shown extends Line> {
   readonly stored: readonly Line[]
   readonly shown: readonly Shown[]

@@ -25,7 +25,10 @@ function hasRowspans(rows: readonly Tree[]): boolean {
 
 type Row = Tree & { children: Tree[] }
 
-/** Returns the children of a table as rows of equal width, without overlapping cells. Missing cells hold a filler. */
+/**
+ * Returns the children of a table as rows of equal width, without overlapping cells. A missing cell gets an empty line
+ * that is shown but not stored.
+ */
 export function squared(children: readonly Tree[], isRagged = false): Tree[] {
   const cellOf = (tree: Tree): Tree =>
     isCell(tree.type) && tree.children ? tree : { type: 'tableCell', children: [tree] }
@@ -124,12 +127,13 @@ export function tableIds(
   storedId: (line: Line, depth: number) => string | undefined,
 ): Map<Line, string[]> {
   const ids = new Map<Line, string[]>()
-  /** Returns the ids that trees have. Those of cells are listed by column. */
+  /** Returns the stored id of each sibling, if it has one. A cell takes one entry for each column that it spans. */
   const kept = (siblings: readonly Tree[], depth: number): (string | undefined)[] => {
     const used = new Set<unknown>([undefined])
     return siblings.flatMap(tree => {
       const all = linesIn(tree).map(line => storedId(line, depth))
-      // A row prefers its middle line, since its outer cells may be strays. A merged cell keeps its first column.
+      // A row prefers the id on its middle line, since its first and last cells may come from another row. A merged
+      // cell keeps the id of its first column.
       const id = [all[isCell(tree.type) ? 0 : all.length >> 1], ...all].find(id => !used.has(id))
       used.add(id)
       return Array.from({ length: span(tree.attrs?.colspan) }, (_, i) => (i ? undefined : id))

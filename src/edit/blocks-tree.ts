@@ -34,8 +34,9 @@ export function treesOf(lines: readonly Line[], isCode = (type: string): boolean
 /**
  * Returns the lines of trees, each with its block.
  *
- * Only items, and containers after one of their type, count in `opens`. Otherwise two users who split the first item of
- * a list would each start a list.
+ * `opens` counts the containers that explicitly start at a line. The count begins only at a list item, or at a
+ * container that follows one of the same type. Otherwise two users who split the first item of a list would each start
+ * a list.
  */
 export function linesOf<L>(
   trees: readonly Tree<L>[],

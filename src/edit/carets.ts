@@ -1,5 +1,5 @@
 /**
- * The carets of other users. They are weak data, so each disappears with its tab.
+ * The carets of other users. Like awareness in Yjs, they are temporary (`weak`) data, so each disappears with its tab.
  */
 
 import { hashKey } from '../core/collections/key'

@@ -137,7 +137,10 @@ export function editable(
     })
   }
 
-  /** The handle of `undoOf` calls this too, maybe during an update of the editor. So it shows nothing itself. */
+  /**
+   * Undoes or redoes one step. It does not update the editor, because the handle of `undoOf` may call it in the middle
+   * of an editor update.
+   */
   function cross(direction: 'undo' | 'redo'): Crossed | undefined {
     const before = text.read()
     const step = undoStackOf(field).cross(direction, selection)

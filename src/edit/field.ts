@@ -1,7 +1,7 @@
 /**
  * Internal access to the state behind a handle.
  *
- * A store keeps all fields of one class (`eventual` or `causal`) in one replicated struct.
+ * A store keeps all its `eventual` fields in one replicated struct, and all its `causal` fields in another.
  */
 
 import { invariant, show } from '../core/base/error'
@@ -22,12 +22,15 @@ export function fieldOf(call: string, handle: { readonly subscribe: object }): S
   return field
 }
 
-/** Returns the current state of the class that holds a field, with initial content. */
+/** Returns the current state of the struct that holds a field, with initial content. */
 export function classState({ context, place }: StoreField): StructState {
   return shownState(context.plan[place.of], shownOf(context.state(), place.of).state as StructState)
 }
 
-/** Returns the scope of the class, given the mutators that `context.change` passes to its recipe. */
+/**
+ * Returns the scope (low-level read and write access) of the whole struct, given the mutators that `context.change`
+ * passes to its callback.
+ */
 export function classScope(edit: object): Scope<StructState> {
   return Reflect.get(edit, scopeOf)
 }
@@ -49,7 +52,7 @@ export function partAt({ context, place }: StoreField, state: StructState, path:
   return part
 }
 
-/** Returns the mutators at a path inside a field, given those of its class. */
+/** Returns the mutators at a path inside a field, given those of the struct that holds the field. */
 export function editAt({ place }: StoreField, edit: object, path: Path): object {
   return [place.label, ...path].reduce<object>(
     (outer, step) =>

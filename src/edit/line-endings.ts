@@ -39,7 +39,7 @@ export function hidingReturns(model: TextModel): ShownModel {
       to += newLength(step)
       if (!('insert' in step)) return resized(step, map(state, at) - map(state, from))
       hasReturns ||= step.insert.includes('\r')
-      // Its line feed may be in the next step.
+      // An insertion may end with the `\r` of a `\r\n` whose `\n` is in the next step.
       const isSplit = hidden(newer).includes(to - 1)
       return { ...step, insert: withLineFeeds(isSplit ? step.insert.slice(0, -1) : step.insert) }
     })

@@ -92,7 +92,8 @@ export function richModel(
         const reachesEnd =
           total(changes, oldLength) > edit.length || (wasOpenEnded && tools && changes.some(insertsLine))
         function endLine(): void {
-          // All users who end this line choose the same id for it.
+          // The line's id is derived from the previous line, so users who add this line feed concurrently choose the
+          // same id.
           const previous = tools ? lineFeedFrom(textOf(read()), edit.length - 1, -1) : -1
           const line = `$${previous < 0 ? '' : tools?.lineId(textOf(read()), previous)}`
           write(edit, [{ retain: edit.length }, { insert: '\n', line } as Repair], read)

@@ -21,7 +21,7 @@ import { diff, merge } from '../replica/verbs'
 import { type AnyCrdt, type Schemas, shownState } from '../types/contract'
 import type { FieldEdit, Snapshot, Track } from './undo-state'
 
-/** Seeds the checksum. Another format needs another mark. */
+/** Seeds the checksum. Change this number whenever the record format changes. */
 const mark = 0x756e6431
 
 /** The part of a step that concerns one field. */
@@ -76,7 +76,10 @@ function savedEdit({ isPartial }: Journal, edit: FieldEdit): FieldEdit {
   return { ...edit, before: onlyRows(edit.before), after: onlyRows(edit.after) }
 }
 
-/** Returns true if the last saved edit of a step has grown to other rows, which its saved start lacks. */
+/**
+ * Returns true if the last saved edit of a step now touches other rows of a partially loaded map. Its saved `before`
+ * snapshot lacks those rows.
+ */
 function hasOtherRows({ isPartial, steps }: Journal, [id, { edits }]: Update['changed'][number]): boolean {
   const known = isPartial ? steps.get(id)?.edits : undefined
   if (!known) return false
@@ -181,7 +184,8 @@ function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): vo
     contextLeq(last.seen, seen) &&
     editionOf(last.seen) === editionOf(seen)
   const delta = follows ? diff(type, version, last) : version
-  // A row enters or leaves without new dots, which a difference cannot express.
+  // In a partially loaded map, a row can enter or leave the snapshot without any write. A difference cannot express
+  // that.
   const isExact =
     follows &&
     (!journal.isPartial || hashOfState(type, merge(type, last, delta).state) === hashOfState(type, version.state))

@@ -283,7 +283,7 @@ function newHandle(recorder: Recorder, stack: UndoStack, tracks: readonly Track[
     const selection = nextStep(context, stack[direction])?.selection as StableSelection | undefined
     const crossed = (recorder.editors.get(selection?.text) ?? stack.cross)(direction)
     const receipts = Object.values(crossed?.operations ?? {}).map(operation => receiptFor(context, operation))
-    // Skipped steps may have changed no data, and then no write follows.
+    // Steps without an effect may have been dropped. No data changed, so nothing else would save the history.
     if (!crossed) saveUndo(recorder)
     return { kind: crossed ? `${direction}ne` : 'nothing', receipts }
   }

@@ -195,7 +195,7 @@ function cross(recorder: Recorder, stack: UndoStack, direction: Direction, selec
   return undefined
 }
 
-/** Reverts the edits of the tracks in `restored`, and updates their dots there. */
+/** Reverts the edits of the fields in `restored`, and records there the new ids of the writes that it restores. */
 function revert(
   context: StoreContext,
   mutators: object,

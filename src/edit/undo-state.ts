@@ -85,9 +85,12 @@ export interface Track {
   restored: RestoredDots
   /** True after `clear`. Saved steps that are found later are dropped too. */
   isCleared?: boolean
-  /** The lazily loaded part of the type, which has its inverse. Undefined while it loads. */
+  /** The type's lazily loaded functions, including `inverse`, which undoes a change. Undefined while they load. */
   facets: Facets<unknown> | undefined
-  /** The fast comparison of containers loads with their facets. */
+  /**
+   * Returns true if two states have the same visible value. A faster version for containers is loaded together with
+   * `facets`.
+   */
   showsSame: (type: AnyCrdt, a: unknown, b: unknown) => boolean
 }
 
@@ -96,15 +99,15 @@ export interface Recorder {
   readonly context: StoreContext
   readonly tracks: Map<LocalField, Track>
   /**
-   * The editor that last used a text name or a carets field, as its function that undoes a step and restores the
-   * selection.
+   * For each text (by name) and each carets field: the undo function of the editor that used it last. That function
+   * also restores the editor's selection.
    */
   readonly editors: Map<unknown, UndoStack['cross']>
   /** The highest number of any step or stored record. */
   count: number
   /** Set during an undo or redo: commits it, and returns the step that reverts it. */
   commit?: (() => Step) | undefined
-  /** Loads the steps of new tracks, and writes what is not saved. Set by `undo-storage.ts`. */
+  /** Loads the saved steps of newly recorded fields, and writes the unsaved steps. Set by `undo-storage.ts`. */
   save?: () => void
 }
 

@@ -110,12 +110,16 @@ function hasSomeRows(context: StoreContext, { place }: Track): boolean {
   return isHidden(context, rowsMarker(place.of, place.name))
 }
 
-/** Keeps the rows of all steps loaded. The node knows only those that were changed since it started. */
+/**
+ * Keeps the map rows that any undo step touches loaded. By itself, the store tracks only the rows that were changed
+ * since it started.
+ */
 function keepRows(context: StoreContext, track: Track): void {
   const { place, stack } = track
   const keys = allSteps(stack).flatMap(step => step.edits.get(track)?.flatMap(keysOfEdit) ?? [])
   const request: WrittenRows = { kind: 'written rows', field: place.name, keys }
-  // Without `onDemand`, a node has no part for rows before its first patch. The request then has no answer.
+  // Without `onDemand`, the code for partially loaded maps starts only when the server first sends rows. Until then
+  // this request gets no answer, so it is not awaited.
   if (keys.length > 0 && !context.isClosed) context.currentNode().shell.request(request)
 }
 
@@ -203,7 +207,9 @@ function hasChanges(journal: Journal, { removed, changed, restored }: Update): b
   return removed.length + changed.length > 0 || (journal.steps.size > 0 && restored !== journal.restored)
 }
 
-/** Returns true if the changes behind an update are saved once the write of this token is. */
+/**
+ * Returns true if the edits that an update refers to are on disk once the storage write numbered `token` has completed.
+ */
 function isSaved(context: StoreContext, { place }: Track, { changed }: Update, token: number): boolean {
   const last = changed.at(-1)?.[1].edits.at(-1)
   const state = context.state()

@@ -60,7 +60,10 @@ const roundsMax = 4
 const pauseMs = 20
 /** A retry with less time than this could only time out. */
 const retryMsMin = 10
-/** Calls share a login, so its deadline has bounds of its own. */
+/**
+ * The shortest and the longest timeout of a login. Several calls may wait for one login, so the deadline of a single
+ * call must not decide it alone.
+ */
 const [loginMsMin, loginMsMax] = [1000, 5000]
 
 /** The client requires a retry policy. This one never retries. */

@@ -125,7 +125,7 @@ export async function hasWon(
   subjects: ValueSubjects,
   { seq, replaces }: Omit<Written, 'value'>,
 ): Promise<boolean | undefined> {
-  // The write is based on a stream that was lost.
+  // A write can only follow the one that it replaces. So that one was in a stream that NATS has since lost.
   if (seq <= replaces) return false
   // Nothing was written in between, not even to another key, so no request is needed.
   if (seq === replaces + 1) return true
@@ -177,7 +177,7 @@ interface StreamCache {
   readonly known: Map<string, Written>
 }
 
-/** `kind` separates the keys of applications from the heads of snapshots. */
+/** `kind` separates the keys of applications from the records in which the relay engine lists its snapshots. */
 export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapshot' = 'key'): StrongEngine {
   const stream = `${link.name}-values`
   const lazy = streamOf(link, { name: stream, subjects: [`${link.name}.values.>`], allow_rollup_hdrs: true })

@@ -64,7 +64,7 @@ interface Waiting extends SharedUpdate {
 /** Applies updates of these keys in order, in one transaction. */
 type Work = (session: Session, keys: readonly string[], updates: readonly SharedUpdate[]) => Promise<void>
 
-/** Updates of one engine. */
+/** One engine's access to the update queues that all engines on its pool share. */
 interface Updates {
   readonly update: (keys: readonly string[], make: Make, deadline: EngineDeadline) => Promise<Answer>
   readonly close: () => void

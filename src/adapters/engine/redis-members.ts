@@ -1,8 +1,8 @@
 /**
- * Sets up the members of a strong Redis engine, and replaces a lost one.
+ * Sets up the members (servers) of a strong Redis engine, and replaces a lost one. Each key is a Paxos register.
  *
- * A replacement does not know the lost member's promises or values. So every register is first rewritten to a majority
- * of the remaining members. The new member then refuses all ballots up to the highest one seen, plus a margin.
+ * A replacement does not know the lost member's Paxos promises or values. So every register is first rewritten to a
+ * majority of the remaining members. The new member then refuses all ballots up to the highest one seen, plus a margin.
  */
 import { InvariantError } from '../../core/base/error'
 import { counts, majorityOf } from '../../quorum/systems/standard'

@@ -199,7 +199,8 @@ export function redisRegisters(links: ReadonlyMap<string, RedisLink>, system: Qu
     const left = timeLeft(deadline)
     const number = ++runs
     const hint = hints.get(key)
-    // A hint holds a promise, which only one operation may use.
+    // A hint holds a ballot that the members have already promised, which saves a round trip. Only one operation may
+    // use that ballot.
     hints.delete(key)
     const options = { system, proposer: `${self}#${number}`, hint, rowsMax, attemptsMax }
     const outcome = await runOperation(operation(operationId(writer, number), options), {

@@ -96,7 +96,7 @@ async function openWatchingFolder(level: LevelLike, folder: string, label: strin
   const session = await openLevel(level, label, async () => {
     const now = await find()
     if (now?.ino === lock?.ino) return
-    // Strong data is not written again, so the new folder must record that it lacks writes.
+    // The store does not copy its `strong` data into the new folder, so that folder must record that it lacks writes.
     await markLost(folder).catch(() => {})
     const problem = `The storage ${label} lost a write: its folder was deleted while it was open.`
     throw new StorageError('failed', problem)

@@ -290,7 +290,7 @@ function connectionOf(
   isOver: () => boolean,
   end: (reason: string, number?: number) => void,
 ): Connection {
-  // Only the package ws has it. Without it, each frame is a write of its own.
+  // Only the package ws exposes its TCP socket. Corking that socket sends several frames in one write.
   const tcp = (socket as { readonly _socket?: { cork?(): void; uncork?(): void } })._socket
   return {
     label,

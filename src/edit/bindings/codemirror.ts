@@ -139,7 +139,7 @@ interface Connection {
   readonly destroy: () => void
 }
 
-/** Connects one view, and lists its core in `cores` until it is destroyed. */
+/** Connects one view to the store, and keeps its `editable` object in `cores` until the view is destroyed. */
 function connect(view: EditorView, handle: TextHandle, options: EditorOptions, cores: EditorCore[]): Connection {
   const unreported: Transaction[] = []
   const isEditable = (): boolean => !view.state.readOnly && view.state.facet(EditorView.editable)

@@ -108,7 +108,7 @@ function $leaf(text: string, marks: Values, isCode: boolean): LexicalNode {
   if (embed) {
     const node = $create(jsonOf(embed))
     if ($isDecoratorNode(node) || ($isLineBreakNode(node) && !isCode)) return node
-    // The shape is node state, so it survives cut and paste.
+    // The type and attributes of the embedded object go into Lexical's node state, so they survive cut and paste.
     return $create({ ...json, mode: 'token', $: { meldkit: embed } }) as LexicalNode
   }
   const { type = text === '\t' ? 'tab' : 'text', attrs } = readShape(marks.textNode) ?? {}
@@ -256,7 +256,7 @@ export function lexicalDocument(tag: string): LexicalDocument {
     }
     const $paragraph = (content: readonly Line[]): ElementNode => $filled($createParagraphNode(), $inlines(content))
     if (isPlain) $place([$paragraph(wanted)], wanted)
-    // A custom node may not hold what it is given.
+    // A custom node may drop or alter its content. Each line is then shown as a plain paragraph.
     else if (!$place(...$blocks(wanted)))
       $place(
         wanted.map(line => $paragraph([line])),
@@ -264,7 +264,10 @@ export function lexicalDocument(tag: string): LexicalDocument {
       )
   }
 
-  /** Returns the offset of a point from the start of `among`, with the lengths of `counted`. */
+  /**
+   * Finds a point's line in `among`, and returns its offset from the first line. The lengths of the lines before it are
+   * taken from `counted`.
+   */
   function $offsetOf(point: Point, among: readonly Shown[], counted: readonly Line[] = among): number | undefined {
     const [key, offset] = reader.$locate(...point)
     const index = among.findIndex(line => line.key === key)
@@ -314,7 +317,8 @@ export function lexicalDocument(tag: string): LexicalDocument {
       const [from, to, changed] = changedLines(stored, changes)
       const line = shown[from]
       const parent = line && $getNodeByKey(line.parent)
-      // Only an empty line can be a decorator, and emptiness also decides where its cell goes.
+      // In rich text, a line that is or becomes empty is rebuilt. Only an empty line can be a decorator node, and an
+      // empty table cell may be shown in another row.
       const isInline = isPlain
         ? to > from && changed.length > 0
         : isInlineChange(stored, [from, to], changed) && line?.text && changed[0]?.text

@@ -96,7 +96,7 @@ export function lexicalReader(hasBreaks: boolean): LexicalReader {
       else if (!$isTextNode(node)) line.spans.push({ text: objectUnit, marks: { ...outer, embed: $shapeOf(node) } })
       else
         for (const [i, text] of node.getTextContent().split('\n').entries()) {
-          // Such lines share a location until they are redrawn.
+          // The lines that come from one text node share a location until they are redrawn.
           if (i > 0) begin(line)
           if (text) line.spans.push({ text, marks: { ...outer, ...$marksOf(node) } })
         }

@@ -1,5 +1,6 @@
 /**
- * Translates single Lexical nodes to the shapes and marks of the shared document format, and back.
+ * Translates single Lexical nodes to the marks and shapes (node types with attributes) that all editors store, and
+ * back.
  *
  * Nodes are made from JSON, so the binding needs none of the packages that define them.
  */

@@ -132,7 +132,10 @@ export function bindLexical(
     overlay?.draw()
   }
 
-  /** A point that is still right stays, since one position can be several points, such as in and after a link. */
+  /**
+   * Leaves a point alone if it is already at `position`. Several points can have one position, such as the end of a
+   * link and the start of the text after it.
+   */
   function $move(point: PointType, position: number): void {
     const old = lexical.$getNodeByKey(point.key)
     const size = $isElementNode(old) ? old.getChildrenSize() : (old?.getTextContentSize() ?? 0)
@@ -296,7 +299,8 @@ export function bindLexical(
         canCommand,
         (can, source) => {
           if (source !== editor || can === announced[direction]) return false
-          // Lexical's own history is installed, and a toolbar may have received its answer.
+          // Lexical's own history plugin has announced whether it can undo or redo. A toolbar may now show that state,
+          // so announce ours again.
           delete announced[direction]
           core.pull()
           return true

@@ -16,7 +16,10 @@ import type { Translator } from './prosemirror-schema'
 /** Top-level nodes for some lines. */
 export interface Built {
   readonly nodes: Node[]
-  /** The stored lines with fillers: one for each line of `nodes`, then those for which the document has no room. */
+  /**
+   * One entry for each line of `nodes`, including lines that the schema requires but that are not stored. The stored
+   * lines that did not fit into the document follow.
+   */
   readonly lines: Line[]
   /** The content that may follow; undefined if lines were left over. */
   readonly match: ContentMatch | undefined

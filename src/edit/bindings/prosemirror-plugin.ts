@@ -43,19 +43,20 @@ interface Overlay {
   readonly isReadOnly: boolean
 }
 
-/** The core of one view. */
+/** The methods that connect one view to its text in the store. */
 type ViewCore = Editable & BindingControls
 
 /** One bound view. */
 interface Session {
-  /** Its positions are those of the view. */
+  /** Uses ProseMirror positions, not offsets in the stored text. */
   readonly core: ViewCore
   /** Reports what happened in the view. */
   readonly sync: () => void
   /** Shows carets and permission again, for a plugin state that may be new. */
   readonly refresh: () => void
   /**
-   * Returns false for an edit that a plugin appends to a change of the store. Its author has run the plugins already.
+   * Returns false for an edit that a plugin appends to a change from the store. The editor that made the change has
+   * already run its plugins.
    */
   readonly allows: (tr: Transaction) => boolean
   readonly destroy: () => void
@@ -81,7 +82,10 @@ function session(
       hasStandIns ||= kind === 'block'
     },
   )
-  /** The document that the mirror describes. Undefined if the view's document did not come from known transactions. */
+  /**
+   * The ProseMirror document that was last matched with the stored lines. Undefined if the view's document did not come
+   * from known transactions.
+   */
   let known: Node | undefined
   let replaced: EditorState | undefined
   let latest: Pick<EditorUpdate, 'carets' | 'isReadOnly'> = { carets: [], isReadOnly: !!options.readOnly }
@@ -130,7 +134,7 @@ function session(
       const next = Selection.fromJSON(tr.doc, { type: detail[0], anchor, head, pos: head })
       if (looksSame(described(next), [range, detail])) tr.setSelection(next)
     } catch {
-      // The selection of text stays.
+      // The selection cannot be restored, so the plain text selection stays.
     }
   }
 
@@ -235,8 +239,8 @@ function isInTail({ before, doc }: Transaction): boolean {
 }
 
 /**
- * Returns a plugin, a function that finds the core of a view or of the newest one, and the controls. `check` may reject
- * a view.
+ * Returns the plugin, a function that finds the `ViewCore` of a view (by default the newest view), and the binding's
+ * controls. `check` may reject a view.
  */
 export function bindingPlugin(
   handle: TextHandle,

@@ -12,7 +12,7 @@ import { isContainer, unitsOf } from './prosemirror-lines'
 /** Blocks at a position. `lineAt` returns the stored line at a position, which distinguishes equal nodes. */
 type Side = readonly [content: Fragment, at: number, lineAt: (position: number) => unknown]
 
-/** Two positions. */
+/** The start and end of a range, as ProseMirror positions. */
 export type Range = readonly [from: number, to: number]
 
 /** Replaces a range, exactly or not at all. */
@@ -63,7 +63,7 @@ function patchRange(tr: Transform, at: number, older: Fragment, newer: Fragment)
   if (!stepTo(tr, step, at, newer)) replace(tr, at, at + older.size, newer)
 }
 
-/** Applies a step only if it leads to some content at a position. */
+/** Applies a step and returns true, but only if the resulting document has `content` at the position `at`. */
 function stepTo(tr: Transform, step: Step, at: number, content: Fragment): boolean {
   return (
     !!step

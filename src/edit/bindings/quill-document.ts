@@ -1,5 +1,5 @@
 /**
- * Keeps the content of a Quill editor equal to the lines of a text. Both count positions alike.
+ * Keeps the content of a Quill editor equal to the lines of a text. An index in Quill equals the offset in those lines.
  */
 
 import type Quill from 'quill'
@@ -156,7 +156,7 @@ export function quillDocument(quill: Quill, formats: QuillFormats): QuillDocumen
       const { embed: _, ...marks } = head.at(-1)?.marks ?? {}
       const word = sliced([{ text, marks }], from, to + grown)
       const spans = [...head, ...word, ...sliced(line.spans, to, line.text.length)]
-      // Without operations, the line is read again at the end.
+      // With empty `ops`, the line differs from Quill's, so it is read again when the composition ends.
       return lines.edit([index, index + 1], [{ ...lineOf(spans, line.block), key: line.key, ops: [] }], to + grown)
     },
   }

@@ -11,8 +11,8 @@ export const inlinePlaceholder = 'meldkit-embed'
 export const blockPlaceholder = 'meldkit-block'
 
 /**
- * Registers blots for content that Quill has no format for. Their value is the stored shape, so it survives cut and
- * paste.
+ * Registers blots for content that Quill has no format for. Their value holds the stored type and attributes, so those
+ * survive cut and paste.
  */
 export function registerPlaceholders(quill: Quill): void {
   const library = quill.constructor as typeof Quill
