@@ -1,9 +1,9 @@
 /**
  * Causal contexts: the set of all dots (write ids) seen, as a version vector plus the ranges beyond its gaps.
  *
- * A context shows if a missing dot was removed or has not arrived yet. Each replica's dots are stored as runs. The run
- * that starts at 1 is the version vector's entry. The remaining runs are the dot cloud, which is almost always empty. A
- * context is never compacted across a gap (a bug in js-delta-crdts).
+ * A context shows if a missing dot was removed or has not arrived yet. Each replica's dots are stored as runs (ranges
+ * of consecutive counters). The run that starts at 1 is the version vector's entry. The remaining runs are the dot
+ * cloud, which is almost always empty. A context is never compacted across a gap (a bug in js-delta-crdts).
  *
  * Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018), section 7.2. Our cloud holds
  * ranges instead of single dots.

@@ -2,8 +2,8 @@
  * Dotted version vectors: values of which several may be current. A write replaces only those that its writer had read.
  *
  * They serve clients that are not replicas. A client reads values with a context, and writes with that context through
- * any replica, which assigns the value a dot. Two clients that write through one replica therefore create siblings.
- * Values without a dot, which the paper calls anonymous, are not supported.
+ * any replica, which assigns the value a dot (a write id). Two clients that write through one replica therefore create
+ * siblings. Values without a dot, which the paper calls anonymous, are not supported.
  */
 import { invariant, show } from '../core/base/error'
 import { isCounter } from './dot'

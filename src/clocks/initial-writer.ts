@@ -20,8 +20,8 @@ export function isInitialWriter(id: string, field?: string): boolean {
 }
 
 /**
- * Removes the dots of initial content, unless nothing would remain. They cannot identify a change, because all first
- * edits of a field share them.
+ * Removes the dots (write ids) of initial content, unless nothing would remain. They cannot identify a change, because
+ * all first edits of a field share them.
  */
 export function authoredDots(dots: CausalContext): CausalContext {
   const authored = mapReplicas(dots, (runs, id) => (isInitialWriter(id) ? undefined : runs))

@@ -220,7 +220,7 @@ export function itcStampFromJson(json: unknown): ItcStamp {
 }
 
 /**
- * Converts a dot to a plain object with its id and counter.
+ * Converts a dot (write id) to a plain object with its id and counter.
  *
  * @example
  * ```ts

@@ -17,7 +17,7 @@ import type { ReplicaId } from './replica-id'
 import { emptyReplicaMap, getOf, joinReplicaMaps, mapReplicas, type ReplicaMap, setOf } from './replica-map'
 import { counterOf, joinVersions, type VersionVector } from './version-vector'
 
-/** The replicas that must have seen a dot before it is stable. A higher epoch replaces a lower one. */
+/** The replicas that must have seen a dot (write id) before it is stable. A higher epoch replaces a lower one. */
 export interface Membership {
   readonly epoch: number
   readonly members: readonly ReplicaId[]

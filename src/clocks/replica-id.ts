@@ -2,8 +2,8 @@
  * Replica ids: a name and an incarnation, as one string.
  *
  * Two running writers must never share an id, and an id must not be reused after state was lost. Otherwise two changes
- * get the same dot, and replicas can diverge silently. The name stays readable, and each start uses a new incarnation:
- * `till-1`, `till-1#1`, `till-1#2`, or a random number.
+ * get the same dot (write id), and replicas can diverge silently. The name stays readable, and each start uses a new
+ * incarnation: `till-1`, `till-1#1`, `till-1#2`, or a random number.
  */
 
 import type { Brand } from '../core/base/brand'

@@ -1,9 +1,15 @@
 /** Constants and helpers that the byte writer and the byte reader share. */
 import { sharedPrefixMax } from './format'
 
-/** The header byte of an empty dot store. No entry has it, because its stamp mode, 3, is unused. */
+/**
+ * The header byte of an empty dot store (a list of writes, sorted by id). No entry starts with this byte, because its
+ * two bits for the timestamp mode hold the unused value 3.
+ */
 export const noDots = 0x18
-/** Another unused header byte. It announces a dot store with row marks (`types/row-marks.ts`). */
+/**
+ * Another unused header byte. It announces a dot store that records the edits and deletions of a row
+ * (`types/row-marks.ts`).
+ */
 export const extended = 0x19
 /** The tag of an absent optional value. */
 export const noValue = 11

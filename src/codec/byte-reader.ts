@@ -44,7 +44,7 @@ export interface ByteReader extends Reader, Ahead {
   utf8(size: number): string
   /** Returns the replica ids read so far, in order of first use. */
   ids(): readonly ReplicaId[]
-  /** Sets the dot that the next dot is relative to. */
+  /** Sets the dot (write id) that the next dot is relative to. */
   at(id: ReplicaId, counter: number): void
   /** Sets the `seen` and `names` of the `Delta` being decoded. The dots in its state are checked against them. */
   expect(seen: CausalContext, names: boolean): void
@@ -269,7 +269,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     if (gone) ahead = collectDot(ahead, of, counter)
   }
 
-  /** Reads the stamp of the current dot in one of three modes. Only the lowest mode that fits is canonical. */
+  /** Reads the timestamp of the current dot in one of three modes. Only the lowest mode that fits is canonical. */
   function stampInMode(stampMode: number): number {
     const sameDrift = dotRead.counter + lastDrift
     if (stampMode === 0) return checkedStamp(sameDrift)
@@ -281,7 +281,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   }
 
   function dots<Entry>(stamped: boolean, read: (id: ReplicaId, counter: number, stamp: number) => Entry): Entry[] {
-    // Allocated with its first entry. Most dot stores have only one, and `push` would allocate spare capacity.
+    // Allocated with its first entry. Most lists of writes have only one, and `push` would allocate spare capacity.
     let entries: Entry[] | undefined
     for (let more = true; more; ) {
       const head = byte()

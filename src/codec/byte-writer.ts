@@ -1,5 +1,6 @@
 /**
- * Encodes states as canonical bytes. A dot is the id of a write: a replica id and a counter.
+ * Encodes states as canonical bytes. A dot is the id of a write: a replica id and a counter. A dot store is a list of
+ * writes sorted by dot, and a stamp is a hybrid logical timestamp.
  *
  * The format, by method. A varint is little-endian base 128 in its shortest form.
  * - uint: a varint.

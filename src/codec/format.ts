@@ -1,8 +1,9 @@
 /**
  * The interfaces through which a data type encodes and decodes its state, and the errors of decoding.
  *
- * One `write` and one `read` per type serve both canonical bytes (`byte-writer.ts`) and canonical JSON
- * (`json.ts`). In JSON, tuples and lists are nested arrays, and dots are strings such as `3@alice`.
+ * One `write` and one `read` per type serve both canonical bytes (`byte-writer.ts`) and canonical JSON (`json.ts`). In
+ * JSON, tuples and lists are nested arrays, and dots (write ids) are strings such as `3@alice`. A dot store is a list
+ * of writes, sorted by dot.
  */
 
 import type { CausalContext } from '../clocks/causal-context'
@@ -75,7 +76,10 @@ export interface Writer {
   readonly isCopy?: true
   /** Set while all records are written by name (`types/named-fields.ts`). @internal */
   writeRecord?: RecordWriter | undefined
-  /** Set if the output cannot be read back. Returns the descriptor to write it again with. @internal */
+  /**
+   * Set if the output mixes structs written by name and by position, which cannot be decoded. Returns the type with
+   * which to encode the state again. @internal
+   */
   needsForm?: ((type: never) => unknown) | undefined
   /** Writes a safe integer of at least 0. */
   uint(n: number): void
@@ -107,7 +111,10 @@ export interface Writer {
    * Once a `Date` has been written, it inserts `dateMark` instead.
    */
   markBytes?(from: number, mark: readonly number[], dateMark?: readonly number[]): void
-  /** Announces row marks. Meldkit 0.1 may not read them, so they count as bytes do for `markBytes`. @internal */
+  /**
+   * Announces that the next dot store records the edits and deletions of a row (`types/row-marks.ts`). Meldkit 0.1 may
+   * not read those, so `markBytes` treats them like a `Uint8Array`. @internal
+   */
   extension?(): void
   /** Starts a list without a callback. Close it with `end`, like a tuple from `beginTuple`. */
   beginList(length: number): void

@@ -29,7 +29,7 @@ export function hashWriter(start: number): HashWriter {
   return new LanesRecord(start | 0, (start / 0x100000000) | 0) as unknown as HashWriter
 }
 
-/** Hashes a change: its predecessor's hash, its last dot, its stamp and its delta. */
+/** Hashes a change: its predecessor's hash, its last dot (write id), its timestamp and its delta. */
 export function hashChange<S>(
   type: { write(writer: Writer, state: S): void },
   before: number,
@@ -148,7 +148,7 @@ const LanesRecord = /* @__PURE__ */ withPrototype(
   methods,
 )
 
-/** The two lanes of cyrb53 (bryc, public domain): one multiplication each for 32 bits of input. */
+/** The two 32-bit accumulators of cyrb53 (bryc, public domain): one multiplication each for 32 bits of input. */
 function word(lanes: Lanes, bits: number): void {
   lanes.low = Math.imul(lanes.low ^ bits, 0x9e3779b1) ^ (lanes.low >>> 15)
   lanes.high = Math.imul(lanes.high ^ bits, 0x5f356495) ^ (lanes.high >>> 13)

@@ -42,7 +42,7 @@ export function withBytes(json: unknown, fail: (got: unknown) => never): unknown
 
 function dateIn({ date: time, ...rest }: { readonly date?: number }): Date | undefined {
   const date = typeof time === 'number' && Object.keys(rest).length === 0 ? frozenDate(time) : undefined
-  // A fraction or a time out of range gives another time.
+  // Rejects a time that is fractional or out of range: `Date` would not preserve it.
   return date?.getTime() === time ? date : undefined
 }
 

@@ -58,7 +58,10 @@ export function readContext(reader: Reader): CausalContext {
   return readReplicaMap(reader, () => readRuns(reader))
 }
 
-/** Runs ascend and never touch, so gaps and lengths are enough, and small. */
+/**
+ * Writes runs (ranges of write counters). They ascend and never touch, so it stores only gaps and lengths, which are
+ * small numbers.
+ */
 export function writeRuns(writer: Writer, runs: Runs): void {
   writer.list(runs, (end, i) => writer.after(runs[i - 1] ?? 0, end))
 }
@@ -67,7 +70,7 @@ export function readRuns(reader: Reader): Runs {
   let end = 0
   const runs = reader.list(i => {
     const next = reader.after(end)
-    // A run starts at 1 or leaves a gap, and holds at least one dot.
+    // A run starts at 1 or leaves a gap, and holds at least one counter.
     const least = end + (i % 2 === 1 ? 0 : i === 0 ? 1 : 2)
     if (next < least || next > counterMax)
       reader.refuse('runs of dots that ascend, do not touch, and end by 2^50 - 1', next)

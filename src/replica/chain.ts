@@ -22,7 +22,10 @@ import {
 import { InvariantError } from '../core/base/error'
 import { countLeading, sameItems, spliced } from '../core/collections/arrays'
 
-/** A checkpoint for fork detection: the last counter, the 42-bit chain hash and the stamp of one change. */
+/**
+ * A checkpoint for fork detection: the last counter, the 42-bit chain hash and the stamp (hybrid logical timestamp) of
+ * one change.
+ */
 export interface Mark {
   readonly counter: number
   readonly hash: number
@@ -122,7 +125,8 @@ export function marksWithin(a: Chains, b: Chains, seen: CausalContext): Chains {
 }
 
 /**
- * Rounds a stamp up into the last 24 stamps of its millisecond. Only those are used to replace the stamp of a change.
+ * Rounds a stamp up into the last 24 of the 1,024 stamps of its millisecond. A server uses only those when it replaces
+ * the stamp of a change.
  *
  * Replicas can hold different stamps for such a change, for example if a crash made a server lower it twice.
  */

@@ -1,8 +1,8 @@
 /**
- * Edits a replica: one recipe produces one change and one delta.
+ * Edits a replica: one recipe (the callback of `change`) produces one change and one delta.
  *
  * The new version is built with transient builders, but the function is pure to its caller. Every change uses a
- * contiguous range of at least one dot, even a removal, so version vectors cover all edits.
+ * contiguous range of at least one dot (write id), even a removal, so version vectors cover all edits.
  */
 
 import { type CausalContext, emptyContext } from '../clocks/causal-context'
@@ -18,7 +18,8 @@ import { type Delta, emptyDelta, logAfter, makeDelta, makeReplica, type Replica,
 /** Options for {@link change}. */
 export interface ChangeOptions {
   /**
-   * The wall time in whole milliseconds since 1970, such as `Date.now()`. Default: none, so stamps are Lamport times.
+   * The wall time in whole milliseconds since 1970, such as `Date.now()`. Default: none, so timestamps are Lamport
+   * times.
    */
   readonly now?: number
 }
@@ -39,7 +40,10 @@ export function change<T extends AnyCrdt>(
   }
 }
 
-/** Turns a recipe into work on a scope. A closure in `change` itself would cost each call an allocation. */
+/**
+ * Wraps a recipe as a function of a scope, the object through which mutators read and write the state. A closure in
+ * `change` itself would cost each call an allocation.
+ */
 export function inScope<T extends AnyCrdt>(
   type: T,
   recipe: (edit: Edit<T>) => unknown,

@@ -203,7 +203,7 @@ function dotsToSend(
   { seen, ahead, chains, state }: Delta<AnyCrdt>,
   missing: CausalContext,
 ): CausalContext {
-  // Any change may have made a pending removal.
+  // The state removes a write that has not arrived yet. Any change may have done that, so send them all.
   if (countReplicas(ahead) > 0) return seen
   const { held, cleared, rows, forgets, isOpaque } = stateDots(type, state)
   const absent = forgets ? subtractContexts(seen, contextOfDots(held)) : emptyContext()
@@ -219,8 +219,8 @@ function dotsToSend(
     safeStamp = Math.min(safeStamp, own ? own.stamp - 1 : lastMark(marks, mark => mark.counter < first).stamp)
   })
 
-  // 2. For each writer, send everything from the first change that is missing or may be later. Marks are at change
-  // boundaries.
+  // 2. For each writer, send everything from the first change that is missing or may be later. The checkpoints in
+  //    `chains` show where changes end.
   const dots = mapReplicas(seen, (runs, id) => {
     const marks = getOf(chains, id) ?? []
     const firstMissing = getOf(missing, id)?.[0] ?? Infinity
@@ -300,7 +300,8 @@ export function changesSince<T extends AnyCrdt>(
   const version = usable(type, replica)
   const missing = subtractContexts(version.seen, seen)
   if (countReplicas(missing) === 0) return { kind: 'delta', delta: emptyDelta(type) }
-  // The log of a copy may hold deltas that cannot be repaired. The answer does not depend on them.
+  // If the version was cloned, as by JSON, some logged deltas may be unusable (`copies.ts`). The result is correct
+  // without them.
   const logged = [...loggedDeltas(version.log)].filter(
     entry => !contextsDisjoint(entry.seen, missing) && isUsable(type, entry),
   )

@@ -54,8 +54,9 @@ export function loggedChanges<T extends AnyCrdt>(
 }
 
 /**
- * Returns the dots that a diff covers: each run of `newer` that `older` lacks in part, minus the gapless prefix of
- * `older`. Each range extends to the end of its run, because the chain hash is only known there.
+ * Returns the dots (write ids) that a diff covers: each run of consecutive dots in `newer` that `older` lacks in part,
+ * minus the gapless prefix of `older`. Each range extends to the end of its run, because the hash for fork detection
+ * (`chain.ts`) is only known there.
  */
 function claim(newer: CausalContext, older: CausalContext): CausalContext {
   return mapDifferentReplicas(newer, older, (runs, known = []) => {

@@ -1,5 +1,9 @@
 /**
- * The draft of an array: a piece table over the view. An edit costs O(pieces), whatever the length.
+ * The Immer-style draft of an array: a piece table over the view (the original array). An edit costs O(pieces),
+ * whatever the length.
+ *
+ * Each item has a slot: its index in the view, or a higher number if it was inserted. A piece is a range of consecutive
+ * slots.
  */
 
 import { arrayIndex } from '../core/base/objects'
@@ -24,7 +28,7 @@ interface ArrayPart extends Part<Items>, PieceTable {
   readonly viewLength: number
   length: number
   nextSlot: number
-  /** True once the recipe has sorted or reversed the array. */
+  /** True once the application's callback has sorted or reversed the array. */
   isReordered?: boolean
 }
 
@@ -61,7 +65,8 @@ function slotAt(part: ArrayPart, index: number): number {
 }
 
 /**
- * Returns what a finished draft knows about each item. `fromAt` returns the index of the row whose draft a cell held.
+ * Returns a function that reports where the item at an index of a finished draft came from. If a slot held the draft of
+ * an item, `fromAt` returns that item's original index.
  */
 export function traceIn(
   finished: Part,

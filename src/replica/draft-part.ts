@@ -1,7 +1,8 @@
 /**
  * The common code of drafts, and the draft of a plain object.
  *
- * A draft reads from a view and records what the recipe writes. The draft of a child is created on first read.
+ * A draft reads from a view (the current value) and records what the recipe (the application's callback) writes. The
+ * draft of a child is created on first read.
  */
 
 import { withPrototype } from '../core/base/objects'
@@ -45,7 +46,7 @@ export interface Part<View = object> {
   changed?(): readonly Scalar[]
 }
 
-/** Returns a value with the results in place of its drafts. `holder` has the value at `key`. */
+/** Returns a value in which each draft is replaced by its final value. `holder` has the value at `key`. */
 export type Resolve = (value: unknown, holder?: object, key?: unknown) => unknown
 
 /** The position of a part in the tree of drafts. */

@@ -1,5 +1,6 @@
 /**
- * Edits by assignment: the result of a draft of the view becomes edits.
+ * Edits by assignment: a recipe (callback) mutates a draft of the view (the current value), and the differences become
+ * edits.
  *
  * Drafts behave like those of Immer, and Immer's functions accept them. Immer's own drafts copy each map or array that
  * they touch. Ours record what was touched, and each type's `reconcile` looks only at that. Only this file imports
@@ -157,10 +158,13 @@ export function draftView<Result>(
 }
 
 interface Run extends Session {
-  /** The next value of each modified part, and the reverse. */
+  /** The next value of each modified draft, keyed by the draft's state (`Part`). `sources` is the reverse map. */
   readonly results: Map<Part, object>
   readonly sources: Map<unknown, Part>
-  /** The parts that each array or piece table held before they were resolved. Empty rows differ in nothing else. */
+  /**
+   * The drafts that each array held before their final values replaced them. Empty rows have equal values, so only
+   * their drafts distinguish them.
+   */
   readonly held: Map<object, Map<unknown, Part>>
   readonly copied: Set<Part>
 }
@@ -240,7 +244,7 @@ function hintsOf(session: Run): ReconcileHints {
   })
   return {
     changed: (now, next) => (knownBase(now) === next ? [] : editOf(now, next)?.changed?.()),
-    // The part of an array is its piece table.
+    // The `Part` of an array draft is also its piece table (`draft-array.ts`).
     tableOf: editOf as NonNullable<ReconcileHints['tableOf']>,
     tracesOf(now, next) {
       const table = editOf(now, next)

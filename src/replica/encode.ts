@@ -94,7 +94,7 @@ export function writeDelta<T extends AnyCrdt>(type: T, writer: Writer, delta: De
     let last = noMark
     writer.list(marks, mark =>
       writer.tuple(() => {
-        // The format needs ascending stamps. A merge can break that order if a server has replaced some stamps.
+        // The format needs ascending timestamps. A merge can break that order if a server has replaced some of them.
         const stamp = mark.stamp > last.stamp ? mark.stamp : replacementStamp(last.stamp + 1)
         writer.after(last.counter, mark.counter)
         writer.uint(mark.hash)
@@ -134,7 +134,7 @@ function readPast(reader: Reader, id: ReplicaId): WriterHistory {
       return mark
     }),
   )
-  // Fast path: most writers have one run, with a single mark at its end.
+  // Fast path: most writers have one range of write ids, with a single hash checkpoint (`chain.ts`) at its end.
   if (runs.length === 2 && marks.length === 1 && last.counter === runs[1]) return { runs, marks }
   const ends = new Set(marks.map(mark => mark.counter))
   if (retain(id, marks, runs).length !== marks.length || runs.some((to, i) => i % 2 === 1 && !ends.has(to))) {

@@ -47,12 +47,14 @@ export interface DeltaJson {
   /** The type's identity on the wire, see {@link shapeOf}. */
   readonly type: string
   /**
-   * Format flags: 1 for a delta that lists every dot it has seen, 0 for a snapshot or diff. 2 is added if values
-   * contain bytes or dates. Bytes are written in base64url as `{ "$bytes": "AAEC" }`, and dates as
+   * Format flags: 1 for a delta that lists every dot (write id) it has seen, 0 for a snapshot or diff. 2 is added if
+   * values contain bytes or dates. Bytes are written in base64url as `{ "$bytes": "AAEC" }`, and dates as
    * `{ "$bytes": { "date": 0 } }`.
    */
   readonly names: 0 | 1 | 2 | 3
-  /** For each writer: its id, its runs of dots, and its marks as counter, hash and stamp. */
+  /**
+   * For each writer: its id, its ranges of dots, and its checkpoints for fork detection as counter, hash and timestamp.
+   */
   readonly writers: CanonicalJson
   /** The state, in a form that depends on the type. */
   readonly state: CanonicalJson

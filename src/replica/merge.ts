@@ -16,8 +16,8 @@ import { extendMarks, joinChains, type Mark } from './chain'
 import { type Delta, logAfter, makeDelta, makeReplica, type Replica } from './replica'
 
 // Source: Almeida, Shoker & Baquero, "Delta State Replicated Data Types" (JPDC 2018). Unlike the paper, we decide from
-// `seen` alone if the source adds anything, because the state is a function of the changes seen. Only a fork makes
-// validated input throw.
+// `seen` alone if the source adds anything, because the state is a function of the changes seen. Only a fork (two
+// different changes with one id) makes validated input throw.
 /** Merges a delta or replica into `target`. Returns `target` itself if nothing is new. */
 export function merge<T extends AnyCrdt>(type: T, target: Replica<T>, source: Delta<T>): Replica<T>
 export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delta<T>): Delta<T>
@@ -47,8 +47,8 @@ export function merge<T extends AnyCrdt>(type: T, target: Delta<T> | Replica<T>,
 }
 
 /**
- * The usual merge brings the next change of one writer, and moves only one run and one mark. Returns that writer's new
- * runs.
+ * Fast path for the usual merge, which brings the next change of one writer. Returns that writer's new ranges of dots
+ * (write ids), or undefined for any other merge.
  */
 function runsAfter(target: Delta<AnyCrdt>, { seen, chains }: Delta<AnyCrdt>): Runs | undefined {
   if (countReplicas(seen) !== 1) return undefined

@@ -1,5 +1,5 @@
 /**
- * A compact encoding of a writer's next change: its content, and the increase of its counter and stamp.
+ * A compact encoding of a writer's next change: its content, and the increase of its counter and timestamp.
  *
  * The receiver derives the header and the chain hash from the previous change. Callers such as `stream.ts` must agree
  * on which change that is.

@@ -18,11 +18,14 @@ export interface Overhead {
   readonly total: number
   /** The fixed header: magic byte, format version, fingerprint and checksum. */
   readonly frame: number
-  /** The writers' ids, runs of dots and marks. This part grows with the number of writers and gaps. */
+  /**
+   * The writers' ids, ranges of dots (write ids) and checkpoints for fork detection. This part grows with the number of
+   * writers and gaps.
+   */
   readonly history: number
   /** Keys, values and text, including their tags and lengths. A counter's sums count as values. */
   readonly content: number
-  /** The rest of the state: dots, stamps, removals and entry counts. */
+  /** The rest of the state: dots, timestamps, removals and entry counts. */
   readonly metadata: number
   /** The number of stored writes: the winners and losers of `why`, plus writes in fields of other schema versions. */
   readonly entries: number

@@ -118,7 +118,7 @@ export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> =
     'argument',
     () => `Replica ${writer} has already written to this data. Use a new incarnation: replicaId(name, incarnation).`,
   )
-  // A delta lists the removals of its own dots, and a replica does not keep those.
+  // A delta may hold tombstones for its own writes. A replica does not keep those, so the join drops them.
   const state = from.names ? type.join(type.bottom, from.state, emptyContext(), namedSeen(from.seen), null) : from.state
   const { seen, ahead, chains, stamp } = from
   return makeReplica<T>(writer, seen, subtractContexts(ahead, seen), chains, stamp, state as State<T>, emptyDeltaLog())

@@ -1,5 +1,6 @@
 /**
- * Tracks the current dot of each write that an undo restored. The map is persistent and part of the undo history.
+ * Tracks the current dot (write id) of each write that an undo restored. The map is persistent and part of the undo
+ * history.
  *
  * A restored write has two aliases: the dot known to the change that made it, and the dot known to the change that
  * removed it. When one of these changes is undone or redone again, the fresh dot replaces its alias. Repeated undo and

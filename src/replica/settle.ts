@@ -27,7 +27,10 @@ import { origin, rebuiltState, usable } from './copies'
 import { type Delta, makeDelta, type Seed, seedingOf } from './replica'
 import { merge } from './verbs'
 
-/** No counter or length is this large, so an equal number is the stamp itself. It is a time in January 1970. */
+/**
+ * No counter or length is this large. So from this value on, a number that equals a change's stamp (timestamp) is that
+ * stamp. As a time, it is in January 1970.
+ */
 const unmistakable = 0x10000000000
 
 /** Returns the state of a change with `stamp` in place of every stamp above `limit`. */
@@ -91,8 +94,8 @@ function restampedState(type: AnyCrdt, change: Delta<AnyCrdt>, limit: number, st
 }
 
 /**
- * Returns the state of a change in which each restored value above `limit` has the stamp of the write that it replaces
- * in `held`.
+ * Returns the state of a change in which each restored value with a stamp above `limit` gets the stamp of the write
+ * that it replaces in `held`.
  *
  * An undo restores a register's value under its old stamp. With a new one, it would win over writes that it had lost
  * to.
@@ -101,7 +104,7 @@ function withRestoredLowered(type: AnyCrdt, change: Delta<AnyCrdt>, held: unknow
   const isRestored = ({ stamp }: DotWithStamp): boolean => stamp > limit && stamp !== change.stamp
   const lower = (part: AnyCrdt, state: unknown, [old]: readonly unknown[]): unknown => {
     if (!isDotStore(part)) return mapParts(part, state, [old], lower)
-    // The moves of a tree must outrank those that stay.
+    // A move in a tree keeps its stamp, because it must win over the moves that remain.
     if (part.tag === movesType.tag) return state
     const [entries, before] = [state as DotFun<unknown>, liveEntries(old as DotFun<unknown>)]
     const replaced = latestEntry(without(before, without(before, entries)))

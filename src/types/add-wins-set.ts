@@ -7,7 +7,7 @@ import { type DotSet, hasLive, overwrite } from './dot-fun'
 import { checkElement, type DotMap, dotMapParts, keyedType, keyScope, withSize } from './dot-map'
 import { type EnableWinsFlag, enableWinsFlag } from './enable-wins-flag'
 
-/** The state of an `addWinsSet`: for each element, the dots of the adds that have not been deleted. */
+/** The state of an `addWinsSet`: for each element, the dots (write ids) of the adds that have not been deleted. */
 export type AddWinsSetState<Element extends Scalar> = DotMap<Element, DotSet>
 
 /** The mutators of an `addWinsSet`. */

@@ -31,8 +31,8 @@ import { type Crdt, latticeParts, type Scope } from './contract'
 import { checkStep, checkTotal } from './counter-rows'
 
 /**
- * One replica's totals in a `boundedCounter`, as of its dot `at`. Only that replica writes the row, and the totals only
- * grow.
+ * One replica's totals in a `boundedCounter`, as of its write number `at`. Only that replica writes the row, and the
+ * totals only grow.
  */
 export interface BoundedCounterRow {
   readonly at: number
@@ -71,8 +71,8 @@ export interface BoundedCounterEdit {
 /** The type that {@link boundedCounter} returns. */
 export interface BoundedCounter extends Crdt<BoundedCounterState, BoundedCounterValue, BoundedCounterEdit, 'lattice'> {}
 
-// Unlike Balegas et al. (SRDS 2015), this uses rows with dots instead of a matrix of maxima. A delta includes the rows
-// that it depends on, so the bound also holds when deltas arrive out of order.
+// Unlike Balegas et al. (SRDS 2015), this uses rows with write ids instead of a matrix of maxima. A delta includes the
+// rows that it depends on, so the bound also holds when deltas arrive out of order.
 /**
  * Creates a counter that never falls below `min`, even offline, because each replica can only spend its own quota.
  *

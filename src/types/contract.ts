@@ -2,8 +2,8 @@
  * The interface of a replicated data type: a plain object (a descriptor) with a join, a view and mutators.
  *
  * A state is immutable, and depends only on the set of changes seen. A delta is a small state, so one `join` merges
- * deltas and whole replicas. A dot is the id of a write. `meldkit/laws` checks the rules, and docs/write-a-type.md
- * builds a type step by step.
+ * deltas and whole replicas. A dot is the id of a write, and a dot store is a list of writes sorted by dot.
+ * `meldkit/laws` checks the rules, and docs/write-a-type.md builds a type step by step.
  */
 
 import type { CausalContext } from '../clocks/causal-context'
@@ -75,13 +75,13 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
    */
   readonly isKeyed?: boolean
   /**
-   * Declares a dot store in which each write replaces all entries, so that it also replaces those that return after a
-   * rejection.
+   * True for a dot store in which each write replaces all entries. If an earlier write is rejected, a later one also
+   * replaces the entries that the rejection restores.
    */
   readonly isRegister?: true
   /** Set for a dot store in which each writer has a register of its own. @internal */
   readonly hasSlots?: true
-  /** Products: the type of each part of the state. @internal */
+  /** For a tuple of types (`productParts`): the type of each part of the state. @internal */
   readonly parts?: readonly AnyCrdt[]
   /** Splits long texts and lists for transfer. @internal */
   readonly cutting?: Cutting
@@ -175,7 +175,10 @@ export type Schemas = () => VersionReader
 
 /** Reads the bytes of other versions. Its functions may throw while code is not loaded. @internal */
 export interface VersionReader {
-  /** Returns the type that carries fields with this outline; undefined for an unknown custom type. */
+  /**
+   * Returns a type that can hold a field that only another version declares, given the description of its type
+   * (`outlineOf`). Returns undefined for an unknown custom type.
+   */
   readonly carrierOf: (outline: string) => AnyCrdt | undefined
   /** Makes a `CarriedField` of `carried.ts`. Its type came from this reader. */
   carry(field: { readonly name: string; readonly type: AnyCrdt }, state: unknown): object
@@ -183,12 +186,16 @@ export interface VersionReader {
   readNamed(type: AnyCrdt, reader: Reader, hasDate: boolean): unknown
   /**
    * Returns a reader for the positional bytes of a type with this identity (28 bits of its fingerprint). Without `own`,
-   * it reads a carried field. Returns undefined if the identity is unknown or does not fit `own`.
+   * it reads a field that this version does not declare. Returns undefined if the identity is unknown or does not fit
+   * `own`.
    */
   fieldReader(own: AnyCrdt | undefined, identity: number): FieldReader | undefined
   /** Like `fieldReader`, for a whole message in positional or named form. */
   typeReader(own: AnyCrdt, fingerprint: number): Pick<AnyCrdt, 'read'> | undefined
-  /** Returns the first known layout as a type, which hashes changes as their writer did. */
+  /**
+   * Returns a type built from the first known schema layout. Hashing a change with it gives the hash that the change's
+   * writer computed.
+   */
   writerType(): AnyCrdt | undefined
 }
 
@@ -238,7 +245,10 @@ export function fieldView(record: AnyCrdt, stored: readonly unknown[], at: numbe
 export interface Cutting {
   /** Returns the length of a state, where a map entry counts as 1. */
   size(state: unknown): number
-  /** Returns true if most parts would wait for other parts, because many writers wrote little each. */
+  /**
+   * Returns true if a receiver could not apply most parts until other parts arrive, because many writers each wrote a
+   * little.
+   */
   isTangled(state: unknown): boolean
   /**
    * Returns a part of length `most` and the next position. The position is undefined before the first part and after
@@ -344,7 +354,8 @@ export function namedSeen(seen: CausalContext): Seen {
 export type Horizon = CausalContext & {
   readonly isOpen?: boolean
   /**
-   * Writes and deletions with a larger stamp are kept, because changes of offline clients may compete with them.
+   * Writes and deletions with a larger timestamp are kept, because changes of offline clients may compete with them.
+   *
    * @internal
    */
   readonly keepsAfter?: number

@@ -61,7 +61,8 @@ export function counterType<Edit>(
     clear: clearRows,
     alive: state => !everyReplica(state, row => !isOpen(row)),
     // A cleared row must stay. Its writer may continue from the old sum, and only the baseline records how much was
-    // cleared. The row does not store which change cleared it, so we cannot know when that change is stable.
+    // cleared. The row does not store which change cleared it, so we cannot know when all replicas have seen that
+    // change.
     compact: state => state,
     since: (newer, older, gap) =>
       gap.resend

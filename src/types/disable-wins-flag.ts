@@ -2,7 +2,7 @@
 import type { Crdt } from './contract'
 import { type DotSet, flagType, hasLive } from './dot-fun'
 
-/** The state of a `disableWinsFlag`: the dots of the disables that no enable has seen. */
+/** The state of a `disableWinsFlag`: the ids of the disables that no enable has seen. */
 export type DisableWinsFlagState = DotSet
 
 /** The mutators of a `disableWinsFlag`. */

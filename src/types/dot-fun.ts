@@ -394,7 +394,8 @@ export function dotFunType<Payload, Value, Edit>(
     clear: removeLive,
     alive: hasLive,
     compact(state, horizon: Horizon) {
-      // A write of an offline client may compete with these entries. Without stamps, that never ends.
+      // An offline client may still send a write that competes with these entries. Without timestamps their age is
+      // unknown, so they are kept for good.
       const { isOpen, keepsAfter = Infinity } = horizon
       if (isOpen && (!parts.stamped || state.some(entry => entry.stamp > keepsAfter))) return state
       const kept = parts.compact?.(state, horizon) ?? state

@@ -1,5 +1,5 @@
 /**
- * The dot store for keyed data: a persistent map from keys to states of one type, joined key by key.
+ * The state of sets and maps: a persistent map from keys to states of one type, joined key by key.
  *
  * Keys with an empty state are omitted. A join skips parts that both states share by reference. So it costs O(d log n)
  * for d differing keys, and a delta costs only the keys that it names. Sets and maps add a view and mutators; a set is
@@ -154,7 +154,7 @@ export function partsWithoutCodec<Key extends Scalar, Child extends AnyCausalCrd
       return joinChamps(a, b, {
         both,
         // A key that only one operand has is visited in two cases: the other operand may have removed its writes, or
-        // its own operand has tombstones for its own dots, which the join drops.
+        // its own operand has tombstones for its own writes, which the join drops.
         onlyA: touchesOnlyNamed(seenByB) && !seenByA.names ? null : ours => both(ours, none),
         onlyB: touchesOnlyNamed(seenByA) && !seenByB.names ? null : theirs => both(none, theirs),
         looksIntoShared: !keepsShared(seenByA, seenByB),

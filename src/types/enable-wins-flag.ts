@@ -2,7 +2,7 @@
 import type { Crdt } from './contract'
 import { type DotSet, flagType, hasLive } from './dot-fun'
 
-/** The state of an `enableWinsFlag`: the dots of the enables that no disable has seen. */
+/** The state of an `enableWinsFlag`: the ids of the enables that no disable has seen. */
 export type EnableWinsFlagState = DotSet
 
 /** The mutators of an `enableWinsFlag`. */

@@ -65,7 +65,10 @@ interface KeyUndo extends RowUndo {
   readonly next: Row
 }
 
-/** Undoes the remaining effects of a change on one key of an `orMap`. `row-marks.ts` explains a row's marks. */
+/**
+ * Undoes the remaining effects of a change on one key of an `orMap`. A row's marks are the writes that record its
+ * creation, edits and deletion (`row-marks.ts`).
+ */
 function undoKey(undo: KeyUndo): void {
   const { slot, scope, old, next } = undo
   const [was, is] = [slot.alive(old), slot.alive(next)]
@@ -186,13 +189,16 @@ export function structFacets(
   }
 }
 
-/** Makes a carried field show what `wanted` shows, as far as its type can. */
+/**
+ * Edits a field that only another schema version declares, so that it has the value of `wanted`, as far as its type
+ * allows.
+ */
 function transfer(scope: Scope<unknown>, type: AnyCrdt, wanted: unknown, facetsOf: FacetsOf): void {
   const facets = facetsOf(type)
   if (scope.peek() !== type.bottom) {
     const isEdited = attempt(() => facets.reconcile(scope, type.view(wanted), () => undefined))
-    // Edits cannot create concurrent values or lower a maximum, but clearing and copying can. That would lose the
-    // presence of other replicas.
+    // Edits cannot create concurrent values or lower a maximum, but clearing and copying can. A type with `presence` is
+    // not cleared, since that would lose the values of other replicas.
     if (isEdited || type.kind !== 'causal' || outlineOf(type).includes('presence')) return
     emitClear(scope, type)
   }
@@ -221,7 +227,7 @@ export function causalLengthSetFacets(type: CausalLengthSet<Scalar>): EditFacets
         if (isOdd(was) !== isOdd(became)) incrementLength(at)
         const from = restored.find(lengthAt(key, was))
         const to = lengthAt(key, at.peek())
-        // Aliases only point upwards, so they cannot form a cycle.
+        // Map a count only to a higher one, so that `restored` cannot contain a cycle.
         if (from.counter < to.counter) restored.note(from, to)
       }),
   }

@@ -45,7 +45,8 @@ export function dotFunFacets<Payload, Value, Edit>(
 ): Facets<DotFun<Payload>> {
   return {
     reconcile(scope, next, keyOf) {
-      // Dot stores are never mutated, so `view` may cache the result of `peek`.
+      // Dot stores (lists of writes, sorted by their ids, the dots) are never mutated, so `view` may cache the result
+      // of `peek`.
       const now = type.view(scope.peek())
       const wanted = storedValue(keyOf, next, now)
       if (!valuesEqual(now, wanted)) assign(type.edit(scope), wanted, now)
@@ -59,7 +60,7 @@ export function dotFunFacets<Payload, Value, Edit>(
  * Undoes a change of a dot store: removes its remaining writes, and restores the replaced values under new dots.
  *
  * It does nothing if a later write has replaced the change, or has followed its removal. Restored values keep their old
- * stamps. So a concurrent write that had lost to the change now wins, whenever it arrives.
+ * timestamps. So a concurrent write that had lost to the change now wins, whenever it arrives.
  *
  * @example
  * ```ts
@@ -132,7 +133,7 @@ export function dotMapInverse<Key extends Scalar, Child extends AnyCausalCrdt>(
 }
 
 /**
- * Creates all facets of a product except `reconcile`, from the facets of its children.
+ * Creates all facets of a product (a tuple of types) except `reconcile`, from the facets of its children.
  *
  * @example
  * ```ts

@@ -70,7 +70,7 @@ export function boundedCounterFacets(type: BoundedCounter): EditFacets<BoundedCo
       const by = shown(after) - shown(before)
       const { increment, decrement } = type.edit(scope)
       if (by <= 0) return increment(-by)
-      // Rights that were spent or transferred since then cannot be taken back.
+      // Quota that this replica has spent or transferred since the change cannot be taken back.
       const spent = decrement(by)
       if (spent.kind === 'short') decrement(spent.rights)
     },
@@ -122,9 +122,11 @@ function undoCount(scope: Scope<CounterState>, before: CounterState, after: Coun
   })
   if (authors.length === 0 && cleared === 0 && restoredDots.length === 0) return
   if (cleared === 0 && restoredDots.length === 0) {
-    // If nothing is left in the rows concerned, they must not keep a key present.
+    // If the undo brings the authors' rows to zero, clear them. Otherwise they would keep the counter's key present in
+    // a map.
     const own = mapReplicas(state, (row, id) => (authors.includes(id) ? row : undefined))
-    // Undos after reloads have left rows that cancel each other out.
+    // Each reload gives the writer a new row, so earlier undos may have left rows that cancel each other out. All rows
+    // are then cleared.
     const isAll = !authors.includes(writer) && countOf(state) === counted && everyReplica(before, row => !isOpen(row))
     const rows = isAll ? state : own
     // A row that an undo has written may also include earlier counts of other writers.

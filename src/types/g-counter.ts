@@ -14,8 +14,8 @@ export interface GCounterEdit {
 /** The type that {@link gCounter} returns. */
 export interface GCounter extends Crdt<GCounterState, number, GCounterEdit, 'causal'> {}
 
-// Unlike in Shapiro et al. (2011), a row keeps its dot and a baseline, so that the counter can be the child of an
-// `orMap`.
+// Unlike in Shapiro et al. (2011), a row keeps the id of its last write and the sum that was last cleared, so that the
+// counter can be the child of an `orMap`.
 /**
  * Creates a counter that only goes up. Concurrent increments all count, and cannot be undone.
  *

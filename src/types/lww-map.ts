@@ -62,8 +62,8 @@ function writeOne<T>(scope: MapScope<T>, key: string, value: T | undefined): voi
 }
 
 /**
- * Gives the same state and delta as single writes: each takes a dot, and one that the same change replaces leaves no
- * trace.
+ * Gives the same state and delta as single writes: each takes a dot (write id), and one that the same change replaces
+ * leaves no trace.
  */
 function writeAll<T>(scope: MapScope<T>, keys: readonly string[], values: readonly (T | undefined)[]): void {
   const { writer, stamp } = scope

@@ -20,8 +20,8 @@ export interface LwwRegister<T> extends Crdt<LwwRegisterState<T>, T, LwwRegister
   readonly schema?: StandardSchema
 }
 
-// Unlike in Shapiro et al. (2011), causal order comes before stamps: a write removes the dots of the writes that it has
-// seen. So a slow clock cannot hide a later write (the trap of riak_dt issue 100).
+// Unlike in Shapiro et al. (2011), causal order comes before timestamps: a write removes the writes that it has seen.
+// So a slow clock cannot hide a later write (the trap of riak_dt issue 100).
 /**
  * Creates a single value in which the last write wins.
  *

@@ -30,7 +30,7 @@ import {
   type RowOptions,
 } from './row-marks'
 
-/** The state of an `orMap`: for each key, a pair of its creation dots and the child's state. */
+/** The state of an `orMap`: for each key, a pair of the writes that created it and the child's state. */
 export type OrMapState<Slot extends ProductState = ProductState> = DotMap<string, Slot>
 
 /** The mutators of an `orMap`. */
@@ -61,8 +61,8 @@ export interface OrMap<Child extends AnyCausalCrdt>
 /** The hidden second argument of `at`, with which `setRow` reaches the type and scope of a row. */
 export type RowVisitor = (child: AnyCausalCrdt, scope: Scope<unknown>) => unknown
 
-// Unlike in Almeida, Shoker & Baquero (JPDC 2018), keys have their own presence dots, and counters are removed through
-// baselines.
+// Unlike in Almeida, Shoker & Baquero (JPDC 2018), creating a key is a write of its own, and removing a counter records
+// the sums that were seen (`counter-rows.ts`).
 /**
  * Creates a map from strings to replicated children of one type, such as records by id.
  *
@@ -124,7 +124,10 @@ export function orMap<Child extends AnyCausalCrdt>(child: Child, options?: RowOp
 
 type Slot = ProductState
 
-/** The type stored under each key: a pair of the row's marks (`row-marks.ts`) and its child. */
+/**
+ * The type stored under each key: a pair of the row's marks and its child. Marks are the writes that record its
+ * creation, edits and deletion (`row-marks.ts`).
+ */
 export interface SlotType extends Crdt<Slot, unknown, unknown, 'causal'> {
   readonly rule: ConflictRule
 }

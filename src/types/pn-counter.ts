@@ -16,8 +16,8 @@ export interface PnCounterEdit {
 /** The type that {@link pnCounter} returns. */
 export interface PnCounter extends Crdt<PnCounterState, number, PnCounterEdit, 'causal'> {}
 
-// Unlike in Shapiro et al. (2011), a row has one running sum with its dot, instead of two sums that only grow. See
-// `counter-rows.ts`.
+// Unlike in Shapiro et al. (2011), a row has one running sum with the id of its last write, instead of two sums that
+// only grow. See `counter-rows.ts`.
 /**
  * Creates a counter that goes up and down. Concurrent increments and decrements all count.
  *

@@ -35,7 +35,8 @@ export interface PresenceEdit<T> {
 /** The type that {@link presence} returns. */
 export interface Presence<T> extends Crdt<PresenceState<T>, ReadonlyMap<ReplicaId, T>, PresenceEdit<T>, 'causal'> {}
 
-// Unlike in the registers of Almeida, Shoker & Baquero (JPDC 2018), a write replaces only the dots of its own writer.
+// Unlike in the registers of Almeida, Shoker & Baquero (JPDC 2018), a write replaces only the entries of its own
+// writer.
 /**
  * Creates a map in which each replica publishes one value about itself, such as a cursor or a status.
  *
@@ -85,7 +86,7 @@ const slots: <T>(state: PresenceState<T>) => ReadonlyMap<ReplicaId, T> = /* @__P
   },
 )
 
-/** Returns the first stamp of a millisecond. */
+/** Returns the first hybrid logical timestamp of a millisecond. */
 export function firstStamp(ms: number): Stamp {
   return hlcTick(stamp(0), ms)
 }

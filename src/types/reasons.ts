@@ -14,7 +14,7 @@ import { contribution, type DotEntry, type DotFun, latestEntry, liveEntries } fr
 import type { ProductState } from './product'
 import type { StandardSchema } from './schema'
 
-/** The facets that only read a state. */
+/** The optional functions of a type (its facets) that only read a state. */
 export type Reasons<State = unknown> = Pick<Facets<State>, 'why' | 'part'>
 
 /**
@@ -82,7 +82,10 @@ export function noFacets(type: AnyCrdt): InvariantError {
   return new InvariantError('argument', `The type ${type.tag} has no facets. Add "facets" for undo, reconcile and why.`)
 }
 
-/** The reasons of a dot store. `winners` picks the live entries that make the view; the default is all of them. */
+/**
+ * The reasons of a dot store (a list of writes). `winners` picks the live entries that make the view; the default is
+ * all of them.
+ */
 export function dotFunReasons<Payload>(
   winners: (live: DotFun<Payload>) => DotFun<Payload> = live => live,
 ): Reasons<DotFun<Payload>> {

@@ -13,7 +13,7 @@ import { type ProductState, partScope } from './product'
 import { orMapReasons, productReasons, type Reasons, reasonsOf } from './reasons'
 import { isStruct } from './shape'
 
-/** A field with its slot; a carried one has none. */
+/** A field with its index in the struct's state. A field of another schema version has no index. */
 type Field = (FieldState & { readonly at: number }) | (CarriedField & { readonly at?: undefined })
 
 function fieldsOf(record: AnyCrdt, state: ProductState): readonly Field[] {
@@ -21,7 +21,10 @@ function fieldsOf(record: AnyCrdt, state: ProductState): readonly Field[] {
   return state.length > own.length ? [...own, ...carriedIn(record, state)].sort(compareFields) : own
 }
 
-/** Custom facets decide for themselves how to treat a record. */
+/**
+ * A type with its own facets (reconcile, undo and `why` functions) does not count, since those decide how to treat its
+ * fields.
+ */
 function isPlainRecord(type: AnyCrdt): boolean {
   return isStruct(type) && type.facets === undefined
 }
@@ -102,7 +105,7 @@ export function hasRemovable(type: AnyCrdt, state: unknown): boolean {
   return fieldsOf(type, state as ProductState).some(field => hasRemovable(field.type, field.state))
 }
 
-/** Returns reasons that also list the writes to carried fields, which `why` leaves out. */
+/** Returns a variant of a type's `why` that also lists the writes to fields of other schema versions. */
 export function allReasonsOf(type: AnyCrdt): Reasons {
   if (type.facets !== undefined) return type.facets
   if (type.facetsFrom !== undefined) return type.facetsFrom(allReasonsOf as FacetsOf)

@@ -26,8 +26,8 @@ export interface Register<T> extends Crdt<RegisterState<T>, T, RegisterEdit<T>, 
   readonly schema?: StandardSchema
 }
 
-// Unlike in the LWW-Register of Shapiro et al. (2011), a stamp is never below one that its writer has seen, and ties
-// have an order.
+// Unlike in the LWW-Register of Shapiro et al. (2011), a timestamp is never below one that its writer has seen, and
+// ties have an order.
 /**
  * Creates a single value for `strong` and `quorum` fields. It keeps only the last write, so it cannot be the child of
  * an `orMap`.

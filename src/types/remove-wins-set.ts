@@ -31,8 +31,8 @@ export interface RemoveWinsSetEdit<Element> {
 export interface RemoveWinsSet<Element extends Scalar>
   extends Crdt<RemoveWinsSetState<Element>, ReadonlySet<Element>, RemoveWinsSetEdit<Element>, 'causal'> {}
 
-// Unlike in Almeida, Shoker & Baquero (JPDC 2018), an element has one dot store of booleans instead of a map from
-// booleans to dots. Removes can be compacted once they are stable.
+// Unlike in Almeida, Shoker & Baquero (JPDC 2018), an element has one list of boolean writes instead of a map from
+// booleans to write ids. Removes can be compacted once they are stable (seen by all replicas).
 /**
  * Creates a set of strings, numbers, booleans or null in which a delete wins over a concurrent add.
  *

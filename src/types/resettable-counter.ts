@@ -17,8 +17,8 @@ export interface ResettableCounterEdit {
 /** The type that {@link resettableCounter} returns. */
 export interface ResettableCounter extends Crdt<ResettableCounterState, number, ResettableCounterEdit, 'causal'> {}
 
-// Unlike in Baquero, Almeida & Lerche (PaPoC 2016), a row has one running sum and one baseline. The join keeps the
-// later of each, so a reset needs no new row.
+// Unlike in Baquero, Almeida & Lerche (PaPoC 2016), a row has one running sum and one baseline (the sum at the last
+// reset). The join keeps the later of each, so a reset needs no new row.
 /**
  * Creates a counter that can be reset to zero. A reset removes only the counts that it has seen.
  *

@@ -72,9 +72,9 @@ type MarkKind = (typeof kinds)[number]
 
 /** A creation, an edit or a deletion of a row. */
 export interface Mark extends DotEntry<MarkKind> {
-  /** Deletions: the creations and `kept` marks that the author had seen, ascending. */
+  /** Deletions: the creations and `kept` marks (edits under the rule `keep`) that the author had seen, ascending. */
   readonly covers?: readonly Dot[]
-  /** Deletions: the stamp of the change under the rule `keep`, else 0. */
+  /** Deletions: the timestamp of the change under the rule `keep`, else 0. */
   readonly time?: number
 }
 

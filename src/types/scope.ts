@@ -12,7 +12,10 @@ export interface Scope<State> {
   read(): State
   /** Returns the state for a quick lookup. The next `emit` may mutate it, so do not keep, iterate or memoize it. */
   peek(): State
-  /** Reserves `count` dots (default: 1) and returns the counter of the first. Reserve one for each element written. */
+  /**
+   * Reserves `count` dots (write ids; default: 1) and returns the counter of the first. Reserve one for each element
+   * written.
+   */
   take(count?: number): number
   /**
    * Applies a delta to the state and adds it to this change. Emit dots in the order in which you reserved them.

@@ -32,7 +32,7 @@ export function showsSame(type: AnyCrdt, a: unknown, b: unknown): boolean {
   return isSame
 }
 
-/** A row of an `orMap`: its marks and its child. */
+/** A row of an `orMap`: the writes that decide if it is present, and its child. */
 type Row = readonly unknown[]
 
 /** The shape of a list's state, so that undo does not ship the code of sequences. */

@@ -229,7 +229,7 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
     }
     if (name === namedMark && previous === undefined && schemas !== undefined) {
       named = schemas().readNamed(record, reader, mark === dateField) as StructState
-      // The named form needs no marker for bytes, so the check below rejects one.
+      // The encoding of `named-fields.ts` never has the `bytesField` marker, so the check below rejects one.
       mark = mark === true
       return
     }

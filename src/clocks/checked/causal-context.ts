@@ -1,4 +1,7 @@
-/** The public functions on dots and causal contexts. Each validates its arguments, then calls the internal one. */
+/**
+ * The public functions on dots (write ids) and causal contexts (sets of dots). Each validates its arguments, then calls
+ * the internal one.
+ */
 
 import type { CausalContext } from '../causal-context'
 import * as contexts from '../causal-context'

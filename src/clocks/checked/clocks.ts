@@ -40,7 +40,7 @@ export function joinVersions(a: VectorLike, b: VectorLike): VersionVector {
 }
 
 /**
- * Returns true if `b` covers every dot that `a` covers.
+ * Returns true if `b` covers every dot (write id) that `a` covers.
  *
  * @example
  * ```ts
@@ -68,7 +68,7 @@ export function compareVersions(a: VectorLike, b: VectorLike): Order {
 }
 
 /**
- * Returns the stamp of the next local event, such as sending a message.
+ * Returns the stamp (hybrid logical timestamp) of the next local event, such as sending a message.
  *
  * If the wall clock moves backwards, stamps count up until it catches up.
  *

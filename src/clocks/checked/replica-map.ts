@@ -9,7 +9,7 @@ import type { ReplicaMap } from '../replica-map'
 import * as maps from '../replica-map'
 
 /**
- * Splits a replica id into its name and incarnation.
+ * Splits a replica id into its name and its incarnation, a number that changes each time the replica starts.
  *
  * @example
  * ```ts
@@ -115,7 +115,7 @@ const anyMapInput = /* @__PURE__ */ mapReader<unknown>({
   name,
   remedy: 'Create it with replicaMapOf or emptyReplicaMap. Parse JSON text first.',
   isValid: () => true,
-  // Data types receive contexts with further properties.
+  // Extra properties are allowed, because the causal contexts that data types receive have some.
   looksLikeEntry: () => false,
   parse: value => value,
 })

@@ -1,4 +1,7 @@
-/** Validates the dots, stamps, causal contexts, matrix clocks and interval trees that users pass. */
+/**
+ * Validates the dots (write ids), timestamps, causal contexts (sets of dots), matrix clocks and interval trees that
+ * users pass.
+ */
 
 import { show } from '../../core/base/error'
 import { type CollectedDots, collectDot, contextOfDots, type Runs } from '../causal-context'

@@ -52,7 +52,7 @@ function sortByKey(order: Uint32Array, keys: readonly Scalar[], at: number): voi
     order.sort((a, b) => compareKeys(keys[a] as Scalar, keys[b] as Scalar))
     return
   }
-  // A rank has at most 53 bits.
+  // Pack only as many code units as fit into a safe integer (53 bits) together with the key's position.
   const start = firstDifference(order, keys, at)
   const end = start + Math.floor((21 + Math.clz32(length)) / 7)
   const unsorted = order.slice()

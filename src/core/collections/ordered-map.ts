@@ -46,7 +46,7 @@ const methods: OrderedMap<unknown> & ThisType<OrderedMap<unknown> & Fields> = {
     return this.names.length
   },
   get(name) {
-    // A client looks up its only peer many times for each message.
+    // Fast path for a map with one entry: a client looks up its only peer many times for each message.
     return this.names.length === 1 && this.names[0] === name ? this.byName.slots[1] : champGet(this.byName, name)
   },
   has(name) {

@@ -97,7 +97,7 @@ export function unsharedItems<Item>(a: Sorted<Item>, b: Sorted<Item>): Item[] {
   for (; start < endA && start < endB && a[endA - 1] === b[endB - 1]; endB--) endA--
   const [x, y] = [a.slice(start, endA), b.slice(start, endB)]
   const taller = heightOf(x) - heightOf(y)
-  // Opening a much longer list would cost more than it can save.
+  // If `a` has many more nodes left than `b`, descending into them would cost more than it can save.
   if (x.length > y.length + 2 || !(isInner(x) || isInner(y))) return itemsOf(y)
   return unsharedItems(taller < 0 ? x : (x.flat() as Sorted<Item>), taller > 0 ? y : (y.flat() as Sorted<Item>))
 }
