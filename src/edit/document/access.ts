@@ -41,11 +41,14 @@ export interface StoredDocument {
   readonly lines: Line[]
   /** Writes a difference from `lines` as one change. */
   readonly write: (difference: Difference) => Receipt
-  /** Does the same within a change. `edit` has the mutators of the field's class. */
+  /** Like `write`, but inside a running change. `edit` has the edit methods of all fields that sync with this one. */
   readonly writeIn: (edit: object, difference: Difference) => void
 }
 
-/** Reads the document that the arguments of a public function name. Marks that `knows` rejects are hidden, and kept. */
+/**
+ * Validates the arguments of the public function `call`, and reads their document. Marks for which `knows` returns
+ * false are left out of the result, but stay stored.
+ */
 export function documentOf(
   call: string,
   handle: TextHandle,
@@ -67,7 +70,7 @@ export function documentOf(
   )
 }
 
-/** Reads the document at a path, in a state of the field's class. */
+/** Reads the document at a path, from the combined state of all fields that sync with this one. */
 export function documentIn(
   field: StoreField,
   state: StructState,
@@ -96,8 +99,8 @@ export function documentIn(
     if ([...inline, ...structure].every(step => 'retain' in step && !step.marks)) return
     const isCurrent = read() === base
     write(repairsOf(read()))
-    // `lines` includes the line feeds that were repaired in its version. If those are stored by now, the last step
-    // removes the duplicates.
+    // Reading `lines` restored line feeds that concurrent edits had removed, so they are written here too. If another
+    // edit has stored them since, the last step removes the duplicates.
     const unrepaired = isCurrent ? [] : model.changes(base, read())
     const again = isCurrent ? [] : repairs.map(step => ({ ...step, after: undefined }))
     write(transformed(again, unrepaired, true))

@@ -41,7 +41,7 @@ export type NewBlock =
       readonly children?: readonly NewBlock[]
     }
 
-/** The operations that `changeBlocks` passes to its recipe. Each one sees the result of those before it. */
+/** The operations that `changeBlocks` passes to its callback. Each one sees the result of those before it. */
 export interface BlocksEdit {
   /** The top-level blocks. */
   readonly blocks: readonly DocumentBlock[]
@@ -133,7 +133,7 @@ function withText(line: Line, text: string): Line {
   const spans = commonText(line.text, text).flatMap<Span>(([start, at, length]) => {
     const source = start > from ? from : Math.max(from - 1, 0)
     const { embed: _, ...marks } = sliced(line.spans, source, source + 1)[0]?.marks ?? {}
-    // An object in rewritten text is the next one that was there.
+    // Each U+FFFC in the new text stands for the next inline object of the text that it replaces.
     const objects = sliced(line.spans, from, start).flatMap(span =>
       (span.text.match(/\ufffc/g) ?? []).map(text => ({ ...span, text })),
     )
@@ -211,7 +211,7 @@ export function blocksEdit(name: string, root: Node): BlocksEdit {
 
   function replace(parent: Node, index: number, count: number, nodes: Node[]): Node {
     for (const node of parent.children.slice(index, index + count)) parents.delete(node)
-    // A recipe may be looping over the old array.
+    // Makes a new array, because the caller may be looping over the old one.
     parent.children = parent.children.slice(0, index).concat(nodes, parent.children.slice(index + count))
     for (const node of nodes) adopt(node, parent)
     return nodes[0] as Node

@@ -101,7 +101,7 @@ export function markdownOf(trees: readonly Tree[], parser: MarkdownIt): string {
       const [first] = visible(item.children)
       const text = blocks(item.children, true)
       const box = type === 'taskList' ? `[${item.attrs?.checked ? 'x' : ' '}]` : ''
-      // A box needs a paragraph of its own, and three dashes in one line are a rule.
+      // A checkbox must be followed by a paragraph, and three dashes in one line would be read as a horizontal rule.
       const isApart = box ? first?.type !== 'paragraph' || simple(first) === undefined : /^-(\n|$)/.test(text)
       const content = !text ? box : isApart ? `${box}${box && '\n'}\n${text}` : `${box}${box && ' '}${text}`
       return marker + ` ${content}`.replace(/^ (?=\n|$)/, '').replace(/\n(?!\n)/g, `\n ${' '.repeat(marker.length)}`)
@@ -129,7 +129,7 @@ export function markdownOf(trees: readonly Tree[], parser: MarkdownIt): string {
     let isAlternate = false
     const printed = visible(all).map((tree, i, siblings) => {
       const before = siblings[i - 1]
-      // Another marker starts another list.
+      // Adjacent lists alternate their markers, or Markdown would read them as one list.
       isAlternate = !!itemTypeOf(before?.type) && !isAlternate
       const text = block(tree, isAlternate, isInItem) ?? blockHtml(tree).replaceAll('\n', entity('\n'))
       const isTight = isInItem && before?.type === 'paragraph' && /^(-|1\.) /.test(text) && simple(before) !== undefined

@@ -10,18 +10,18 @@ import { marksOf } from '../text-model'
 
 type Step = Changes[number]
 
-/** The steps of one of the two edits that fall on one line. */
+/** The steps of an edit (ours or the concurrent one) that fall on one line. */
 interface LineEdit {
-  /** Each line feed is a step of its own. The last step covers the old one. */
+  /** Each line feed is a step of its own. The last step covers the line's original line feed. */
   readonly steps: readonly Step[]
   readonly was: Block
-  /** The step of the line feed that now ends the start of the line. After a split, it is an insertion. */
+  /** The step for the first line feed of the edited line. If the edit splits the line, that is an insertion. */
   readonly end: Step | undefined
   /** The block of that line feed. */
   readonly block: Block
   /** The line is deleted, and not joined with another. */
   readonly isDeleted: boolean
-  /** New text needs the old line feed, or it would join the next line. */
+  /** True if the edit adds text that needs the original line feed, or it would join the next line. */
   readonly isTyped: boolean
 }
 

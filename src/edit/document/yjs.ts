@@ -268,7 +268,8 @@ Name one for ${show(root)} in the option fields, or pass false there.`
     }
     return context && own.length > 0 ? { context, of, recipe } : []
   })
-  // A change cannot span both guarantees. So the second is tried, and cancelled, before the first is made.
+  // Eventual and causal fields need separate changes. The causal one gets a dry run first, so that an error in it does
+  // not leave half an import.
   const cancelled = new Error()
   try {
     changes[1]?.context.change('causal', (edit: object) => {
@@ -294,7 +295,7 @@ function copyOf(source: Doc | Uint8Array): Doc {
   const doc = new Doc()
   try {
     const update = ArrayBuffer.isView(source) ? source : encodeStateAsUpdate(source)
-    // The second format starts with 0. In the first, that means no content, so it would be read as an empty document.
+    // A Yjs V2 update starts with 0. In V1, that means no content, so it would be read as an empty document.
     const apply = update === source && update[0] === 0 && update.length > 2 ? applyUpdateV2 : applyUpdate
     apply(doc, update)
   } catch (error) {
@@ -325,7 +326,7 @@ function rootOf(doc: Doc, name: string): object | undefined {
   return inner instanceof XmlElement || inner instanceof XmlText ? doc.getXmlFragment(name) : doc.getArray(name)
 }
 
-/** Converts a top-level type, and returns the recipe that writes it. */
+/** Converts a top-level type, and returns a function that writes it. */
 function recipeFor(field: StoreField, root: object, names: YjsImportOptions['names']): (edit: object) => void {
   const { context, place } = field
   const documents: [Path, Tree[]][] = []

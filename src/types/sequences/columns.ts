@@ -6,6 +6,9 @@
  * and are stored as exceptions. The true creation order is unknown, so a run's *ordinal* comes from a linear extension
  * of the tree and of each writer's counters. That costs a few more exceptions.
  *
+ * A *run* is a series of elements that one writer inserted one after another. A *span* is a stretch of consecutively
+ * inserted elements, all visible or all deleted.
+ *
  * Source: Vuillemin, "A Unifying Look at Data Structures" (CACM 1980), section 3: Cartesian trees.
  */
 

@@ -4,6 +4,10 @@
  * A later writer has seen the stable deletions, but may still have the tombstones and use one as a parent. Texts and
  * lists use the last of consecutive tombstones; movable lists and older programs may use the first. So both ends of
  * each such range stay, as do the ancestors of all remaining elements.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter. A *run* is a series of elements that one writer
+ * inserted one after another. A change is *stable* once every replica has seen it. An element's *parent* is the
+ * neighbour that it was inserted next to.
  */
 
 import {
@@ -92,7 +96,7 @@ function droppable<C extends Content>(
     })
   })
   if (rangeEnd) keep(...rangeEnd)
-  // 2. Keep the elements that pending pieces or the caller refer to.
+  // 2. Keep the elements that pending insertions or the caller refer to.
   for (const { id, counter } of [...piecesOf(state.pending).map(parentDot), ...needed]) {
     const run = findRun(writerLogOf(state, id).runs, counter)
     if (run !== undefined) keep(run, counter - run.start + 1)

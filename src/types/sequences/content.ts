@@ -1,4 +1,8 @@
-/** The kinds of content that a sequence can have: UTF-16 units, JSON values or nested CRDTs ("children"). */
+/**
+ * The kinds of content that a sequence can have: UTF-16 units, JSON values or nested CRDTs ("children").
+ *
+ * A *patch* is a delta for the nested CRDT (the *child*) of one list element.
+ */
 
 import type { CausalContext } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
@@ -50,7 +54,7 @@ export interface PatchCollector<C> {
   placed(a: Span<C>, from: number, b: Span<C> | null, bFrom: number, length: number): void
   /** Visits elements that only the older tree has. */
   unplaced(span: Span<C>, from: number, to: number): void
-  /** Returns all patches, ascending by dot. */
+  /** Returns all patches, ascending by element id. */
   finish(): readonly Patch[]
 }
 

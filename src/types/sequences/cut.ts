@@ -31,7 +31,9 @@ import {
 } from './state'
 import { eachPart } from './tombstones'
 
-/** The start of the next part. Writer logs are sent first, then pending pieces, then revivals (undone deletions). */
+/**
+ * The start of the next part. Writer logs are sent first, then pending insertions, then revivals (undone deletions).
+ */
 interface Progress {
   readonly writerLog: number
   readonly counter: number

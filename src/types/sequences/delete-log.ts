@@ -4,6 +4,8 @@
  * A deletion takes one dot and names a range of one writer's elements. Repeated Backspace or Delete keystrokes are
  * run-length encoded as one entry with a direction. The last entry is kept separately, so that extending it is cheap.
  * Earlier entries are in a persistent tree.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter.
  */
 
 import type { CollectedDots, Runs } from '../../clocks/causal-context'

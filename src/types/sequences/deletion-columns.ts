@@ -3,6 +3,8 @@
  *
  * Most dots of a writer insert or delete, so the deletions fill the gaps between the known insertions. Only the dots
  * that do neither, because they changed something outside this sequence, are stored as skip counts.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter.
  */
 
 import type { Runs } from '../../clocks/causal-context'
@@ -134,10 +136,13 @@ function readColumns(reader: Reader, width: number): readonly number[] {
   return all
 }
 
-/** A position among the dots that are not in `runs`. Forged dots that both insert and delete may not be read back. */
+/**
+ * A position among the dots that are not in `runs`, the ranges of dots that inserted elements. Forged dots that both
+ * insert and delete may not be read back.
+ */
 interface GapWalk {
   readonly runs: Runs
-  /** The index of the next run. */
+  /** The index of the next range in `runs`. */
   run: number
   at: number
 }

@@ -1,4 +1,8 @@
-/** Sets and ranges of dots, the `(writer, counter)` pairs that identify elements and writes. */
+/**
+ * Sets and ranges of dots, the `(writer, counter)` pairs that identify elements and writes.
+ *
+ * A *context* is a set of dots. A *span* is a stretch of consecutively inserted elements, all visible or all deleted.
+ */
 
 import type { CausalContext, CollectedDots } from '../../clocks/causal-context'
 import { collectDot, contextOfDots, hasSeen, runReaching } from '../../clocks/causal-context'
@@ -32,7 +36,10 @@ export function dotIn({ run, offset }: Span<unknown>, index: number): Dot {
   return { id: run.id, counter: run.start + offset + index }
 }
 
-/** Returns true if compaction may drop a write: it is stable, and no offline client can still compete with it. */
+/**
+ * Returns true if compaction may drop a write: every replica has seen it, and no offline client can still compete with
+ * it.
+ */
 export function isSettled(horizon: Horizon, write: Dot & { readonly stamp: number }): boolean {
   return hasDot(horizon, write) && write.stamp <= (horizon.keepsAfter ?? Infinity)
 }

@@ -3,6 +3,9 @@
  *
  * Compaction assumes that they will never be used as parents. If that is wrong, their children stay pending on every
  * replica, so replicas still converge.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter. A *span* is a stretch of consecutively inserted
+ * elements, all visible or all deleted. An element's *parent* is the neighbour that it was inserted next to.
  */
 
 import { type CausalContext, joinContexts, sameContexts, subtractContexts } from '../../clocks/causal-context'
@@ -48,7 +51,7 @@ export function dropElements<C extends Content>(
     const stays: Span<C>[] = []
     for (const span of kept) {
       if (hasParentIn(span, cut)) {
-        // Pending pieces carry no child states. Those are kept as patches.
+        // Pending insertions cannot hold the states of nested CRDTs. Those are kept separately, as pending patches.
         orphans.push(pieceOf(span, span.content && rules?.blank(span.length)))
         rules?.keepAsPatches(span, held)
         cut = joinContexts(cut, dotsOfSpans([span]))
@@ -100,7 +103,7 @@ export function unseenParts<C extends Content>(span: Span<C>, seen: CausalContex
   return unseen(seen, dotIn(span, 0), span, partOf)
 }
 
-/** The same for a piece. */
+/** Like `unseenParts`, for an insertion that is not in the tree. */
 export function unseenPieces<C extends Content>(piece: Piece<C>, seen: CausalContext): Piece<C>[] {
   return unseen(seen, piece, piece, partOfPiece)
 }

@@ -3,6 +3,9 @@
  *
  * `edit` opens a state and `finish` returns the next one. Nodes that carry the owner token are changed in place; all
  * other nodes are copied. Indices count visible elements.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter. A *run* is a series of elements that one writer
+ * inserted one after another. A *span* is a stretch of consecutively inserted elements, all visible or all deleted.
  */
 
 import type { Dot } from '../../clocks/dot'
@@ -120,7 +123,7 @@ export function withPending<C extends Content>(editor: Editor<C>, parts: Partial
 }
 
 /**
- * Inserts elements at an index, with consecutive dots from `counter`. Returns the piece for the delta. O(log n).
+ * Inserts elements at an index, with consecutive dots from `counter`. Returns the insertion for the delta. O(log n).
  *
  * They go after the tombstones at that index, so that an undo restores deleted elements before their replacement.
  *
@@ -299,7 +302,7 @@ export function insertAfterDot<C extends Content>(
   return (after && seekDot(editor, after) ? insertAfterPath : insertAtStart)(editor, id, counter, content)
 }
 
-/** Does the same as a local change. */
+/** Like `insertAfterDot`, but as part of a local change, which also emits the delta. */
 export function emitInsertion<C extends Content>(
   scope: Scope<SequenceState<C>>,
   after: Dot | undefined,

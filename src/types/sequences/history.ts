@@ -16,7 +16,7 @@ import { eachSpan, treeOf } from './span-tree'
 import { goneOf, makePending, makeState, noPending, noWriterLog, type SequenceState, stateWith } from './state'
 
 /**
- * Returns the state of a replica that has seen exactly these dots. O(n).
+ * Returns the state of a replica that has seen exactly the writes in `seen`. O(n).
  *
  * @throws InvariantError `history` if the log entries that it needs were discarded.
  */
@@ -45,7 +45,7 @@ export function sequenceAt<C extends Content>(
       appendSpan(spans, withContent(part, part.content, !isDeleted && part.content !== null))
     }),
   )
-  // A piece may hold several changes.
+  // One pending insertion may combine several changes, of which only some were seen.
   const later = subtractContexts(dotsOfPieces(state.pending.pieces), seen)
   const pieces = piecesOf(state.pending).flatMap(piece => unseenPieces(piece, later))
   const placed = dotsOfSpans(spans)
@@ -71,7 +71,7 @@ export function remembersAll<C extends Content>({ floor }: SequenceState<C>): bo
 /** Discards the delete logs and the content of tombstones. O(n). */
 export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C>): SequenceState<C> {
   const deleted = mapReplicas(state.writerLogs, ({ deletes }) => lastDot(deletes) || undefined)
-  // An undo that waits for another one keeps its content, although that is hidden.
+  // An element stays hidden until all its deletions are undone. If only some are, its content must be kept.
   const waiting = state.revivals.filter(revival => openRevocation(revival) && awaitedBy(revival).length > 0)
   if (countReplicas(deleted) + waiting.length === 0) return state
   const editor = edit(state, null)
@@ -80,8 +80,8 @@ export function sequenceWithoutHistory<C extends Content>(state: SequenceState<C
 }
 
 /**
- * Discarding history keeps only the latest revocation for each deleting writer. If that would change the visible
- * content, the revocation that provides the content is extended, so that it survives.
+ * Discarding history keeps only the latest revocation (the record of an undone deletion) for each deleting writer. If
+ * that would change the visible content, the revocation that provides the content is extended, so that it survives.
  */
 function withLastingHolder<C>(revival: Revival<C>): Revival<C> {
   const holder = openRevocation(revival)

@@ -3,6 +3,9 @@
  *
  * There is no scan over conflicting items: an element's path in the Fugue tree determines its position, and one search
  * finds it. The neighbours there reveal whether the parent is present, because a subtree is contiguous.
+ *
+ * A *run* is a series of elements that one writer inserted one after another. A *span* is a stretch of consecutively
+ * inserted elements, all visible or all deleted. An element's *parent* is the neighbour that it was inserted next to.
  */
 import { addNewRun, type Editor, logIn, putSpan } from './editor'
 import { comparePositions, isInSubtree, makeRun, type Run, right, rootRun, runLengthMax } from './run'

@@ -4,6 +4,9 @@
  * Usually `b` is a delta, whose parts are applied one by one. Two full trees are walked in parallel, and the elements
  * that only `b` has are inserted into `a`. Causal contexts matter only for nested CRDTs and after compaction, where an
  * element that was seen but is absent has been dropped. `state.ts` defines the parts of a state.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter. A *span* is a stretch of consecutively inserted
+ * elements, all visible or all deleted. A *piece* is an insertion that is not in the tree yet.
  */
 
 import {
@@ -94,7 +97,8 @@ function joinElements<C extends Content>(
   const placed: Elements[] = []
   const missing = joinTrees(editor, a, b, seenByA, seenByB, rules, placed)
   joinParts(editor, b, seenByA, seenByB, rules, placed)
-  // Their descendants become pending, as they would if they arrived in a delta.
+  // `missing` has the parents that compaction dropped from `a`. Their descendants become pending, as they would if they
+  // arrived in a delta.
   if (missing !== undefined) dropElements(editor, missing, missing, emptyContext(), rules)
   return finish(editor)
 }
@@ -331,7 +335,7 @@ function mayHaveDropped<C extends Content>(seen: Seen, { floor }: Editor<C>): bo
   return floor.ids.length > 0 && !touchesOnlyNamed(seen)
 }
 
-/** The dots of spans that a context holds. */
+/** Returns the dots of those elements of `spans` that are in `seen`. */
 function seenDots<C>(spans: readonly Span<C>[], seen: CausalContext): CausalContext {
   const all = dotsOfSpans(spans)
   return subtractContexts(all, subtractContexts(all, seen))

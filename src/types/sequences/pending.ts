@@ -1,5 +1,8 @@
 /**
  * Out-of-order delivery: buffers insertions ("pieces") until their parent arrives, and deletions until their target.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter. An element's *parent* is the neighbour that it
+ * was inserted next to.
  */
 
 import { contextsDisjoint, emptyContext, rangeContext, subtractContexts } from '../../clocks/causal-context'

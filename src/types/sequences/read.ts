@@ -1,4 +1,9 @@
-/** Decodes a sequence from untrusted bytes, and rejects non-canonical ones. `write.ts` describes the format. */
+/**
+ * Decodes a sequence from untrusted bytes, and rejects non-canonical ones. `write.ts` describes the format.
+ *
+ * A *run* is a series of elements that one writer inserted one after another. A *span* is a stretch of consecutively
+ * inserted elements, all visible or all deleted. An element's *parent* is the neighbour that it was inserted next to.
+ */
 
 import { type Runs, sameContexts } from '../../clocks/causal-context'
 import { compareDots, counterMax } from '../../clocks/dot'

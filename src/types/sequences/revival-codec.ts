@@ -1,8 +1,8 @@
 /**
  * Encodes revivals, the records of undone deletions (see `revival.ts`).
  *
- * The ranges come first, each with its revocations unless they repeat those of the previous range. All content follows
- * in one piece.
+ * The ranges come first, each with its revocations (one record for each undo) unless they repeat those of the previous
+ * range. All content follows in one piece.
  */
 
 import { compareDots, counterMax, type Dot } from '../../clocks/dot'
@@ -68,7 +68,7 @@ export function readRevivals<C extends Content>(
     const previous = before?.revocations ?? []
     const repeats = mode >= flags.repeats
     const revocations = repeats ? previous : readRows(reader, id => readRevocation<C>(reader, id))
-    // Repeated revocations take no bytes.
+    // Repeated revocations take no bytes, so they are counted against the decoder's size limit here.
     reader.unfold(revocations.reduce((sum, { awaited }) => sum + 1 + awaited.length, 0))
     const open = revocations.filter(({ isEnded }) => !isEnded).length
     const isLost = mode % 2 === flags.lost

@@ -15,7 +15,7 @@ import { countLeading, spliced } from '../../core/collections/arrays'
 import { sameItems } from './arrays'
 import { type Content, concatenated } from './span'
 
-/** The record of one undo for an element. Its dot is the dot of the undo. */
+/** The record of one undo for an element. Its dot (writer and counter) is the id of the undo. */
 export interface Revocation<C> extends Dot {
   /**
    * The writer whose deletions `first … last` are revoked. Both counters are 0 for the removal of a key, which has no
@@ -61,7 +61,7 @@ export function revokesUnlogged(revocations: readonly Revocation<unknown>[], flo
   return revocations.some(({ by, first }) => first <= (getOf(floor, by) ?? 0))
 }
 
-/** The awaited deletions that are not revoked yet. */
+/** Returns the other deletions that were in effect at the time of an undo, and that have not been undone since. */
 export function awaitedBy(revival: Revival<unknown>): Dot[] {
   return revival.revocations.flatMap(({ awaited }) => awaited).filter(dot => !isRevoked(revival, dot))
 }
@@ -76,7 +76,7 @@ export function contentOf<C>(revival: Revival<C>): C | null {
   return revival.content ?? openRevocation(revival)?.child ?? null
 }
 
-/** Returns an ended copy of each open revocation. */
+/** Returns a copy with `isEnded` set of each revocation that is not ended yet. */
 export function endingsOf<C>({ revocations }: Revival<C>): Revocation<C>[] {
   return revocations.filter(({ isEnded }) => !isEnded).map(each => ({ ...each, isEnded: true, child: null }))
 }
@@ -226,7 +226,7 @@ function sameRecords<C>(a: Revival<C>, b: Revival<C>): boolean {
   )
 }
 
-/** Compares all but their children. */
+/** Compares two revocations, ignoring their `child` states. */
 export function sameRevocation<C>(a: Revocation<C>, b: Revocation<C>): boolean {
   const isSame = compareDots(a, b) === 0 && a.by === b.by && a.first === b.first && a.last === b.last
   return isSame && a.isEnded === b.isEnded && sameItems(a.awaited, b.awaited, (x, y) => compareDots(x, y) === 0)

@@ -1,8 +1,11 @@
 /**
  * Applies revivals, the records of undone deletions (see `revival.ts`), to the tree.
  *
- * All other code treats a deletion as final. Afterwards, the restored elements that it touched are reevaluated here. An
- * element is visible if it has an open revocation, and all its deletions are revoked.
+ * All other code treats a deletion as final. Afterwards, the restored elements that it touched are reevaluated here.
+ * Each undo leaves a *revocation*, which is *open* until it is marked as ended. An element is visible if it has an open
+ * revocation, and all its deletions are revoked.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter.
  */
 
 import {

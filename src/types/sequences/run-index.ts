@@ -1,9 +1,11 @@
 /**
- * The runs of one writer, ascending by counter. This index finds the run of an element from its dot.
+ * The runs of one writer, ascending by counter. This index finds the run of an element from its id.
  *
  * It is a list of chunks, and all versions share the last chunk. Each version reads only up to its own length, so
  * appending a run is O(1) and does not affect older versions. A late run is inserted into a copy of its chunk. Run
  * lengths are kept in the span tree, not here.
+ *
+ * A *run* is a series of elements that one writer inserted one after another.
  */
 import { countLeading } from '../../core/collections/arrays'
 import type { Run } from './run'

@@ -18,7 +18,7 @@ export type Side = 0 | 1
 export const left: Side = 0
 export const right: Side = 1
 
-/** A chain of elements; element `k` has the dot `start + k` of `id`. */
+/** A chain of elements; element `k` has the id (dot) made of the writer `id` and the counter `start + k`. */
 export interface Run {
   readonly id: ReplicaId
   /** The counter of the first element. */

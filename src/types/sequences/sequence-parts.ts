@@ -16,7 +16,7 @@ import { eachLiveSpan, mapVisible } from './span-tree'
 import { emptyState, goneOf, patchDelta, type SequenceState } from './state'
 import { writeSequence } from './write'
 
-/** Implements `why` for texts and lists of values: every visible element is a winner. */
+/** Implements `why` (which writes won) for texts and lists of values: every visible element is a winner. */
 export function whySequence<C extends Content>(state: SequenceState<C>): ReturnType<Facets<unknown>['why']> {
   return { winners: mapVisible(state.root, (dot, value) => ({ dot: dotText(dot), value })), losers: [] }
 }
@@ -43,7 +43,7 @@ export function sequenceParts<C extends Content>(content: ContentKind<C>): Seque
   }
 }
 
-/** Returns the delta that deletes all visible and pending elements. These deletions take no dots. */
+/** Returns the delta that deletes all visible and pending elements. These deletions get no ids and are not logged. */
 function clearSequence<C extends Content>(state: SequenceState<C>, rules: ElementRules<C> | null): SequenceState<C> {
   const live: Span<C>[] = []
   eachLiveSpan(state.root, span => live.push(span))

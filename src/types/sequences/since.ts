@@ -2,7 +2,11 @@
  * Computes the delta between two versions of a sequence. The *reader* is the replica that has the older one.
  *
  * Elements come from a walk of both trees that skips shared nodes, and deletions from the logs. With `Gap.selects`
- * there is only one version, and elements are looked up by dot. `gap.claimed` has the dots that the delta must cover.
+ * there is only one version, and elements are looked up by dot. `gap.claimed` has the dots that the delta marks as
+ * seen.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter. The *floor* is the version up to which delete
+ * logs were discarded.
  */
 
 import {
@@ -143,8 +147,8 @@ export function sequenceSince<C extends Content>(
   pieces.sort(compareDots)
   const pending = makePending(null, pieces, null, lost, dropped, patches)
   const held = selects ? revivalsAt(newer, gap.seenByOlder) : older.revivals
-  // A reader with more history than `older` lacks the ended revocations. Without them, the higher floor would make its
-  // deleted elements reappear.
+  // A reader with more history than `older` lacks the ended revocations (records of undos that no longer apply).
+  // Without them, the higher floor would make its deleted elements reappear.
   const revivals = revivalsSince(newer, held, gap, rules, resend || isRaised)
   return normalized(makeState(emptyTree<C>(), deletionsIn(newer, claimed), pending, floor, revivals), rules)
 }

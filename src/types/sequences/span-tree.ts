@@ -5,6 +5,8 @@
  * first element. So the tree can be searched by index and, with the order of `run.ts`, by element. Changing a span
  * copies one path, and reuses the arrays of inner nodes that have the builder's token. Spans are never removed, only
  * merged with a neighbour in the same leaf. So nodes split but never join; `treeOf` rebuilds a compact tree.
+ *
+ * A *run* is a series of elements that one writer inserted one after another.
  */
 
 import type { Dot } from '../../clocks/dot'
@@ -319,7 +321,7 @@ export function indexAtPath<C>(path: Path<C>): number {
   return index
 }
 
-/** Returns the dot of the element that a path points at. */
+/** Returns the dot (writer and counter) of the element that a path points at. */
 export function dotAtPath<C>(path: Path<C>): Dot {
   return dotIn(spanAt(path), path.within)
 }

@@ -1,5 +1,7 @@
 /**
  * Spans: visible or deleted pieces of one run, with their content.
+ *
+ * A *run* is a series of elements that one writer inserted one after another.
  */
 import { withShapeKept } from '../../core/base/objects'
 import type { Run } from './run'

@@ -43,7 +43,7 @@ import { type Content, makeSpan, type Span, spanLengthMax } from './span'
 import type { Path } from './span-tree'
 import { emptyTree, type Node, pathIn, seekElement, spanAt, treeOf } from './span-tree'
 
-/** The log of one writer: its placed runs and its deletions. */
+/** The log of one writer: its placed runs (series of consecutive insertions) and its deletions. */
 export interface WriterLog {
   readonly runs: RunIndex
   readonly deletes: DeleteLog
@@ -82,7 +82,10 @@ export interface Pending<C> {
    * Deleted elements that are not placed. Null if nothing is placed; they then follow from the deletions and `lost`.
    */
   readonly gone: ReplicaMap<Runs> | null
-  /** The subset that was deleted without a dot, or below the floor. Its content is not kept. */
+  /**
+   * The subset of `gone` whose deletion is in no log: it had no dot, or its entry was discarded. Its content is not
+   * kept.
+   */
   readonly lost: ReplicaMap<Runs>
   /** Elements that a compaction drops and that have not been seen. */
   readonly dropped: ReplicaMap<Runs>

@@ -1,4 +1,9 @@
-/** Finds and deletes elements by their dots. A deletion of elements that have not arrived stays pending. */
+/**
+ * Finds and deletes elements by their dots. A deletion of elements that have not arrived stays pending.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter. A *span* is a stretch of consecutively inserted
+ * elements, all visible or all deleted.
+ */
 
 import {
   addRange,
@@ -91,7 +96,10 @@ function deferDeletion<C extends Content>(
   editor.pending = makePending(byParent, pieces, next, nextLost, dropped, left)
 }
 
-/** Partitions patches by the range `from … to`. The second result is `patches` itself if none is in the range. */
+/**
+ * Partitions patches (deltas of nested CRDTs) by the range `from … to`. The second result is `patches` itself if none
+ * is in the range.
+ */
 export function patchesWithin(
   patches: readonly Patch[],
   id: ReplicaId,

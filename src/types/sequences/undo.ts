@@ -3,6 +3,9 @@
  *
  * Both are recorded even where another writer's deletion hides the effect, since that one may be undone later. The cost
  * is per range of elements.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter. A *revocation* records the undo of a deletion,
+ * and a *revival* holds the revocations of a range of elements.
  */
 
 import {
@@ -238,7 +241,7 @@ function deletionSweep<C extends Content>(
   }
 }
 
-/** The `inverse` of all sequences. Returns the ranges that were restored as copies. */
+/** Implements undo for all sequence types. Returns the ranges that were restored as copies. */
 export function restoreSequence<C extends Content>(
   scope: Scope<SequenceState<C>>,
   before: SequenceState<C>,

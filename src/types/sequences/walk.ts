@@ -3,6 +3,9 @@
  *
  * Shared nodes are skipped, so d differences cost O(d log n). Positions can only be compared between run objects of one
  * Fugue tree, so the runs of the second state are translated to those of the first.
+ *
+ * A *run* is a series of elements that one writer inserted one after another. A *span* is a stretch of consecutively
+ * inserted elements, all visible or all deleted.
  */
 
 import { countPreceding } from './integrate'

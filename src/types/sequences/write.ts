@@ -27,7 +27,10 @@ import type { Content, Span } from './span'
 import { eachSpan, isEmptyTree, treeOf } from './span-tree'
 import { goneOf, type Piece, type SequenceState, type WriterLog } from './state'
 
-/** Restores the one object for each run in a state that was copied by JSON or `structuredClone`. */
+/**
+ * Repairs a state that was copied by JSON or `structuredClone`. Runs (series of consecutive insertions) are compared by
+ * identity, so each must be a single object again.
+ */
 export function relinked<C extends Content>(state: SequenceState<C>): SequenceState<C> {
   const made: Record<string, Run> = {}
   const own = ({ id, start, parent, parentOffset, side }: Run): Run => {
@@ -89,7 +92,9 @@ export const parts = {
   patches: 64,
   revivals: 128,
 } as const
-/** A piece's parent: the previous dot, the root, or an explicit one. `bare` is added if the piece has no content. */
+/**
+ * How an insertion names its parent: the previous dot, the root, or explicitly. `bare` is added if it has no content.
+ */
 export const parentModes = { chain: 0, root: 1, left: 2, right: 3, bare: 4 } as const
 
 export function writeSequence<C extends Content>(writer: Writer, given: SequenceState<C>, kind: ContentKind<C>): void {

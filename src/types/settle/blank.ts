@@ -49,7 +49,7 @@ function blankSequence(type: AnyCrdt, { root, pending }: SequenceState): Sequenc
   return joinDeltas(type, deltaOfPieces(pieces), patchDelta(patches))
 }
 
-/** Returns the delta that inserts some pieces. */
+/** Returns the delta that consists of these insertions. */
 export function deltaOfPieces(pieces: readonly Piece<Content>[]): SequenceState {
   const none = emptyReplicaMap<never>()
   return normalized(makeState(emptyTree(), none, pendingPieces(pieces.toSorted(compareDots)), none), null)

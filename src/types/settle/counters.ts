@@ -80,7 +80,7 @@ export function isBounded(type: AnyCrdt, delta: unknown): boolean {
 }
 
 /**
- * Shifts the author's totals. Returns undefined if it spends rights that only rejected changes gave it. Transfers that
+ * Shifts the author's totals. Returns undefined if it spends quota that only rejected changes gave it. Transfers that
  * it had not seen do not count, so that all replicas decide alike.
  */
 export function rebaseBounded(

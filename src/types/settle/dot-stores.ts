@@ -2,6 +2,8 @@
  * Rebases dot stores. A write that replaces a value also replaces the values that rejected changes had removed.
  *
  * `was` is the state with the rejected changes, and `now` the state without them.
+ *
+ * A *dot store* keeps each value under its *dot*, the id of the write that made it.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -56,7 +58,7 @@ function accumulates(type: AnyCrdt, delta: Store, replacing: Store, was: Store, 
   const returned = onlyIn(now, was)
   // A register has at most one entry for each writer, and an earlier write of the author would have replaced the rest.
   if (live.some((entry, i) => entry.id === live[i - 1]?.id)) return true
-  // That write may have been concurrent to another tab's, which this one replaces too.
+  // Exception: the author's earlier write may have been concurrent with another tab's, and this delta replaces both.
   const resolvesConflict = delta.some(isLive) && onlyIn(was, now).some(({ id }) => id !== own.id)
   if (!resolvesConflict && without(live, returned).some(({ id }) => id === own.id)) return true
   if (!delta.every(isLive)) return false
@@ -65,8 +67,9 @@ function accumulates(type: AnyCrdt, delta: Store, replacing: Store, was: Store, 
 }
 
 /**
- * Returns true if a delta changes a store in which rejected changes had replaced a `missing` entry. A rebase cannot
- * pass the removal on to that entry, so a repair would revive it. That is harmless beside a write that hides it.
+ * Returns true if a delta changes a store in which rejected changes had replaced a `missing` entry, one whose content
+ * this replica has lost. A rebase cannot remove that entry, so it would reappear when the content is recovered. That is
+ * harmless beside a write that hides it.
  */
 export function removesMissing(
   type: AnyCrdt,
@@ -82,7 +85,9 @@ export function removesMissing(
   return somePart(type, delta, [rejected, now], (child, part, others) => removesMissing(child, part, others, missing))
 }
 
-/** Returns true for a write that wins by its stamp, or that has no value with which an older entry could conflict. */
+/**
+ * Returns true for a write that wins by its timestamp, or that has no value with which an older entry could conflict.
+ */
 const hidesOlder = (entry: Store[number]): boolean => isLive(entry) && (entry.stamp > 0 || entry.value === undefined)
 
 /**
@@ -102,7 +107,7 @@ export function rebasesAlone(type: AnyCrdt, delta: unknown, rejected: unknown): 
 /** Returns true if a delta writes to a dot store from which some earlier changes only remove. */
 export function refills(type: AnyCrdt, delta: unknown, earlier: unknown): boolean {
   if (delta === type.bottom || earlier === type.bottom) return false
-  // The marks of a row count too.
+  // This also matches the store that records a row's creations and deletions.
   if (type.bottom === emptyDotFun()) return (delta as Store).some(isLive) && !(earlier as Store).some(isLive)
   return somePart(type, delta, [earlier], (child, part, [other]) => refills(child, part, other))
 }

@@ -52,7 +52,7 @@ export function replacesVoidWrite(type: AnyCrdt, delta: unknown, last: unknown, 
  * Returns true if a delta only inserts, counts, or writes where it replaces nothing in either version. Its undo
  * restores nothing.
  *
- * The marks of a row do not qualify, because adding one can delete the row.
+ * The entries that record a row's creation or deletion do not qualify, because adding one can delete the row.
  */
 export function onlyAdds(type: AnyCrdt, delta: unknown, was: unknown, now: unknown): boolean {
   if (cellOf(type) || isStruct(type) || (isRow(type) && (delta as Row)[0] === type.bottom[0]))

@@ -61,7 +61,10 @@ export function hasTotals(type: AnyCrdt, delta: unknown): boolean {
   return item !== undefined && (revivals.length > 0 || pending.patches.some(patch => hasTotals(item, patch.delta)))
 }
 
-/** Returns the next causal length that adds or deletes as `length` does, or 0 if that changes nothing. */
+/**
+ * Rebases a causal length: a counter that is odd while its element is in the set. Returns the next value that adds or
+ * deletes as `length` does, or 0 if that changes nothing.
+ */
 function rebaseLength(length: number, was: number, now: number): number {
   if (length <= was) return length
   return isOdd(length) === isOdd(now) ? 0 : now + 1

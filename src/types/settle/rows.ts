@@ -66,9 +66,9 @@ function clearsAll(type: AnyCrdt, delta: unknown, state: unknown): boolean {
   return joinDeltas(type, delta, type.clear(state)) === delta
 }
 
-/** Returns true if a delta does more than remove. `own` has the dots of its change. */
+/** Returns true if a delta does more than remove. `own` has the dots (write ids) of its change. */
 function hasWrites(type: AnyCrdt, delta: unknown, own: CausalContext): boolean {
-  // A stamp without a value is the deletion of a key in an `lwwMap`.
+  // A timestamp without a value is the deletion of a key in an `lwwMap`.
   const isWrite = ({ id, counter, stamp, value }: DotFun<unknown>[number]): boolean =>
     hasSeen(own, id, counter) && (stamp <= 0 || value !== undefined)
   if (isDotStore(type)) return (delta as DotFun<unknown>).some(isWrite)
@@ -218,7 +218,7 @@ function withReturnedCovered(delta: Row, was: Row, now: Row): Row {
   return marks === marksIn(delta) ? delta : delta.with(0, marks)
 }
 
-/** Returns true for the product of slots and elements. */
+/** Returns true for a movable list: a pair of a sequence of positions (slots) and a map of elements. */
 export function isMovableList(type: AnyCrdt): boolean {
   const [, elements, more] = partsOf(type) ?? []
   const element = elements && more === undefined ? cellOf(elements) : undefined
@@ -244,7 +244,7 @@ export function rebaseMovableList(
   return joinDeltas(type, rebased, type.bottom.with(0, patchDelta([], contextOfDots(slots))))
 }
 
-/** Returns true for a dot map from nodes to their moves. */
+/** Returns true for a tree: a map from nodes to their moves. */
 export function isTree(type: AnyCrdt): boolean {
   const slot = cellOf(type)
   return slot !== undefined && partsOf(slot)?.[0]?.tag === movesType.tag

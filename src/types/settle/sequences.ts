@@ -2,6 +2,10 @@
  * Rebases texts and lists. `was` is the state with the rejected changes, and `now` the state without them.
  *
  * Most insertions and deletions need no correction, because rejected elements stay as tombstones.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter. A *piece* is an insertion that is not in the
+ * tree yet. An element's *parent* is the neighbour that it was inserted next to. A *revocation* records the undo of a
+ * deletion, and a *revival* holds the revocations of a range of elements.
  */
 
 import {

@@ -1,7 +1,9 @@
 /**
- * Detects the building blocks of a type, and walks through products (tuples of CRDTs) and dot maps.
+ * Detects the building blocks of a type, and walks through products (tuples of CRDTs) and dot maps (maps of CRDTs).
  *
  * It checks properties that survive spreading, not tags. So custom types are treated like built-in ones.
+ *
+ * A *dot store* keeps each value under its *dot*, the id of the write that made it.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
@@ -138,7 +140,7 @@ function mapProduct(
   return isSame ? state : withCarried(type, declared, held)
 }
 
-/** Returns the state that another record holds for each of some carried fields. */
+/** Returns the state that another record holds for each of `fields`, which only other schema versions declare. */
 function statesOf(fields: readonly CarriedField[], other: readonly CarriedField[]): ReadonlyMap<FieldKey, unknown> {
   const states = new Map<FieldKey, unknown>()
   combineCarried(fields, other, (field, _, state) => {

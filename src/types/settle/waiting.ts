@@ -1,5 +1,6 @@
 /**
- * Finds insertions that are invisible until their neighbour arrives. A version's causal context does not reveal them.
+ * Finds insertions that are invisible until their neighbour arrives. They already count as seen, so a version vector
+ * does not reveal them.
  */
 
 import { type CausalContext, collectDot, contextOfDots } from '../../clocks/causal-context'
@@ -19,7 +20,7 @@ export function staysWaiting(type: AnyCrdt, delta: unknown, merged: unknown): bo
   )
 }
 
-/** Returns the dots of the elements that a delta inserts next to. */
+/** Returns the ids of the elements that a delta inserts next to. */
 export function neighborsOf(type: AnyCrdt, delta: unknown): CausalContext {
   let dots: ReturnType<typeof collectDot> | undefined
   someSequence(type, delta, type.bottom, ({ pending }) => {

@@ -4,5 +4,5 @@ import { richDocument } from '../sequences/rich-text/rich-document'
 import { richText } from '../sequences/rich-text/rich-text'
 import type { TypeModules } from './catalog'
 
-/** The module of both tags. */
+/** The module that a store loads for either type. */
 export const richTypes: TypeModules['richDocument'] & TypeModules['richText'] = { richDocument, richText }

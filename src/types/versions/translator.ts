@@ -68,7 +68,7 @@ const narrowerLayouts: (type: AnyCrdt) => Table = /* @__PURE__ */ memoByIdentity
 })
 
 function withoutOne([outline, fields = [], isOpen]: Layout): readonly Layout[] {
-  // It may have been a `struct`.
+  // An open record (fields stored by name) may have been a `struct` (stored by position) in an earlier version.
   if (isOpen === true) return [[outline, fields]]
   return fields.flatMap(([name, inner], at): Layout[] => [
     [outline, fields.filter((_, i) => i !== at)],

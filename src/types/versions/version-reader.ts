@@ -117,8 +117,8 @@ function readNamed(
 /** Supplies the types of other schema versions. In a browser, a method throws until a type's code is loaded. */
 export interface Translator {
   /**
-   * Returns the type that carries fields with this outline, always the same object; undefined for a custom type that is
-   * not known.
+   * Returns the type that merges undeclared fields with this outline (a type name such as `list1(text1)`), always the
+   * same object; undefined for a custom type that is not known.
    */
   carrierOf(outline: string): AnyCrdt | undefined
   /** See `VersionReader`. */

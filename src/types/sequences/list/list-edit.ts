@@ -80,7 +80,8 @@ function wrong(what: string, expected: string, got: unknown): InvariantError {
 }
 
 /**
- * Returns the scope of an element's child. A deleted element reads as empty and ignores writes, until it is restored.
+ * Returns the scope (read and write access within a change) of an element's nested CRDT. A deleted element reads as
+ * empty and ignores writes, until it is restored.
  */
 export function elementScope(scope: Scope<ListState>, child: AnyCrdt, dot: Dot): Scope<unknown> {
   return scopeAt(scope, { scope, child, dot }, readElement, wrapElement)
@@ -104,7 +105,7 @@ export function childStateAt(state: ListState, at: Dot, { bottom }: AnyCrdt): un
   return path ? itemAtPath(path) : bottom
 }
 
-/** Returns the delta of a list that edits the child under a dot. */
+/** Wraps a delta of one element's nested CRDT in a delta of the list. */
 export function patchOf({ revivals }: ListState, { id, counter }: Dot, delta: unknown): ListState {
   const holder = openRevocation(revivalAt(revivals, { id, counter }))
   if (holder !== undefined) {

@@ -2,6 +2,8 @@
  * Matches the items of a new array with the elements of a list, so that concurrent edits stay on their rows.
  *
  * The rules are in docs/drafts.md#rows-of-a-list. An item without a match is inserted.
+ *
+ * A *draft* is the mutable stand-in for a value that a callback (the *recipe*) edits, as in Immer.
  */
 
 import { textOf } from '../../../codec/plain'
@@ -129,7 +131,7 @@ export interface Entry {
   readonly item: unknown
   readonly index: number
   readonly range: number
-  /** The entry on the other side. */
+  /** The matching entry: a new item for an old one, and the reverse. */
   match?: Entry | undefined
   /** In the next array: true if the element keeps its position. */
   stays?: boolean
@@ -219,7 +221,7 @@ export function matchRows(
     entry.content ??= contentText(entry.item, hasHidden)
     return entry.content
   }
-  // Maps and sets are equal only as text.
+  // `valuesEqual` does not compare maps and sets by content, so their serialized forms are compared too.
   const isEqual = (a: Entry, b: Entry): boolean =>
     (!hasHidden && valuesEqual(a.item, b.item)) || contentOf(a) === contentOf(b)
   if (draft?.copied.size) for (const [a, b] of gapsOf(left(), wanted)) pairInOrder(a.filter(isCopied), b, isEqual)
@@ -328,7 +330,7 @@ export function contentText(item: unknown, hasHidden = false): unknown {
   try {
     return textOf(hasHidden ? withHidden(item) : item)
   } catch {
-    // Not JSON: the type of the row refuses it, with the path.
+    // The item is not JSON. Writing it throws later, with an error that names its path.
     return item
   }
 }

@@ -1,4 +1,8 @@
-/** Reconcile, undo and `why` for lists of nested CRDTs. */
+/**
+ * Implements `reconcile` (edit to match a plain value), undo and `why` (which writes won) for lists of nested CRDTs.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter.
+ */
 
 import type { Dot } from '../../../clocks/dot'
 import { hiddenIn, mayCarry } from '../../carried'

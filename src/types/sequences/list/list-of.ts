@@ -110,7 +110,7 @@ function childContent(child: AnyCrdt): ContentKind<Items> {
   }
 }
 
-/** Reads and validates patches. Canonical states have no empty ones. */
+/** Reads and validates patches, the deltas of single elements. Canonical states have no empty ones. */
 function readPatches(child: AnyCrdt, reader: Reader): Patch[] {
   let last: Patch | undefined
   const patches = reader.list(() =>
@@ -129,7 +129,7 @@ function readPatches(child: AnyCrdt, reader: Reader): Patch[] {
 
 function rulesOf(child: AnyCrdt): ChildRules {
   const nothing: unknown = child.bottom
-  // The kind of a record differs between versions; its causal fields are cleared in all of them.
+  // A struct's `kind` depends on its fields, so it can differ between schema versions. All must clear it alike.
   const clear = (delta: unknown): unknown => (child.kind === 'causal' || isStruct(child) ? child.clear(delta) : nothing)
   return {
     joinEdits,

@@ -3,6 +3,9 @@
  *
  * A child's state is in the tree if its element is, and otherwise in a pending *patch*. No patch means an empty state.
  * So each version has one state for each element, and these are joined pairwise, like the values of a map.
+ *
+ * A *span* is a stretch of consecutively inserted elements, all visible or all deleted. A *piece* is an insertion that
+ * is not in the tree yet.
  */
 
 import { type CausalContext, emptyContext, subtractContexts } from '../../../clocks/causal-context'
@@ -301,7 +304,7 @@ function mapChildren(
   return sameRevivals(next, revivals) ? revivals : next
 }
 
-/** Joins revivals. A missing revocation counts as one with an empty child. */
+/** Joins the records of restored elements. A missing revocation counts as one with an empty child. */
 export function joinRevivedChildren(
   this: ChildRules,
   a: Revivals<Items>,

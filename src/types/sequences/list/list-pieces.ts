@@ -2,6 +2,8 @@
  * The draft of an array records its edits in a piece table, from which the changed ranges follow.
  *
  * Every item has a slot number. The items of the list have their index, and inserted items get the numbers after those.
+ *
+ * A *draft* is the mutable stand-in for a value that a callback (the *recipe*) edits, as in Immer.
  */
 
 import { valuesEqual } from '../../../codec/value'
@@ -68,7 +70,7 @@ function rangesBetween(now: Items, next: Items, { pieces, cells, assigned }: Pie
   const [oldLength, length] = [now.length, next.length]
   const touched: number[] = []
   cells.forEach((item, slot) => {
-    // An assigned empty row looks like the one that it replaces.
+    // All empty rows share one value, so only `assigned` reveals that one has replaced another.
     if (slot < oldLength && (item !== now[slot] || assigned.has(slot))) touched.push(slot)
   })
   touched.sort((a, b) => a - b)

@@ -2,6 +2,8 @@
  * Local edits of movable lists. They address elements by key, emit deltas, and let the join apply them.
  *
  * Each insertion or move creates a *slot* in a sequence; see `movable-state.ts`.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter.
  */
 
 import { compareDots, type Dot, dotText } from '../../../clocks/dot'
@@ -28,7 +30,7 @@ import {
   winningSlot,
 } from './movable-state'
 
-/** A scope of a movable list, with its parts. */
+/** Read and write access to a movable list within a change (its scope), with the types of its parts. */
 export interface MovableScope {
   readonly scope: Scope<MovableListState>
   readonly parts: MovableParts
@@ -146,7 +148,10 @@ export function elementContentScope(of: MovableScope, key: string): Scope<unknow
   return contentOf(rowScope(of, key), of.parts.element.bottom, of.parts.rule)
 }
 
-/** The left neighbour of new slots: exactly a slot, or the tombstones that follow an element's key or the start. */
+/**
+ * Where new slots go. A dot means directly after that slot. A key means after that element and any tombstones that
+ * follow it. Undefined means at the start, after any tombstones there.
+ */
 export type Left = Dot | string | undefined
 
 function slotsDelta(scope: Scope<MovableListState>, left: Left, counter: number, held: readonly string[]): Slots {

@@ -1,4 +1,9 @@
-/** Reconcile, undo and `why` for movable lists. */
+/**
+ * Implements `reconcile` (edit to match a plain value), undo and `why` (which writes won) for movable lists.
+ *
+ * A *slot* is a position in a movable list. Each insertion or move creates one. A *dot* is the id of an element or a
+ * write: its writer and a counter.
+ */
 
 import type { Dot } from '../../../clocks/dot'
 import { valuesEqual } from '../../../codec/value'
@@ -136,7 +141,7 @@ function undoMovable(
     undoContent(key, old, next)
   }
 
-  /** The position keeps its old stamp, so a concurrent move wins over it, whenever that arrives. */
+  /** The position keeps its old timestamp, so a concurrent move wins over it, whenever that arrives. */
   function restorePosition(key: string, slot: DotEntry<undefined>, replaced: DotFun<undefined>): void {
     restored.note(nameOf(slot), nameOf(reposition(list, key, leftOf(slot), slot.stamp, replaced)))
   }

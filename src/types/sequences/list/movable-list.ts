@@ -1,5 +1,7 @@
 /**
  * A list whose elements can be moved. A move keeps the element's identity, and so its concurrent edits.
+ *
+ * A *slot* is a position in a movable list. Each insertion or move creates one.
  */
 
 import { checkValue } from '../../../codec/check-value'
@@ -57,7 +59,7 @@ interface Shown {
   readonly items: readonly unknown[]
 }
 
-/** The values of one descriptor's states. */
+/** Computes and caches the values of one list type. */
 export interface MovableView {
   view(state: MovableListState): readonly unknown[]
   /** Records that a state was made from another one. */
@@ -159,9 +161,9 @@ export interface MovableListOf<Child extends AnyCausalCrdt>
   extends Crdt<MovableListState, readonly Value<Child>[], MovableListOfEdit<Edit<Child>>, 'causal'> {}
 
 // Kleppmann, "Moving Elements in List CRDTs" (PaPoC 2020), section 3. We differ: the position register keeps concurrent
-// moves by their dots, and causal order counts before stamps. A slot is deleted with the entry that names it. A move
-// does not restore a deleted element. Cost: an edit is O(log n), times log h for h lost moves and hidden rows that are
-// not compacted. `reconcile` is O(n log n).
+// moves by their write ids, and causal order counts before timestamps. A slot is deleted with the entry that names it.
+// A move does not restore a deleted element. Cost: an edit is O(log n), times log h for h lost moves and hidden rows
+// that are not compacted. `reconcile` is O(n log n).
 /**
  * Creates a list whose elements can be reordered. A moved element keeps concurrent edits and is never duplicated.
  *

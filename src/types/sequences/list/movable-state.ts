@@ -30,7 +30,9 @@ import { indexAtPath, mapVisible } from '../span-tree'
 import { pathTo, type SequenceState, visiblePathTo } from '../state'
 import { markAllDeleted } from '../tombstones'
 
-/** Each slot contains its element's key. An element's first slot contains '', because its dot is the key. */
+/**
+ * Each slot contains its element's key. An element's first slot contains '', because its own id (its dot) is the key.
+ */
 export type Slots = SequenceState<readonly unknown[]>
 /** The elements by key, each as `[presence, position, content]`. */
 export type Elements = DotMap<string, ProductState>
@@ -108,8 +110,9 @@ export function keysInOrder(state: MovableListState): string[] {
 }
 
 /**
- * Drops the stable positions that lost to another stable one or belong to deleted elements, with their slots. That is
- * safe, because a later move or undo replaces them all. Also clears elements whose deletion is final.
+ * Drops the stable positions (those that every replica has seen) that lost to another stable one or belong to deleted
+ * elements, with their slots. That is safe, because a later move or undo replaces them all. Also clears elements whose
+ * deletion is final.
  */
 function withoutLosers(
   state: MovableListState,

@@ -1,7 +1,9 @@
 /**
  * A persistent AVL tree of the anchors of marks in document order, each with the operations that win from there on.
  *
- * It holds dots, not indices or runs, so typing and deleting leave it as it is.
+ * The tree holds character ids, not indices, so typing and deleting leave it as it is.
+ *
+ * An *operation* sets or removes a mark between two *anchors*, which are positions before or after a character.
  */
 import type { Anchor, MarkEntry } from './mark-op'
 

@@ -1,6 +1,9 @@
 /**
  * The layout of a rich text: an index of the mark operations that apply at each position. It is built once, and then
  * updated for each version.
+ *
+ * An *operation* sets or removes a mark between two *anchors*, which are positions before or after a character.
+ * Operations *rank* by timestamp, then by id, and the highest one wins.
  */
 
 import { compareDots, type Dot, dotText } from '../../../clocks/dot'
@@ -49,8 +52,8 @@ import { type Cached, cached, type RichTextState } from './rich-state'
 
 // Finds the positions of all mark anchors in one pass over the spans.
 //
-// Anchors are looked up by the dots of each span, so no positions are compared. An operation covers nothing unless both
-// of its anchors are present and in order.
+// Anchors are looked up by the character ids in each span, so no positions are compared. An operation covers nothing
+// unless both of its anchors are present and in order.
 
 /** Returns the operations ascending by rank, except removed overlapping marks and their removals. O(m log m). */
 export function activeOps(state: MarkState): MarkEntry[] {
@@ -264,7 +267,10 @@ function buildLayout([text, marks]: RichTextState): Layout {
 /** Null is the end of the text, and undefined stands for a subtree without operations. */
 type Reach = Anchor | null | undefined
 
-/** Every version that shares a subtree has its anchors, in the same order. */
+/**
+ * Caches the furthest end in each subtree. That is valid for all versions that share the subtree, because they have its
+ * anchors in the same order.
+ */
 const reaches = /* @__PURE__ */ new WeakMap<Branch, Reach>()
 
 function reachOf(text: TextState, tree: BoundaryTree): Reach {

@@ -1,4 +1,9 @@
-/** Reads the marks of a rich text by index, and merges marks that consist of several fields. */
+/**
+ * Reads the marks of a rich text by index, and merges marks that consist of several fields.
+ *
+ * An *operation* sets or removes a mark between two *anchors*, which are positions before or after a character.
+ * Operations *rank* by timestamp, then by id, and the highest one wins.
+ */
 
 import { dotText } from '../../../clocks/dot'
 import { isPlainObject, type Json, recordOf, valuesEqual } from '../../../codec/value'
@@ -67,7 +72,7 @@ function mergedValue(ops: readonly MarkEntry[], name: string, whole: Json): Json
     fields = withField(fields, ['parents'], Object.freeze(list))
     return valuesEqual(paragraph, fields) ? null : (fields ?? null)
   } catch {
-    // Any client can store any operation.
+    // Malformed patches are ignored, because any client can store any operation.
     return whole
   }
 }

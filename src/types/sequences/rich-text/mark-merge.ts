@@ -1,5 +1,6 @@
 /**
- * Writes marks so that concurrent changes of different fields both survive. `mark-lookup.ts` reads them.
+ * Writes marks so that concurrent changes of different fields both survive. Each changed field gets an operation of its
+ * own, a *patch*. `mark-lookup.ts` reads them.
  */
 import { dotText } from '../../../clocks/dot'
 import { checkValue } from '../../../codec/check-value'
@@ -33,7 +34,8 @@ const tight: Rule = { grows: 'none' }
 const groups = /^(attrs|parents(\n.+(\nattrs)?)?)?$/
 
 /**
- * Returns the id that a line has until it continues another one. It only has to differ from those of its neighbours.
+ * Returns a line's default id, which a split or join may replace with that of the original line. It only has to differ
+ * from those of its neighbours.
  */
 export function lineId(text: TextState, lineFeed: number): string {
   return hashKey(dotText(dotAtIndex(text, lineFeed)), 0).toString(36)
@@ -85,7 +87,7 @@ export function mergeMark(
     if (adopted) write(range, line, ['', name])
     const patch = (was: Fields, now: Fields, ...path: string[]): void => {
       const parent = path[0] === 'parents' && path[1]
-      // A new parent belongs to this line alone, and so does an item.
+      // A patch of a new container or of a list item applies only to this line.
       const target = parent && !parent.includes('Item') && Object(shown).parents?.[parent] ? '' : line
       // A concurrent change of the nesting may keep a parent that this one removes.
       if (valuesEqual(was, now) || (parent && path.length === 2 && !now)) return

@@ -3,7 +3,9 @@
  *
  * A range is anchored to elements, not to indices. Only compaction, or removing the whole text, drops an operation. The
  * reason is that text typed at the end of a mark may have the mark's last tombstone as its parent. That tombstone must
- * stay until all replicas know that the operation is void. So removing a mark is an operation too.
+ * stay until all replicas know that the operation no longer applies. So removing a mark is an operation too.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter.
  */
 
 import { compareDots, type Dot, dotText, isCounter } from '../../../clocks/dot'
@@ -88,7 +90,7 @@ export interface MarkOp {
   readonly overlaps: boolean
 }
 
-/** An operation with its dot and stamp. */
+/** An operation with its dot and timestamp. */
 export type MarkEntry = DotEntry<MarkOp>
 
 /** The mark operations, keyed by their dots as strings. */
@@ -174,7 +176,7 @@ export function listedNames(rules: MarkRules): NameCodec {
   }
 }
 
-/** The dot store of operations: a part of a rich text, never a type by itself. */
+/** The CRDT that holds the operations: a part of a rich text, never a type by itself. */
 export function marksPart(names: NameCodec): Crdt<MarkState, null, null, 'causal'> {
   const child = dotFunType<MarkOp, null, null>({
     tag: 'mark',

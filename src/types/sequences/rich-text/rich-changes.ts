@@ -1,5 +1,7 @@
 /**
  * The steps that take an editor from one version of a rich text to another.
+ *
+ * An *operation* sets or removes a mark between two *anchors*, which are positions before or after a character.
  */
 
 import { type Json, valuesEqual } from '../../../codec/value'

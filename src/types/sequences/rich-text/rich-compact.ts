@@ -5,6 +5,9 @@
  * - an overlapping mark that a stable operation has removed;
  * - an operation that a later stable one of the same name covers completely;
  * - a stable unmark with no older mark beneath it.
+ *
+ * An *operation* sets or removes a mark between two *anchors*, which are positions before or after a character. A
+ * change is *stable* once every replica has seen it.
  */
 
 import type { CausalContext } from '../../../clocks/causal-context'
@@ -35,7 +38,7 @@ function compactMarks([text, marks]: RichTextState, horizon: CausalContext): Mar
   for (const [name, ops] of groups)
     if (typeof name === 'string')
       for (const op of obsoleteOps(extentOf, ops, isStable, groups.has(name + separator))) dropped.push(op)
-  // Nobody can type into a deleted line any more.
+  // Once all replicas have seen a line's deletion, no concurrent text can arrive there, so its marker can go.
   for (const entry of groups.get(deletedName) ?? []) {
     const range = rangeIn(text, entry)
     if (isStable(entry) && range && range[0] === range[1]) dropped.push(entry)
@@ -75,7 +78,8 @@ function obsoleteOps(
     if (idle.has(op)) continue
     const [from, to] = extentOf(op)
     const { start, end, value } = op.value as MarkOp
-    // A note (see `mark-lookup.ts`) refers to its unmark, so that must stay.
+    // A mark that merges field by field has a base record that refers to the unmark, so the unmark must stay. See
+    // `mark-lookup.ts`.
     const isFree = !hasNotes && value === null && isStable(op) && !start?.isAfter && !end?.isAfter
     // An operation with a missing anchor may cover anything.
     if (isFree && from < to && reach(below, to - 1) <= from) idle.add(op)

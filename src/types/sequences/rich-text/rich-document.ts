@@ -66,7 +66,8 @@ const anyNames: NameCodec = {
   },
 }
 
-// Names and rules are not part of the wire identity: each operation follows the rule of its author.
+// Names and rules are not part of the type's fingerprint, so peers may differ in them: each operation follows the rule
+// of its author.
 /**
  * Creates a rich text for editors such as Tiptap or Quill. It accepts any mark name, and supports blocks and embeds.
  *

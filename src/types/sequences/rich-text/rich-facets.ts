@@ -1,4 +1,4 @@
-/** Reconcile and `why` for rich texts. */
+/** Implements `reconcile` (edit to match a plain value) and `why` (which writes won) for rich texts. */
 
 import { checkValue } from '../../../codec/check-value'
 import { isPlainObject, type Json, valuesEqual } from '../../../codec/value'
@@ -41,7 +41,7 @@ export function reconcileRich(
   const wanted: RichSpan[] = []
   for (const [i, span] of given.entries()) reconcilePart(keyOf, i, () => void wanted.push(readSpan(span, kind, keyOf)))
   const joined = wanted.map(span => span.text).join('')
-  // A draft that edits only the spans leaves the current text beside them.
+  // A caller that edits only `spans` passes the old `text` along, which is not a contradiction.
   if (text !== undefined && text !== joined && text !== now.text)
     refuse('"text" to equal the text of "spans" (or pass only one of them)', text)
   reconcileText(textScope(scope, kind), joined)

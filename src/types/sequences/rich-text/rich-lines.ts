@@ -130,8 +130,8 @@ function trackLines(edit: OpenRich, before: RichTextState, changes: readonly Rep
 }
 
 /**
- * Returns methods that put a deleted spacer at the start of each new line. A repair names the tombstone that its line
- * feed follows.
+ * Returns methods that put a deleted spacer at the start of each new line. A step that restores a line feed names the
+ * tombstone to insert it after.
  */
 function spaced(edit: OpenRich, changes: readonly Repair[]): TextEdit {
   const edges = changes.flatMap(step => step.after ?? [])

@@ -33,7 +33,8 @@ export function succeeding(previous: State, next: State): State {
 }
 
 /**
- * Computes a result once, given that of an ancestor if there is one. The state must come from `read`, not from `peek`.
+ * Computes a result once, given that of an ancestor if there is one. The state must come from `scope.read()`, because
+ * the result of `scope.peek()` may still be mutated.
  */
 export function cached<Value>(
   state: State,
@@ -63,7 +64,7 @@ export function ruleFor({ rules, isOpen }: RichKind, name: string): Rule | undef
   return rules[name] ?? (isOpen && isMarkName(name) ? {} : undefined)
 }
 
-/** The kind with a rule for every name that a state uses. */
+/** Returns the configuration, extended by a rule for every mark name that a state uses. */
 export function withNamesOf(kind: RichKind, state: RichTextState): RichKind {
   if (!kind.isOpen) return kind
   const rules = { __proto__: null, ...kind.rules } as unknown as Record<string, Rule>

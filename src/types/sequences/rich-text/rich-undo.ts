@@ -4,6 +4,9 @@
  * A mark operation is undone by rewriting the value beneath it, at a rank just above its own. So any operation that won
  * over it still wins. A new operation refers to the one that it repeats, so that a later undo finds it, and comments
  * keep their ids.
+ *
+ * An *operation* sets or removes a mark between two *anchors*, which are positions before or after a character.
+ * Operations *rank* by timestamp, then by id, and the highest one wins.
  */
 
 import { compareDots, dotText } from '../../../clocks/dot'
@@ -56,7 +59,7 @@ export function inverseRich(
     if (ended === undefined) written.push(is)
     else removed.add(ended)
   })
-  // The present version keeps its layout, and passes it on to those that the undo makes.
+  // Builds the index of marks for the current version first, so that the versions made by the undo only update it.
   const referrers = written.length + removed.size > 0 ? layoutOf(scope.read()).referrers : undefined
   const copies = restoreSequence(textScope(scope, kind), before[0], after[0], restored)
   const state = scope.read()
@@ -169,7 +172,7 @@ function uncover(
       }
       const stamp = over.stamp + Number(id < over.id)
       const above = stack[i + 1]
-      // No rank is free between the two.
+      // The new operation must rank between `over` and `above`. It is skipped if it would also override `above`.
       if (above !== undefined && compareRanks({ ...over, id, stamp, counter: Infinity }, above) > 0) return
       const [beneath, last] = [beneathLabel.get(label), latest.get(over)]
       if (last?.end === start && last.beneath === beneath) last.end = end

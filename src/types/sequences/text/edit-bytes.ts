@@ -4,6 +4,8 @@
  * The general reader makes about 80 calls for a keystroke, and a short session ends before the engine has compiled
  * them. These functions handle only the usual edits, with the same result. For anything else they return undefined, so
  * all errors come from the general code.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter.
  */
 import { counterMax } from '../../../clocks/dot'
 import { stampMax } from '../../../clocks/hlc'
@@ -33,7 +35,7 @@ const withPiece = 8
 const leftOfParent = 2
 const rightOfParent = 3
 
-/** The last dot and the stamp of a change. */
+/** The last dot and the timestamp of a change. */
 type End = Omit<ReadEdit, 'state'>
 
 /**
@@ -119,7 +121,7 @@ export function readEdit(
   if (last > counterMax || stamp <= before.stamp || stamp > stampMax) return undefined
   let deletions: readonly Deletion[] | undefined = noDeletions
   if (flags === withDeletions || flags === withDeletions + withPiece) {
-    // One writer deletes: its own characters, and those of at most one other.
+    // Expects deletions by this writer only, of its own characters and those of at most one other writer.
     if (numbers[at++] !== 1 || ids[(numbers[at++] as number) - 1] !== writer) return undefined
     const others = numbers[at++]
     const other = others === 1 ? ids[(numbers[at++] as number) - 1] : undefined
@@ -135,7 +137,7 @@ export function readEdit(
   let next = before.counter + 1 + deletions.length
   let piece: Piece<string> | undefined
   if (flags !== withDeletions) {
-    // One piece, of the same writer, at the next dot.
+    // Expects exactly one insertion, by the same writer, at the next dot.
     if (numbers[at++] !== 1 || numbers[at++] !== 8 * (next - before.counter)) return undefined
     const parentMode = numbers[at++]
     const isChain = parentMode === 0

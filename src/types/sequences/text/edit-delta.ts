@@ -22,7 +22,7 @@ import { parts, writePiece } from '../write'
 
 type State = SequenceState<string>
 
-/** A lazy state. Building it changes neither the floor nor the revivals of `base`. */
+/** A lazy state. Building it changes neither `base.floor` nor `base.revivals`. */
 export interface LazyState extends State {
   readonly base?: State
   /** Returns the ordinary state that this one stands for. */
@@ -53,12 +53,12 @@ export const lazyParts: State & ThisType<LazyState> = {
   },
 }
 
-/** The delta of one edit. It has a piece or a deletion. */
+/** The delta of one edit. It has an insertion (`piece`), deletions, or both. */
 export interface EditDelta extends State {
   readonly writer: ReplicaId
   /** The entries of the writer's delete log. None of them deletes a part of the piece. */
   readonly deletions: readonly Deletion[]
-  /** It has content, and a parent other than the root. */
+  /** The insertion, if any. It always has content, and is attached to another character, never to the root. */
   readonly piece: Piece<string> | undefined
 }
 

@@ -4,6 +4,9 @@
  * Most edits continue the one before: they type the next character, or delete the next one in the same direction. Such
  * an edit only extends the tail, with no search and no copied path. Any other edit folds the tail into the tree, and
  * starts a new one.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter. A *span* is a stretch of consecutively inserted
+ * elements, all visible or all deleted.
  */
 
 import type { ReplicaId } from '../../../clocks/replica-id'

@@ -1,4 +1,9 @@
-/** Collaborative text: a persistent sequence of UTF-16 units in Fugue order. */
+/**
+ * Collaborative text: a persistent sequence of UTF-16 units in Fugue order.
+ *
+ * A *dot* is the id of an element or a write: its writer and a counter. A *run* is a series of elements that one writer
+ * inserted one after another.
+ */
 
 import { hasSeen } from '../../../clocks/causal-context'
 import { getOf } from '../../../clocks/replica-map'
@@ -51,7 +56,7 @@ function joinEdit(a: State, b: State, seenByA: Seen): State | undefined {
   const { writer, deletions, piece } = b
   const first = deletions.length > 0 ? deletions[0] : undefined
   const counter = (first ?? (piece as Piece<string>)).counter
-  // A compaction may have forgotten the deletions, or dropped the piece.
+  // A compaction may have forgotten the deletions, or dropped the inserted characters.
   if (
     floor.ids.length > 0 &&
     (counter <= (getOf(floor, writer) ?? 0) || hasSeen(seenByA, writer, piece?.counter ?? counter))
@@ -75,7 +80,7 @@ function joinEdit(a: State, b: State, seenByA: Seen): State | undefined {
   return isSameEdit(delta as EditDelta, b) ? state : undefined
 }
 
-/** Both have the same writer and content. */
+/** Compares two edits that are already known to have the same writer and inserted text. */
 function isSameEdit(a: EditDelta, { deletions, piece }: EditDelta): boolean {
   for (let i = 0; i < deletions.length; i++) {
     const x = a.deletions[i]

@@ -127,7 +127,10 @@ export function placeBetween(
   return id
 }
 
-/** Deletes a node. Also removes its `keepMark` entries, and the earlier deletions that those have overruled. */
+/**
+ * Deletes a node. Also removes its `keepMark` entries (left by edits to protect it from concurrent deletions), and the
+ * earlier deletions that those have overruled.
+ */
 export function deleteNode(kind: TreeKind, scope: TreeScope, node: NodeId): void {
   const moves = movesIn(champGet(scope.peek(), node))
   if (moves.some(isKeepMark))

@@ -1,6 +1,6 @@
 /**
- * The moves of a tree. The moves of one node form a dot store. None is dropped before it is causally stable, because a
- * late move can change which moves take effect.
+ * The moves of a tree, each stored under its dot (the id of the write). None is dropped before every replica has seen
+ * it, because a late move can change which moves take effect.
  */
 
 import { compareDots, counterMax, type Dot, dotText } from '../../../clocks/dot'
@@ -173,7 +173,7 @@ function writeMove({ counter, value }: DotEntry<Move>, writer: Writer): void {
     writer.end()
   })
   const last = position[position.length - 1] as Step
-  // Usually 0, because most moves start a new chain.
+  // Usually 0, because most moves start a new chain of sibling positions (see `tree-position.ts`).
   writer.uint(counter - last.start)
   writer.uint(last.isLeft ? 1 : 0)
 }

@@ -15,7 +15,7 @@ import type { ReplicaId } from '../../../clocks/replica-id'
 export interface Step {
   /** The owner of the chain. No other replica extends it. */
   readonly id: ReplicaId
-  /** The counter of the dot that began it. */
+  /** The counter in the id (the dot) of the write that began the chain. */
   readonly start: number
   /** True if the chain is a left child of the previous step. It grows in the same direction. */
   readonly isLeft: boolean

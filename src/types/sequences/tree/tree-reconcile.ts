@@ -51,7 +51,10 @@ export function reconcileTree(
 /** Stored nodes may have a fractional counter. No new one gets such an id, since it cannot be encoded as a parent. */
 const isUsableId = (shape: Shape, id: string): boolean => isNodeId(id) && (/^\d+@/.test(id) || isVisible(shape, id))
 
-/** A new node is named after its dot. Skips the dots of imported ids, so that no later node gets such an id. */
+/**
+ * A new node's id is made of its writer and that writer's next counter, such as `3@alice`. This advances the counter
+ * past the imported ids, so that no later node gets one of them.
+ */
 function reserveIds(scope: Scope<TreeState>, ids: ReadonlySet<NodeId>): void {
   let last = 0
   for (const id of ids)
@@ -117,7 +120,8 @@ function readForest(
       if (ids.has(id)) return refuse('each node once', id)
       ids.add(id)
     }
-    // A node that was moved within a value still names its old parent. For a new root, it means a flat list.
+    // An existing node that the caller moved to the top may still name its old parent. A new root with a `parent` means
+    // that the caller passed a flat list instead of nested nodes.
     if (isRoot && (parent ?? null) !== null && !(id !== undefined && isVisible(before, id as NodeId)))
       refuse('no parent for a new root (nest the node in the "children" of its parent)', parent)
     path.push('children')

@@ -98,7 +98,7 @@ export function replay(log: MoveLog | null, removals: readonly Op[], additions: 
   return histories.size === 0 ? null : { histories, placed, last }
 }
 
-/** Only a faulty peer moves two nodes with one dot. All replicas must still agree on the order. */
+/** Only a faulty peer moves two nodes under one write id. All replicas must still agree on the order. */
 function inOrder(a: Op, b: Op): number {
   return compareOps(a, b) || (a.node < b.node ? -1 : a.node > b.node ? 1 : 0)
 }
@@ -195,7 +195,7 @@ export function moveOf({ placed }: Pick<Shape, 'placed'>, node: NodeId): Op | un
   return champGet(placed, node)
 }
 
-/** Creates the cache of one descriptor's shapes. */
+/** Creates the cache of shapes for one tree type. */
 export function makeShapes(replay: Replay): Shapes {
   /** For each state, its own shape, or that of its nearest ancestor that has one. */
   const nearest = attached<TreeState, Shape>()
@@ -210,7 +210,7 @@ export function makeShapes(replay: Replay): Shapes {
     },
     link(older, newer) {
       const origin = nearest.get(older)
-      // All types share the empty map.
+      // The empty state is one object shared by all trees, so it must not be linked to the shape of any of them.
       if (origin !== undefined && newer !== empty.state && nearest.get(newer)?.state !== newer)
         nearest.set(newer, origin)
     },

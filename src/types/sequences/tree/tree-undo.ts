@@ -94,7 +94,7 @@ export function undoTree(
       if (now && anchorOf(old, now) !== now) restorePosition(old)
     }
     if (old.parent === false) {
-      // The change undid one of several deletions.
+      // The node was deleted before the change. If the change undid one of several deletions, delete it again.
       if (made && addedMoves(is, was, node).length > 0 && stillEffective(made)) deleteNode(kind, scope, node)
     } else if (own.some(op => stillEffective(op))) undoMove(old, own)
   }
