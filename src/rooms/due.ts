@@ -5,6 +5,9 @@
  * Each process scans for abandoned entries, as after a crash or an outage of a feed, and opens those rooms. An entry
  * consists of the room, a process id and a number, separated by spaces. One for follow-ups ends with the time to open
  * the room.
+ *
+ * A *feed* copies the changed rows of rooms to another system, such as SQL tables. A *follow-up* is a call that a
+ * server action has scheduled.
  */
 
 import { randomBytes } from 'node:crypto'
@@ -54,7 +57,7 @@ export function dueRooms({ entries, registry, clock, lanes, does, processes, onE
   let [count, waiting, isStopped] = [0, 0, false]
   let added = signal()
 
-  /** Resolves to true if the entry that has caused this is no longer needed. */
+  /** Opens a room for its unfinished work. Resolves to true if the room's entry in the list is no longer needed. */
   async function wake(room: string, work: Work = 'feeds'): Promise<boolean> {
     // The empty identity matches no room, so a deleted room is not created again.
     const held = await registry.hold(room, { identity: '' })

@@ -1,4 +1,7 @@
-/** Runs a follow-up in another room, as a call by the server itself. The room may be in another process. */
+/**
+ * Runs a follow-up (a call that an action has scheduled) in another room, as a call by the server itself. The room may
+ * be in another process.
+ */
 
 import { entryOf, type WithCalls } from '../guarantees/actions/calls'
 import { callerFor } from '../guarantees/actions/handle-caller'

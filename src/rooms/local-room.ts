@@ -2,6 +2,9 @@
  * A room that is open in this process: its store, the hooks around it, and the transport that hands it clients.
  *
  * The store is the only member of its room, so it decides about strong and quorum data alone.
+ *
+ * A *feed* copies the changed rows of rooms to another system, such as SQL tables. A *follow-up* is a call that a
+ * server action has scheduled.
  */
 
 import { roomLinks } from '../guarantees/actions/handle-host'

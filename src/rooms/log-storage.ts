@@ -4,6 +4,9 @@
  *
  * The owner keeps all records in memory. If the engine loses data, the owner claims the room again and writes them
  * back. `room-log.ts` has the content of the stream.
+ *
+ * The *engine* is the database or broker that the processes share. A *claim* is the entry in a room's stream with which
+ * a process takes ownership. It has a unique key.
  */
 
 import { show } from '../core/base/error'
@@ -120,7 +123,7 @@ function logSession(claim: Claim, first: Won): RoomSession {
 
   function adopt(won: Won): void {
     ;({ log, self } = won)
-    // An empty write repairs a gap that appears between two writes.
+    // An empty write triggers the recovery if messages vanish from the stream (a *gap*) between two writes.
     log.onProblem = problem => (log.hasGap ? void session.write([]).catch(ignore) : lose(problem))
     claim.won(self, won.before)
   }
@@ -150,7 +153,10 @@ function logSession(claim: Claim, first: Won): RoomSession {
     for (const entry of entriesOf(self.key, log.state.number, changes, engine.messageBytesMax)) await append(entry)
   }
 
-  /** A gap also follows from a takeover and two snapshots. The new owner then has at least this revision. */
+  /**
+   * Claims the room again, and rewrites its records after a gap. A gap also appears if another process took over and
+   * trimmed the stream. That process then has at least this revision, and keeps the room.
+   */
   async function writeBack(records: Records): Promise<void> {
     const isOlder = ({ state }: LogReader): boolean => revisionIn(state.records) < revisionIn(records)
     const won = await win(claim, self.key, async (_, found) => isOlder(found))
@@ -224,7 +230,7 @@ function logSession(claim: Claim, first: Won): RoomSession {
       last = last.then(() => write(changes))
       return last
     },
-    // An engine keeps the messages since the snapshot before the last one.
+    // Takes two snapshots, because an engine keeps all messages since the second to last one.
     async purge() {
       for (const _ of [1, 2]) {
         await session.write([])

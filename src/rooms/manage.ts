@@ -1,6 +1,9 @@
 /**
  * Lists, deletes, copies, backs up and restores rooms. It works on their records, so strong fields and every storage
  * are covered.
+ *
+ * A *feed* copies the changed rows of rooms to another system, such as SQL tables. A *follow-up* is a call that a
+ * server action has scheduled.
  */
 
 import { randomBytes } from 'node:crypto'
@@ -42,7 +45,7 @@ export interface ManagementHost {
   readonly feeds: FeedsHost
   readonly clock: Clock
   readonly closeMs: () => number
-  /** The deleted rooms that the backend still names. Undefined if it names none. */
+  /** The deleted rooms that the backend still lists. Undefined if it lists no deleted rooms. */
   readonly deleted: NameSet | undefined
   readonly openRooms: () => readonly string[]
   /** Lets the feeds of a room catch up. */
@@ -86,7 +89,7 @@ export function management(host: ManagementHost): Management {
     return { room: named(portable(records), identityIn(records) ?? room), versions }
   }
 
-  /** The versions come first, so a room that exists is complete. */
+  /** Writes a backup. The named versions are written first, so a room that exists is complete. */
   async function write(room: string, backup: Backup, identityFor: (old: Loaded) => string): Promise<void> {
     await replaceVersions(room, backup.versions)
     const registration = hasFollowUps(backup.room.keys()) ? host.register(room) : undefined

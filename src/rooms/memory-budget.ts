@@ -74,7 +74,7 @@ export function bufferBudget({ bytesMax, clock, holdings, refuse }: BufferHost):
         ;(canWrite(connection) ? writers : readers).push({ room, connection, input, output, age })
       }
     const staying = shed(readers, ({ input }) => input, readersShare * bytesMax, 0)
-    // The last one stays, so that a message within its own limit gets through.
+    // One connection always stays open, so that a message within its own limit gets through.
     shed([...staying, ...writers], ({ input, output }) => input + output, bytesMax, 1)
   }
 

@@ -1,4 +1,9 @@
-/** The names of rooms. Those that the server keeps for itself have a `~`, so no client can name them. */
+/**
+ * The names of rooms. Those that the server keeps for itself have a `~`, so no client can name them.
+ *
+ * A *feed* copies the changed rows of rooms to another system, such as SQL tables. A *follow-up* is a call that a
+ * server action has scheduled.
+ */
 
 import { invariant, show } from '../core/base/error'
 

@@ -1,8 +1,8 @@
 /**
  * Limits the messages and bytes that a user or a room may send per second.
  *
- * A connection over its limit is read more slowly, so nothing is lost: its changes wait in its outbox and arrive
- * joined.
+ * A connection over its limit is read more slowly, so nothing is lost: its changes wait on the client and arrive
+ * merged.
  */
 
 import type { Connection } from '../store/adapter'

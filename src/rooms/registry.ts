@@ -22,7 +22,10 @@ export interface Registration {
 export interface Closable {
   /** Saves it. Resolves to false if that fails: it then stays open, so that nothing is lost. */
   readonly save: () => Promise<boolean>
-  /** Resolves once its hooks and feeds have nothing more to do. They can still hold the room meanwhile. */
+  /**
+   * Resolves once its hooks and feeds (copies in other systems) have nothing more to do. They can still hold the room
+   * meanwhile.
+   */
   readonly settle?: () => Promise<unknown>
   /** Stops the input of its clients, and then saves and settles it within a deadline. */
   readonly drain?: () => Promise<void>
@@ -44,7 +47,10 @@ export interface Opener {
   readonly isClient?: boolean
   /** True if the room must be in this process. Its owner then hands it over. */
   readonly isForced?: boolean
-  /** The room and generation that the caller's data belongs to. If it differs, a deleted room is not created again. */
+  /**
+   * The room and generation (a suffix that changes with each deletion) that the caller's data belongs to. If it
+   * differs, a deleted room is not created again.
+   */
   readonly identity?: string | undefined
 }
 

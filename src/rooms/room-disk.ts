@@ -1,6 +1,8 @@
 /**
  * Wraps the storage of a room, so that the server can read its records while it is open, and feeds can add theirs to
  * each write.
+ *
+ * A *feed* copies the changed rows of rooms to another system, such as SQL tables.
  */
 
 import type { RecordChange, Storage, StorageSession } from '../store/adapter'
@@ -71,8 +73,8 @@ export class RoomDisk implements Storage {
   async read(): Promise<Loaded> {
     return this.#enqueue(async () => {
       if (this.session.isLive !== true) {
-        // It fails after a failed write, or if another connection has written. The store must then read the storage
-        // itself.
+        // This trial write fails after a failed write, or if another connection has written. The store must then read
+        // the storage itself.
         await this.session.write([{ key: trialKey, value: undefined }])
         await this.session.close()
         this.session = await openSession(this.#storage)

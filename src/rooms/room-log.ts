@@ -2,8 +2,9 @@
  * A room's stream in an engine: its entries, the state that they produce, and its reader. All processes read the same
  * order, so they agree on the owner.
  *
- * A claim wins if the room has no owner, or if it names the current one. Only the current owner's writes count, each
- * once. This fences off a process that was wrongly declared dead.
+ * A *claim* is an entry with which a process asks to own the room. It wins if the room has no owner, or if it names the
+ * current one. Only the current owner's writes count, each once. This fences off a process that was wrongly declared
+ * dead.
  */
 
 import { checksum } from '../codec/checksum'
@@ -126,7 +127,7 @@ export interface LogReader {
   tail: { readonly messages: number; readonly bytes: number; readonly snapshotBytes: number }
   /** The error that has stopped the reading. */
   problem: Error | undefined
-  /** True if that is because the engine no longer has the message that was read last. */
+  /** True if the reading has stopped because the engine no longer has the message that was read last. */
   hasGap: boolean
   /** Called after each entry, with the owner before it. An error ends the reading. */
   onEntry: (entry: LogEntry, before: Owner | undefined) => void

@@ -26,7 +26,7 @@ export interface Admitted extends Connection {
 export interface Room extends Closable {
   /** Its store, if it is in this process. */
   readonly opened?: Opened | undefined
-  /** Its name and generation, unless it is in another process. */
+  /** Its name and generation (a suffix that changes with each deletion), unless it is in another process. */
   readonly identity?: string
   /** True if it was not opened, because the memory budget is used up. */
   readonly lacksMemory?: boolean

@@ -1,4 +1,8 @@
-/** Assembles a room server: the listener, the admission of clients, the open rooms, and with an engine the cluster. */
+/**
+ * Assembles a room server: the listener, the admission of clients, the open rooms, and with an engine the cluster.
+ *
+ * A *feed* copies the changed rows of rooms to another system, such as SQL tables.
+ */
 
 import nodeCluster from 'node:cluster'
 import { countDots, subtractContexts } from '../clocks/causal-context'

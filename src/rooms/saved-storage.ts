@@ -144,8 +144,8 @@ class SavedRecords extends KeptRecords {
     if (!isNeeded || this.exported !== undefined) return this.#last ?? Promise.resolve()
     this.#next ??= this.#newBatch()
     if (this.#rushing > 0 || changes.some(({ key }) => isUrgent(key))) this.hurry()
-    // Each save has all records, so the schema is never missing. A new room's first changes must not wait for a save of
-    // their own.
+    // A write of only the schema resolves at once, because every later save includes it. Otherwise a new room's first
+    // changes would wait behind a separate save.
     return changes.every(({ key }) => key.startsWith('schema/')) ? Promise.resolve() : this.#next.saved
   }
 

@@ -51,7 +51,10 @@ export function setTail<T>(tails: Map<string, Promise<void>>, name: string, work
 /** Returns the pause before a retry, which doubles with each earlier failure. */
 export const retryPauseMs = (failures: number): number => Math.min(250 * 2 ** failures, 10_000)
 
-/** Queues of calls by name. They outlast a room, so its calls do not overlap those of its next opening. */
+/**
+ * Named queues of calls, each called a *lane*. They outlast a room, so its calls do not overlap those of its next
+ * opening.
+ */
 export interface Lanes {
   /** Calls `work` after the earlier calls of a lane, or at once if there are none. */
   readonly run: <T>(lane: string, work: () => T | Promise<T>) => Promise<T>

@@ -114,7 +114,7 @@ export interface ServerStores {
   readonly open: <S>(room: string) => Promise<Store<S>>
   /** Opens a room for the server itself, which has to release it. */
   readonly lend: (room: string) => Promise<Lent>
-  /** Closes those that are still open. */
+  /** Closes the stores that are still open. */
   readonly close: () => Promise<void>
 }
 

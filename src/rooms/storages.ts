@@ -168,7 +168,7 @@ function savedBackend(hooks: Loading, given: Saving): OwnBackend {
       })
       const records = replacement(old ?? damagedRoom)
       if (remove && isRoomName(room)) await saveTombstone(room, identityIn(records) ?? room)
-      // Damaged bytes have no revision to compare with.
+      // Remove damaged bytes first: their revision is unknown, so `save` might refuse the new one.
       if (isEmpty(records) || old === undefined) await remove?.(room)
       if (!isEmpty(records) || !remove)
         await saveOnce(saving.save, room, records, old ? revisionIn(old.records) + 1 : 1)

@@ -95,11 +95,14 @@ function tailUntil(last: Patch, isStart: (patch: Patch, depth: number) => boolea
   return undefined
 }
 
-/** Returns the log that a tail stands for; undefined if `log` cannot go back to the version that it extends. */
+/**
+ * Returns the log that results from applying a tail's patches. Returns undefined if `log` lacks the version that they
+ * follow.
+ */
 export function extended(log: RowLog, { after, patches }: LogTail): RowLog | undefined {
   const own = tailSince(log, [after])?.patches
   if (own === undefined) return undefined
-  // Patches that both have are kept, and with them the rows that were decoded from them.
+  // Patches that both the log and the tail have are kept, and with them the rows that were decoded from them.
   let shared = 0
   const isShared = (a: Uint8Array, b: Uint8Array | undefined): boolean =>
     b !== undefined && idAfter(0, a) === idAfter(0, b)

@@ -28,8 +28,8 @@ export interface Selection {
 }
 
 /**
- * A row as it is stored and as the application sees it. `row` is undefined if it is deleted, even if its cell keeps
- * content.
+ * A row as it is stored and as the application sees it. `row` is undefined if it is deleted, even if its CRDT state
+ * keeps content.
  */
 export interface StoredRow {
   readonly key: string

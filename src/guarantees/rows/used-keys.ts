@@ -17,7 +17,7 @@ export interface UsedKeys {
 }
 
 const rowTypes = /^((lww|mv|or)Map|(addWins|removeWins|causalLength|growOnly)Set)$/
-/** The methods of those types and their views that use only the row of their first argument. */
+/** Matches the methods of maps, sets and their views that use only the row named by their first argument. */
 const rowMethods = /^(get|has|set|add|at|create|delete|remove)$/
 
 /**

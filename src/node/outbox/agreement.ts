@@ -1,5 +1,5 @@
 /**
- * Decides whether the confirmed states of two stores can be merged.
+ * Decides whether the confirmed states (the data without pending changes) of two stores can be merged.
  *
  * *Dots* are the ids of changes: a writer and a counter. The *ledger* lists the rejected changes (*voids*), and those
  * whose content a server has lost (*missing*).

@@ -4,7 +4,8 @@
  *
  * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. Its
  * *upstream* is the peer that it gets confirmed state from. A *neighbor* is another follower, such as a tab. An *edge*
- * is a server that is itself a follower. An *equal* is a store without any server, whose changes are final at once.
+ * is a server that is itself a follower. An *equal* is a store without any server, whose changes are final at once. A
+ * *link* is the state of the sync with one peer.
  */
 
 import { contextsDisjoint, countDots, subtractContexts } from '../../clocks/causal-context'
@@ -188,7 +189,7 @@ export function arrangeAll(context: StepContext, settings: OutboxSettings, name?
   }
   const role = nextRole(context, settings, changed)
   if (role !== before) setRole(context, settings, role)
-  // A peer must know the role before it gets `follow`, and the choice of sources changes the path.
+  // A peer must know the role before it gets `follow`, and the choice of sources changes the `path` in `hello`.
   announce(context, settings, role !== before)
   if (role === 'follower') {
     chooseSources(context, settings)
@@ -259,7 +260,8 @@ function hasOwnServer({ outbox }: StepContext, { options }: OutboxSettings): boo
 export function termsOf(context: StepContext, settings: OutboxSettings, name: string): Terms {
   const isMain = isUpstream(context, name)
   return {
-    // A client of unrelated servers has the changes of each. Only an import or a loss in all makes it ask for a repair.
+    // A client of unrelated servers normally has changes that its upstream lacks. It asks the upstream to restore them
+    // only if they are imported, or if all servers have lost them.
     isMutual:
       !isMain ||
       (hasSecondServer(context) &&
@@ -296,7 +298,7 @@ export function sendHello(context: StepContext, settings: OutboxSettings, name: 
   if (event.hasOutbox && (hasAsked || !isAssumed)) post(context, name, { ...ownHello(context, settings), isAsking })
 }
 
-/** Sends `hello` to all peers if it has changed. Only that of a follower changes while the role stays. */
+/** Sends `hello` to all peers if it has changed. Without a change of role, only a follower's `hello` can change. */
 function announce(context: StepContext, settings: OutboxSettings, isNewRole = false): void {
   const { role, hello: last, contacts } = context.outbox
   if (!isNewRole && role !== 'follower') return

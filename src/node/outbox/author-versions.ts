@@ -45,15 +45,15 @@ export interface SharedVersions extends Versions {
   readonly hasUndo: boolean
 }
 
-/** An entry in its original form, and in its settled form unless it is dropped. */
+/** An entry in its original form, and in its form after the rebase, unless it is dropped. */
 type Step = readonly [made: Delta<AnyCrdt>, settled: Delta<AnyCrdt> | undefined]
 
 interface OwnVersions extends Versions {
-  /** How many steps of each writer they have. */
+  /** The number of steps of each writer that these versions include. */
   readonly counts: ReplicaMap<number>
 }
 
-/** The history of a settling pass from the point where `was` and `now` began to differ. */
+/** The history of a rebasing pass from the point where `was` and `now` began to differ. */
 export interface Trail {
   readonly base: Delta<AnyCrdt>
   readonly steps: ReplicaMap<Log<Step>>
@@ -70,7 +70,7 @@ export interface Trail {
 /** Limits the cost: each author with separate versions needs another merge of all entries. */
 const ownVersionsMax = 8
 
-/** Returns true if an authority should leave the rest of a pass to the sender. */
+/** Returns true if a server should leave the rest of the rebasing to the sender. */
 export function isCostly(trail: Trail | undefined): boolean {
   return trail !== undefined && countReplicas(trail.versions) >= ownVersionsMax
 }

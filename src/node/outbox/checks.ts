@@ -65,7 +65,7 @@ export function problemOf(
 
 /**
  * Returns a rejection if a change refers to content that the server has lost. It would have no effect, even after a
- * repair.
+ * *repair*, in which a client returns that content.
  *
  * Delivery is causal, so an insertion can only be waiting because its adjacent element is lost. The ledger may not list
  * that element, because a refused repair records no missing dots.

@@ -4,7 +4,7 @@
  * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
  * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. An
  * *edge* is a server that is itself a follower. The *ledger* lists the rejected changes (*voids*), and those whose
- * content a server has lost (*missing*).
+ * content a server has lost (*missing*). *Confirmed state* is a store's data without its pending changes.
  */
 
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
@@ -46,7 +46,10 @@ export const byClass = <Part>(partOf: (of: DataClass) => Part): ByClass<Part> =>
   causal: partOf('causal'),
 })
 
-/** Returns the replica of the sync machine: confirmed state, or during a reset the part of it fetched so far. */
+/**
+ * Returns the replica of the sync machine: confirmed state. While that is being fetched again, it is the part received
+ * so far.
+ */
 export const syncedOf = (node: OfNode, of: DataClass): Replica<AnyCrdt> => node[of].sync.replica
 
 export const ledgerIn = (node: OfNode, of: DataClass): Ledger => node.outbox[of].ledger
@@ -305,7 +308,10 @@ export function keepReasons(context: StepContext, of: DataClass, reasons: readon
     setClass(context, of, { reasons: [...context.outbox[of].reasons, ...reasons].slice(-reasonsMax) })
 }
 
-/** Records a contact with a server. Returns true if it is closer than all earlier ones. */
+/**
+ * Records how this store has reached a server. Returns true if that is more direct than ever before (see
+ * `contactLevels`).
+ */
 export function raiseContacted(context: StepContext, contacted: Contacted): boolean {
   const level = contactLevels.indexOf(contacted)
   if (level <= contactLevels.indexOf(context.outbox.contacted)) return false
@@ -313,7 +319,7 @@ export function raiseContacted(context: StepContext, contacted: Contacted): bool
   return true
 }
 
-/** Returns the name of a store or writer without its incarnation, and without the suffix of a waiting tab. */
+/** Returns the name of a store or writer without its restart number (`#1`), and without the suffix of a waiting tab. */
 export const ownerOf = (name: string): string => name.replace(/(~[\da-z]{1,7})?(#\d+)?$/, '')
 
 /** Appends a local change to the outbox. `shown` has it already. */
@@ -334,7 +340,8 @@ export function addChange(
   const outbox = withEntry(type, before, entry, (isOffline ? 1 : 8) * pageEntries)
   if (of === 'causal') context.past = shown.seen
   const follower = copyFollower(context, of)
-  // A new page replaces the delta log, which the garbage collector would otherwise copy repeatedly.
+  // Once the changes are packed into a page of the outbox, drop the delta log, which the garbage collector would
+  // otherwise copy repeatedly.
   follower.shown = isOffline && outbox.recent.length === 0 ? withoutLog(shown) : shown
   follower.outbox = outbox
   follower.hasPending = true

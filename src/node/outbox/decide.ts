@@ -70,7 +70,10 @@ function admit(inbound: Inbound, isRestart: boolean): boolean {
   return false
 }
 
-/** Handles a short join of entries, which arrives as a `changes` message of the sync protocol. */
+/**
+ * Handles a short *join* (several entries merged into one delta), which arrives as a `changes` message of the sync
+ * protocol.
+ */
 export function receiveChanges(inbound: Inbound, { from: position, bytes, brief }: MessageOf<'changes'>): void {
   if (!admit(inbound, position === 0)) return
   const { context, of } = inbound
@@ -279,7 +282,8 @@ function stepsOf(inbound: Inbound, decisions: Decisions, entries: readonly Entry
     if (!decisions.isExclusive && (delta !== entry.delta || !contextsDisjoint(dots, servers.holds))) break
     decisions.hasLowered ||= delta.stamp < form.delta.stamp
     const settled = delta === form.delta ? form : { ...form, delta }
-    // `was` must not differ from `now` by stamps alone.
+    // While `was` and `now` are the same version, give both the corrected entry, so that they never differ by
+    // timestamps alone.
     pass = advanced(type, pass, pass.was === pass.now ? settled : entry, settled)
     steps.push({ entry: settled, pass })
   }

@@ -1,6 +1,6 @@
 /**
- * Starts and ends plain anti-entropy with peers that use no outbox: other servers, stores without any server, and
- * earlier releases. It refuses peers that would need an outbox.
+ * Starts and ends plain anti-entropy with peers that use no outbox (the queue of changes that await a server's
+ * verdict): other servers, stores without any server, and earlier releases. It refuses peers that would need an outbox.
  *
  * A *class* is all eventual fields, or all causal ones.
  */
@@ -29,7 +29,7 @@ export function updateDirect(context: StepContext, settings: OutboxSettings, nam
   if (isDirect || isSink) stopSync(context, settings, name)
   setContact(context, name, { isDirect: false, isSink: false })
   if (!isWanted) return
-  // Loaded now, because a page that is closing must send at once.
+  // Load the sending code now, because a page that is closing must send at once.
   settings.sync.sending()
   if (classes.some(of => !isEmpty(fieldsOf(context, settings[of], event.hidden ?? [])))) {
     if (!event.hasOutbox) refuseEarlier(context, name, 'may not read all fields, or their history')

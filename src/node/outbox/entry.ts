@@ -32,7 +32,8 @@ export interface Entry {
   /** True if this store cannot rebase it past a rejected change, and so asks the server to reject it too. */
   readonly isVetoed?: boolean
   /**
-   * True if an edge server has forwarded it from another client, so that this store's permissions do not apply to it.
+   * True if an intermediate server has forwarded it from another client, so that this store's permissions do not apply
+   * to it.
    */
   readonly isForeign?: boolean
   /**
@@ -77,8 +78,8 @@ function lastOf({ seen, chains }: Delta<AnyCrdt>): Last {
 
 /**
  * Encodes entries. Each has flags, the dots that it undoes and those that it saw, and a blob: `encode` of its delta, or
- * for a writer's next change the growth of its counter and stamp, its hash and its state. The hash is explicit, because
- * a rebase or another schema would compute a different one.
+ * for a writer's next change the growth of its counter and timestamp, its hash and its state. The hash is explicit,
+ * because a rebase or another schema would compute a different one.
  *
  * @param mayShorten false where the reader may not know the schema, which the short form does not name.
  */

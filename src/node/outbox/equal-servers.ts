@@ -6,7 +6,8 @@
  * leaves a marker in the ledger, and every replica without that marker then replaces its state.
  *
  * The *ledger* lists the rejected changes (*voids*), and those whose content a server has lost (*missing*). A *blank*
- * is the placeholder that replaces a rejected change: the same ids, no visible content.
+ * is the placeholder that replaces a rejected change: the same ids, no visible content. A *follower* is a client, or a
+ * server that is the client of another.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -100,7 +101,8 @@ function adoptVoids(context: StepContext, settings: OutboxSettings, of: DataClas
   const { seen } = syncedOf(context, of)
   if (!contextsDisjoint(news, seen) || disputesIn(news).length > 0 || hasOtherForm({ seen, ledger }, news)) return false
   addAndPublishVoids(context, settings[of], news)
-  // The other server has saved these, and its blanks follow. They must not reach a follower before their voids.
+  // The other server has saved these voids, and sends their blanks next. Those must not reach a follower before their
+  // voids.
   const savedThere = commonDots(unsavedVoids, voids)
   if (hasDots(savedThere)) {
     setClass(context, of, { unsavedVoids: subtractContexts(unsavedVoids, savedThere) })

@@ -1,6 +1,6 @@
 /**
- * Merges two versions field by field, for repairs after a server has lost data. Each field is joined with the dots
- * whose content it really has.
+ * Merges two versions field by field, for a *repair*, in which a client returns data that its server has lost. Each
+ * field is joined with the dots whose content it really has.
  *
  * *Dots* are the ids of changes: a writer and a counter. The *ledger* lists the rejected changes (*voids*), and those
  * whose content a server has lost (*missing*).
@@ -103,7 +103,10 @@ export function forcedGains(
   return [gains, hasConflict]
 }
 
-/** Applies some gains. All dots of the offer count as seen, and are recorded as missing in the fields `refused`. */
+/**
+ * Applies the field changes (`Gain`) of an offer. All dots of the offer count as seen, and are recorded as missing in
+ * the fields `refused`.
+ */
 export function withGains(
   type: AnyCrdt,
   held: Confirmed,

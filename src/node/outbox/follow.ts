@@ -5,7 +5,7 @@
  * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. A
  * *neighbor* is another follower, such as a tab. The *ledger* lists the rejected changes (*voids*), and those whose
  * content a server has lost (*missing*). A *repair* returns lost changes to a server, and a *reset* fetches its whole
- * state again.
+ * state again. A *link* is the state of the sync with one peer.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -90,7 +90,7 @@ export function stopSync(context: StepContext, settings: OutboxSettings, peer: s
 export function endLink(context: StepContext, settings: OutboxSettings, name: string): void {
   const contact = contactOf(context, name)
   const { source, isSink } = contact
-  // An authority that is the upstream gets the next `follow` instead.
+  // The upstream server needs no `unfollow`, because it gets a new `follow` instead.
   if (source !== undefined && (isFollowerPeer(contact) || !isUpstream(context, name)))
     post(context, name, { kind: 'unfollow' })
   if (isSink) post(context, name, { kind: 'again' })
@@ -166,7 +166,7 @@ export function sendRepair(
   })
 }
 
-/** Asks a peer for confirmed state. For the upstream, all links must be ended. */
+/** Asks a peer for confirmed state. If the peer is the upstream, the caller must end all links first. */
 export function follow(context: StepContext, settings: OutboxSettings, name: string, hasRepaired = false): void {
   const { isServing } = context.outbox
   const contact = contactOf(context, name)

@@ -72,11 +72,12 @@ export function isTrusted(context: StepContext, settings: OutboxSettings, from: 
   return isEqualServer(context.outbox, contact) && !contact.event.hidden?.length && classes.every(mayWrite)
 }
 
-/** Starts a round for the entries of a follower, and ignores its further submits until they are decided. */
+/** Requests holds for the entries of a client, and ignores its further submits until they are decided. */
 export function requestHolds({ context, settings, from, of }: Inbound, entries: readonly Entry[]): void {
   const round = context.outbox.round + 1
   const { seen } = syncedOf(context, of)
-  // An insertion is void without its neighbor. So if another server has that, it must arrive first.
+  // An insertion is rejected if the element next to it is missing. So if another server has that element, it must
+  // arrive first.
   const heldFor = ({ delta }: Entry): CausalContext =>
     authoredDots(joinContexts(dotsOf(delta), subtractContexts(neighborsOf(settings[of].type, delta.state), seen)))
   const dots = unionOf(entries, heldFor)

@@ -79,7 +79,10 @@ export function limitError(problem: string): DecodeError {
   return Object.assign(new DecodeError('limit', 0, 'changes that fit', problem), { message: problem })
 }
 
-/** Decodes the entries of a submit that is no join. It is a list of parts, so that pages travel as they are stored. */
+/**
+ * Decodes a `submit` message whose changes are not merged into one delta. It is a list of encoded batches, so that a
+ * client can send them as it has stored them.
+ */
 export function submittedEntries(inbound: Inbound, bytes: Uint8Array): readonly Entry[] {
   const limits = limitsFor(inbound)
   const parts = readBlobs(bytes, { sizeMax: limits.sizeMax ?? Infinity }, from => from.head.list(from.blob))

@@ -61,8 +61,8 @@ export function stopAwaitingAuthors(context: StepContext): void {
 }
 
 /**
- * Restores the fields that lack the first entries. The sender follows again afterwards, or drops an entry that is not
- * allowed.
+ * Restores the content of the leading entries in the fields that have lost it. The sender then repeats its handshake,
+ * or drops an entry that is not allowed.
  */
 export function fillEntries(inbound: Inbound, entries: readonly Entry[]): void {
   const { context, of } = inbound

@@ -3,9 +3,10 @@
  * merged into one delta) travels as a `changes` message of the sync protocol instead, which connections compress.
  *
  * *Dots* are the ids of changes: a writer and a counter. A *class* is all eventual fields, or all causal ones. A
- * *neighbor* is another follower, such as a tab. The *ledger* lists the rejected changes (*voids*), and those whose
- * content a server has lost (*missing*). A *repair* returns lost changes to a server, and a *reset* fetches its whole
- * state again.
+ * *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. A *neighbor*
+ * is another follower, such as a tab. The *ledger* lists the rejected changes (*voids*), and those whose content a
+ * server has lost (*missing*). A *repair* returns lost changes to a server, and a *reset* fetches its whole state
+ * again.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -36,7 +37,10 @@ export interface Hello {
   readonly role: Role | 'earlier'
   readonly decides: boolean
   readonly expectsServer: boolean
-  /** A follower's upstream stores, starting with the highest. Empty while it reaches no server. */
+  /**
+   * The chain of stores through which a follower gets its data, starting with the server. Empty while it reaches no
+   * server.
+   */
   readonly path: readonly string[]
   /** The fields that it may not read. */
   readonly lacks: ByClass<FieldSet>
@@ -65,8 +69,8 @@ export interface Follow extends Terms {
   readonly round: number
   readonly claims: ByClass<Claim>
   /**
-   * The sender's sync sessions, or 0. With its claim, a session replaces the sync handshake, which would repeat the
-   * dots.
+   * The sender's sync sessions, or 0. Together with `claims`, a session replaces the sync handshake, which would repeat
+   * the dots.
    */
   readonly sessions: ByClass<number>
   /** True if the sender has just sent a repair. */
@@ -83,8 +87,8 @@ export interface Reason {
 }
 
 /**
- * The answer to `follow` for one class. Only `repair` has `seen`. Its ledger lists the rejected changes that the
- * follower has as accepted.
+ * The answer to `follow` for one class. Only `repair` has `seen`. The ledger of a `repair` lists the rejected changes
+ * that the follower has as accepted.
  */
 export interface Verdict extends Claim {
   readonly action: 'open' | 'repair' | 'reset'
@@ -201,7 +205,7 @@ export type Body =
   | { readonly kind: 'compare'; readonly claims: ByClass<Claim>; readonly isAsking: boolean }
   | Hold
   | Held
-  /** The authority has lowered stamps that were too far ahead of its time. */
+  /** The authority has lowered timestamps that were too far ahead of its time. */
   | { readonly kind: 'clock'; readonly wallMs: number }
   /** A part of the bytes of a long message. */
   | { readonly kind: 'chunk'; readonly isFirst: boolean; readonly isLast: boolean; readonly bytes: Uint8Array }

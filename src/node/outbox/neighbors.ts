@@ -284,7 +284,7 @@ export function submitToAll(context: StepContext, settings: OutboxSettings): voi
   const { contacts, upstream } = context.outbox
   const passesOn = upstream !== undefined && hasSecondServer(context)
   for (const [name, { isSlow, isSink, source, queue }] of contacts) {
-    // Nothing else wakes an authority that sends its state to an equal.
+    // A server that sends its state to another server needs this timer, because no other event resumes its queue.
     if (isSlow && isAuthority(context) && queue.length > 0) startTimer(context, 'submit', 100)
     if (isSlow) continue
     if (source?.isOpen && passesOn) passOn(context, settings, name)
@@ -297,15 +297,15 @@ export function submitToAll(context: StepContext, settings: OutboxSettings): voi
 }
 
 /**
- * Returns true if a peer gets the entries of a class: the upstream server once it is open, or a neighbor that may read
- * all that this store may. An edge sends them only to clients that follow it.
+ * Returns true if a peer gets the eventual or causal entries: the upstream server after its handshake, or a neighbor
+ * that may read all that this store may. An edge sends them only to clients that follow it.
  */
 function getsEntries(context: StepContext, settings: ClassSettings, name: string): boolean {
   const contact = contactOf(context, name)
   const { hello, event, isSink } = contact
   if (isServer(context.outbox, contact)) return isOpenTo(context, name, settings.of)
   if (hello?.role !== 'follower' || event.hidden?.length || (event.role === 'client' && !isSink)) return false
-  // Only a class with a read rule names its user.
+  // A peer's hidden fields identify its user only where a read rule applies, so check both eventual and causal data.
   const users = classes.flatMap(of => usersIn(hello.lacks[of], of))
   return (
     users.every(user => context.partial.lacks.includes(user)) &&

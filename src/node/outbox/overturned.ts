@@ -91,7 +91,7 @@ function dependentInOrder(
   return dependent
 }
 
-/** Returns true if some changes hold a counter total of one of these writers, as a reset does. */
+/** Returns true if some changes hold a counter total of one of these writers, as a counter reset does. */
 export function hasTotalsOf(type: AnyCrdt, { state }: Version, writers: readonly ReplicaId[]): boolean {
   return (
     writers.length > 0 &&

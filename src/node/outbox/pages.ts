@@ -1,6 +1,6 @@
 /**
- * The outbox: pending changes (*entries*) in order. A full page also keeps their *join*, the merge of their deltas, so
- * a long outbox opens and uploads in few merges.
+ * The outbox: pending changes (*entries*) in order. They are grouped into *pages*. A full page also keeps their *join*,
+ * the merge of their deltas, so a long outbox opens and uploads in few merges.
  *
  * *Dots* are the ids of changes: a writer and a counter.
  */

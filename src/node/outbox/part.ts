@@ -3,7 +3,8 @@
  * stalled sync.
  *
  * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. Its
- * *upstream* is the peer that it gets confirmed state from. A *neighbor* is another follower, such as a tab.
+ * *upstream* is the peer that it gets confirmed state from. A *neighbor* is another follower, such as a tab. An *edge*
+ * is a server that is itself the client of a central server.
  */
 
 import { contextLeq, countDots, subtractContexts } from '../../clocks/causal-context'
@@ -170,7 +171,7 @@ function start(context: StepContext, settings: OutboxSettings, event: NodeStart)
     const { disk } = context.outbox[of]
     if (role !== 'follower' && found.unverified === undefined && disk.records.length === 0 && previous === undefined)
       continue
-    // The record goes with the first write, so that opening a storage writes nothing.
+    // The record of rejected and lost changes goes with the first write, so that opening a storage writes nothing.
     if (isCloser || found.unverified === undefined) setDisk(context, of, { isLedgerDirty: true })
     startFollower(context, settings[of], found)
     setDisk(context, of, { saved: shownOf(context, of).seen })
@@ -269,7 +270,10 @@ function afterEvent(context: StepContext, settings: OutboxSettings, before: Node
   if (context.outbox !== before.outbox) watchStall(context)
 }
 
-/** Returns true if a step has changed nothing but confirmed state, which no entry, reset or neighbor waits for. */
+/**
+ * Returns true if a step has changed nothing but confirmed state, which no entry, refetch of the state, or neighbor
+ * waits for.
+ */
 function isIdle(now: OutboxState, before: OutboxState): boolean {
   const { eventual, causal, contacts } = now
   return (

@@ -2,7 +2,8 @@
  * Handles the messages that a follower gets from the peers that it syncs from. `serving.ts` routes the rest.
  *
  * A *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. The
- * *ledger* lists the rejected changes (*voids*), and those whose content a server has lost (*missing*).
+ * *ledger* lists the rejected changes (*voids*), and those whose content a server has lost (*missing*). An *edge* is a
+ * server that is itself the client of a central server.
  */
 
 import {
@@ -91,7 +92,7 @@ export function guarded(context: StepContext, from: string, run: () => void, mes
     restore()
     const of = message?.to === 'outbox' ? 'of' in message.body && message.body.of : message?.to
     if (error instanceof DecodeError && error.code === 'upgrade') {
-      // Its later entries must wait too.
+      // The peer has a newer schema, so block its later entries too.
       for (const each of of ? [of] : classes) {
         setLink(context, from, each, { isBlocked: true, resend: 'asked' })
         const sync = context[each].sync as SyncState<never>
@@ -130,7 +131,8 @@ export function showJoined(context: StepContext, settings: OutboxSettings): bool
       own.map(({ delta }) => delta),
     )
     if (!own.some(({ isUnverified }) => isUnverified)) continue
-    // The sync machine does not know that it has gained these changes, and the authority must see them as a repair.
+    // The sync machine does not know that it has gained these changes, and they must be offered to the authority in a
+    // new handshake.
     endLinks(context, settings)
     restartMachine(context, settings[of], confirmedOf(context, of))
     arrange(context, settings)

@@ -6,7 +6,8 @@
  *
  * *Dots* are the ids of changes: a writer and a counter. A *class* is all eventual fields, or all causal ones. A
  * *follower* keeps its changes as outbox *entries* until an *authority* (a server) has decided about them. The *ledger*
- * lists the rejected changes (*voids*), and those whose content a server has lost (*missing*).
+ * lists the rejected changes (*voids*), and those whose content a server has lost (*missing*). *Confirmed state* is a
+ * store's data without its pending changes.
  */
 
 import { type CausalContext, emptyContext, subtractContexts } from '../../clocks/causal-context'
@@ -150,7 +151,10 @@ function pagedEarly(context: StepContext, { of, type }: ClassSettings): Outbox {
   return followerOf(context, of).outbox
 }
 
-/** Records a finished write. Returns false if the write of this class is not among those up to `token`. */
+/**
+ * Records a finished write. Returns false if the write of this class is not among those up to the sequence number
+ * `token`.
+ */
 export function outboxSaved(context: StepContext, of: DataClass, token: number): boolean {
   const { disk, unsavedVoids } = context.outbox[of]
   if (disk.writing === undefined || disk.writing.token > token) return false

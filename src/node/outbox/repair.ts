@@ -145,7 +145,7 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
   // 3. Wait if another server may still deliver the complete changes.
   const addsMissing = !contextLeq(missingAnywhere(next.ledger), missingAnywhere(held.ledger))
   const isWhole = refusals.length === 0 && !addsMissing && contextLeq(authoredDots(news), next.replica.seen)
-  // The same lost changes come from several tabs, or through one tab in turn.
+  // Do not wait twice for the same lost changes. Several tabs may offer them, directly or through one tab.
   const hasWaited = hasDots(news) && contextLeq(news, overdue)
   if (isDue) setServers(context, of, { overdue: news })
   const serversMs =
@@ -177,7 +177,8 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
       refusals[0]?.reason ?? 'The server can take these changes only in all their fields.',
     )
   if (isFollower(context)) setLink(context, from, of, { offered: joinContexts(offered ?? news, news) })
-  // Initial content is checked only if all of it was taken. The sender has just the dots of that in its hidden fields.
+  // Initial content is checked only if all of it was taken. In fields hidden from the sender, it has the dots of that
+  // content but not the content.
   const taken = { ...delta, seen: commonDots(delta.seen, next.replica.seen) }
   const checked = refusals.length === 0 ? taken : { ...emptyDelta(type), seen: authoredDots(delta.seen) }
   if (next !== held) refuseForged(type, replica, next.replica, checked)
@@ -240,8 +241,8 @@ const pollMs = 100
 const shortWaitMs = 2000
 
 /**
- * Returns how long a repair waits for other servers. An edge also waits with a whole one, which would restart all its
- * connections.
+ * Returns how long a repair waits for other servers. An edge also delays a complete repair, because applying it would
+ * restart all its connections.
  */
 function waitFor({ context, settings }: Inbound, { unverified }: Repair, isWhole: boolean): number {
   const isEdge = isFollower(context)
@@ -331,7 +332,7 @@ function withinWritersLimit({ settings }: Inbound, held: Confirmed, next: Confir
   return next.replica.seen.ids.length > writersMax ? held : next
 }
 
-/** Checks the gains together, and on failure one by one. */
+/** Checks the fields that an offer would change together, and on failure one by one. */
 function withAllowedGains(
   inbound: Inbound,
   held: Confirmed,
@@ -409,7 +410,8 @@ export function adoptRepair(
   const isSame = haveSameMissing(oldLedger, ledger)
   if (isSame && sameContexts(replica.seen, old.seen)) return
   const voids = voidsOnlyIn(ledger, oldLedger)
-  // Other clients have unverified dots only from this server, so they agree with it until a field is filled.
+  // Imported (`unverified`) dots do not count as lost. Other clients get them only from this server, so they agree with
+  // it until the missing content is restored.
   const lost = subtractContexts(subtractContexts(missingAnywhere(ledger), old.seen), unverified)
   const filled = (replica.state === old.state ? [] : names).map(field =>
     subtractContexts(missingIn(oldLedger, field), missingIn(ledger, field)),

@@ -194,12 +194,12 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
   rowsHooks(context)?.afterReset(context, of, base.version)
   if (!settleAfterReset(context, settings, of, base, { version: baseOf(context, of), ledger, lacks }))
     rebuildShown(context, settings[of])
-  // Entries that the old state had decided may be due again.
+  // Resend the whole outbox to neighbors: entries that were decided in the old state may be pending again.
   for (const [name, contact] of context.outbox.contacts)
     if (isFollowerPeer(contact)) setLink(context, name, of, { next: undefined })
   reportRefusals(context, settings, of, upstream, reset, lost, unverified)
   replaceOnDisk(context, settings[of])
-  // Neighbors and other servers have waited for this.
+  // Neighbors and other servers have waited for the reset to finish.
   arrange(context, settings)
 }
 

@@ -1,6 +1,7 @@
 /**
- * Notifies followers (clients and edge servers) when their changes are saved: by the only server, by a majority of the
- * members, or in the stream of a relay engine. Changes are identified by their dots: writer id and counter.
+ * Notifies followers (clients, and servers that are clients of this one) when their changes are saved: by the only
+ * server, by a majority of the members, or in the stream of a relay engine. Changes are identified by their dots:
+ * writer id and counter.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -103,12 +104,16 @@ export function watchSaved(context: StepContext, settings: OutboxSettings, befor
   else startTimer(context, 'saved', settings.batchMs)
 }
 
-/** Returns true if a report has nothing to wait for: no other report to gather, and no confirmation to follow. */
+/**
+ * Returns true if a report can skip the timer: there is no other report to batch it with, and no confirmation of
+ * changes has to be sent first.
+ */
 function canReportAtOnce(context: StepContext, before: OfNode): boolean {
   const { role, awaiting, timers, contacts } = context.outbox
   const name = awaiting[0] as string
   if (role !== 'authority' || awaiting.length > 1 || timers.saved || otherVoters(context).length > 0) return false
-  // A patch of rows for this step is made later, from the dots that its follower still awaits.
+  // The row updates of this step are built later, from the dots that the follower still awaits. Reporting now would
+  // clear those dots.
   if (contacts !== before.outbox.contacts) return false
   return classes.every(of => {
     const isIdle = context[of].disk.writing === undefined && syncedOf(context, of) === syncedOf(before, of)

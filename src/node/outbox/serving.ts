@@ -70,7 +70,8 @@ function receiveBody(context: StepContext, settings: OutboxSettings, from: strin
     if (isRenewed || (body.isAsking && contact.event.role !== undefined)) sendHello(context, settings, from)
     // Messages that were sent to the peer in its previous role are obsolete.
     if (isFollower(context) && contact.hello !== undefined && contact.hello.role !== body.role) {
-      // If it seemed to be a second server, the upstream has not compared all data.
+      // If the peer was taken for a second server, the upstream has not compared all data, so all handshakes must be
+      // repeated.
       if (isUpstream(context, from) || isAuthorityPeer(contact)) endLinks(context, settings)
       else endLink(context, settings, from)
     }

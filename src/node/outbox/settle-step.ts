@@ -103,9 +103,9 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
 }
 
 /**
- * Like `rebased`, for a follower. A failed rebase is not final: another user may have created the same row meanwhile,
- * and another tab may get the entry accepted. So the entry is only *vetoed*: it asks the server for a rejection, and
- * stays until the verdict.
+ * Like `rebased`, for a client. A failed rebase is not final: another user may have created the same row meanwhile, and
+ * another tab may get the entry accepted. So the entry is only *vetoed*: it asks the server for a rejection, and stays
+ * until the verdict.
  *
  * An undo of a void change is void at once, unless it is vetoed or also reverts a change outside `decided`. Without the
  * undo, a repeated removal would become empty, and could not replace that change if it is rejected too.

@@ -5,7 +5,8 @@
  * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
  * *authority* (a server) has decided about them. A *neighbor* is another follower, such as a tab. The *ledger* lists
  * the rejected changes (*voids*), and those whose content a server has lost (*missing*). A *blank* is the placeholder
- * that replaces a rejected change: the same ids, no visible content.
+ * that replaces a rejected change: the same ids, no visible content. An *edge* is a server that is itself the client of
+ * a central server.
  */
 
 import {
@@ -99,7 +100,8 @@ export function settleOutbox(
   const hidden: Delta<AnyCrdt>[] = []
   let rejected = emptyDelta(type)
   const moved: string[] = []
-  // A connected authority has decided about a whole submit, and confirms it next.
+  // A connected authority has decided about a whole submit and confirms it next, so these entries need not be packed
+  // into pages.
   const recentMax = hasUpstream(context) && entries.length <= entriesMax ? entriesMax : undefined
   const refused = dropped !== undefined && !contextLeq(dropped.dots, version.seen) ? dropped : undefined
   // Another store can still get a dropped change accepted, and a rebased removal would then miss it.
@@ -156,7 +158,7 @@ export function settleOutbox(
   markDirty(context, settings[of], true)
   for (const [name, contact] of context.outbox.contacts) {
     const link = contact[of]
-    // The authority asks for a restart if it has ignored something.
+    // Keep the send position for an authority. If it has ignored a submit, it asks for the outbox again.
     const next =
       isAuthorityPeer(contact) && !dropped && link.next !== undefined
         ? link.next - before.first + outbox.first

@@ -8,7 +8,7 @@
  * *authority* (a server) has decided about them. Its *upstream* is the peer that it gets confirmed state from. A
  * *neighbor* is another follower, such as a tab. The *ledger* lists the rejected changes (*voids*), and those whose
  * content a server has lost (*missing*). A *repair* returns lost changes to a server, and a *reset* fetches its whole
- * state again.
+ * state again. A *link* is the state of the sync with one peer.
  */
 
 import {

@@ -3,7 +3,7 @@
  * outbox.
  *
  * *Dots* are the ids of changes: a writer and a counter. A *follower* keeps its changes as outbox *entries* until an
- * *authority* (a server) has decided about them.
+ * *authority* (a server) has decided about them. *Confirmed state* is a store's data without its pending changes.
  */
 
 import {
@@ -181,7 +181,7 @@ export function showConfirmed(context: StepContext, settings: ClassSettings, del
       ? undefined
       : deltas.reduce<typeof shown>((all, delta) => merge(type, all, delta), shown)
   const isDrained = decides && !hasDots(pendingDots(context, settings))
-  // Different stamps mean that the authority has lowered those of a change that another tab submitted.
+  // Different timestamps mean that the authority has lowered those of a change that another tab submitted.
   if (next === undefined || (isDrained && next.stamp !== confirmed.stamp)) rebuildShown(context, settings)
   else {
     setFollower(context, of, { shown: next, hasPending: !isDrained })

@@ -121,12 +121,13 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
 function startSync(context: StepContext, settings: OutboxSettings, from: string, of: DataClass, asked: Follow): void {
   const { event, [of]: link } = contactOf(context, from)
 
-  // A client gets all changes in one message, as its single rows come in one patch.
+  // The role `client` makes the sync machine send all changes in one message. That matches the rows of partly loaded
+  // maps, which also arrive in one update.
   const isClient = isAuthority(context) || (hasMarkedMaps(context.partial.lacks) && !asked.isMutual)
   const connected = { kind: 'connected', peer: from, role: isClient ? 'client' : event.role } as const
   const hidden = hiddenFrom(context, settings[of], from)
   if (link.deferred) setLink(context, from, of, { deferred: undefined })
-  // Loaded now, so that the follower does not wait for a timer.
+  // Load the sending code now, so that the follower does not wait for a timer.
   settings.sync.sending()
   if (isEmpty(hidden)) notifySync(context, settings[of], connected)
   else settings.peers().joinCopy(context, settings[of], hidden, connected)
@@ -148,7 +149,7 @@ export function isAhead(context: StepContext, settings: OutboxSettings, of: Data
   return hasMore(claims[of], claimOf(context, settings[of]), of)
 }
 
-/** Returns true if a claim has content that another one lacks. */
+/** Compares the summaries of two states. Returns true if the first state has content that the second lacks. */
 function hasMore(theirs: Claim, ours: Claim, of: DataClass): boolean {
   if (!contextLeq(theirs.seen, ours.seen)) return true
   if (!hasMissing(ours.ledger)) return false

@@ -37,7 +37,7 @@ export interface Topology {
   readonly hasPeers: boolean
 }
 
-/** The closest contact that a storage has had with a server, ascending. */
+/** The levels of contact that a storage can have had with a server, from the least to the most direct. */
 export const contactLevels = ['no peers', 'none', 'through a neighbor', 'directly'] as const
 export type Contacted = (typeof contactLevels)[number]
 
@@ -136,7 +136,7 @@ export interface Follower {
   readonly hasPending: boolean
   /**
    * False if the authority may accept a pending change in another form than `shown` has, after a rebase or with lower
-   * stamps.
+   * timestamps.
    */
   readonly isExact: boolean
   /** The dots that the authority has reported as saved since the last `follow`. */
@@ -221,9 +221,11 @@ export interface Contact extends Readonly<Record<DataClass, Link>> {
 export interface Source {
   readonly round: number
   readonly isOpen: boolean
-  /** True if `follow` has carried the sync handshake. */
+  /** True if `follow` included the sync handshake. */
   readonly hasHello: boolean
-  /** Its own ledgers. They are kept once those of the follower have other sources too. */
+  /**
+   * The ledgers of this source. They are tracked only once the follower's own ledgers combine those of several sources.
+   */
   readonly ledgers?: { readonly [Of in DataClass]?: Ledger }
 }
 

@@ -119,7 +119,10 @@ function sendQueue(context: StepContext, name: string, sentBefore: number): numb
   return sent
 }
 
-/** The next entries for a peer: whole pages, or some entries. `skipped` are those that it needs no more. */
+/**
+ * The next entries for a peer: whole pages (stored batches of entries), or some entries. `skipped` are those that it
+ * needs no more.
+ */
 interface Batch {
   readonly upTo: number
   readonly pages: readonly Page[]

@@ -4,6 +4,9 @@
  *
  * Invariant: a row that a pending change touches stays, and contains exactly the decided entries. Patches ensure that
  * for the rows that the upstream sends. In all other rows, an entry is merged here when it is decided.
+ *
+ * *Confirmed state* is a store's data without its pending changes. *Dots* are the ids of changes: a writer and a
+ * counter. The *upstream* is the peer that a client syncs from, usually its server.
  */
 
 import {
@@ -52,7 +55,7 @@ export interface Draft {
   readonly maps: readonly RowMap[]
   table: Table
   readonly kept: Map<string, readonly [RowMap, string]>
-  /** The rows that have come from a store which has the decided entries. */
+  /** The rows received from a store that had already merged the decided entries into them. */
   readonly fresh: Set<string>
 }
 
@@ -135,7 +138,7 @@ export function combine(draft: Draft, offered: Offered): void {
       const ours = cellIn(draft, map, key)
       const isGone = isSelected(loaded, map, key, cell)
       if (!isNewer && (ours !== undefined || (isGone && !pinned.has(rowId(map, key))))) return
-      // Either version may lack counts of this writer.
+      // Either version of the row may lack counter increments of this store's current writer.
       for (const each of [ours, cell]) if (each !== undefined) endWriterOf(draft, map, each)
       setFresh(draft, map, key, cell)
       if (!isNewer) older.add(rowId(map, key))

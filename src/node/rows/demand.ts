@@ -120,7 +120,8 @@ function sendFirst(context: RowsContext, to: string, body: RowsBody): void {
 const rowsPerBucket = 8
 
 function wantOf(context: RowsContext, settings: RowsSettings, round: number, filters: Filters): Want {
-  // After a reset, confirmed state has the dots of a row only if that is sent again.
+  // While the whole state is being fetched again, report no rows as held. The new state learns the change ids of a row
+  // only if that row is sent again.
   const held = classes
     .filter(of => followerOf(context, of).reset === undefined)
     .flatMap(of =>
@@ -142,7 +143,7 @@ function wantOf(context: RowsContext, settings: RowsSettings, round: number, fil
   return { kind: 'want', round, onDemand: settings.onDemand, filters: [...filters.values()], held, dots }
 }
 
-/** Sends `want` with each `follow`, and afterwards each change of the filters. */
+/** Sends the wanted filters (`want`) with each handshake (`follow`), and afterwards each change to them. */
 export function requestRows(
   context: RowsContext,
   settings: RowsSettings,
@@ -167,8 +168,8 @@ export function requestRows(
 }
 
 /**
- * Requests the changes that a neighbor's entries wait for. The upstream may otherwise send their ids (dots) only to
- * that neighbor.
+ * Requests the changes that a neighbor's pending changes wait for. The upstream may otherwise send their ids (dots)
+ * only to that neighbor.
  */
 export function requestDots(context: RowsContext): void {
   const { upstream, decides } = context.outbox

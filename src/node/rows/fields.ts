@@ -68,7 +68,7 @@ export interface RowsSettings extends ReplicatedSettings {
   readonly maps: readonly RowMap[]
   /** The stored names of the maps that this store loads on demand. */
   readonly onDemand: readonly string[]
-  /** Returns the markers (`markers.ts`) of some maps. */
+  /** Returns the markers (`markers.ts`) that flag some maps as partly loaded. */
   readonly markersOf: (maps: readonly string[]) => readonly string[]
 }
 
@@ -109,7 +109,7 @@ export const stateOf = (type: AnyCrdt, table: Table): unknown =>
 export const addWriters = (writers: Set<ReplicaId>, type: AnyCrdt, state: unknown): void =>
   collectIds(writers, writer => type.write(writer, state))
 
-/** Returns the part of some dots that belongs to some writers. */
+/** Returns the part of some dots (change ids) that belongs to some writers. */
 export function dotsBy(dots: CausalContext, writers: Iterable<ReplicaId>): CausalContext {
   return replicaMapOf(
     [...writers].flatMap(id => {

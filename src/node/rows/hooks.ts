@@ -14,12 +14,12 @@ export interface RowsHooks {
   serve(context: StepContext, peer: string, follow: Follow): void
   /** Sends a client the ids of some changes, even if it may read none of their rows. */
   mention(context: StepContext, peer: string, of: DataClass, dots: CausalContext): void
-  /** Brings the rows up to date, after a reset has replaced the version `old`. */
+  /** Brings the rows up to date, after a refetch of the server's whole state has replaced the version `old`. */
   afterReset(context: StepContext, of: DataClass, old: Delta<AnyCrdt>): void
   /** Returns true if this store has the rows that another tab's pending changes may build on. */
   hasRowsOf(context: StepContext, neighbor: string): boolean
 }
 
-/** Returns undefined if the node has no part for rows. */
+/** Returns undefined if the node has not added the plug-in for partly loaded maps. */
 export const rowsHooks = ({ parts }: StepContext): RowsHooks | undefined =>
   parts.find(({ name }) => name === 'rows') as RowsHooks | undefined

@@ -1,6 +1,7 @@
 /**
- * The messages that sync single rows to a follower (a client or an edge server), and their encoding. They need an
- * ordered, lossless connection. Dots are the ids of changes, and a neighbor is another follower, such as a tab.
+ * The messages that sync single rows to a follower (a client, or a server that is the client of another), and their
+ * encoding. They need an ordered, lossless connection. Dots are the ids of changes, and a neighbor is another follower,
+ * such as a tab.
  */
 
 import type { CausalContext } from '../../clocks/causal-context'
@@ -15,7 +16,7 @@ import { type Filter, parseFilter } from './filter'
 /** Precedes each `follow` handshake. It lists the rows that the follower wants, and hashes of those that it has. */
 export interface Want {
   readonly kind: 'want'
-  /** The round of that `follow`. */
+  /** The sequence number of that `follow`. */
   readonly round: number
   readonly onDemand: readonly string[]
   readonly filters: readonly Filter[]
@@ -44,11 +45,11 @@ export interface Interest {
   readonly loading: readonly Filter[]
 }
 
-/** A part of a patch, which brings the rows of one class up to a version of its sender. */
+/** A part of a patch, which brings the rows of the eventual or the causal maps up to a version of its sender. */
 export interface PatchPart {
   readonly kind: 'patch'
   readonly of: DataClass
-  /** The round of the receiver's `follow`. */
+  /** The sequence number of the receiver's `follow`. */
   readonly round: number
   /** An encoded version with whole rows. The receiver adopts its dots. */
   readonly rows: Uint8Array
@@ -71,7 +72,7 @@ export interface PatchEnd extends Omit<FilterChange, 'kind'> {
   /** An encoded delta for rows that the receiver has. */
   readonly edits: Uint8Array | undefined
   readonly dropped: readonly { readonly map: string; readonly keys: readonly string[] }[]
-  /** The buckets that have no rows but those of this patch. */
+  /** The hash buckets whose rows this patch replaces: the receiver drops its other rows in them. */
   readonly cleared: readonly { readonly map: string; readonly count: number; readonly buckets: readonly number[] }[]
 }
 

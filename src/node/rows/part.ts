@@ -1,6 +1,6 @@
 /**
- * The part that sends and receives single rows of eventual and causal maps. A node adds it when it first meets such a
- * map.
+ * The plug-in that sends and receives single rows of eventual and causal maps. A node adds it when it first meets such
+ * a map.
  */
 
 import { ok } from '../../core/base/outcome'
@@ -89,7 +89,7 @@ export function rowsPart(settings: RowsSettings): Part {
       context.outboxBefore = before.outbox
     },
     followUp(context: RowsContext) {
-      // Copy the merged deltas now, because the replicated part empties this list next.
+      // Copy the merged deltas now, because the plug-in for eventual and causal data empties this list next.
       for (const gain of context.gained) {
         const isOfRows = cachedMaps(context, settings, gain.of).length === 0
         if (isOfRows) context.rowGains = (context.rowGains ?? new Map()).set(gain, gain)

@@ -1,6 +1,7 @@
 /**
- * Builds the patch that updates the rows of a follower (a client or an edge server). The eventual and the causal maps
- * each form a *class*, with separate patches.
+ * Builds the patch that updates the rows of a follower (a client, or a server that is the client of another). The
+ * eventual and the causal maps each form a *class*, with separate patches. *Dots* are the ids of changes: a writer and
+ * a counter.
  */
 
 import {
@@ -176,7 +177,7 @@ export function patchFor(
   })
   if (mode === 'next' && updates.length + writers.size === 0 && filters === served)
     return stream.isDue ? { parts: [], stream: { ...stream, base: undefined, isDue: false } } : undefined
-  // The follower's next stamps must be later than those of the deletions that it has missed.
+  // The follower's next timestamps must be later than those of the deletions that it has missed.
   if (mode === 'first') addLatestWriter(writers, now)
   const { parts, edits } = contentFor(step, updates, writers)
   const { seen: needed } = syncWith(context, of, peer).replica

@@ -1,5 +1,6 @@
 /**
- * Saves the rows that a follower holds. A record is replaced as a whole, so a row that is dropped also leaves the disk.
+ * Saves the rows that a client holds. A record is replaced as a whole, so a row that is dropped also leaves the disk.
+ * `<class>` is `eventual` or `causal`.
  *
  * | record | holds |
  * |---|---|
@@ -30,7 +31,7 @@ import { type Cells, cellsIn, cellsOfAll, hasMap, mapsOf, type RowsSettings, tab
 import { filters } from './messages'
 import { type CacheDisk, filtersOf, noFilters, type RowsContext, setCache, type WithRows } from './state'
 
-/** `row1` */
+/** The checksum seed of these records: `row1` in ASCII. */
 const mark = 0x726f7731
 
 const keyOf = (of: DataClass, name: string): string => `rows/${of}/${name}`

@@ -1,6 +1,7 @@
 /**
- * Sends each follower (a client or an edge server) its rows. A patch is sent before the anti-entropy message with the
- * other fields of its changes, and the follower waits for both. So they take effect together.
+ * Sends each follower (a client, or a server that is the client of another) its rows. A patch is sent before the
+ * anti-entropy message with the other fields of its changes, and the follower waits for both. So they take effect
+ * together.
  */
 
 import { memoByIdentity } from '../../core/base/memo'

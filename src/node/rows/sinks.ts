@@ -1,4 +1,7 @@
-/** Records which rows each *sink* wants. A sink is a follower: a peer that gets its data from this store. */
+/**
+ * Records which rows each *sink* wants. A sink is a follower: a peer that gets its data from this store. A *class* is
+ * all eventual fields, or all causal ones. *Dots* are the ids of changes: a writer and a counter.
+ */
 
 import { type CausalContext, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { memoByIdentity } from '../../core/base/memo'
@@ -51,7 +54,8 @@ function setWanted(context: RowsContext, peer: string, wanted: Filters): void {
 export function receiveWant(context: RowsContext, settings: RowsSettings, peer: string, want: Want): void {
   const { event } = contactOf(context, peer)
   const { hidden = [] } = event
-  // Only fully loaded maps are marked. Marking any other would stop the two stores from exchanging pending changes.
+  // Mark a map as partly loaded for the peer only if this store has all of it. Marking any other would stop the two
+  // stores from exchanging pending changes.
   const isWhole = ({ name, of }: RowMap): boolean =>
     !settings.onDemand.includes(name) && !hasField(withMarkedMaps(lacksOf(context, settings[of]), of), name)
   const names = settings.maps.flatMap(map =>
@@ -62,7 +66,7 @@ export function receiveWant(context: RowsContext, settings: RowsSettings, peer: 
     setContact(context, peer, { event: { ...event, hidden: [...hidden, ...markers] } })
     setOutbox(context, { hidesFields: true })
   }
-  // It stays in memory, so a peer must not fill it with maps and dots that do not exist.
+  // The request stays in memory, so a peer must not fill it with maps and dots that do not exist.
   const held = settings.maps.flatMap(({ name }) => want.held.find(({ map }) => map === name) ?? [])
   const onDemand = settings.maps.flatMap(({ name }) => (want.onDemand.includes(name) ? name : []))
   const dots = byClass(of => dotsBy(syncedOf(context, of).seen, want.dots[of].ids))
@@ -98,7 +102,8 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
     const names = [...markedMaps(hidden, of), ...markedMaps(lacksOf(context, settings[of]), of)]
     if (names.length === 0) return undefined
     const maps = mapsOf(settings, of).filter(map => names.includes(map.name) && !hasField(hidden, map.name))
-    // Several messages would show the other fields of a change before its rows.
+    // Drop the buffered deltas, so that the peer catches up in one message. With several, it would show the other
+    // fields of a change before its rows.
     if (isFollower(context)) context[of] = { ...context[of], sync: withoutOutbox(context[of].sync) }
     const { seen } = claims[of]
     const [mode, unsent] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const

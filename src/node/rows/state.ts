@@ -2,7 +2,8 @@
  * A node's state for partly loaded maps: the rows that it holds, wants and sends.
  *
  * A *follower* gets its data from an *upstream*, usually its server, and a *neighbor* is another follower, such as a
- * tab. *Dots* are the ids of changes. docs/internals/partial-rows.md explains the protocol.
+ * tab. *Dots* are the ids of changes. docs/internals/partial-rows.md explains the protocol. A *class* is all eventual
+ * fields, or all causal ones. *Confirmed state* is a store's data without its pending changes.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
@@ -40,7 +41,7 @@ export interface Cache {
   readonly position: number
   /** The rows that the upstream no longer sends, and that stay for a pending change or an undo. */
   readonly kept: ReadonlyMap<string, readonly [map: RowMap, key: string]>
-  /** The round in which the upstream has started to keep them up to date. */
+  /** The number of the handshake since which the upstream keeps these rows up to date. */
   readonly round: number | undefined
   /** The confirmed dots, the first outbox position and the hidden fields at the last update of the cache. */
   readonly seen: CausalContext
@@ -120,7 +121,7 @@ export interface RowsState extends Readonly<Record<DataClass, Cache>> {
   /** The filters that neighbors have announced, and the neighbors that know this store's filters. */
   readonly theirs: ReadonlyMap<string, Interest>
   readonly informed: readonly string[]
-  /** The filters that the upstream was sent in a round, and the dots that it was asked for. */
+  /** The filters that the upstream was sent since the handshake `round`, and the dots that it was asked for. */
   readonly asked: ({ readonly filters: Filters } & Pick<Want, 'round' | 'dots'>) | undefined
   readonly patches: readonly Patch[]
   readonly sinks: OrderedMap<Sink>
@@ -134,7 +135,7 @@ export interface WithRows {
   rows: RowsState
 }
 
-/** The other properties last for one step. */
+/** The context of a step. The properties declared here last only for that step. */
 export interface RowsContext extends StepContext, WithRows {
   outboxBefore?: OutboxState
   /** The deltas that this step has merged into confirmed rows. Undefined stands for any other kind of change. */

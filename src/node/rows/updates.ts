@@ -1,5 +1,6 @@
 /**
- * Computes the row updates that a follower (a client or an edge server) needs. A *cell* is the CRDT state of one row.
+ * Computes the row updates that a follower (a client, or a server that is the client of another) needs. A *cell* is the
+ * CRDT state of one row.
  *
  * The sender keeps no list of a follower's rows. Filters and read rules are pure, so it evaluates them on the version
  * of the last patch.
@@ -147,7 +148,7 @@ export function firstUpdate(reader: Reader, filters: Filters, cells: Cells, held
   return { ...updateOf(map, isStripped, whole), cleared: { map: map.name, count, buckets } }
 }
 
-/** Returns all cells, for a neighbor of the same user. */
+/** Returns all cells, for another store of the same user, such as a tab. */
 export const offeredUpdate = (map: RowMap, cells: Cells): RowUpdate => updateOf(map, false, [...champEntries(cells)])
 
 type Change = readonly [key: string, was: unknown, now: unknown]
@@ -171,7 +172,7 @@ export function differenceOf(
 ): Difference {
   const changes: Change[] = []
   eachDifference(cellsIn(was.state, map), cellsIn(now.state, map), (key, a, b) => changes.push([key, a, b]))
-  // The rows of other maps are single values.
+  // Only an `orMap` has edits inside a row. The rows of other maps are single values, and are sent whole.
   const edits = gain && map.type.tag === 'orMap' ? cellsIn(gain.state, map) : undefined
   const rows = changes.flatMap(([key, ...cells]) => cells.map((cell): Entry => [key, contentOf(map.show, key, cell)]))
   return { now: cellsIn(now.state, map), changes, rows, edits, dots: gain?.seen ?? emptyContext() }

@@ -58,7 +58,7 @@ async function decide(host: Host, tab: Tab, check: (draft: Draft) => void): Prom
   })
 }
 
-/** Decides once every tab has paused without unsent changes. Throws otherwise. */
+/** Records the sign-out once every tab has paused without unsent changes. Throws otherwise. */
 async function askTabs(host: Host, tab: Tab, device: string): Promise<void> {
   if ([...tab.snapshot.rooms.values()].some(({ isOpen }) => !isOpen)) throw unsentError()
   const attempt = randomName(host)

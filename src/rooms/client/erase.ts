@@ -19,7 +19,7 @@ const leavingName = 'rooms-leaving'
 /** How long a sign-out waits for other tabs, and for each storage. */
 const timeoutMs = 10_000
 
-/** Runs `work` while no other tab joins, signs out or erases. All other functions here need that. */
+/** Runs `work` while no other tab joins, signs out or erases. All other functions here must run inside it. */
 export async function exclusively<T>(host: Host, work: () => Promise<T>): Promise<T> {
   let result!: T
   await host.locks.request(`meldkit rooms-client ${host.storage(leavingName).label}`, {}, async () => {
@@ -75,7 +75,7 @@ export async function finishSignOuts(host: Host, whose: 'all' | 'own', ended?: s
 async function erase(host: Host, user: string, ended: string | undefined): Promise<void> {
   const records = await transact(host.storage(listName(user)), all => all)
   const head = headIn(records)
-  // Opening a list creates it.
+  // Opening the list of rooms has created its storage, so delete that again if it is empty.
   if (records.size === 0) await deleteInTime(host, listName(user))
   if (!head || !(head.isSignedOut || head.device === ended)) return
   const channel = tabsChannel(host, head.device)

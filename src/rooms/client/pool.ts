@@ -22,7 +22,7 @@ interface Slot {
   readonly address: RoomAddress
   readonly holders: Set<{ readonly role: Role; readonly listener: (state: State) => void }>
   state: State
-  /** False while only the sender has had it. It then closes without an idle time. */
+  /** False while only the background sender has used the room. It then closes as soon as it is released. */
   isUsed: boolean
   cancelTimer: () => void
 }

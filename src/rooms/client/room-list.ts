@@ -127,7 +127,7 @@ export function editList(
     const stored = headIn(records)
     const isEnded = stored !== null && device !== undefined && stored?.device !== device
     if (isEnded || stored?.isSignedOut) return undefined
-    // The time exceeds every revision of a damaged head.
+    // Start the revision at the current time, which exceeds any revision that a damaged head record had.
     let head: Head = stored ?? {
       device: device ?? randomName(host),
       revision: host.clock.wallMs(),

@@ -34,7 +34,7 @@ export interface Tab {
   isAway: boolean
   /** Receives the attempts that a tab has refused. */
   onRefused: (attempt: string) => void
-  /** Resolves to the device once this tab may open storages. Rejects after the end. */
+  /** Resolves to the device name once this tab may open storages. Rejects after `end`. */
   readonly ready: () => Promise<string>
   /** Edits the list, and sends it to the other tabs. Rejects after a sign-out. */
   readonly edit: (edit: (draft: Draft) => void) => Promise<void>

@@ -5,6 +5,9 @@
  * A process that wants a room asks the owner to save and close it, and replaces only an unresponsive owner. That is
  * safe even if the owner is alive, since its next write finds the new claim (`room-log.ts`). Notices about owners are
  * only hints.
+ *
+ * The *engine* is the database or broker that the processes share. A *claim* is the entry in a room's stream with which
+ * a process takes ownership. It has a unique key.
  */
 
 import { createECDH, randomBytes } from 'node:crypto'
@@ -172,7 +175,8 @@ export function cluster(host: ClusterHost): Cluster {
     const id = processOf(key)
     if (id === undefined || id === self) return undefined
     const owner = peers.get(id)
-    // A live process has answered this one's hello. One with this address was probably its predecessor.
+    // A live process would have answered this process's `hello` by now. A silent one with this same address is probably
+    // its predecessor.
     const isSuspect =
       owner.profile === undefined && (at === address || clock.monotonicMs() - startedMs > silentTicks * tickMs)
     while (!owner.isDead && (owner.profile === undefined || owner.address === undefined))
@@ -247,7 +251,7 @@ export function cluster(host: ClusterHost): Cluster {
         })
       },
       onError(error) {
-        // The answer shows whether the engine takes any writes.
+        // Send a heartbeat, whose result shows if the engine accepts any writes.
         postAlive()
         onError(error, room)
       },
@@ -308,7 +312,7 @@ export function cluster(host: ClusterHost): Cluster {
 /** Returns undefined for the key of release 0.1, which cannot serve today's clients. */
 const processOf = (key: string): string | undefined => (key.includes('.') ? key.split('.')[0] : undefined)
 
-/** A claim cannot be opened twice. */
+/** Wraps the session of a claimed room as a storage, which can be opened only once. */
 function storageOf(session: RoomSession, label: string): Storage {
   let isUsed = false
   return {

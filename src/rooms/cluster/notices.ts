@@ -4,6 +4,9 @@
  *
  * A process ignores everything before its own first message. So it only learns of processes that currently use this
  * engine, even if the engine holds a restored backup.
+ *
+ * A *claim* is the entry in a room's stream with which a process takes ownership. It has a unique key. A *feed* copies
+ * the changed rows of rooms to another system, such as SQL tables.
  */
 
 import { byteReader } from '../../codec/byte-reader'
@@ -27,7 +30,7 @@ export interface Profile {
   readonly guard: number
   /** A hash of its schema, the source text of its rules and actions, its feeds and its `version`. */
   readonly code: string
-  /** For the secret that it shares with each other process. The engine never holds that secret. */
+  /** The key for deriving the secret that it shares with each other process. The engine never holds that secret. */
   readonly publicKey: string
 }
 

@@ -3,6 +3,8 @@
  *
  * A process is known only from its notices, so one that uses another engine is never contacted. Timeouts are counted in
  * timer ticks, so a pause of this process does not count.
+ *
+ * A *claim* is the entry in a room's stream with which a process takes ownership. It has a unique key.
  */
 
 import { createHmac, type ECDH, timingSafeEqual } from 'node:crypto'

@@ -156,7 +156,7 @@ export function contentAfter(context: StoreContext, before: Content, changes: re
 export interface RoomCopy {
   readonly context: StoreContext
   readonly content: Content
-  /** They include a room's initial export. */
+  /** The records of the room, including the data of the export that it started from. */
   readonly records: Records
 }
 
@@ -202,7 +202,7 @@ type Keyed = ReadonlySet<Scalar> & Partial<Pick<ReadonlyMap<Scalar, unknown>, 'g
 const isKeyed = (view: unknown): view is Keyed =>
   view instanceof Map || view instanceof Set || (typeof view === 'object' && view !== null && !!behindView(view))
 
-/** The key of the one row that any other field has. */
+/** A field that is not a map or set counts as one row, with this key. */
 const wholeKey = ''
 
 export const keysIn = (view: unknown): Iterable<Scalar> => (isKeyed(view) ? view.keys() : [wholeKey])

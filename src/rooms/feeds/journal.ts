@@ -1,6 +1,6 @@
 /**
- * The keys of the rows that a feed may still lack. They are saved in the same write as their change, so a restart needs
- * no full copy.
+ * The keys of the rows that a feed (a copy of rooms in another system) may still lack. They are saved in the same write
+ * as their change, so a restart needs no full copy.
  *
  * These writes are numbered. A position is that number and an instance id, which is drawn each time the room opens. So
  * a room that was restored from a backup does not mistake a later position for one of its own.

@@ -1,6 +1,7 @@
 /**
- * The feeds of a room. Each write to the storage also updates their journals. Saved changes are then delivered to each
- * feed in order, one call at a time, with retries.
+ * The *feeds* of a room, which copy its rows to other systems. Each write to the storage also updates their *journals*,
+ * the saved keys of undelivered rows. Saved changes are then delivered to each feed in order, one call at a time, with
+ * retries.
  */
 
 import { randomBytes } from 'node:crypto'
@@ -239,7 +240,10 @@ export function roomFeeds(host: FeedsHost, room: string, disk: RoomDisk, context
   /** The content after the last write that has started. */
   let content: Content
   let deliveries: readonly Delivery[] = []
-  /** The journals of feeds that this process lacks. Its first change makes them wrong, so it deletes them. */
+  /**
+   * Deletions for the journals of feeds that are not configured in this process. Its first change would make those
+   * journals incomplete.
+   */
   let foreign: readonly RecordChange[] = []
   let registration: Registration | undefined
 

@@ -65,7 +65,10 @@ function between(low: string, high: string): string {
   return low.slice(0, at + 1) + above(low.slice(at + 1))
 }
 
-/** It has all digits of the counter, also zeros at the end, so that the digits of a key do not advance it. */
+/**
+ * Returns a higher rank. It is padded with zeros to the counter's full width, so that appending the digits of a key
+ * does not advance the counter.
+ */
 function above(rank: string): string {
   const higher = rank === '' ? 'i' : counted(rank, 'z', 1)
   return higher.padEnd(widthOf(higher, 'z'), '0')
