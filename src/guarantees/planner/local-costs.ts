@@ -1,5 +1,6 @@
 /**
- * Predicts replication delay, provable age and crash losses for fields that are read and written locally.
+ * Predicts replication delay, the staleness bound that a reader can prove, and crash losses for fields that are read
+ * and written locally.
  *
  * It assumes that writes arrive at random and travel directly to each reader. Relays, lost messages and offline peers
  * are not modeled.
@@ -12,7 +13,10 @@ import type { Sampling } from './quorum-costs'
 import { type Deployment, type Pair, pairsOf } from './topology'
 import { meanOf, quantilesOf, type Sampler, samplerOf, sortedSamples } from './trials'
 
-/** A bounded field polls the members three times per bound, with jitter, as in `guarantees/bounded/part.ts`. */
+/**
+ * A field with a staleness limit polls the members three times within that limit, with jitter, as in
+ * `guarantees/bounded/part.ts`.
+ */
 function pauseMs(stalenessMs: number, { below }: Sampler): number {
   const mostMs = stalenessMs / 3
   for (;;) {

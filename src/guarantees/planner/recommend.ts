@@ -51,7 +51,8 @@ function typeText(guarantee: Guarantee, kind: Kind): string | undefined {
     return kind === 'flag' ? 'lwwRegister(false)' : kind === 'value' || kind === 'presence' ? merging[kind] : undefined
   }
   if (guarantee === 'strong') return replacing[kind] ?? merging[kind]
-  // A lost device loses its quota, so a bounded counter is only offered as the weaker alternative.
+  // A bounded counter splits the stock among devices, and a lost device loses its share. So it is only offered as the
+  // weaker alternative.
   if (kind === 'stock' && guarantee !== 'eventual') return undefined
   // Quorum writes have no consensus, so numbers need a CRDT. A register would lose concurrent changes.
   if (guarantee === 'quorum' && (kind === 'value' || kind === 'flag')) return replacing[kind]

@@ -1,4 +1,8 @@
-/** Checks durability: acknowledged writes survive and, optionally, are visible to every later read. */
+/**
+ * Checks durability: acknowledged writes survive and, optionally, are visible to every later read.
+ *
+ * A *dot* is the id of a write: its replica and a counter.
+ */
 
 import { getOrAdd } from '../../core/base/objects'
 import { endOf, type History, type Operation, operationText } from './history'

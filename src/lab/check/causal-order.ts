@@ -3,6 +3,8 @@
  * reads-from.
  *
  * The order is stored as one vector clock per operation, which takes n · p numbers for n operations of p processes.
+ *
+ * An *unknown* operation may or may not have taken effect, as after a timeout.
  */
 
 import { jsonText } from '../../codec/byte-values'

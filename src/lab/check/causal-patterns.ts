@@ -131,7 +131,10 @@ export function explainPath(
   return { nodes, explanation: [...sentences, `${claim}: ${pathText(path)}.`].join(' ') }
 }
 
-/** Collects the operations on `paths`, and explains each forced edge on them recursively. */
+/**
+ * Collects the operations on `paths`, and explains each forced edge (an order of two writes that a read implies) on
+ * them recursively.
+ */
 function reasonsOf(registers: Registers, paths: readonly (readonly PathStep[])[], edges: readonly Edge[]) {
   const nodes = new Set<RegisterNode>()
   const sentences: string[] = []

@@ -157,7 +157,7 @@ function firstPattern(registers: Registers, level: CausalLevel): Found | undefin
   const [basic] = basicPatterns(registers, order)
   if (basic !== undefined || level === 'CC') return basic
   if (level === 'CCv') return occurring({ CyclicCF: cyclicCf(registers, order) })[0]
-  // The first key only sets the priority.
+  // Listing `WriteHBInitRead` first makes it the reported pattern if several occur.
   return occurring({ WriteHBInitRead: undefined, ...memoryPatterns(registers, order) })[0]
 }
 

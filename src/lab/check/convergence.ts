@@ -13,8 +13,8 @@ import { anomaly, type Verdict, violation } from './verdict'
 export interface Observation {
   readonly replica: string
   /**
-   * The dots that the replica has seen: a version vector, or a string that is equal only for equal dots. If states are
-   * compacted up to a horizon, include the horizon in the string.
+   * The dots (write ids) that the replica has seen: a version vector, or a string that is equal only for equal dots. If
+   * states are compacted up to a horizon, include the horizon in the string.
    */
   readonly seen: Readonly<Record<string, number>> | string
   /** The state in canonical encoding. */

@@ -73,7 +73,7 @@ function timeOf(line: Line, field: string, value: unknown): number {
       )
 }
 
-/** Validates the optional metadata of white-box checks. */
+/** Validates the optional `seen`, `dot` and `version`, which describe the internals of the tested system. */
 function whiteBoxOf(line: Line): Partial<Operation> {
   const { seen, dot, version } = line.fields
   if (seen !== undefined && !isVector(seen)) line.refuse('counters by replica as seen', seen)
@@ -227,7 +227,7 @@ function pairEvents(lines: readonly Line[], hasTimes: boolean): History {
     if (!eventTypes.includes(type)) refuse('the type invoke, ok, fail or info', fields.type)
     const client = processOf(line)
     if (!hasTimes && fields.time !== undefined) refuse('no time, as on the first line', fields.time)
-    // One line may hold several events.
+    // Without times, the line number is the time. It must still increase if one line holds several events.
     time = hasTimes ? timeOf(line, 'time', fields.time) : Math.max(time + 1, number)
     const at = open.get(client)
     if (type === 'invoke') {

@@ -9,6 +9,8 @@
  * - Of two interchangeable operations, the one that starts and ends no later goes first.
  * - Unknown operations are tried last, because a later read may need them.
  *
+ * An *unknown* operation may or may not have taken effect, as after a timeout.
+ *
  * Sources: Wing and Gong, "Testing and verifying concurrent objects" (JPDC 1993); Lowe, "Testing for linearizability"
  * (CCPE 2017), section 4.
  */
@@ -225,7 +227,7 @@ function undo(search: LinearSearch): number {
     isPlaced[i] = 0
     next[previous[i] as number] = i
     previous[next[i] as number] = i
-    // Reads were forced, so they have no alternative.
+    // Matching reads are placed without a choice, so backtracking continues past them.
     if (isRead[i] === 0) return next[i] as number
   }
   return exhausted

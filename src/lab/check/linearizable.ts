@@ -1,6 +1,8 @@
 /**
  * Checks linearizability one object at a time, which is valid for this guarantee but not for weaker ones. The search is
  * in `linear-search.ts`.
+ *
+ * An *unknown* operation may or may not have taken effect, as after a timeout.
  */
 
 import { groupsOf } from './collections'

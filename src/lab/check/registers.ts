@@ -1,4 +1,8 @@
-/** The register checkers that need no search: linearizability with unique values, regularity and weak reads. */
+/**
+ * The register checkers that need no search: linearizability with unique values, regularity and weak reads.
+ *
+ * A *cluster* is a write with the reads of its value. Two clusters *conflict* if each must precede the other.
+ */
 
 import { show } from '../../core/base/error'
 import { countWhere, firstOf, unique } from './collections'

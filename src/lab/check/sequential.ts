@@ -1,4 +1,8 @@
-/** Checks sequential consistency. Times are not compared across processes, so their clocks need not agree. */
+/**
+ * Checks sequential consistency. Times are not compared across processes, so their clocks need not agree.
+ *
+ * An *unknown* operation may or may not have taken effect, as after a timeout.
+ */
 
 import { byKey, byProcess, type History, isOk, type Operation, operationText } from './history'
 import { foundOrder, type Progress, shrinkBudget, stepsMaxDefault } from './linear-search'
@@ -27,7 +31,7 @@ interface SequentialSearch {
   readonly isRead: Uint8Array
   /** By operation: its priority, lowest first. Unknown operations come last. */
   readonly rank: Int32Array
-  /** By key. */
+  /** The model's states and cached transitions, for each key. */
   readonly tables: readonly StateTable[]
   /** `seen.record` is the current configuration: the progress of each process, then the state of each key. */
   readonly seen: Visited
@@ -167,7 +171,7 @@ function undo(search: SequentialSearch): number {
     seen.record[queues.length + (keyOf[i] as number)] = search.stateBefore[search.placed] as number
     seen.record[queueOf[i] as number]!--
     if ((rank[i] as number) === i) search.missing++
-    // Reads were forced, so they have no alternative.
+    // Matching reads are placed without a choice, so backtracking continues past them.
     if (isRead[i] === 0) return rank[i] as number
   }
   return exhausted

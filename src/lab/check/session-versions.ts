@@ -91,7 +91,7 @@ function refuseNoVersion(operation: Operation): never {
   refuseIncomplete(operation, 'has no version', 'Record "version" as [counter, writer] for each write and read')
 }
 
-/** An operation whose version is below its floor. */
+/** An operation whose version is below the minimum that it had to see. */
 interface Broken {
   readonly at: Operation
   readonly floor: Floor

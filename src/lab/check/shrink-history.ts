@@ -3,6 +3,8 @@
  *
  * Shrinking only removes groups whose absence keeps a valid history valid: a read, or all operations on one value. So
  * the rest is a violation by itself. A group that is needed once stays needed, so one pass is enough.
+ *
+ * An *unknown* operation may or may not have taken effect, as after a timeout.
  */
 
 import { entryOf } from './collections'

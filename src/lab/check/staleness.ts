@@ -1,4 +1,8 @@
-/** Measures how far reads lag behind writes, in time and in versions. */
+/**
+ * Measures how far reads lag behind writes, in time and in versions.
+ *
+ * A *cluster* is a write with the reads of its value. Two clusters *conflict* if each must precede the other.
+ */
 
 import { show } from '../../core/base/error'
 import { countWhere, defined, isCount } from './collections'

@@ -2,6 +2,8 @@
  * Finds the weakest dependency cycle: the shortest of those that the most isolation levels forbid.
  *
  * Detection is exact and linear. Finding the shortest cycle takes one search per transaction, so that work is limited.
+ *
+ * A *hub* is an auxiliary node that replaces the many edges between two groups of transactions.
  */
 import { type Dependencies, edgeKind, type KeptOrder } from './transactions-graph'
 
@@ -19,7 +21,10 @@ export interface Cycle {
   readonly steps: readonly CycleStep[]
 }
 
-/** The cycles that a level forbids: without `rw` edges (`values`), without adjacent ones (`apart`), or `all`. */
+/**
+ * The cycles that a level forbids: without anti-dependency (`rw`) edges (`values`), without adjacent ones (`apart`), or
+ * `all`.
+ */
 export type Forbidden = 'values' | 'apart' | 'all'
 
 const { ww, wr, rw, process: session, realtime, out } = edgeKind

@@ -88,8 +88,9 @@ function isTypo(given: string, word: string): boolean {
 }
 
 /**
- * Throws unless the operations have `dot` and `seen`. Keys on which no operation has either are not checked, but some
- * key must be. Single writes may lack a dot, because a write that changes nothing takes none.
+ * Throws unless the operations have `dot` (the id of a write) and `seen` (a version vector). Keys on which no operation
+ * has either are not checked, but some key must be. Single writes may lack a dot, because a write that changes nothing
+ * takes none.
  */
 export function requireDots(history: History): void {
   const tracked = new Set(history.filter(({ dot, seen }) => (dot ?? seen) !== undefined).map(({ key }) => key))

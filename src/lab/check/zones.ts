@@ -109,12 +109,12 @@ export interface Zone {
 /** Two zones that must each come before the other. */
 export type Conflict = readonly [Zone, Zone]
 
-/** For linearizability. */
+/** Returns the zone of a cluster for checking linearizability. */
 export function atomicZone(cluster: Cluster): Zone {
   return laggingZone(cluster, 0)
 }
 
-/** For regularity, where a completed read does not constrain later reads. */
+/** Returns the zone for checking regularity, where a completed read does not constrain later reads. */
 export function regularZone(cluster: Cluster): Zone {
   return zone(cluster, cluster.writeEnd, cluster.write, 0)
 }

@@ -97,7 +97,7 @@ function topologyFromOptions(values: Partial<Record<string, string>>): Topology 
   }
 }
 
-/** Checks only the outline. `explain` validates the values. */
+/** Checks only the overall structure. `explain` validates the values. */
 function topologyOf(file: string, text: string): Topology {
   try {
     const topology: unknown = JSON.parse(text)

@@ -1,4 +1,9 @@
-/** Generates histories, checks every law on each, and shrinks the failures. Independent of any test framework. */
+/**
+ * Generates histories, checks every law on each, and shrinks the failures. Independent of any test framework.
+ *
+ * The *subject* is the data type under test, with its edits. The *oracle* is a simple reference implementation that
+ * computes the expected value.
+ */
 
 import type { Arbitrary } from 'fast-check'
 import * as fc from 'fast-check'

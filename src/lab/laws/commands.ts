@@ -1,4 +1,8 @@
-/** Commands for fast-check's model-based testing of replicas. The simulator covers protocols and time. */
+/**
+ * Commands for fast-check's model-based testing of replicas. The simulator covers protocols and time.
+ *
+ * The *oracle* is a simple reference implementation that computes the expected value.
+ */
 
 import type { Arbitrary, Command } from 'fast-check'
 import * as fc from 'fast-check'

@@ -10,7 +10,7 @@ import type { AnyReplica } from './subject'
 import { applyOp, applyOps, bytesText, decodedCopy, isEmpty, mergeAll, opsText, replicaFor, shown } from './subject'
 import { fresh, labeled, type Trial, trialOf } from './trial'
 
-/** These explain a history in which a step threw. */
+/** The laws that report why a step of a history threw. */
 export const failureLaws: readonly Law[] = [
   law(
     'frozen inputs',

@@ -1,4 +1,7 @@
-/** The conformance suite for engines. It does not test speed, or durability after the loss of a server's disk. */
+/**
+ * The conformance suite for engines, the adapters for databases and brokers behind a store. It does not test speed, or
+ * durability after the loss of a server's disk.
+ */
 
 import { InvariantError } from '../../core/base/error'
 import { systemRandom } from '../../store/platform'

@@ -1,4 +1,7 @@
-/** The laws of relay engines: a stream has one order and no gaps, and a snapshot replaces a prefix of it. */
+/**
+ * The laws of relay engines (adapters for message brokers): a stream has one order and no gaps, and a snapshot replaces
+ * a prefix of it.
+ */
 
 import type { EnginePosition, RelayEngine, RelayListener } from '../../store/engine-adapter'
 import { compare, times, unique } from '../check/collections'
@@ -23,7 +26,7 @@ import {
 
 type World = EngineWorld<RelayEngine>
 
-/** Everything that one follower has received. */
+/** Everything that one subscriber has received. */
 interface Received {
   readonly messages: unknown[]
   readonly positions: EnginePosition[]
@@ -57,7 +60,7 @@ const tryPublish = (world: World, engine: RelayEngine, stream: string, message: 
 const publish = async (...call: Parameters<typeof tryPublish>) => answerOf(await tryPublish(...call), 'a publish')
 const isPublished = async (...call: Parameters<typeof tryPublish>) => (await tryPublish(...call)).kind === 'ok'
 
-/** Waits until a follower has at least `count` messages, and returns them. */
+/** Waits until a subscriber has at least `count` messages, and returns them. */
 const messagesAt = (world: World, { messages }: Received, count: number, what: string) =>
   until(world, what, () => messages.length >= count && messages)
 

@@ -1,4 +1,4 @@
-/** End-to-end laws, which run real stores on the engine under test. */
+/** End-to-end laws, which run real stores on the engine (a database or broker adapter) under test. */
 
 import type { OperationId } from '../../core/base/outcome'
 import { open } from '../../open/open'

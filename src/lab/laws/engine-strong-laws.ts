@@ -1,4 +1,7 @@
-/** The laws of strong engines: reads, compare-and-set and watches, for one client and for concurrent ones. */
+/**
+ * The laws of strong engines (adapters for linearizable key-value stores): reads, compare-and-set and watches, for one
+ * client and for concurrent ones.
+ */
 
 import type { EngineEntry, EngineOutcome, EngineSwap, StrongEngine } from '../../store/engine-adapter'
 import { casRegisterModel } from '../check/built-in-models'

@@ -17,7 +17,10 @@ export interface EngineFaults {
   readonly heal: () => void | Promise<void>
 }
 
-/** An engine under test. Each capability is a function that creates a new client of the same server. */
+/**
+ * An engine (a database or broker adapter) under test. Each capability is a function that creates a new client of the
+ * same server.
+ */
 export interface EngineSubject {
   /** Creates a strong engine to test. */
   readonly strong?: () => StrongEngine

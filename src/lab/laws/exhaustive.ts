@@ -2,6 +2,8 @@
  * Tests every execution of a few edits on three replicas, in every delivery order.
  *
  * Most CRDT bugs need only two or three edits. Clocks, restarts and delta groups are left to the random histories.
+ *
+ * The *oracle* is a simple reference implementation that computes the expected value.
  */
 
 import type { AnyCrdt } from '../../types/contract'

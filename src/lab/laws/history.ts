@@ -13,7 +13,7 @@ export type Step<Op> =
   | { readonly kind: 'merge' | 'load' | 'diff' | 'ask'; readonly from: number; readonly to: number }
   /** Syncs all replicas with each other. */
   | { readonly kind: 'meet' }
-  /** Restores a replica from its bytes as a new incarnation. */
+  /** Restores a replica from its bytes under a new writer id. */
   | { readonly kind: 'restart'; readonly at: number }
   /** Compacts causally stable data. */
   | { readonly kind: 'compact'; readonly at: number }

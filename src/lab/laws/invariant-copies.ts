@@ -1,4 +1,8 @@
-/** One replica's copies of all fields: reading them, running an operation on them, and merging writes into them. */
+/**
+ * One replica's copies of all fields: reading them, running an operation on them, and merging writes into them.
+ *
+ * A *weak* field holds unsaved values that expire, such as presence.
+ */
 
 import { checkValue } from '../../codec/check-value'
 import type { Json } from '../../codec/value'
@@ -145,7 +149,10 @@ function latestStamps({ fields }: Model, copies: readonly Copy[]): ReadonlyMap<s
   return stamps
 }
 
-/** A weak register that is tried with a stronger guarantee has no `leave`, so it returns to its initial value. */
+/**
+ * The search also tries weak fields with stronger guarantees, which have no `leave` method. There, `leave` sets the
+ * initial value.
+ */
 function editOf({ type, declared }: Field, scope: Scope<unknown>): unknown {
   const edit = type.edit(scope)
   return declared.guarantee === 'weak' ? { leave: () => edit.set(type.view(type.bottom)), ...edit } : edit

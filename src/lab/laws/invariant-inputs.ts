@@ -26,7 +26,7 @@ export function samplesOf({ operations, seed, prefixMax }: Rule): Samples {
   return new Map(operations.map(operation => [operation, samples(operation)]))
 }
 
-/** The inputs of one prefix and of the histories that share it. */
+/** The inputs of one prefix (the sequential operations that start a history) and of the histories that share it. */
 export interface InputPool {
   /** Draws an input. `shown` returns the replica's values, and is given if an earlier input had no effect. */
   draw(operation: Operation, shown?: () => unknown): unknown

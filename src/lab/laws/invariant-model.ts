@@ -160,7 +160,8 @@ export interface Model {
 /** Returns the model of the schema as it is declared. */
 export function modelOf(rule: Rule): Model {
   const declarations = Object.entries(rule.schema)
-  // A migration can make a field causal in the eventual class, which then delivers everything in causal order.
+  // After a migration, a causal field may still sync in the lane of the eventual fields. That whole lane is then
+  // delivered in causal order.
   const isOrdered = declarations.some(([, field]) => field.guarantee === 'causal' && classOf(field) === 'eventual')
   const fields = declarations.map(([name, declared]): Field => {
     const field = { name, type: declared.type, declared }
@@ -194,7 +195,7 @@ export function isBelow(field: Field, level: Level): boolean {
   return levels.indexOf(field.level) < levels.indexOf(level)
 }
 
-/** True if a write to `field` is an awaited call to the members. */
+/** True if a write to `field` must wait for a quorum, instead of applying locally. */
 export function isAwaited(field: Field): boolean {
   return !isBelow(field, 'quorum')
 }

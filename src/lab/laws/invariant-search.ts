@@ -3,6 +3,8 @@
  *
  * A round grows a prefix of operations that every replica receives. From points of that prefix it runs races: a few
  * concurrent operations, with deliveries in random order. A prefix with one race counts as one history.
+ *
+ * A *world* is the state of all replicas after some steps.
  */
 
 import { times } from '../check/collections'

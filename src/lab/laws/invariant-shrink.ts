@@ -1,4 +1,8 @@
-/** Shrinks a history that breaks the invariant, and simplifies its inputs and replica names. */
+/**
+ * Shrinks a history that breaks the invariant, and simplifies its inputs and replica names.
+ *
+ * A *world* is the state of all replicas after some steps.
+ */
 
 import { canGenerate, type Leaf, leavesOf, mapLeaves, type Samples } from './invariant-inputs'
 import type { Model } from './invariant-model'

@@ -9,7 +9,7 @@ import { mapLeaves } from './invariant-inputs'
 import { type Field, isRegister, type Model } from './invariant-model'
 import { type Entry, entriesOf, type World } from './invariant-world'
 
-/** Returns the numbered steps of a broken world, and the values that break the rule. */
+/** Returns the numbered steps that lead to a violation, and the values that break the rule. */
 export function historyText(world: World): string {
   const entries = entriesOf(world)
   const lineOfCall = new Map<number, number>()

@@ -3,6 +3,9 @@
  *
  * Worlds are immutable, so many histories can share a prefix. A step that cannot happen does nothing. So any part of a
  * history is a history too, under any choice of guarantees.
+ *
+ * A *world* is the state of all replicas after some steps. A *weak* field holds unsaved values that expire, such as
+ * presence.
  */
 
 import { times } from '../check/collections'
@@ -20,7 +23,10 @@ import {
 } from './invariant-copies'
 import { type Field, isAwaited, type Model } from './invariant-model'
 
-/** Starts an operation. With `pause`, it waits for a `resume` after that many stages of its awaited writes. */
+/**
+ * Starts an operation. With `pause`, it waits for a `resume` after that many stages of its awaited writes (those to
+ * quorum and strong fields).
+ */
 export interface RunStep extends Call {
   readonly kind: 'run'
   readonly replica: number
@@ -129,7 +135,10 @@ export function pendingAt(world: World, replica: number): readonly Step[] {
   return running === undefined ? steps : [{ kind: 'resume', replica }, ...steps]
 }
 
-/** Returns a step for each weak value that can expire. A writer keeps its own value while it repeats it. */
+/**
+ * Returns a step for each weak value that can expire. A value that is resent periodically never expires on its own
+ * writer.
+ */
 export function expiries({ model, sites, names }: World): readonly Step[] {
   return model.fields.flatMap(({ level, declared }, field) => {
     if (level !== 'weak' || declared.guarantee !== 'weak') return []

@@ -1,4 +1,8 @@
-/** Tests a rule of an application against the guarantees of its schema. See docs/internals/laws.md for the design. */
+/**
+ * Tests a rule of an application against the guarantees of its schema. See docs/internals/laws.md for the design.
+ *
+ * A *world* is the state of all replicas after some steps. A *model* is one choice of guarantees for the fields.
+ */
 
 import { InvariantError } from '../../core/base/error'
 import { escapeControls } from '../../core/base/log-text'

@@ -1,4 +1,8 @@
-/** The definition of a law, and the comparisons that laws share. */
+/**
+ * The definition of a law, and the comparisons that laws share.
+ *
+ * The *subject* is the data type under test, with its edits.
+ */
 
 import { textOf } from '../../codec/plain'
 import { firstOf } from '../check/collections'
@@ -48,7 +52,7 @@ export function* pairs<Item>(items: readonly Item[]): IterableIterator<readonly 
 /** Returns a problem unless two values have the same bytes and the same view. */
 export function sameBytes(trial: Trial, a: AnyDelta, b: AnyDelta, what: string): string | undefined {
   if (a === b) return undefined
-  // A delta group may list removals of its own writes, which a state omits. So compare both as states.
+  // A merge of several deltas may list removals of its own writes, which a state omits. So compare both as states.
   if (a.names !== b.names) return sameBytes(trial, trial.settled(a), trial.settled(b), what)
   if (trial.bytes(a) !== trial.bytes(b)) return `${what}: ${differing(jsonOf(trial.world, a), jsonOf(trial.world, b))}`
   return sameView(trial, a, b, what)

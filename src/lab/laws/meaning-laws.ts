@@ -15,7 +15,7 @@ import type { AnyDelta, AnyReplica } from './subject'
 import { mergeAll, shown } from './subject'
 import { labeled, type Trial, valuesIn } from './trial'
 
-// The laws of the optional operations (facets) `reconcile` and `inverse`.
+// The laws of the optional operations `reconcile` (edit to match a plain value) and `inverse` (undo).
 //
 // Many correct types cannot reach every view: a lattice only grows, and one writer cannot create concurrent values.
 // Such a type rejects the view in `reconcile`. A subject's `reconciles` and `undoes` override that.

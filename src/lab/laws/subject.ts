@@ -144,7 +144,7 @@ export interface Write<Op> {
   readonly number: number
   readonly by: ReplicaId
   readonly op: Op
-  /** The clock stamp of its change, larger than every stamp that its author had seen. */
+  /** The logical timestamp of its change, larger than every timestamp that its author had seen. */
   readonly stamp: number
   /** The numbers of the edits that its author had seen, including earlier edits in the same change. */
   readonly saw: ReadonlySet<number>

@@ -195,7 +195,7 @@ function make(
   return [before, member.now]
 }
 
-/** Passes a value through bytes, in the positional or the named form. */
+/** Encodes a value under one schema version and decodes it under another. Fields are stored by position or by name. */
 function translated(run: Run, from: Program, value: AnyDelta, { type, schemas }: Program): AnyDelta {
   return decode(type, run.verbs.encode(draw(run, 3) === 0 ? namedForm(from.type) : from.type, value), { schemas })
 }

@@ -93,7 +93,7 @@ export const versionPairs: (field: AnyCrdt) => readonly VersionPair[] = /* @__PU
     positions
       .filter(({ needsCausal }) => !needsCausal || field.kind === 'causal')
       .map(position => {
-        // One name sorts on each side of the field, so positions shift.
+        // `before` and `later` sort on either side of `field`, so removing it shifts a position in the encoding.
         const shared = { before: lwwRegister(0), later: lwwRegister(0) }
         const [wide, narrow] = [position.around(struct({ ...shared, field })), position.around(struct(shared))]
         const program = (type: AnyCrdt, other: AnyCrdt): Program => {

@@ -45,7 +45,7 @@ function sendNext(world: World, client: SimClient): void {
   if (action === undefined) return
   const { request, to, retries, patienceUs } = world.schedule.actions[action] as RequestAction
   const operation = operationId(client.process, ++client.operations)
-  // After the faults stop, only the nodes in `core` must answer.
+  // After the faults stop, only the nodes in `core`, the quorum that is healed first, must answer.
   const first = world.isCalm && !world.core.includes(to) ? (world.core[rollNext(world) % world.core.length] ?? to) : to
   const pending = {
     operation,

@@ -22,7 +22,7 @@ export function write(world: World, node: SimNode, token: number, key: string, v
   world.log?.({ node: node.id, kind: 'persist', token, text: `${key} = ${traceText(value)}` })
 }
 
-/** Completes the oldest write. There is one for each `persisted` entry of the running instance. */
+/** Completes the oldest pending write. Each `persisted` event queued since the node's last start has one. */
 export function finishWrite(world: World, node: SimNode): Write {
   const done = node.writes.shift() as Write
   store(world, node, done)

@@ -36,7 +36,7 @@ export type GossipRequest<Op> = { readonly kind: 'edit'; readonly op: Op } | { r
 export interface GossipAnswer {
   /** For a read: the view as plain data. */
   readonly view?: unknown
-  /** For an edit: the last dot that it used. Absent for a no-op. */
+  /** For an edit: the last write id (replica and counter) that it used. Absent for a no-op. */
   readonly dot?: readonly [replica: string, counter: number]
   /** The version vector that a read observed, or that the writer had seen before an edit. */
   readonly seen: Readonly<Record<string, number>>

@@ -89,7 +89,7 @@ export function stopNode(world: World, node: SimNode, text: string): void {
   world.log?.({ node: node.id, kind: 'stop', text })
 }
 
-/** Both clocks and a random number. */
+/** Returns what a node gets with each event: its wall clock, its monotonic clock and a random number. */
 export function momentOf(world: World, node: SimNode): Moment {
   const local = localUsOf(world, node)
   const random = randomBits(world.salt, 0x6000 + node.index, node.events++)

@@ -13,7 +13,7 @@ export interface Entry {
   readonly node: number
   /** The sender of a message, or the client, by index. */
   readonly other: number
-  /** The number of a message, or the instance of the node. */
+  /** The number of a message, or the node's `instance` counter, which reveals entries from before a restart. */
   readonly number: number
   readonly body: unknown
   /** The bit to flip in a message, or -1. */

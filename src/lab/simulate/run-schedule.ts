@@ -60,7 +60,7 @@ export function runSchedule(scenario: AnyScenario, schedule: Schedule, { trace: 
   }
 }
 
-/** Runs a schedule and returns the fate of every message. */
+/** Runs a schedule and returns what happened to each message: its delays, loss or corruption. */
 export function fatesOf(scenario: AnyScenario, schedule: Schedule): Readonly<Record<string, Fate>> {
   const world = emptyWorld(scenario, schedule)
   const fates: Record<string, Fate> = Object.create(null)
@@ -113,7 +113,7 @@ function dispatch(world: World, entry: Entry): void {
   // Timers and disk writes do not survive a restart.
   const isObsolete = (kind === entryKind.timer || kind === entryKind.persisted) && number !== node.instance
   if (isObsolete || !isReady(world, node, entry)) return
-  // Each event lists these three, because a spread would slow down every step.
+  // Each event lists these three properties by name, because a spread would slow down every step.
   const { wallMs, monotonicMs, random } = momentOf(world, node)
   const step = world.steps + 1
   if (kind === entryKind.deliver) {

@@ -54,7 +54,7 @@ export function totalsText(steps: number, messages: number, operations: number):
   return [countText(steps, 'step'), countText(messages, 'message'), countText(operations, 'operation')].join(', ')
 }
 
-/** A line of the table: cells by lane, or one text across all of them. */
+/** A line of the table: cells by column, or one text across all of them. */
 interface Line {
   readonly time: string
   readonly cells?: ReadonlyMap<number, string>

@@ -1,6 +1,6 @@
 /**
- * Schedules as plain JSON. The fate of a message follows from the seed, its path and its number on that path, so
- * removing an action does not affect unrelated messages. This makes schedules shrinkable.
+ * Schedules as plain JSON. The fate of a message (such as loss or delay) follows from the seed, its path and its number
+ * on that path, so removing an action does not affect unrelated messages. This makes schedules shrinkable.
  */
 import type { FaultKind } from './fault'
 

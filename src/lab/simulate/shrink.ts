@@ -1,6 +1,8 @@
 /**
  * Shrinks a failing schedule to the few actions and message faults that matter.
  *
+ * A message's *fate* is its delay, loss, duplication or corruption.
+ *
  * @see Zeller & Hildebrandt, "Simplifying and Isolating Failure-Inducing Input" (IEEE TSE 2002). We remove halves, then
  * quarters, down to single items, skip complements, and bound the number of tries.
  */

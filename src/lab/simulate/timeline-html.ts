@@ -289,7 +289,7 @@ align-items: center; font-size: 13px; max-width: 72ch; margin: 10px 0 14px; }
 
 /**
  * Clicking a step dims everything outside its causal past. The script follows messages backwards, in linear time, and
- * covers each lane below the last row that can have had an influence.
+ * covers each column below the last row that can have had an influence.
  */
 export const timelineScript = `const data = JSON.parse(document.getElementById('data').textContent)
 const picture = document.querySelector('.picture')

@@ -1,4 +1,8 @@
-/** Reconstructs the messages, client operations and faults of a timeline from the trace. */
+/**
+ * Reconstructs the messages, client operations and faults of a timeline from the trace.
+ *
+ * A *lane* is the column of one client or node.
+ */
 
 import { getOrAdd } from '../../core/base/objects'
 import { countWhere } from '../check/collections'

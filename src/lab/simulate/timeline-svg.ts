@@ -2,6 +2,8 @@
  * Renders a timeline as a stack of SVG tiles, called sheets.
  *
  * Browsers skip off-screen sheets, so long runs scroll smoothly. All sheets share one coordinate system.
+ *
+ * A *lane* is the column of one client or node.
  */
 
 import { countWhere, groupBy } from '../check/collections'
