@@ -1,4 +1,8 @@
-/** The helpers with which parts add effects to a step: messages, writes, replies and timers. */
+/**
+ * The helpers with which parts add effects to a step: messages, writes, replies and timers.
+ *
+ * A *node* is the state machine behind a store, and its *parts* are its plug-ins.
+ */
 
 import type { OperationId, Outcome } from '../core/base/outcome'
 import type { Moment } from '../core/base/protocol'
@@ -25,7 +29,10 @@ export function send<Message extends NodeMessage = ClassMessage | MembersMessage
   else context.effects.push({ kind: 'send', to, message })
 }
 
-/** Writes or deletes a record. Returns the token that the `persisted` event will carry. */
+/**
+ * Writes or deletes a record. Returns the sequence number of the write (`token`), which the `persisted` event will
+ * carry.
+ */
 export function persist(context: StepContext, key: string, value: Uint8Array | undefined): number {
   context.effects.push({ kind: 'persist', token: ++context.token, key, value })
   return context.token

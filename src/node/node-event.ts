@@ -1,4 +1,9 @@
-/** The events, requests, replies and effects of a node. They extend `core/base/protocol.ts` with connections. */
+/**
+ * The events, requests, replies and effects of a node. They extend `core/base/protocol.ts` with connections.
+ *
+ * A *node* is the state machine behind a store, and its *parts* are its plug-ins. *Dots* are the ids of changes: a
+ * writer and a counter.
+ */
 
 import type { CausalContext } from '../clocks/causal-context'
 import type { OperationId } from '../core/base/outcome'
@@ -37,7 +42,10 @@ export type NodeEffect<Message = NodeMessage> =
       readonly of: IncomingChange['of']
       readonly data: readonly string[]
       readonly reason: string
-      /** The rejected change, if it is known by itself, and the version on which it was made. */
+      /**
+       * The rejected change, and the version on which it was made. Absent if the store does not have it as a separate
+       * delta, as with imported data.
+       */
       readonly change?: {
         readonly operation: OperationId
         readonly before: Delta<AnyCrdt>
@@ -69,7 +77,7 @@ export interface CancelRequest {
   readonly of: OperationId
 }
 
-/** Adds and removes members, through a joint epoch. */
+/** Adds and removes members, through a phase in which both the old and the new members vote. */
 export interface MembersRequest {
   readonly kind: 'members'
   readonly add: readonly string[]

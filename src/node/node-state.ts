@@ -1,4 +1,9 @@
-/** The options and the state of a node. */
+/**
+ * The options and the state of a node.
+ *
+ * A *node* is the state machine behind a store, and its *parts* are its plug-ins. A *token* is the sequence number of a
+ * disk write. An *epoch* is a numbered version of the list of voting members.
+ */
 
 import type { CausalContext } from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'
@@ -23,7 +28,7 @@ export interface NodeOptions<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = An
   readonly causal: C
   /** The fields of each strong register that is not named after its field, such as a group. */
   readonly groups?: { readonly [key: string]: readonly string[] }
-  /** True if the eventual class needs causal delivery too, because a migration made one of its fields causal. */
+  /** True if the eventual data needs causal delivery too, because a migration made one of its fields causal. */
   readonly isOrdered?: boolean
   readonly topology: Topology
   /** The anti-entropy options for eventual and causal data. */
@@ -123,14 +128,15 @@ export interface Voting {
   /** Counts the proposals and the operation ids of this node since its start. */
   readonly runs: number
   /**
-   * The members that the store was opened with. The disk overrides them, but they are trusted to name the current ones.
+   * The members that the store was opened with. A stored member list overrides this one, but these peers are still
+   * trusted to report the current members.
    */
   readonly given: readonly string[]
   /** Keys that this step has transferred to the next members. */
   readonly transferred: readonly string[]
   /** The members that have lost data and not caught up yet, each with a message for people. */
   readonly lost: ReadonlyMap<string, string>
-  /** The joint epoch that this member has started in order to catch up; 0 before that. */
+  /** The epoch of the membership change that this member has started in order to recover lost data; 0 before that. */
   readonly renewed: number
   /** The requests that wait while a restarted member checks if it lost data. Otherwise undefined. */
   readonly deferred: readonly { readonly from: string; readonly message: NodeMessage }[] | undefined

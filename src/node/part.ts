@@ -1,5 +1,8 @@
 /**
  * The interface between the kernel and the parts of a node.
+ *
+ * A *node* is the state machine behind a store, and its *parts* are its plug-ins. An *epoch* is a numbered version of
+ * the list of voting members.
  */
 
 import type { Limits } from '../codec/format'
@@ -31,7 +34,7 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   readonly initial?: State
   readonly codec?: MessageCodec<Message>
 
-  /** Reads the records that belong to confirmed state, before the outbox is joined with that. */
+  /** Reads the records that belong to the data confirmed by the server, before pending changes are merged into it. */
   classesLoaded?(context: StepContext & State, event: NodeStart): void
   /** Reads its records. Not called for a part that is added later: that one has none. */
   start?(context: StepContext & State, event: NodeStart): void
@@ -40,7 +43,7 @@ export interface Part<State = unknown, Message = NodeMessage, Request = NodeRequ
   cancel?(context: StepContext & State, operation: OperationId): Outcome<NodeReply> | undefined
   message?(context: StepContext & State, from: string, message: Message): void
   timer?(context: StepContext & State, timer: Timers): void
-  /** All writes up to this token are on disk. */
+  /** All writes up to the sequence number `token` are on disk. */
   saved?(context: StepContext & State, token: number): void
   connected?(context: StepContext & State, event: Extract<PeerEvent, { kind: 'connected' }>): void
   disconnected?(context: StepContext & State, peer: string, isRenewed: boolean): void
@@ -119,7 +122,7 @@ export interface StepContext extends Mutable<Omit<NodeState, 'aheadMs'>> {
   readonly effects: NodeEffect[]
   /** Messages to the node itself. */
   readonly local: NodeMessage[]
-  /** The deltas of this step that the partial copies still need (`partial-copies.ts`). */
+  /** The deltas of this step that the copies for peers with limited read access still need (`partial-copies.ts`). */
   readonly gained: Gained[]
   /** The deltas merged into a client's confirmed state in this step. `isUnverified` if no server sent them. */
   readonly joined: { readonly of: DataClass; readonly delta: Delta<AnyCrdt>; readonly isUnverified: boolean }[]

@@ -23,7 +23,9 @@ export type PeerEvent =
       readonly isDialed?: boolean | undefined
       /** True if the peer is another tab of this browser. */
       readonly isTab?: boolean | undefined
-      /** True if the peer's release has the outbox protocol. */
+      /**
+       * True if the peer's release has the outbox protocol, in which a server accepts or rejects each pending change.
+       */
       readonly hasOutbox?: boolean | undefined
       /** The time that the peer took to answer the handshake. */
       readonly roundTripMs?: number | undefined

@@ -12,13 +12,13 @@ import { knownBy } from './outbox/queries'
 import { copyFor, peersOf } from './replicated/partial-state'
 import { type ReceiptState, receiptOf } from './replicated/receipt-level'
 
-/** The writer id in an operation id has an even incarnation for eventual data, and an odd one for causal data. */
+/** The writer id in an operation id ends in an even number for eventual data, and an odd one for causal data. */
 export function classOfOperation(operation: OperationId): DataClass {
   return replicaIdParts(operationIdParts(operation).replica as ReplicaId).incarnation % 2 === 0 ? 'eventual' : 'causal'
 }
 
 /**
- * Returns the replicas known to have saved a change. Only the members' reports of the current epoch count.
+ * Returns the replicas known to have saved a change. Only the members' reports since the last membership change count.
  *
  * @param operation as the change was answered with; it names the last dot of the change.
  */

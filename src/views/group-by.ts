@@ -31,7 +31,7 @@ export interface Group {
 interface Grouping {
   groups: Champ<Scalar, Group>
   groupKeys: Champ<Scalar, Scalar>
-  /** The token of the update that created this copy. */
+  /** Identifies the update that created this copy, and that may change it in place. */
   readonly owner: object
 }
 
@@ -184,7 +184,7 @@ function joinSeries(
       const index = editGrouping(before.index)
       const replace = cellReplacer(reader)
 
-      // 1. Changed left rows get a new cell, and move in the index.
+      // 1. Changed left rows get a new cell (a lazily computed result), and move in the index.
       let cells = updateResults(before.cells, left, oldLefts, lefts, (row, key, old) => {
         const named = row === undefined ? undefined : keyOf(left.value(row, key), key)
         const rightKey = named === undefined ? undefined : checkedKey('join', named, key)

@@ -30,7 +30,7 @@ export function editionOf(seen: CausalContext): ReplicaId | '' {
 export function fitsEdition(replica: Delta<AnyCrdt>, { seen, chains }: Delta<AnyCrdt>): boolean {
   const [here, there] = [editionOf(replica.seen), editionOf(seen)]
   if (here === there || !hasDots(replica.seen)) return true
-  // The summary writer has the stamp of the last change that it replaces.
+  // The summary writer has the timestamp of the last change that it replaces.
   const since = getOf(replica.chains, here as ReplicaId)?.at(-1)?.stamp ?? 0
   return there === '' && chains.values.every(marks => (marks.at(-1)?.stamp ?? 0) > since)
 }

@@ -1,5 +1,6 @@
 /**
- * The code that opens the storages of release 0ea9a66 with retired writers. A store loads it on first use.
+ * The code that opens the storages of release 0ea9a66 in which old writers were *retired*: replaced by one summary
+ * writer. A store loads it on first use.
  */
 
 import { diff } from '../../replica/diff'
@@ -27,9 +28,9 @@ import { unlessDamaged } from '../wire/members-codec'
 import { editionOf } from './edition'
 import { restoreWriters, withoutEdition } from './retired-writers'
 
-// A store that gets its storage late, such as a second tab, merges its in-memory data into the stored data. If their
-// editions differ (`edition.ts`), the merge is deferred until the store has received the retired writers. Meanwhile the
-// data is saved under `<class>/aside/<number>`.
+// A store that gets its storage late, such as a second tab, merges its in-memory data into the stored data. If the two
+// have retired different writers (`edition.ts`), the merge is deferred until the store has received the retired
+// writers. Meanwhile the data is saved under `<class>/aside/<number>`.
 
 const retryMs = 2000
 const keyOf = (of: DataClass, number: number | ''): string => `${of}/aside/${number}`

@@ -1,5 +1,6 @@
 /**
- * Restores the writers that a server of release 0ea9a66 has retired (`edition.ts`).
+ * Restores the writers that a server of release 0ea9a66 has *retired*: replaced by one *summary writer* that holds
+ * their counter totals. Each such replacement started a new *edition* of the data (`edition.ts`).
  */
 
 import { replicaIdParts } from '../../clocks/replica-id'
@@ -23,8 +24,8 @@ import { unlessDamaged } from '../wire/members-codec'
 import { editionOf, isSummary } from './edition'
 
 /**
- * Removes the summary writer, and the baselines that it stands for. The result is right only together with the retired
- * writers.
+ * Removes the summary writer, and the counter totals that it holds. The result is correct only after a merge with the
+ * retired writers.
  */
 export function withoutEdition(type: AnyCrdt, version: Delta<AnyCrdt>): Delta<AnyCrdt> {
   const kept = <Value>(map: ReplicaMap<Value>): ReplicaMap<Value> =>

@@ -64,7 +64,9 @@ export function startClass(
   if (isScattered) write(context, settings)
 }
 
-/** Returns the writer id of a node instance. Its incarnation is even for eventual data and odd for causal data. */
+/**
+ * Returns the writer id of a node instance. Its number after the `#` is even for eventual data and odd for causal data.
+ */
 export function writerIn({ self }: StepContext, of: DataClass, instanceId: number): ReplicaId {
   return replicaId(self, 2 * instanceId + (of === 'causal' ? 1 : 0))
 }
@@ -112,7 +114,7 @@ export function applyEffect(
 ): void {
   switch (effect.kind) {
     case 'send':
-      // A client sends data to its server only through the outbox protocol.
+      // A client sends data to its server only from its outbox, the queue of pending changes.
       if (!('bytes' in effect.message && effect.message.kind !== 'answer' && followsServer(context, effect.to)))
         send(context, effect.to, { to: of, sync: effect.message })
       break
@@ -153,7 +155,7 @@ function queueWrite(
   const { of, groupMs, isVolatile } = settings
   const { sync, disk } = context[of]
   const { follower } = context.outbox[of]
-  // A reset writes the new state as a whole.
+  // A client that is fetching the server's whole state again writes it in one piece at the end.
   if (follower?.reset !== undefined) return
   if (follower !== undefined) context.joined.push({ of, delta, isUnverified })
   if (context.partial.copies.size > 0) context.gained.push({ of, delta })
@@ -204,7 +206,7 @@ export function keepOwn(
     queueWrite(context, settings, delta, undefined, true)
     return
   }
-  // An import does not count: no change of this writer depends on it yet.
+  // Record the causal past only for this writer's own changes. None of them depends on an import yet.
   if (of === 'causal' && highestOf(seen, id) > highestOf(context.causal.sync.replica.seen, id)) context.past = seen
   const { wallMs, monotonicMs, random } = context.moment
   stepSync(context, settings, { kind: 'made', replica: next, delta, bytes, from, canWait, wallMs, monotonicMs, random })
@@ -241,7 +243,7 @@ function writeGathered(context: StepContext, { of, type, isVolatile }: ClassSett
   setDisk(context, of, writingOf(disk, { token, record, replaced, seen, state }))
 }
 
-/** Handles the completion of all writes up to a token. */
+/** Handles the completion of all writes up to the sequence number `token`. */
 export function saved(context: StepContext, settings: ClassSettings, token: number): void {
   const { of } = settings
   const { disk } = context[of]
@@ -260,5 +262,8 @@ export function saved(context: StepContext, settings: ClassSettings, token: numb
 
 export type Classes = { readonly [Of in DataClass]: ClassSettings }
 
-/** A sync machine of a class: the main one, or that of the partial copy with this number. */
+/**
+ * A sync machine of a class: the main one, or that of the copy with this number, for peers that may read only some
+ * fields.
+ */
 export type MachineName = 'sync' | number

@@ -63,7 +63,7 @@ export interface ClassSettings {
   readonly judge:
     | ((from: string, versions: Versions<AnyCrdt>, delta?: Delta<AnyCrdt>) => Rejection | undefined)
     | undefined
-  /** Throws while that code is not loaded. */
+  /** Returns the code that checks the changes of peers. Throws while it is not loaded. */
   readonly peers: () => { readonly filterDelta: typeof filterDelta; readonly reportRejection: typeof reportRejection }
   readonly groupMs: number
   /** True if there is no disk. */

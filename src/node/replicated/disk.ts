@@ -19,7 +19,7 @@ export interface ClassState<T extends AnyCrdt> {
   /** The state of its sync machine; `sync.replica` is the newest version. */
   readonly sync: SyncView<T>
   readonly disk: ClassDisk<T>
-  /** The number of dots that all members had saved at this instance's last compaction. */
+  /** The number of dots (change ids) that all members had saved at this instance's last compaction. */
   readonly compactedDots: number
   readonly deferred: readonly DeferredMerge[]
 }
@@ -71,7 +71,7 @@ interface Writing<T extends AnyCrdt> {
   readonly replaced: readonly DiskRecord<T>[]
   /** The changes that are on disk after this write. */
   readonly seen: CausalContext
-  /** The state with these dots, for the feeds of a room. */
+  /** The state that is on disk after this write. A room server copies its rows to other systems. */
   readonly state: unknown
 }
 

@@ -71,7 +71,7 @@ export function leaveWriters(context: StepContext, settings: Classes): void {
   if (record === undefined) return
   persist(context, writersRecord, record)
   context.handover = { uncopiedId }
-  // A page may be restored after another tab has taken its storage.
+  // Switch to new ids. The browser may restore this page after another tab has adopted the old ones.
   for (const { of } of left) writeAs(context, settings[of], writerIn(context, of, newInstanceId(context.moment)))
 }
 

@@ -50,8 +50,8 @@ export function setLacks(context: StepContext, settings: Classes, of: DataClass,
 }
 
 /**
- * Returns an imported version without the fields that this node lacks. From now on, this node also lacks those of the
- * import.
+ * Returns an imported version without the fields that this node lacks. From now on, this node also lacks the fields
+ * that the import omits.
  */
 export function joinable(
   context: StepContext,

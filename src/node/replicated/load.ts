@@ -125,7 +125,7 @@ function read<T extends AnyCrdt>(
         'of meldkit/schema, or give the changed field a new name. Nothing was written.'
       )
     })
-    // Without this record, the other fields in it would show as empty.
+    // Fail instead of skipping the record, because its other fields would then show as empty.
     invariant(code !== 'upgrade' || schemas === undefined, 'schema', () => {
       return (
         `The record ${key} on disk has the field ${show(error.got)}, whose type is unknown. ` +

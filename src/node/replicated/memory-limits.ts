@@ -38,8 +38,8 @@ export interface Growth {
 }
 
 /**
- * The upper bound of each store's latest version, by its dots, which determine the state. The last one stays outside
- * the map, because writing a weak entry for each change would cost a twentieth of its time.
+ * The upper bound of each store's latest version, keyed by its change ids, which determine the state. The last one
+ * stays outside the map, because writing a weak entry for each change would cost a twentieth of its time.
  */
 const bounds = /* @__PURE__ */ new WeakMap<object, number>()
 const last = { seen: /* @__PURE__ */ emptyContext(), bytes: Infinity }
@@ -47,8 +47,8 @@ const last = { seen: /* @__PURE__ */ emptyContext(), bytes: Infinity }
 const bytesPerByte = 128
 const bytesPerChange = 2048
 /**
- * Removals leave tombstones until a compaction. So they may exceed a limit by this factor, and then by these bytes
- * each.
+ * Removals leave tombstones until a compaction. So they may exceed a limit by this factor, and beyond that by
+ * `removalSlackBytes` per removal.
  */
 const removalFactor = 1.25
 const removalSlackBytes = 4096
@@ -146,7 +146,10 @@ function isRemoval({ type, before, after }: Growth): boolean {
   )
 }
 
-/** Returns the memory of all data except the class `of`. Weak data has its own limits. */
+/**
+ * Returns the memory of all data except the eventual or causal fields, as selected by `of`. Weak data has its own
+ * limits.
+ */
 export function elsewhere(data: DataOf, of: DataClass): number {
   let bytes = sizeOfVersion(shownOf(data, of === 'eventual' ? 'causal' : 'eventual'))
   for (const part of data.parts) bytes += part.bytes?.(data) ?? 0
@@ -174,8 +177,8 @@ export function joinProblem(
 }
 
 /**
- * Returns the memory available for decoding a message, and the memory of the other data. The data of the message's own
- * class is not subtracted, because the message may repeat it.
+ * Returns the memory available for decoding a message, and the memory of the other data. The eventual or causal data
+ * that the message is about is not subtracted, because the message may repeat it.
  */
 export function memoryFor(
   { fieldBytesMax, storeBytesMax }: HeldLimits,

@@ -87,7 +87,7 @@ function edit(context: StepContext, settings: Replicated, request: Edit): Outcom
   else addChange(context, settings[of], after, delta, kind === 'change' ? request.undoes : undefined)
   const { id } = before
   const last = highestOf(after.seen, id)
-  // The same text as `operationId`, whose checks a writer and its counter always pass.
+  // Builds the same string as `operationId`, but skips its validation, which cannot fail here.
   return changed(last === highestOf(before.seen, id) ? undefined : (`${id}/${last}` as OperationId))
 }
 
@@ -167,7 +167,10 @@ export function loadClasses(context: StepContext, settings: Replicated, event: N
   }
 }
 
-/** Returns the requests that import this node's data into its replacement. Only for nodes without an outbox. */
+/**
+ * Returns the requests that import this node's data into its replacement. Only for nodes that keep no pending changes
+ * for a server.
+ */
 export function joinsOf(state: NodeState): readonly ReplicatedRequest[] {
   return classes.map(of => ({
     kind: 'join',
@@ -197,10 +200,13 @@ export function requestReplicated(
   } else reply(context, operation, edit(context, settings, request as Edit))
 }
 
-/** For a message without data. */
+/** A message without data needs no memory limits. */
 const noMemory = { elsewhere: undefined, room: undefined }
 
-/** Passes a message to the sync machine of its class, or to that of a partial copy. */
+/**
+ * Passes a message to the sync machine of its class, or to that of a *partial copy*: a replica without the fields that
+ * the sender may not read.
+ */
 export function receiveSyncMessage(
   context: StepContext,
   settings: Replicated,
@@ -283,7 +289,7 @@ export function announceMembers(context: StepContext, settings: Replicated): voi
   const { epoch } = context.members
   for (const of of classes) {
     notifySync(context, settings[of], { kind: 'members', members: votersOf(context.members), epoch })
-    // Members read all fields, so partial copies have none.
+    // Members read all fields, so partial copies have no members.
     notifyCopies(context, settings, of, { kind: 'members', members: [], epoch })
   }
 }

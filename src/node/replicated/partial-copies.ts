@@ -3,6 +3,9 @@
  * replica without that data, with its own sync machine. Peers with the same permissions share one.
  *
  * A copy only sends. The changes of its peers arrive through the outbox protocol.
+ *
+ * *Confirmed state* is a store's data without its pending changes. *Dots* are the ids of changes: a writer and a
+ * counter.
  */
 
 import {
@@ -147,7 +150,8 @@ export function joinCopy(
   const known = [...copies.values()].find(copy => copy.of === settings.of && sameFields(copy.hidden, hidden))
   const copy = known ?? newCopy(context, settings, hidden)
   const joined = known !== undefined && lacksHistory(known) ? strippedAgain(context, known) : copy
-  // Rows that travel separately are up to date. With an old snapshot, they would wait for the changes after it.
+  // Rows of partly loaded maps are sent separately, at the current version. With an old snapshot, the peer could not
+  // apply them until the later changes arrive.
   const sync = copy.omitted === copy.hidden ? joined.sync : withoutOldSnapshot(joined.sync)
   notifyCopy(context, { ...joined, sync, peers: new Set(copy.peers).add(input.peer) }, input)
 }
@@ -156,7 +160,7 @@ const lacksHistory = ({ of, hidden }: Pick<PartialCopy, 'of' | 'hidden'>): boole
 
 /** Removes the text that was deleted since the last peer joined, so that a new peer does not receive it. */
 function strippedAgain(context: StepContext, copy: PartialCopy): PartialCopy {
-  // Otherwise peers that wait for a batch would need a snapshot.
+  // Send the current batch first. Peers that wait for it would otherwise need a snapshot.
   notifyCopy(context, copy, { kind: 'timer', timer: 'batch' })
   const { sync } = context.partial.copies.get(copy.number) as PartialCopy
   return { ...copy, sync: withoutPast(copy.type, sync) }
@@ -251,7 +255,9 @@ function withSkippedDots(
   return deltaOf({ ...part, seen, ahead, chains })
 }
 
-/** Applies a confirmed delta to the copies. Returns the peers that cannot merge it and must reset. */
+/**
+ * Applies a confirmed delta to the copies. Returns the peers that cannot merge it and must fetch the whole state again.
+ */
 export function growCopies(
   context: StepContext,
   { of, type }: ClassSettings,
@@ -275,7 +281,8 @@ export function growCopies(
     if (undoesDeletion && needsReset(whole(), before.seen, isLatest ? part : undefined)) stale.push(...copy.peers)
     else {
       const next = revives ? { ...copy, hasRevivals: true } : copy
-      // One patch has the rows of the whole step, so one message must have the other fields.
+      // The rows of partly loaded maps are sent in one update per step, so the other fields must be batched into one
+      // message too.
       const canWait = copy.omitted !== copy.hidden && context.gained.some(later => later.of === of)
       notifyCopy(context, next, { kind: 'made', replica: merge(copy.type, before, delta), delta, canWait })
     }

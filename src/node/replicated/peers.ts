@@ -27,7 +27,7 @@ export const peers = {
   needsReset,
 } as const
 
-/** Opens the storages of release 0ea9a66 that have retired writers. */
+/** Opens the storages of release 0ea9a66 in which old writers were replaced by one summary writer. */
 export interface OldStorage {
   restoreWriters(context: StepContext, settings: ClassSettings, start: NodeStart): void
   loadDeferred(context: StepContext, settings: ClassSettings, start: NodeStart): void

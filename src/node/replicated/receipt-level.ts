@@ -1,4 +1,8 @@
-/** Computes the durability of a change from what members report as saved. The store does the waiting. */
+/**
+ * Computes the durability of a change from what members report as saved. The store does the waiting.
+ *
+ * An *epoch* is a numbered version of the list of voting members.
+ */
 
 import type { Dot } from '../../clocks/dot'
 import { counterOf, type VersionVector } from '../../clocks/version-vector'

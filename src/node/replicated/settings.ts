@@ -15,7 +15,7 @@ import type { ClassSettings } from './class-settings'
 import { sizeProblem } from './memory-limits'
 import type { Groups } from './partial-state'
 
-/** The options with their defaults, and the sync machine of each class. */
+/** The options with their defaults, and the sync machines of eventual and causal data. */
 export interface ReplicatedSettings {
   readonly eventual: ClassSettings
   readonly causal: ClassSettings

@@ -35,7 +35,8 @@ export function refuseMovedFields(
   }
   for (const [name, , home] of schema.own.description.fields) {
     const homes = earlier.flatMap(field => (field[0] === name ? [field[2]] : []))
-    // Storages of 4cafbd4 have no descriptions, and that release let a field start over elsewhere.
+    // Storages of release 4cafbd4 do not record their schema, and that release let a field start empty under another
+    // guarantee.
     if (homes.length === 0 ? hasData(name, home) : homes.includes(home)) continue
     const old = [...homes, 'eventual', 'causal', `strong/${name}`, `quorum/${name}`].find(
       other => other !== home && hasData(name, other),

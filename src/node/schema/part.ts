@@ -1,5 +1,6 @@
 /**
- * The part that tracks schema versions. It records this node's version in the storage, and exchanges it with each peer.
+ * The part (a plug-in of the node) that tracks schema versions. It records this node's version in the storage, and
+ * exchanges it with each peer.
  *
  * It runs before all other parts, so a description precedes the data that it describes, on disk and on each connection.
  */
@@ -82,7 +83,7 @@ export function schemaPart(
     champGet(schema.peers, name)
 
   function announce(context: StepContext, to: string, { hidden, version }: PeerVersion): void {
-    // A client's pending changes are sent whole, so they may touch fields that it can no longer read.
+    // A client announces its whole schema, because its pending changes may touch fields that it can no longer read.
     const text =
       hidden.length === 0 || context.outbox.role === 'follower'
         ? own.text

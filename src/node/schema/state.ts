@@ -72,7 +72,7 @@ export interface SchemaState {
   /** Reads the data of peers that have announced no version. */
   readonly ofSilent: Schemas
   readonly peers: Champ<string, PeerVersion>
-  /** Throws while its code is not loaded. */
+  /** Returns the code that reads other schema versions. Throws while it is not loaded. */
   readonly translator: () => Translator
 }
 

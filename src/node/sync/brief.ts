@@ -41,8 +41,8 @@ export function briefOf(type: AnyCrdt, delta: Delta<AnyCrdt>): Brief | undefined
 }
 
 /**
- * Decodes a compact change. Returns only its dots if the replica has it already, and undefined if the replica lacks the
- * previous change.
+ * Decodes a compact change. Returns only its dots (change ids) if the replica has it already, and undefined if the
+ * replica lacks the previous change.
  *
  * @throws DecodeError when it is malformed.
  */
@@ -68,7 +68,7 @@ export function deltaOfBrief<T extends AnyCrdt>(
   })
 }
 
-/** Corrects the hash of a brief change from another schema, by reading it once more with the sender's types. */
+/** Corrects the hash of a compact change from another schema, by reading it once more with the sender's types. */
 export function withWritersHash<T extends AnyCrdt>(
   delta: Delta<T>,
   replica: Delta<T>,

@@ -3,7 +3,8 @@
  *
  * A peer is *in step* when it has been sent every change. Such peers share one record of messages in flight, so a
  * change costs no memory per peer. A peer is detached when it sends something, lags or already has a change, and
- * rejoins when it has caught up.
+ * rejoins when it has caught up. The *outbox* here is the numbered buffer of recent deltas, and a *position* is an
+ * index into it.
  */
 
 import { contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
@@ -148,8 +149,8 @@ function isInStep(step: Step, peer: Peer, out: OutStream): boolean {
 }
 
 /**
- * Lets a client rejoin with its acknowledgement. Otherwise the next change would wait until a thousand clients are
- * copied.
+ * Lets a client rejoin the broadcast when it acknowledges. Doing that at the next change would delay the change while
+ * the records of all clients are copied.
  */
 export function rejoin(step: Step, peer: Receiver): void {
   const { options, state } = step

@@ -76,7 +76,7 @@ export function catchUp(step: Step, peer: Receiver): void {
 
 /**
  * After a rejection, sends only the state before the outbox, so that later changes go one at a time. Returns false if
- * it does not.
+ * it sends nothing.
  */
 function sendBegin(step: Step, peer: Receiver): boolean {
   const { type, largeEntries, windowBytes } = step.options

@@ -1,6 +1,6 @@
 /**
  * Decides if a peer's changes are accepted. It checks initial content, `canApply`, changes discarded earlier, the
- * application's rule, memory and stamps, in that order.
+ * application's rule, memory and timestamps, in that order.
  */
 
 import { contextLeq, contextsDisjoint, emptyContext, joinContexts, subtractContexts } from '../../clocks/causal-context'
@@ -90,11 +90,11 @@ const perMs = 1024
 const yearMs = 365 * 86_400_000
 
 /**
- * Returns true if a change's stamps are too far ahead of this clock, and `unknown` if that depends on a recent clock
- * jump.
+ * Returns true if a change's timestamps are too far ahead of this clock, and `unknown` if that depends on a recent
+ * clock jump.
  *
- * A stamp may always be a second later than the stamps here, or writers who have seen those would be locked out.
- * An empty replica accepts any stamp of an equal peer that leaves room for later ones.
+ * A timestamp may always be a second later than those in this replica, or writers who have seen those would be locked
+ * out. An empty replica accepts any timestamp of an equal peer that leaves room for later ones.
  */
 function isTooFarAhead<T extends AnyCrdt>(
   type: T,

@@ -70,7 +70,8 @@ export interface SyncExtensions {
 export type ExtensionName = Exclude<keyof SyncExtensions, 'isLoaded' | 'receiving'>
 
 /**
- * Keeps the outbox and the streams, and sends and resends data. The handlers of the machine call it at these points.
+ * Keeps the outbox (the buffer of recent deltas) and each peer's position in it, and sends and resends data. The
+ * handlers of the machine call it at these points.
  */
 export interface SendingExtension {
   /** Runs a step. `handle` is what the machine does without this extension. */
@@ -79,7 +80,10 @@ export interface SendingExtension {
   record(step: Step, replica: Replica<AnyCrdt>, entry: OutboxEntry<AnyCrdt>, sender?: PeerDraft): void
   /** Returns true if a delta must be forwarded whole, and not as a difference. */
   isVague(type: AnyCrdt, delta: Delta<AnyCrdt>, bytes: Uint8Array | undefined): boolean
-  /** A peer may wait to learn what is saved here: it has sent the changes `seen`, or else was sent a handshake. */
+  /**
+   * Adds a peer to those that are notified of the next save. It has sent the changes `seen`, or, without `seen`, it was
+   * sent a handshake.
+   */
   addAuthors(step: Step, name: string, seen?: CausalContext): void
   /** A peer has reported its version in a handshake. */
   onHello(step: Step, peer: Receiver): void
@@ -106,7 +110,10 @@ export interface FragmentsExtension {
   readonly receive: Receive<'fragment' | 'part' | 'had' | 'had part'>
 }
 
-/** Handles what a trusted server never sends: changes to check, rejections, and intervals out of order. */
+/**
+ * Handles what a trusted server never sends: changes to check, rejections, and intervals (runs of consecutive deltas)
+ * that arrive out of order.
+ */
 export interface ReceivingExtension {
   /** Returns true if a valid delta may be joined. Otherwise it reports the reason. */
   accepts(step: Step, peer: PeerDraft, session: SyncSession, delta: Delta<AnyCrdt>, after: Replica<AnyCrdt>): boolean

@@ -88,7 +88,7 @@ function cancelAck(peer: PeerDraft): void {
   peer.ackDueMs = peer.ackLatestMs = Infinity
 }
 
-/** Reports how much of the peer's outbox is merged, and which changes are saved here. */
+/** Reports up to which position the peer's deltas are merged, and which changes are saved here. */
 export function sendAck(step: Step, peer: PeerDraft): void {
   const { session: by, saved, epoch } = step.state
   const { inbox, announcedSaved } = peer
@@ -144,7 +144,7 @@ export function receiveHandshake(step: Step, name: string, hello: Hello): void {
     peer.query = undefined
     peer.needsUpgrade = false
   }
-  // Earlier releases repeat their handshake, and forget a silent peer.
+  // Earlier releases repeat their handshake as a heartbeat, and forget a peer that does not answer it.
   const isRepeated = !isUnknownToPeer && !isNew
   // Saves since our own handshake were not reported yet, because the peer's session was unknown.
   const hasSavedMore = peer.announcedSaved !== state.saved && isMember(step)

@@ -147,7 +147,10 @@ export function bytesOf(type: AnyCrdt, state: unknown): number {
   return bytes
 }
 
-/** Returns a writer that only walks a state. It calls `hooks`, and `visit` for each entry that has a dot. */
+/**
+ * Returns a writer that only walks a state. It calls `hooks`, and `visit` for each entry that has a dot (the id of a
+ * write).
+ */
 export function scanningWriter(
   hooks: Partial<Writer>,
   visit: (entry: DotWithStamp, isStamped: boolean) => void,
@@ -155,7 +158,7 @@ export function scanningWriter(
   const dots: Writer['dots'] = (entries, isStamped, write) => {
     for (const entry of entries) {
       visit(entry, isStamped)
-      // A tombstone has a negative stamp and no value.
+      // A tombstone has a negative timestamp and no value.
       if (entry.stamp >= 0) write(entry, writer)
     }
   }

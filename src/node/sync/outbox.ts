@@ -1,6 +1,6 @@
 /**
- * The most recent deltas made or joined here, numbered from 1 in each session. An interval of them is joined and
- * encoded once for all peers.
+ * The *outbox* of a sync machine: the most recent deltas made or joined here, numbered from 1 in each session. An
+ * interval of them is joined and encoded once for all peers.
  *
  * Position `n` means every delta before number `n`. The state at the start of the session counts as number 0.
  */
@@ -49,7 +49,7 @@ interface Milestone {
 
 export interface Outbox<T extends AnyCrdt> {
   readonly entries: Log<OutboxEntry<T>>
-  /** One at the first delta, and one after each eighth of the capacity. */
+  /** There is one milestone at the first delta, and one after each eighth of the capacity. */
   readonly milestones: readonly Milestone[]
   /** The total memory of this session's deltas, including dropped ones. */
   readonly bytes: number

@@ -1,4 +1,8 @@
-/** Reads and trims the internal state of a sync machine between steps, for the node and the store. */
+/**
+ * Reads and trims the internal state of a sync machine between steps, for the node and the store.
+ *
+ * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
+ */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import { logDropFirst, logRelease } from '../../core/collections/log'

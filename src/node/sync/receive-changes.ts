@@ -112,7 +112,10 @@ function addSeen(
   step.sending?.addAuthors(step, peer.name, seen)
 }
 
-/** Stores a replica that has gained a delta. Without an outbox, this limits the memory of the replica's log. */
+/**
+ * Stores a replica that has gained a delta. If no deltas are buffered for peers, this also limits the memory of the
+ * replica's log.
+ */
 export function record(step: Step, replica: Replica<AnyCrdt>, entry: OutboxEntry<AnyCrdt>, sender?: PeerDraft): void {
   const { state, sending } = step
   if (sending !== undefined) {
@@ -151,7 +154,7 @@ export function newsFor<T extends AnyCrdt>(type: T, merged: Replica<T>, before: 
   return contextsDisjoint(added.seen, before.seen) ? added : deltaOf(merged)
 }
 
-/** Applies an interval, and acknowledges what is joined without a gap. */
+/** Applies an interval (a run of the peer's consecutive deltas), and acknowledges what is joined without a gap. */
 export function receiveChanges(step: Step, name: string, message: MessageOf<'changes'>): void {
   const { session, bytes, upTo } = message
   const peer = senderOf(step, name, message)
@@ -160,7 +163,7 @@ export function receiveChanges(step: Step, name: string, message: MessageOf<'cha
   else {
     if (applyBytes(step, peer, session, bytes, message.brief)) advanceInbox(peer, upTo)
     if (peer.inbox.early.length > 0) step.extensions.receiving().releaseAll(step, peer)
-    // Row-by-row sync delivers its dots as an empty interval, which needs no acknowledgement.
+    // Row-by-row sync delivers its change ids as an empty interval, which needs no acknowledgement.
     if (upTo > 0) scheduleAck(step, peer, message.isPatient ? bytes.length : undefined)
   }
   // Our handshake makes an unknown session send its own.

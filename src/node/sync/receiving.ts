@@ -1,6 +1,9 @@
 /**
- * Handles rejections and intervals that arrive out of order, and bundles the change filter. A client that receives only
- * from its server never loads this code.
+ * Handles rejections and intervals (runs of consecutive deltas) that arrive out of order, and bundles the change
+ * filter. A client that receives only from its server never loads this code.
+ *
+ * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it. *Dots* are the ids
+ * of changes: a writer and a counter.
  */
 
 import {
@@ -72,7 +75,7 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
   const [entries, upTo] = entriesWith(state.outbox, out.base, seen)
   const covered = entries.reduce((all, { delta }) => joinContexts(all, delta.seen), emptyContext())
   const hasOlder = !contextLeq(seen, covered)
-  // Changes from before the outbox can be sent separately only while `begin` is kept.
+  // Changes from before the outbox can be sent separately only while `begin`, the state at its start, is kept.
   const canSplit = hasOlder ? entries.length > 0 && state.begin !== undefined : entries.length > 1
   const isSplit = canSplit && !isSingle
   const peer = activePeer(step, name) as Receiver
@@ -85,8 +88,8 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
     const source = state.peers.get(from)
     return from !== name && source?.role === 'server' && !source.isLost
   }
-  // Another server's snapshot cannot be sent separately from later changes. Resetting to each server in turn would
-  // never end.
+  // Another server's snapshot cannot be sent separately from later changes. Replacing the state with that of each
+  // server in turn would never end.
   const { copied } = state
   const isOfOtherServer = hasOlder
     ? copied && isFromServer(copied) && !contextsDisjoint(copied.seen, seen)
@@ -99,7 +102,7 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
     const isMixed = hasOlder || (entries.length > 1 && state.begin === undefined)
     const isLocal = entries.every(({ from }) => from === undefined)
     const origin = isMixed ? 'mixed' : isLocal ? 'made' : 'passed'
-    // With older changes among them, the entries do not show which fields are at fault.
+    // If the rejection includes changes from before the outbox, its entries do not show which fields are at fault.
     const fields = data.length > 0 || hasOlder ? data : changedFields(step.options.type, entries)
     step.effects.push({ kind: 'rejected', from: name, dots: seen, again, data: fields, reason, word, wallMs, origin })
   }

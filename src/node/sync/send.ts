@@ -1,6 +1,8 @@
 /**
  * Decides what each peer is sent, and when. A single change leaves at once; further ones are batched while a message is
  * in flight.
+ *
+ * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
  */
 
 import type { AnyCrdt } from '../../types/contract'

@@ -1,8 +1,8 @@
 /**
- * The lazily loaded code that sends data. It keeps the outbox and the streams, resends unacknowledged messages, and
- * reports saves.
+ * The lazily loaded code that sends data. It keeps the outbox (the buffer of recent deltas) and each peer's position in
+ * it, resends unacknowledged messages, and reports saves.
  *
- * A client needs it only for other clients, because it sends to its server through the outbox protocol
+ * A client needs it only for other clients, because it sends pending changes to its server through a separate protocol
  * (`node/outbox/`).
  */
 
@@ -219,7 +219,10 @@ function open(step: Step, { replica, copied }: Pick<EventOf<'start'>, 'replica' 
   setTick(step)
 }
 
-/** Advances the stream to a peer, by default past all that it has seen. A running transfer ends with that. */
+/**
+ * Advances the stream to a peer, by default past all that it has seen. If the position moves, a running transfer is
+ * dropped.
+ */
 function advance(
   { state, nowMs }: Step,
   peer: Receiver,
@@ -228,7 +231,9 @@ function advance(
   if (acknowledge(peer.out, upTo, nowMs)) peer.transfer = undefined
 }
 
-/** Sends a local change unless a batch is pending. At most half an outbox is gathered. */
+/**
+ * Sends a local change unless a batch is pending. A batch is sent early, before it fills more than half of the outbox.
+ */
 function sendChange(step: Step, { canWait }: EventOf<'made'>): void {
   const { options, state } = step
   const isDue = outboxEnd(state.outbox) % Math.max(1, options.outboxMax >> 1) === 0

@@ -50,8 +50,8 @@ export function isMember({ state }: Step, name = state.self): boolean {
 }
 
 /**
- * Records what a member has saved. Other peers and other epochs are ignored. After a restart, it may have less than
- * before.
+ * Records what a member has saved. Non-members, and reports for another version of the member list (`epoch`), are
+ * ignored. After a restart, it may have less than before.
  */
 export function setRow(step: Step, name: string, epoch: number, row: VersionVector, isRestarted = false): void {
   const { state } = step

@@ -4,6 +4,9 @@
  *
  * Positions only grow while both sessions last. So a late acknowledgement is still true, and none of this is stored on
  * disk.
+ *
+ * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it. A *session* is one
+ * run of a sync machine.
  */
 
 import { type CausalContext, emptyContext, joinContexts } from '../../clocks/causal-context'

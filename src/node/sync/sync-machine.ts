@@ -66,7 +66,7 @@ export function syncMachine<T extends AnyCrdt>(
       const step: Step = { options, extensions, sending, event, nowMs: event.monotonicMs, before, state, effects: [] }
       if (sending !== undefined) sending.run(step, event, handle)
       else handle(step, event)
-      // An unused machine starts the handshakes that it left out, once it has its first data.
+      // A machine without fields (`isUnused`) starts the handshakes that it left out, once it has its first data.
       if (startsUnused && isUnused(options, last) && !isUnused(options, state))
         for (const [name, { out }] of state.peers) if (out === undefined) sendHandshake(step, name)
       const isAck = timer === 'saved'
@@ -152,7 +152,7 @@ function onStart(step: Step, event: EventOf<'start'>): void {
   onMembers(step, event)
 }
 
-/** Changes the members, forgets what they reported in earlier epochs, and sends handshakes. */
+/** Changes the members, forgets what they reported under earlier member lists, and sends handshakes. */
 function onMembers(step: Step, { members, epoch }: EventOf<'members' | 'start'>): void {
   const { options, state } = step
   if (epoch < state.epoch) return
@@ -161,7 +161,8 @@ function onMembers(step: Step, { members, epoch }: EventOf<'members' | 'start'>)
   state.epoch = epoch
   setRow(step, state.self, epoch, state.saved)
   if (isUnused(options, state)) return
-  // A peer that is not connected gets its handshake when it connects. A server counts only what members have saved.
+  // A peer that is not connected gets its handshake when it connects. A non-member sends none to its server, which
+  // counts only what members have saved.
   const isDue = (name: string): boolean =>
     isReachable(state, name) && (isMember(step) || state.peers.get(name)?.role !== 'server')
   const known = [...state.peers.keys()]
@@ -181,8 +182,8 @@ function onMessage(step: Step, { from, message }: EventOf<'message'>): void {
 }
 
 /**
- * Returns true for the causal machine of a schema without causal fields, while it carries none. It answers handshakes
- * but starts none. The eventual machine always starts them, so that peers are known.
+ * Returns true for the causal machine of a schema without causal fields, while it holds none of another schema version
+ * either. It answers handshakes but starts none. The eventual machine always starts them, so that peers are known.
  */
 function isUnused({ type, delivery }: Settings, state: SyncState<AnyCrdt>): boolean {
   return (

@@ -5,6 +5,8 @@
  *
  * Every message states a fact about one session of the sender and one of the receiver, and stays true while both last.
  * So messages may be lost, duplicated, delayed or reordered. Messages of other sessions are dropped.
+ *
+ * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
  */
 import type { CausalContext } from '../../clocks/causal-context'
 import type { VersionVector } from '../../clocks/version-vector'

@@ -1,5 +1,8 @@
 /**
  * The state of a sync machine.
+ *
+ * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it. A *session* is one
+ * run of a sync machine.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'

@@ -1,4 +1,9 @@
-/** The public types of the sync machine: options, events, effects and the readable state. */
+/**
+ * The public types of the sync machine: options, events, effects and the readable state.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. An *epoch* is a numbered version of the list of voting
+ * members.
+ */
 
 import type { CausalContext } from '../../clocks/causal-context'
 import type { MatrixClock } from '../../clocks/matrix-clock'
@@ -193,7 +198,10 @@ export type SyncEvent<T extends AnyCrdt> = Moment &
         readonly room?: Room | undefined
         /** Reads the bytes of the sender, if it has another schema. @internal */
         readonly schemas?: Schemas | undefined
-        /** With a handshake: true if the sender has announced its schema, and so reads the named form. @internal */
+        /**
+         * With a handshake: true if the sender has announced its schema, and so can read struct fields by name.
+         * @internal
+         */
         readonly readsNames?: boolean
       }
     | { readonly kind: 'timer'; readonly timer: string }

@@ -89,7 +89,7 @@ interface Previous {
   writer: ReplicaId | undefined
   /** The last compact change. */
   brief: Uint8Array | undefined
-  /** The writers of the last handshake, until the first short change ends the transfer. */
+  /** The writers of the last handshake, kept until the first compressed change shows that the initial sync is over. */
   table: WriterTable | undefined
 }
 
@@ -304,7 +304,7 @@ function withoutShared(brief: Uint8Array, shared: number): Uint8Array {
   return left
 }
 
-/** Restores the bytes that a brief change shares with the previous one. Returns undefined if that has fewer. */
+/** Restores the bytes that a compact change shares with the previous one. Returns undefined if that has fewer. */
 function withShared(left: Uint8Array, shared: number, before: Uint8Array = noBytes): Uint8Array | undefined {
   const start = stateStart(left)
   const startBefore = stateStart(before)

@@ -71,7 +71,7 @@ export function readSync(from: BlobReader, kind: PlainMessage['kind']): SyncMess
   return Object.assign(formats[kind].read(from), { kind }) as SyncMessage
 }
 
-/** A rejection, after the class of data that it is about. */
+/** A rejection, preceded by the kind of data that it is about: eventual or causal. */
 export const rejected: Format<ClassMessage> = /* @__PURE__ */ recordOf<ClassMessage>({
   to: oneOf(classes),
   sync: recordOf<MessageOf<'rejected'>>({
@@ -109,7 +109,7 @@ const flags = /* @__PURE__ */ oneOf([0, 1, 2, 3])
 const hadPart = /* @__PURE__ */ recordOf({ ...progress, number, had: number })
 const part = /* @__PURE__ */ recordOf({ ...addressed, upTo: number, number, flags, from: number, size: number })
 
-/** Writes the class of data, which of the two messages it is, and the message. */
+/** Writes a `part` or `had part` message, preceded by flags for its kind and for causal data. */
 export function writePart(to: BlobWriter, isCausal: boolean, message: PartMessage): void {
   flags.write(to, Number(isCausal) + (message.kind === 'part' ? 0 : 2))
   if (message.kind === 'had part') hadPart.write(to, message)

@@ -3,6 +3,8 @@
  *
  * A message starts with one byte of version and kind. Invalid bytes, or bytes over the limits, throw a `DecodeError`.
  * Frames, checksums and authorization belong to `store/`.
+ *
+ * A *node* is the state machine behind a store, and its *parts* are its plug-ins.
  */
 
 import type { Limits } from '../../codec/format'
@@ -74,7 +76,7 @@ function writeMembership(to: BlobWriter, message: MembersMessage): void {
   else writeMembers(writeKind(to, 'members'), message.members)
 }
 
-/** These two parts share the number of `denied`, which a flag follows. */
+/** These two parts use the same protocol number for `denied`. A flag after it identifies the part. */
 const denying: readonly string[] = ['strong', 'quorum']
 
 function writePartMessage(to: BlobWriter, message: NodeMessage, codec: MessageCodec | undefined): void {
@@ -128,7 +130,8 @@ export function decodeMessage(bytes: Uint8Array, limits: Limits, codecs: Codecs)
 }
 
 /**
- * Returns an empty name for anything but the name of a part without a number. Strong data has further messages by name.
+ * Reads the name of a part. Returns an empty name if it is malformed, or if that part has a protocol number. Only
+ * `strong` uses both numbers and its name.
  */
 function readPartName(from: BlobReader): string {
   const name = tryDecode(() => readText(from)) ?? ''

@@ -79,7 +79,7 @@ function written({ type, content }: Template, writer: string): Delta<AnyCrdt> {
   return reconcile(type, empty, content)[0]
 }
 
-/** Matches the causal types whose state never returns to bottom. */
+/** Matches the causal types whose state never becomes empty again after an edit. */
 const keepsTraces = /^(text|rich(Text|Document).*|list|movableList.*|(pn|g|resettable)Counter)$/
 
 /**
@@ -117,10 +117,10 @@ function shown(type: AnyCrdt, state: unknown): unknown {
   return seedsOf(type).some(seed => seed.isUntouched(state)) ? fillerOf(type)(state) : state
 }
 
-/** A version that has the real seed does not change when it is joined into that seed. */
+/** Returns true if a version has the real seed, and not a forged one. Merging the real seed then changes nothing. */
 function isGenuine({ id, leaf, delta, isUntouched }: FieldSeed, { seen, chains, state }: Delta<AnyCrdt>): boolean {
   if (!valuesEqual([getOf(seen, id), getOf(chains, id)], [delta.seen.values[0], delta.chains.values[0]])) return false
-  // A replica has the dots of fields that are hidden from it.
+  // A replica that may not read the field has the seed's change ids without its content.
   if (isUntouched(state)) return true
   const { type, get } = leaf
   const hash = (part: unknown): number => hashOf(type, type.withoutHistory?.(part) ?? part)

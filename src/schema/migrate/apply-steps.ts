@@ -17,8 +17,8 @@ import type { Added, Removed, Step } from './steps'
 type Declarations = NonNullable<Slot['declarations']>
 
 /**
- * Returns the class in which a field is stored, which no migration changes. Undefined for weak, strong and quorum
- * fields, and inside structs.
+ * Returns the *class* (eventual or causal) in which a field is stored, which no migration changes. Undefined for weak,
+ * strong and quorum fields, and inside structs.
  */
 export function homeOf({ declarations }: Pick<Slot, 'declarations'>): ReturnType<typeof classOf> {
   return declarations && classOf(declarations.at(-1) as Guaranteed)
@@ -37,7 +37,7 @@ function checkGuarantee(declarations: Declarations, next: Guaranteed): void {
   if (next.guarantee === 'strong' && last.guarantee === 'strong' && next.group !== last.group)
     impossible(`a strong field cannot change its group, which is ${show(last.group)}. ${copyInstead}`)
   if (next.guarantee !== 'quorum' || last.guarantee !== 'quorum') return
-  // The latest write may be as old as the first version.
+  // Check all earlier declarations, because the latest write may have been made under any of them.
   const missed = (declarations as readonly Quorum<AnyCrdt>[]).find(old => !sees(next, old))
   if (missed !== undefined) impossible(`reads could miss the writes of old clients. Keep read: ${show(last.read)}.`)
   if (!sees(last, next)) impossible(`the reads of old clients could miss writes. Keep write: ${show(last.write)}.`)

@@ -1,6 +1,6 @@
 /**
- * The lenses (see `lens.ts`) that compute values: derived defaults, `mapped` for registers, and `retyped` between any
- * two types.
+ * A *lens* shows a stored type with another view and other mutators (`lens.ts`). Those in this file compute values:
+ * derived defaults, `mapped` for registers, and `retyped` between any two types.
  */
 
 import { emptyContext } from '../../clocks/causal-context'

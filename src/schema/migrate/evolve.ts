@@ -101,7 +101,10 @@ function slotsIn(schema: Schema): readonly Slot[] {
   return slots
 }
 
-/** Returns the latest declaration of a field, in the class where it is stored. */
+/**
+ * Returns the latest declaration of a field. If it changed between eventual and causal, `over` names where it is still
+ * stored.
+ */
 function declarationOf(slot: Slot): Guaranteed {
   const [latest, over] = [slot.declarations?.[0] as Guaranteed, homeOf(slot)]
   return over === classOf(latest) ? latest : ({ ...latest, over } as Guaranteed)
@@ -110,7 +113,8 @@ function declarationOf(slot: Slot): Guaranteed {
 function migration(schema: Schema): Migration {
   const slots = slotsIn(schema)
   const notes = notesIn(schema)
-  // Only replicated data is replayed by the node. Other fields are read and edited through their lens.
+  // Eventual and causal fields keep their stored type, because the node replays their changes. Other fields are read
+  // and edited through the migrated type.
   const typeOf = (slot: Slot): AnyCrdt =>
     homeOf(slot) === undefined
       ? slot.type

@@ -34,7 +34,8 @@ export const storedType: (type: AnyCrdt) => AnyCrdt = /* @__PURE__ */ memoByIden
   if (children.every(([, child], i) => child === type.children[i]?.[1])) return type
   const plain = isStruct(type) ? struct(Object.fromEntries(children)) : type.withChild?.(children[0]?.[1] as never)
   if (plain === undefined) return type
-  // The join and the bottom stay: states are compared by identity, and a tree's join feeds the cache of its view.
+  // Keep the type's own `join` and empty state (`bottom`): states are compared by identity, and a tree's join feeds the
+  // cache of its view.
   return withSurface({ ...type, children }, { view: plain.view, edit: plain.edit, facetsFrom: find => find(plain) })
 })
 

@@ -193,8 +193,8 @@ export function encodeState(type: AnyCrdt, state: unknown): Uint8Array {
 }
 
 /**
- * Decodes the result of `encodeState`. Also returns the dots that it removes but that `seen` lacks. Throws like
- * `decode`.
+ * Decodes the result of `encodeState`. Also returns the dots (change ids) that it removes but that `seen` lacks. Throws
+ * like `decode`.
  */
 export function decodeState<T extends AnyCrdt>(
   type: T,

@@ -1,6 +1,6 @@
 /**
- * The extension for fragments, and its handlers for messages. Fragments are assembled outside the replica and joined in
- * one step.
+ * Handles the messages that transfer a large state in *fragments*. A long fragment is split further into *parts*.
+ * Fragments are assembled outside the replica and joined in one step.
  */
 
 import type { MemoryLimits } from '../../../codec/format'
@@ -32,13 +32,16 @@ export const fragments: FragmentsExtension = {
   },
 }
 
-/** Adds a fragment or a part, and joins the version when it is complete. It covers the peer's outbox before `upTo`. */
+/**
+ * Adds a fragment or a part, and joins the version when it is complete. It covers the peer's deltas before the position
+ * `upTo`.
+ */
 function receiveFragment(step: Step, peer: Sender, message: Fragment | Part): void {
   const { session, upTo } = message
   const reply = { session, by: step.state.session, upTo }
   const reportProgress = (count: number): void => send(step, peer.name, { kind: 'had', ...reply, count })
   const known = peer.incoming?.life === session && peer.incoming.upTo === upTo ? peer.incoming : undefined
-  // It has arrived before the head.
+  // This fragment has overtaken the first one, which has the *head*: the causal context of the version.
   if (known === undefined && message.head === undefined) {
     reportProgress(0)
     return

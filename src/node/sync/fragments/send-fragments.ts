@@ -1,5 +1,6 @@
 /**
- * Sends a large state or delta in fragments, a few per step, so that no step takes long.
+ * Sends a large state or delta in fragments, a few per step, so that no step takes long. A long fragment is split
+ * further into *parts*.
  */
 
 import { sizeMaxDefault } from '../../../codec/format'
@@ -25,7 +26,7 @@ const sharedMax = 256
 const sharedHead = /* @__PURE__ */ memoByIdentity(({ type, version }: Fragments<AnyCrdt>) => encodeHead(type, version))
 const sharedFragment = /* @__PURE__ */ memoByIdentity(nextFragment<AnyCrdt>)
 
-/** Splits a delta without the tombstones of its own dots. The causal context in the head implies them. */
+/** Splits a delta without the tombstones of its own changes. The causal context in the first fragment implies them. */
 const sharedFragments = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
   memoByIdentity((delta: Delta<AnyCrdt>) =>
     fragmentsOf(type, delta.names ? merge(type, { ...emptyDelta(type), names: false }, delta) : delta),

@@ -55,7 +55,7 @@ export interface AnsweredRange {
 export interface RangeAnswer {
   /** The fingerprint of the whole answering version. */
   readonly print: Fingerprint
-  /** The dots that the answering version has removed before receiving their changes. */
+  /** The ids of the writes that the answering version has removed before receiving them. */
   readonly ahead: CausalContext
   /** The number of queried ranges that it answers. The next query repeats the rest. */
   readonly done: number
@@ -204,7 +204,7 @@ export function decodeAnswer(
   })
 }
 
-/** Returns 1 for the mark of bytes, and 2 for that of dates. */
+/** Reads one answered range. Returns 1 instead if it finds `bytesMark`, and 2 for `dateMark`. */
 function readAnswered(type: AnyCrdt, reader: Reader, isNamed: boolean): AnsweredRange | number {
   const {
     names,
@@ -281,7 +281,10 @@ function carriedLeaf(type: AnyCrdt, reader: Reader, names: readonly string[], ou
   )
 }
 
-/** A named comparison has no number: there, the outline has selected the field. */
+/**
+ * Checks a field's type number. A named comparison needs no check, because it has found the field by its type's
+ * outline.
+ */
 function checkTypeNumber(reader: Reader, leaf: LeafField, received: TypeId): void {
   if (typeof received === 'number' && received !== typeIdOf(leaf))
     reader.refuse(

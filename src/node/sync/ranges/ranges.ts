@@ -39,7 +39,7 @@ function compare(step: Step, peer: Receiver): void {
   const { options, nowMs } = step
   const { out, query } = peer
 
-  // A full window: the peer is sent nothing else until it answers or a retry is due.
+  // Mark the send window as full, so that the peer is sent nothing else until it answers or a retry is due.
   out.flights = []
   addFlight(out, flightOf(out.base, options.windowBytes), nowMs)
   if (peer.transfer?.kind !== 'ranges') {
