@@ -29,7 +29,7 @@ export function adopt(context: StepContext, members: Members, from: string = con
   return true
 }
 
-/** Adopts the members of a later epoch, or checks them with the current members. */
+/** Handles a later member list from a peer. It adopts the list, or asks the current members to confirm it. */
 function receiveLater(
   context: StepContext,
   changeFilter: ChangeFilter | undefined,

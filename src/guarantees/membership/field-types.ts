@@ -31,7 +31,7 @@ export function typeConflict({ name, type }: TypedField, found: string): string 
   )
 }
 
-/** Returns the layout that a connected peer declares for a field. */
+/** Returns the layout (the description of a type) that a connected peer declares for a field. */
 export function layoutAt(node: Pick<NodeState, 'schema'>, peer: string, name: string): Layout | undefined {
   return versionOfPeer(node, peer)?.description.fields.find(field => field[0] === name)?.[1]
 }

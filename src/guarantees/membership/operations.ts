@@ -25,7 +25,7 @@ export interface Run {
   readonly id: OperationId
   /** Distinguishes the runs of one operation, even across restarts. */
   readonly attempt: number
-  /** The epoch of its requests. */
+  /** The version of the member list that its requests were sent with. */
   readonly epoch: number
 }
 
@@ -217,7 +217,7 @@ export function noteDamaged(context: StepContext, prefix: string, damaged: reado
   context.damaged = [...context.damaged, ...damaged.filter(record => record.startsWith(prefix))]
 }
 
-/** Deletes the damaged records among those of some keys, and returns the other keys. */
+/** Deletes the record of each key in `keys` that is damaged, and returns the remaining keys. */
 export function dropDamaged(context: StepContext, prefix: string, keys: readonly string[]): readonly string[] {
   const damaged = keys.filter(key => context.damaged.includes(prefix + key))
   for (const key of damaged) persist(context, prefix + key, undefined)

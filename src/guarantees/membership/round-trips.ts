@@ -64,7 +64,7 @@ export function recordRequest(context: StepContext, peer: string, { attempt, cal
   const asks = before.map(ask => ({ ...ask, mostMs: 2 * ask.mostMs }))
   const at = asks.findIndex(ask => ask.attempt === attempt && ask.call === call)
   if (at < 0) {
-    // The oldest stay, or a busy peer would never be measured.
+    // The oldest requests stay in the list. Otherwise those to a busy peer would all be evicted before it answers.
     if (asks.length >= asksMax) asks.splice(nowMs - (asks[0]?.sentMs ?? 0) > sampleMsMax ? 0 : asksMax / 2, 1)
     asks.push({ attempt, call, sentMs: nowMs, mostMs: 2 * answerWaitMs(context, [peer]) })
   }

@@ -35,7 +35,7 @@ import { type Answered, type Cache, cacheAt, type QuorumContext, type QuorumFiel
 // A subscribed quorum field also keeps its last value on disk, as entries that `live/last-values.ts` saves. A map or
 // set is saved as a log of its changes, so a changed row costs only its own bytes.
 
-/** No strong field has these names. */
+/** The names of the saved entries. They start with U+0001, so they cannot collide with a strong field. */
 const copyEntry = '\u0001copy'
 const hashEntry = '\u0001hash'
 
@@ -73,7 +73,7 @@ export function heldInEntries(field: QuorumField, entries: RegisterValue, schema
   return held
 }
 
-/** The answer of a member, as a round counts it. */
+/** A member's answer to a read, in the form that counts towards the quorum. */
 export interface Finding {
   /** The cache after this answer. A read returns the whole cache, so it repairs members that lack any of it. */
   readonly history: History
@@ -81,7 +81,9 @@ export interface Finding {
   readonly hash: number
 }
 
-/** Joins findings of one cache, which only grows. */
+/**
+ * Merges two answers. Each holds a state of the same cache, which only grows, so the later state contains the earlier.
+ */
 export const joinFindings: Versioning<Finding> = (held, offered) => {
   const history = contextLeq(offered.history.seen, held.history.seen) ? held.history : offered.history
   return held.hash === history.hash && held.history === history ? held : { history, hash: history.hash }
@@ -134,7 +136,9 @@ function basesOf({ members, assumed }: Cache, member: string): readonly Version[
   return contextLeq(assumed.seen, last.seen) ? [last] : [last, assumed]
 }
 
-/** Returns the hashes of the versions that a read names to this member. */
+/**
+ * Returns the hashes of the cached versions that a read sends to this member, so that it returns only newer changes.
+ */
 export const knownFor = (context: QuorumContext, key: string, field: QuorumField, member: string): readonly number[] =>
   basesOf(cacheOf(context, key, field), member).map(({ hash }) => hash)
 
@@ -193,7 +197,7 @@ export function receiveAnswer(
     return 'reset'
   }
   const history = changes.reduce((sum, each) => extended(type, sum, each), cache.history)
-  // Equal versions share their dots, which makes comparing them quick.
+  // Equal versions share one object for their set of change ids, which makes comparing them quick.
   const { seen } = version.hash === history.hash ? history : version
   const answered = { seen, hash: version.hash, needsWhole: hash === undefined, offered: last?.offered }
   putMember(context, key, member, answered, { ...cache, history })
@@ -215,8 +219,8 @@ export function repairFor(
 /**
  * Counts a read that would repair a member in the background, and returns true if it should.
  *
- * Repairs that have no effect are repeated only at powers of two. A reader that may not write would otherwise send the
- * same changes after each read.
+ * A repair that has no effect is repeated with exponential backoff, counted in reads. A reader that may not write would
+ * otherwise send the same changes after each read.
  */
 export function startsRepair(context: QuorumContext, key: string, member: string, { seen }: Version): boolean {
   const last = lastAnswer(context, key, member)

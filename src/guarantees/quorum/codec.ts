@@ -46,12 +46,12 @@ function readTerms({ head }: BlobReader): FieldTerms {
 }
 
 export const recordPrefix = 'quorum/'
-/** Magic numbers for the records of a copy, of a hosted copy with its terms, and of a log entry. */
+/** Magic numbers for three kinds of record: a copy, a copy with its `FieldTerms`, and a log entry. */
 const copyMark = 0x53a3
 const hostedMark = 0x53a4
 const logMark = 0x53c1
 
-/** Returns the record of a copy. Only that of a hosted field has terms. */
+/** Encodes a copy for storage. `terms` is set only for a field that this member's schema lacks. */
 export function encodeRecord(copy: Uint8Array, terms: FieldTerms | undefined): Uint8Array {
   return checked(terms ? hostedMark : copyMark, to => {
     to.blob(copy)
@@ -146,7 +146,7 @@ interface Ask {
   readonly terms?: FieldTerms | undefined
 }
 
-/** A request to read or store a copy. It is valid only in its epoch. */
+/** A request to read or store a copy. It is valid only in its epoch (version of the member list). */
 export type CopyAsk = Ask &
   /** `known` has the hashes of one or two versions of a map or set that the reader has. */
   (

@@ -337,8 +337,8 @@ function problemAmong(declared: Quorum<AnyCrdt>, { members, next }: Members): st
 /**
  * Returns the quorums and timeouts of a round.
  *
- * A transfer reads from a quorum of the old members, but writes only to the new ones. An old member may be dead, which
- * is often the reason for the change.
+ * When the members change, a transfer reads a field from a quorum of the old members, but writes it only to the new
+ * ones. An old member may be dead, which is often the reason for the change.
  */
 function planAmong(context: QuorumContext, declared: Quorum<AnyCrdt>, work: QuorumWork): QuorumPlan {
   const { epoch, members, next } = context.members

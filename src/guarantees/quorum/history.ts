@@ -44,7 +44,10 @@ interface Entry {
   readonly rows: Rows
 }
 
-/** A copy with two generations of changes, newest first. */
+/**
+ * A copy with its recent changes, newest first. They are kept in two lists (generations), and the older list is dropped
+ * when the newer one is full.
+ */
 export interface History extends Version {
   readonly copy: Rows
   readonly young: DeltaLink<Entry> | null
@@ -55,8 +58,8 @@ export interface History extends Version {
 
 const hashes = 0x10_0000_0000_0000
 /**
- * A generation takes half the memory of its copy, or 16 KB. A peer that missed more pays little more for the whole
- * copy.
+ * A generation may use half as much memory as the copy, and at least 16 KB. For a peer that has missed more, the whole
+ * copy is not much larger than the changes.
  */
 const generationBytes = (copy: Rows): number => Math.max(heapSize(copy) / 2, 16_384)
 
@@ -109,7 +112,10 @@ export function extended(type: AnyCrdt, before: History, given: Rows): History {
   }
 }
 
-/** Merges changes whose removals came first. `merge` would search all rows for these, but a dot belongs to one row. */
+/**
+ * Merges changes that arrive after the changes that removed their values. `merge` would search all rows for those
+ * removals. A dot belongs to one row, so merging only the changed rows is enough.
+ */
 function mergeOvertaken(type: AnyCrdt, held: Rows, given: Rows): Rows {
   const unnamed = subtractContexts(given.seen, dotsIn(type, given.state).dots)
   if (!contextsDisjoint(held.ahead, unnamed)) return merge(type, held, given)

@@ -39,9 +39,10 @@ export function termsFor(
 /** Returns the field for a request that the schema does not cover, or undefined to refuse it. */
 export function hostedFor(context: QuorumContext, from: string, { key, terms }: CopyAsk): QuorumField | undefined {
   const { members } = context.members
-  // No rules exist here for what a client may do to the field.
+  // Only members may use a hosted field, because this node has no rules for what a client may do to it.
   if (terms === undefined || !isVoter(context, from)) return undefined
-  // Its transfer would block the removal of a dead member, even after the field has left all schemas.
+  // Refuses a field whose reads need more than a majority. It could not be transferred while a member is dead, which
+  // would block that member's removal even after the field has left all schemas.
   if (sizeAmong(terms.read, members) > sizeAmong('majority', members)) return undefined
   const isKey = key !== membersKey && !key.startsWith(logMark) && key.length <= 256 && isWellFormed(key)
   return isKey && !context.damaged.includes(recordPrefix + key) ? host(context, key, terms) : undefined

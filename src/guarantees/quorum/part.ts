@@ -137,7 +137,7 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
   if (isVoter(context, from)) recordAnswer(context, from, name)
   const run = answeredRun(context, context.quorum.running, name)
   if (run === undefined) {
-    // A member that is always the last to answer would otherwise send more each time.
+    // Late answers are cached too. Otherwise a member that always answers last would send more changes with each read.
     if (
       kind === 'changes' &&
       tryPeerCopy(context, from, () => receiveChanges(context, settings, from, message, true)) === 'reset'
@@ -192,7 +192,7 @@ function denied(context: QuorumContext, { data }: QuorumSettings, run: QuorumRun
   finish(context, data, { ...run, mayHold }, failed(reason))
 }
 
-/** Restarts the reads of one key or of all keys, because answers that they have counted are void. */
+/** Restarts the reads of one key or of all keys, because the answers that they have counted are no longer valid. */
 function readAgain(context: QuorumContext, settings: QuorumSettings, key?: string): void {
   for (const run of context.quorum.running)
     if (run.made === undefined && (key === undefined || run.key === key))
@@ -213,6 +213,6 @@ function quorumTimer(context: QuorumContext, { data }: QuorumSettings, [, , atte
     return
   }
   removeRun(context, run)
-  // If the epoch has ended, another member has completed the transfer.
+  // A transfer copies a field to new members. If the member list has changed again, another member has completed it.
   if (run.work.kind !== 'transfer' || run.epoch === context.members.epoch) begin(context, data, run)
 }

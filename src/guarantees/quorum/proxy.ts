@@ -39,8 +39,8 @@ export function proxyWorkFor(
   if (offered === undefined) return undefined
   const held = heldBy(context, key)
   const verify = (why: string) => ({ ...work, offered: { copies: offered, reason: rejectedBy(self, [key], why) } })
-  // The peer knows the versions that this member has read for it. The member's own copy may never have been one of
-  // them.
+  // The client's repair builds on the result of a quorum read. This member's own copy may never have had that version,
+  // so it checks with a quorum.
   if (isAwaited && !hasBase(held, ask)) return verify('No quorum holds it.')
   if (holds(copies, held.copy, offered)) return undefined
   if (offered.some(copy => copies.isForged(held.copy, copy))) {

@@ -1,7 +1,8 @@
 /**
  * The records of quorum fields. Each has a snapshot, and a map or set also has a numbered log of the changes since.
  *
- * A snapshot replaces the log once that costs as much, so a change saves about twice its own size.
+ * A new snapshot replaces the log once the log is as large as the snapshot. So on average, a change writes about twice
+ * its own size to disk.
  */
 
 import { DecodeError } from '../../codec/format'
@@ -15,7 +16,7 @@ import type { Copies, Copy } from './copy'
 import { changesAfter, extended, type History, historyOf, type Rows } from './history'
 import { copyAt, type FieldRecords, type Kept, type QuorumContext, type QuorumField, setQuorum } from './state'
 
-/** No field has a name that starts like this. */
+/** Marks the names of log records. No field name starts with this character. */
 export const logMark = '\u0001'
 /** Each record counts as this large at least, which limits their number. */
 const recordBytesMin = 512
@@ -81,7 +82,7 @@ export function saveCopy(
   }
   const snapshot = encodeRecord(encode(next.copy as Copy), given)
   persistVote(context, recordPrefix + key, snapshot)
-  // From the end, so that a crash leaves no gap.
+  // Deletes the log from its end, so that a crash leaves no gap in it.
   for (let number = (before?.records ?? 0) - 1; number >= 0; number--) persist(context, logName(key, number), undefined)
   hold(context, key, next, { records: 0, room: snapshot.length, terms })
 }

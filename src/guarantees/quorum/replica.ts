@@ -134,8 +134,8 @@ export function answerRequest(context: QuorumContext, settings: QuorumSettings, 
 type WriteAsk = Exclude<CopyAsk, { kind: 'read' }>
 
 /**
- * Returns false for a repair of a version that this member does not remember. It could lack more than the repair
- * brings.
+ * Returns false if a read repair builds on a version that this member does not remember. The repair has only the
+ * changes after that version, and this member may lack earlier ones too.
  */
 export function hasBase({ history }: Held, ask: CopyAsk): boolean {
   return ask.kind !== 'repair' || (history !== undefined && changesAfter(history, ask.base) !== undefined)
@@ -182,8 +182,8 @@ function exceeds(bytesMax: number, copy: Copy | undefined, before: Copy | undefi
 }
 
 /**
- * Runs code that decodes or merges a peer's copy, and returns undefined if that fails. A malformed or forked copy also
- * closes the connection, but one from another schema does not.
+ * Runs code that decodes or merges a peer's copy, and returns undefined if that fails. A copy that is malformed, or
+ * reuses a change id for other content, also closes the connection. One from another schema does not.
  */
 export function tryPeerCopy<Whole>(context: QuorumContext, from: string, make: () => Whole): Whole | undefined {
   try {
@@ -202,7 +202,7 @@ export function isOtherType(error: unknown): boolean {
   return error instanceof DecodeError && error.code === 'type'
 }
 
-/** A copy that exceeds a limit is intact too. */
+/** Returns true if a copy is not damaged, but needs a newer release, a newer schema or higher limits to be decoded. */
 function isNewer(error: unknown): boolean {
   return error instanceof DecodeError && ['upgrade', 'version', 'limit'].includes(error.code)
 }

@@ -18,12 +18,12 @@ import { cacheAt, type QuorumContext, type QuorumField, type QuorumRun } from '.
 const countsFindings = ({ declared }: QuorumField, made: PreparedWrite | undefined): boolean =>
   declared.type.isKeyed === true && made === undefined
 
-/** Returns the join of a round that writes `made`, or that reads. */
+/** Returns the function that merges the answers of a round. `made` is the round's write, or undefined for a read. */
 export function joinFor(field: QuorumField, made: PreparedWrite | undefined): Versioning<Copy> {
   return countsFindings(field, made) ? (joinFindings as unknown as Versioning<Copy>) : field.copies.join
 }
 
-/** Returns the copy in the result of such a round. */
+/** Extracts the field's copy from the result of a round that used `joinFor`. */
 export function heldIn(field: QuorumField, made: PreparedWrite | undefined, result: Copy | undefined): Held {
   if (result === undefined || !countsFindings(field, made)) return { copy: result }
   const { history } = result as Finding
@@ -49,7 +49,8 @@ export function requestMessage(
       ...(declared.type.isKeyed && { known: knownFor(context, key, field, to) }),
     }
   const { copy, history } = heldIn(field, made, ask.versioned)
-  // A transfer also reaches members that have lost the version that they last answered with.
+  // A transfer during a change of members sends whole copies, because a member may have lost the version that it last
+  // reported.
   if (history !== undefined && work.kind !== 'transfer') {
     if (declared.repair === 'background' && !startsRepair(context, key, to, history)) return undefined
     const repair = repairFor(context, key, to, history)

@@ -62,14 +62,14 @@ export interface Cache {
 export interface QuorumDataState {
   /** The copies that this node keeps, by key. */
   readonly replica: QuorumReplicaState<Copy>
-  /** The histories and logs of those that are maps or sets. */
+  /** The recent changes and log sizes of the copies that are maps or sets. */
   readonly kept: Champ<string, Kept>
   readonly caches: Champ<string, Cache>
   /** By connected peer and key, the attempt that was last answered with a whole map or set. */
   readonly wholes: Champ<string, ReadonlyMap<string, number>>
   /** Keys whose record is damaged, or of a newer schema: this node does not answer for them. */
   readonly lost: readonly string[]
-  /** The fields that it keeps for members with another schema. */
+  /** The fields that this node's schema lacks, and that it stores for members that declare them. */
   readonly hosted: QuorumFields
   /** The records of fields that are lost, or neither declared nor hosted. */
   readonly unread: ReadonlyMap<string, FieldRecords>
@@ -89,7 +89,7 @@ export interface QuorumProxyWork {
   readonly kind: 'proxy'
   readonly from: string
   readonly name: AskName
-  /** The versions that its read names. */
+  /** The hashes of the versions that the client already has. */
   readonly known: readonly number[] | undefined
   /**
    * The copies that the client sent without permission. They are denied with `reason` unless a quorum already holds
@@ -114,9 +114,9 @@ export interface QueuedOperation {
 export interface QuorumRun extends QueuedOperation {
   /** Identifies the current round. */
   readonly attempt: number
-  /** The epoch of its requests. */
+  /** The version of the member list that its requests were sent with. */
   readonly epoch: number
-  /** A read of a map or set counts `Finding`s in place of copies. */
+  /** The current round. In a read of a map or set, its values are `Finding`s (`cache.ts`) instead of copies. */
   readonly round: QuorumOperation<Copy, Copy | undefined>
   readonly state: QuorumOperation<Copy, Copy | undefined>['initial']
   /** The write to store, once the recipe has run. */

@@ -15,7 +15,7 @@ import { setVoting } from '../membership/operations'
 import type { Loss } from './report'
 import { otherMembers, type RecoveryContext, saveNext, sendReport, update } from './state'
 
-/** How often it tries again to catch up. */
+/** The interval between a member's attempts to catch up. */
 const retryMs = 500
 export const catchUpTimer = ['recovery', 'catch up'] as const
 

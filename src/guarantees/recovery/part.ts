@@ -106,7 +106,7 @@ export function recoveryPart(
     disconnected: forgetPeer,
     refuses(context, from, message) {
       const { to } = message
-      // The handshake would have come first, so this is an earlier release, which sends none.
+      // A peer that sends such a message before its handshake runs an earlier release, which sends no handshake.
       if (isReliable && (to === 'strong' || to === 'quorum')) countHandshake(context, from)
       return refusesAsk(context, from, message)
     },
@@ -166,7 +166,7 @@ function load(context: RecoveryContext, { records, damaged }: NodeStart, hasFiel
   if (report !== undefined) update(context, { ...report, saved: report.history })
   const witnessed = read(witnessedRecord)?.marks
   if (witnessed !== undefined) update(context, { witnessed })
-  // A torn write, which the event names, was never acknowledged.
+  // Ignores the torn writes that the storage reports in `damaged`, because they were never acknowledged.
   const isUnreadable = context.damaged.some(key => isReliedOn(key) && !damaged.includes(key))
   const isCut = records.has(lostWrites) || damaged.includes(lostWrites)
   if (isCut) context.damaged = [...context.damaged, lostWrites]
@@ -197,7 +197,7 @@ function begin(context: RecoveryContext, isVolatile: boolean): void {
 
 function acceptLoss(context: RecoveryContext): void {
   dropVotes(context)
-  // Clients may return any lost write later, also if none has done so yet.
+  // A client may still report the mark of a lost write later, which must not stop this member again.
   if (isAlone(context)) ignoreLossBefore(context, context.moment.wallMs)
   if (isAlone(context) || context.recovery.loss !== undefined) voteAgain(context)
 }
@@ -240,12 +240,14 @@ function receiveReport(context: RecoveryContext, from: string, { kind, history, 
     else if (name !== from && isVoter(context, name)) forwardMark(context, name, mark)
   }
   const [known, last] = [context.recovery.marks.get(from), lastMark(history)]
-  // The mark of a write that the member lacks is kept until it has saved that it lost data.
+  // If the sender lacks a write that we remember, we keep that mark until the sender has recorded its data loss on
+  // disk.
   const lacksWrite = known !== undefined && !includes(history, known)
   if (!lacksWrite && last !== undefined) remember(context, from, last)
   setLoss(context, from, loss)
   if (kind === 'ask' || (kind === 'update' && lacksWrite)) sendReport(context, [from], 'handshake')
-  // A clone may be connected to other members than its original.
+  // The mark is from a new instance, which may run on a cloned storage and be connected to other members than the
+  // original.
   if (!lacksWrite && last !== undefined && last.life !== known?.life)
     sendReport(
       context,
@@ -293,7 +295,8 @@ function numberVotes(context: RecoveryContext, before: NodeState): void {
   const others = otherMembers(context)
   if (others.length === 0) return
   const waiting = held.filter(answer => answer.token > before.voting.token).map(({ to }) => to)
-  // No other member sees a vote for this member itself, or for a client.
+  // A vote for this member's own request, or for a client's, reaches no other member. So all of them are sent its
+  // number.
   const isSeen = waiting.length > 0 && waiting.every(name => others.includes(name))
   saveNext(context, isSeen ? waiting : others)
 }

@@ -30,7 +30,7 @@ export interface WriteHistory {
 
 export const noWrites: WriteHistory = { floor: 0, lives: [] }
 
-/** How many starts a history lists. */
+/** The maximum number of instances whose last write a history lists. */
 export const instancesMax = 8
 
 /** Returns true if a history includes a write. */
@@ -96,8 +96,8 @@ export interface RecoveryMessage extends Report {
 const kinds = ['ask', 'handshake', 'update'] as const
 
 /**
- * Added to the number of the loss if each mark is followed by its proof, or by 0. Other reports are those of release
- * 0ea9a66.
+ * A flag in the encoded `loss`: each mark is followed by its proof, or by 0. Without it, a report has the format of
+ * release 0ea9a66.
  */
 const provenFlag = 64
 

@@ -1,5 +1,8 @@
 /**
- * The state of the recovery part, and how it is saved and sent.
+ * The state with which a member detects that it lost data, and how it is saved and sent.
+ *
+ * A member numbers its disk writes. A mark identifies one such write, and peers remember the latest mark of each
+ * member.
  */
 
 import { type Champ, emptyChamp } from '../../core/collections/champ'
@@ -80,7 +83,7 @@ export function otherMembers({ self, members, isRemoved }: StepContext): readonl
   return isRemoved || !voters.includes(self) ? [] : voters.filter(name => name !== self)
 }
 
-/** Writes the record. Once it is on disk, the peers in `to` get its number. */
+/** Saves the recovery state. Once it is on disk, the peers in `to` receive the number of the latest write. */
 export function save(context: RecoveryContext, to: readonly string[]): void {
   const { history, loss, writes } = context.recovery
   const token = persist(context, reportRecord, encodeReport(context.recovery))

@@ -60,7 +60,10 @@ function sendFirst(context: RecoveryContext, peers: Iterable<string>, report: Re
   for (const effect of later) context.effects.push(effect)
 }
 
-/** Numbers a step that has changed data. A read stores only ballots, which a room does not even save. */
+/**
+ * Assigns a write number to a step that has changed data. A read gets none: it changes only Paxos ballots, which a room
+ * server does not save.
+ */
 export function numberChanges(context: RecoveryContext, before: NodeState, keys: readonly string[]): void {
   if (context.voting.token === before.voting.token) return
   const changed = keysChangedIn(context.parts, before, context)
@@ -70,7 +73,7 @@ export function numberChanges(context: RecoveryContext, before: NodeState, keys:
 /** Sends the last saved mark, or the loss, to the clients that this step addresses and that lack it. */
 export function informClients(context: RecoveryContext, { recovery: before }: Partial<WithRecovery>): void {
   const { saved, savedLoss: loss, informed: all } = context.recovery
-  // A client keeps the mark that has stopped this member.
+  // After a data loss no mark is sent, so that clients keep the mark that revealed the loss.
   const latest = (loss ?? context.recovery.loss) === undefined ? saved.lives.slice(-1) : []
   const isLossNew = loss !== before?.savedLoss
   const peers = isLossNew ? Array.from(champEntries(all), ([peer]) => peer) : []
@@ -87,13 +90,16 @@ export function informClients(context: RecoveryContext, { recovery: before }: Pa
   sendFirst(context, peers, { history, marks: noMarks, loss })
 }
 
-/** Returns the mark as it is if this member has no actions. */
+/** Adds a proof, a keyed hash that clients cannot forge (`proofs.ts`). Only a member with actions does so. */
 function withProof(context: RecoveryContext, mark: Mark): Mark {
   const prover = context.parts.find(part => 'prove' in part) as Prover | undefined
   return prover === undefined ? mark : { ...mark, proof: prover.prove(context, mark) }
 }
 
-/** Earlier releases would take the sender for another member. */
+/**
+ * Returns true if a mark must be sent before this message. Clients of earlier releases get none, because they would
+ * treat it as a message between members.
+ */
 function needsMark(context: RecoveryContext, effect: NodeEffect): effect is Extract<NodeEffect, { kind: 'send' }> {
   if (effect.kind !== 'send' || unrelated.includes(effect.message.to)) return false
   return connectionOf(context, effect.to)?.hasOutbox === true

@@ -1,6 +1,6 @@
 /**
  * A member's CASPaxos acceptors, one per strong register. An answer is sent only once the vote is on disk, and only for
- * a request of the current epoch.
+ * a request of the current epoch (version of the member list).
  *
  * `proposer.ts` runs the operations, and `clients.ts` serves peers that have no vote.
  */
@@ -75,7 +75,10 @@ export function storeVote(context: StrongContext, key: string, state: StrongAcce
   setRows(context, { saved: rows.saved.with(key, saved) })
 }
 
-/** Returns true for a key that can name a register. Names that start with U+0001 belong to differences and layouts. */
+/**
+ * Returns true for a key that can name a register. Names that start with U+0001 are reserved for stored diffs and type
+ * descriptions.
+ */
 export const isValidKey = (key: string): boolean => key.length <= 256 && key[0] !== '\u0001' && isWellFormed(key)
 
 /** How many registers a node keeps for members with another schema. */

@@ -63,7 +63,10 @@ const checkMs = 50
 const silentMs = 1000
 /** A client that contacts all members has this long to choose one. Otherwise they would all start competing rounds. */
 const offerMs = 5
-/** The limit of changes per round, well below the 128 that a register remembers. */
+/**
+ * The limit of changes per round. It is well below 128, the number of writers whose last operation a register
+ * remembers.
+ */
 const changesMax = 64
 /** The limit of clients that are remembered as slow, or as having to redo a change. */
 const clientsMax = 1000
@@ -153,7 +156,7 @@ export function receiveFromMember(
   followLeader(context, key, from, stateIn(message), name.operation.startsWith(`${from} `))
 }
 
-/** Another member has been promised a ballot here, or has had a state accepted. */
+/** Updates the queue after this member has promised a ballot to another member, or accepted a state from it. */
 function followLeader(
   context: StrongContext,
   key: string,

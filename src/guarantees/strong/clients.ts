@@ -1,5 +1,6 @@
 /**
- * Serves the strong operations of clients, which are peers without a vote. `client-queue.ts` has their queue.
+ * Serves the strong operations of clients, which are peers without a vote. Clients take turns to write, and
+ * `client-queue.ts` has their queue.
  *
  * To a client, a member acts as a single acceptor. It answers `prepare` with the state to build on, and `accept` once
  * the change is agreed on. The client's ballots are ignored. Real acceptors could not authorize a client: it could
@@ -131,7 +132,7 @@ function addProposal(
     return
   }
   const value = data.length > 0 || asked.version > found.version ? asked.value : found.value
-  // The newest row is that of the change. It stays as the peer sent it.
+  // Each row records a writer's last operation and its result. The last row is this change, so it is not trimmed.
   const trimOthers = (rows: readonly CasRow[]) => [...trimRows(rows, value).slice(0, -1), ...rows.slice(-1)]
   const change = () => ({ value, result: asked.rows.at(-1)?.result, rows: trimOthers })
   const applied = applyOnce(found, change, { id: name.operation, since: found.places, rowsMax: 128 })

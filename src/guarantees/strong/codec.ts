@@ -82,7 +82,10 @@ export function readDiff(from: BlobReader): StateDiff {
   return { ...state, removed: from.head.list(() => readText(from)), hasAllRows: readFlag(from) }
 }
 
-/** An entry is 0: a plain value; 1: bytes; 2: a log; 3: the tail of a log. */
+/**
+ * Each entry has a tag: 0 for a plain value, 1 for bytes, 2 for the change log of a map or set, and 3 for only the end
+ * of such a log.
+ */
 export function writeEntries(to: BlobWriter, value: Entries): void {
   const writeTail = ({ after, patches }: LogTail): void => {
     to.head.uint(after)

@@ -1,7 +1,8 @@
 /**
- * Changes registers at a sole member without a round, so that the vote can share a storage write with other records.
+ * Changes registers at a sole member without a consensus round, so that the vote can share a storage write with other
+ * records.
  *
- * A claim waits among the operations of its register like a change of this member. Once it is held, no other operation
+ * A claim is a lock on a register. It is queued like a change of this member, and while it is held, no other operation
  * starts. So direct changes take turns with reads, rounds and clients.
  */
 
@@ -64,7 +65,9 @@ function accept(context: StrongContext, key: string, value: RegisterValue): void
   if (hasQueue(context, key)) moveQueue(context, key, state)
 }
 
-/** Lets the clients build on the new state. A change that was made without a turn since the claim is made again. */
+/**
+ * Lets the queued clients build on the new state. A client that sent a change out of turn since the claim must redo it.
+ */
 function moveQueue(context: StrongContext, key: string, state: CasState<RegisterValue>): void {
   const waiting = context.strong.waiting.map(each => {
     const { work } = each

@@ -44,8 +44,8 @@ export function registerOf(entry: EngineEntry): Register {
 }
 
 /**
- * Returns the bytes of a register. Near the engine's limit the results make room for the value, and then the oldest
- * rows.
+ * Encodes a register. If it exceeds the engine's size limit, the stored results of operations are dropped first, and
+ * then the oldest rows.
  */
 export function bytesOfRegister(state: CasState<RegisterValue>, bytesMax: number): Uint8Array {
   let bytes = encodeRegister(state)
@@ -185,7 +185,7 @@ export async function runUpdate(
     // An earlier write may still be in flight, or may be the one that changed the register.
     if (swap.kind !== 'unknown') run.isOpen = wasOpen
     mayBeDone ||= swap.kind === 'unknown'
-    // No attempt has taken effect, so rows that were dropped meanwhile are not its own.
+    // No attempt has taken effect, so none of the rows that the register has dropped so far recorded this operation.
     if (!mayBeDone) run.since = undefined
     // The backoff shrinks again after many conflicts, so that a starved writer gets priority.
     if (++setbacks > 1) await pause(backOffMs(conflictMs, Math.max(1, Math.min(setbacks - 1, 10 - setbacks)), random()))

@@ -72,7 +72,8 @@ export async function checkTypes(
 const answerMsMin = 3000
 const answerMsMax = 24_000
 /**
- * An operation without a deadline is tried for this long, or for this many of the engine's answers if that is longer.
+ * The minimum time for which an operation without a deadline is retried. With a slow engine, a multiple of its response
+ * time applies.
  */
 const triedMs = 10_000
 const triedAnswers = 32
@@ -105,7 +106,7 @@ function engineTiming(clock: Clock): EngineTiming {
         // A write may take longer than a read, so only a quick answer ends the doubling.
         if (tookMs < answerMsMin / 8) doubledMs = 0
       }
-      // An adapter may give one server only half of the time.
+      // A failure after half of the time counts as a timeout, because an adapter may split the time between servers.
       else if (tookMs >= givenMs / 2) doubledMs = Math.max(doubledMs, Math.min(2 * givenMs, answerMsMax))
       return outcome
     },

@@ -1,6 +1,6 @@
 /**
- * Reads and writes one field of a register: a plain value for `register`, a log for maps and sets, and otherwise an
- * encoded replica.
+ * Reads and writes one field of a strong register. A `register` field is stored as a plain value, and a map or set as a
+ * log: a snapshot followed by patches. Any other type is stored as an encoded replica.
  *
  * An encoded replica is stored with its layout, which describes its type. To acceptors, engines and release 4cafbd4,
  * that is one more field of the group.
@@ -223,7 +223,8 @@ export function withEntry(
   const next = { ...data, [name]: content }
   if (layout !== undefined) next[layoutEntry(name)] = layout
   else delete next[layoutEntry(name)]
-  // In a full group, layouts make room for data. The fingerprint of an encoded replica still identifies its type.
+  // If the register has too many entries, layouts are dropped to make room. The fingerprint of an encoded replica still
+  // identifies its type.
   const entries = Object.keys(next)
   if (entries.length <= namesMax) return next
   const spare = entries.filter(entry => {
@@ -269,7 +270,7 @@ export function withChange(
   return withReplica(field, data, open, after, versions)
 }
 
-/** A field that is not a `register`, as a replica to change with this type. */
+/** A decoded field, ready to be changed: its replica, and the type to edit it with. Not used for a `register`. */
 export interface OpenField {
   readonly type: AnyCrdt
   readonly found: Delta<AnyCrdt>
@@ -360,7 +361,7 @@ const hashOfValue = (value: unknown): number =>
     withBlobs(to => to.head.value(value)),
   )
 
-/** Equal for types that encode rows alike. It is never 0. */
+/** Hashes the layout of a type. Types that encode rows alike have the same hash, and it is never 0. */
 export const layoutHash: (type: AnyCrdt) => number = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
   hashOfValue(layoutText(type)),
 )

@@ -101,7 +101,7 @@ export function strongRows<F extends Field>(
   })
 }
 
-/** A selection that is being kept up to date. */
+/** A selection (the rows that match one filter) that is being kept up to date. */
 interface Held {
   readonly live: LiveHandle<unknown>
   readonly stop: () => void

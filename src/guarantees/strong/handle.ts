@@ -224,7 +224,7 @@ const runtime: Runtime<Strong<AnyCrdt>> = {
 /** Until the code for rows has loaded, they are pending. */
 function rowsIn(context: StoreContext, source: RowSource<StrongField>, filter: unknown): RowsHandle<unknown> {
   const { type } = source.field
-  // Views accept no plain `Map`.
+  // The empty value comes from the type, because derived views do not accept a plain `Map`.
   const loading = { value: type.view(type.bottom), isComplete: false, kind: 'pending' }
   const real = () => rowsCode.isLoaded() && rowsCode.get().strongRows(context, source, filter)
   const read = () => (real() || { value: loading }).value
@@ -442,7 +442,7 @@ async function update(
       if (now.kind !== 'ok') return unknown(options.operation as OperationId, now.reason)
       if (now.value.kind === 'data') result = withDigest(digest, [[resultIn(now.value.data as RegisterValue)]])
     }
-    // Only a resumed operation gets here: any other has its result among its runs.
+    // Only a resumed operation gets here. Any other still has the result of each of its runs in memory.
     if (result === undefined) return unknown(options.operation as OperationId, resultDropped)
   }
   if (result !== undefined && result !== null) return mapOutcome(outcome, () => result[0])
@@ -467,7 +467,10 @@ function groupOf({ plan, strong }: StoreContext, names: readonly string[]): read
   return fields as readonly StrongField[]
 }
 
-/** The registers that hold a map or set. All their fields are used one by one, so that none has to carry that map. */
+/**
+ * The registers that hold a map or set. Their fields are requested separately, so that using a small field does not
+ * transfer the map.
+ */
 const keysWithRows = /* @__PURE__ */ memoByIdentity(
   (plan: Plan) => new Set(fieldsWith(plan, 'strong').flatMap(({ key, type }) => (hasRows(type) ? [key] : []))),
 )

@@ -1,5 +1,8 @@
 /**
- * The messages and requests of strong data.
+ * The messages and requests of strong data, which members agree on with CASPaxos.
+ *
+ * A register stores a map or set as a log: a snapshot followed by patches. A tail is the last patches of a log. A
+ * layout describes the type of a field.
  */
 
 import { operationIdParts } from '../../core/base/outcome'
@@ -23,7 +26,7 @@ export type StrongAsk = AcceptorAsk<CasState<RegisterValue>>
 
 export type StrongAnswer = AcceptorAnswer<CasState<RegisterValue>>
 
-/** A message about a strong register. A request is valid only in its epoch. */
+/** A message about a strong register. A request is valid only in its epoch (version of the member list). */
 export type StrongMessage =
   /** `holds` is set if it came as a `short prepare`. */
   | (StrongAskMessage<'ask'> & { readonly holds?: Holdings })
@@ -56,7 +59,8 @@ interface AboutRegister<Kind> {
 }
 
 /**
- * The state that was accepted under the ballot `base`, with a difference. Without a ballot, `diff` has the whole state.
+ * A state, sent as a diff against the state accepted under the ballot `base`. Without a ballot, `diff` has the whole
+ * state.
  */
 interface ShortState {
   readonly base: Ballot
@@ -77,14 +81,17 @@ export interface FieldUse {
   readonly name: string
   /** The rows that it has used; undefined for the whole field. */
   readonly keys: readonly Scalar[] | undefined
-  /** A hash of what it has assumed there. For a whole field, this is the id of its version, or 0 without data. */
+  /**
+   * A hash of those rows as the client saw them. For a whole field, this is the id of its version, or 0 without data.
+   */
   readonly digest: number
   /** A hash of its layout if it sends or expects single rows, and otherwise 0. */
   readonly layout: number
 }
 
 /**
- * A client's read of some fields or rows, or its change on condition that they are as it has assumed (`row-client.ts`).
+ * A client's read of some fields or rows, or a write that applies only if they are still as the client saw them
+ * (`row-client.ts`).
  */
 export interface RowsAsk extends AboutRegister<'rows ask'> {
   readonly uses: readonly FieldUse[]
@@ -97,7 +104,7 @@ export interface RowsWrite {
   readonly result: unknown
   /** The operation cannot have been applied at or before this position in the register's history. */
   readonly since: number
-  /** After a conflict, other clients are to leave these rows alone for this time. 0 asks for no turn. */
+  /** If the write conflicts, the member reserves its rows for this client for this long. 0 requests no reservation. */
   readonly turnMs: number
 }
 
@@ -194,7 +201,7 @@ export function stateIn(message: StrongMessage): CasState<RegisterValue> | undef
 
 export const writerOf = (name: AskName): string => operationIdParts(name.operation).replica
 
-/** Returns the row in which a state records a request's operation. */
+/** Returns the entry that records a request's operation as applied, if the state has one. */
 export function rowOf(state: CasState<RegisterValue> | undefined, name: AskName): CasRow | undefined {
   const { replica, number } = operationIdParts(name.operation)
   const row = state?.rows.find(each => each.writer === replica)

@@ -97,7 +97,7 @@ export function checkChange(
   const changed = fields.filter(field => field.key === key && data.includes(field.name))
   const versions = versionsKnownTo(context)
   const rejected = (why: string) => ({ data, reason: rejectedBy(context.self, data, why) })
-  // No client could use such a map again.
+  // Detects a change that makes a map undecodable, after which no client could use it.
   const breaks = (field: TypedField): boolean =>
     hasRows(field.type) && !isReadable(field, asked, versions) && isReadable(field, found, versions)
   if (conflictIn(changed, asked, versions)) {

@@ -139,7 +139,9 @@ export function startNext(context: StrongContext, key: string): void {
 
 export const isHeldClaim = (work: StrongWork): boolean => work.kind === 'claim' && work.isHeld
 
-/** `tried` is the state that the operation reached while a leader ran it. */
+/**
+ * `tried` is the operation's state from an attempt through the leader, the member that serves the register's clients.
+ */
 function begin(
   context: StrongContext,
   { id, key, work, isRetry }: WaitingOperation,
@@ -153,7 +155,7 @@ function begin(
   const hint = leader === undefined ? hints.get(key) : undefined
   const proxies = leader === undefined ? proxiesOf(context) : [leader]
   const system = proxies === undefined ? configurationOf(members).system : counts(proxies, { read: 1, write: 1 })
-  // A promise is for one operation only.
+  // The hint holds a ballot that was promised in advance. Only one operation may use it, so it is cleared.
   const kept = hints.has(key) ? hints.with(key, { counter: 0 }) : hints
   const isServedRead = proxies !== undefined && work.kind === 'read'
   const options = {
@@ -432,7 +434,7 @@ function receiveOffer(context: StrongContext, from: string, name: AskName): void
 function denied(context: StrongContext, run: RunningOperation, reason: string): void {
   const { isSent, round, phase } = run.state
   removeRun(context, run)
-  // A denied retry has not seen whether the earlier attempt was made.
+  // A retry that is denied cannot know whether its earlier attempt took effect.
   conclude(
     context,
     run,

@@ -48,8 +48,8 @@ export function isLeading(context: StrongContext, key: string, name: string): bo
 }
 
 /**
- * Returns the leader of a register after another member's round for clients. A round of a later member shows that none
- * leads.
+ * Returns the leader of a register after another member's round for clients. If that member comes later in the list
+ * than this one, there is no leader.
  */
 export function leaderAfterRound(context: StrongContext, key: string, from: string): ClientQueue['leader'] {
   const { members, self, strong } = context
@@ -65,7 +65,8 @@ export function leaderFor(context: StrongContext, key: string, work: StrongWork)
   const { members, self, eventual } = context
   const { leader } = queueOf(context, key)
   if (leader === undefined || leader.untilMs <= timeOf(context)) return undefined
-  // The clients of maps need no turns, and that queue would carry the whole map.
+  // Operations on maps and sets skip the leader's queue. Their clients take no turns, and the queue would send the
+  // whole map.
   if (!isFieldRequest(work) || work.rows !== undefined || members.next !== undefined) return undefined
   const areMembers = members.members.includes(self) && members.members.includes(leader.name)
   return areMembers && isReachable(eventual.sync, leader.name) ? leader.name : undefined
@@ -106,7 +107,7 @@ export function setHint(context: StrongContext, key: string, hint: CasHint<Regis
 
 /**
  * Keeps the state on which the next change may build without `prepare`, unless other writers are active. A proxy
- * ignores ballots, so `counter` holds the register's position instead.
+ * ignores ballots, so `counter` holds the register's operation count instead.
  */
 export function setServedHint(
   context: StrongContext,

@@ -73,7 +73,10 @@ export const checkResult = (result: unknown): unknown => (isBytesOrLog(result) ?
 export const isBytesOrLog = (entry: unknown): entry is Uint8Array | RowLog =>
   entry instanceof Uint8Array || entry instanceof RowLog
 
-/** Logs are equal if they have the same history. */
+/**
+ * Compares two entries. A map or set is stored as a log of patches, and two logs are equal if they have the same
+ * history.
+ */
 export function isSameEntry(a: RegisterEntry | undefined, b: RegisterEntry | undefined): boolean {
   if (a === b) return true
   if (a instanceof RowLog || b instanceof RowLog)
@@ -132,7 +135,10 @@ export function fieldOfEntry(entry: string): string {
 /** The name of the part that serves read rules and filters (`selection-part.ts`). */
 export const selectionsPart = 'strong rows'
 
-/** Returns the map that the name of a selection belongs to. Any other name is returned unchanged. */
+/**
+ * Returns the map's name, given the name of a selection (a filtered part of that map). Any other name is returned
+ * unchanged.
+ */
 export const mapOf = (name: string): string => name.split('\u0001rows ')[0] as string
 
 /** Returns the names of the fields that these entries belong to, each once. */

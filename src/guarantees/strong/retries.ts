@@ -128,8 +128,8 @@ export function beforeRefusal(context: StrongContext, run: RunningOperation): Ru
 }
 
 /**
- * Returns the back-off after a conflict. A rival that this member does not see is given a random part of two round
- * trips.
+ * Returns the back-off after a conflict. If this member cannot observe its rival's progress, it waits a random fraction
+ * of two round trips.
  */
 export function backOffMs(context: StrongContext, { key, proxies, state }: RunningOperation, drawnMs: number): number {
   const isUnseen = proxies === undefined && acceptorOf(context, key)?.promised.proposer === state.ballot.proposer

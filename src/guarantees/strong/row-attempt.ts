@@ -39,7 +39,10 @@ export interface Attempt {
 /** A recipe that uses more keys is treated like an iteration, since its keys could outgrow the map. */
 const keysMax = 20_000
 
-/** A recipe that finds one more key with each answer gets the whole map after this many, or sooner on a slow link. */
+/**
+ * A recipe may need one more row after each fetch. After this many fetches it gets the whole map, or sooner on a slow
+ * link.
+ */
 const fetchesMax = 16
 const slowFetches = { count: 3, ms: 3000 }
 
@@ -94,7 +97,7 @@ export function attemptOnRows(change: RegisterChange, assumed: Assumed): Attempt
     const digest = digestOfKeys(field, decoded(field, before, versions), keys, salt)
     return attemptOf([{ name: field.name, keys, digest, layout: layoutHash(field.type) }], before, output)
   } catch (error) {
-    // The run has failed for the same reason, which the whole field will show.
+    // The data has another type, so the recipe has failed too. Running it on the whole field reports that error.
     if (isTypeConflict(error)) return undefined
     throw error
   }

@@ -138,7 +138,10 @@ export function verdictOn(
   return { is: 'applies', value, row: value === found ? row : { ...row, version: version + 1 } }
 }
 
-/** Returns the member's own field if it can handle single rows for a client, since both have one layout. */
+/**
+ * Returns the member's declaration of a field if the client uses the same row encoding. Only then can they exchange
+ * single rows.
+ */
 function sharedField(
   { context, settings, key }: Served,
   { name, layout }: FieldUse,
@@ -157,7 +160,7 @@ function isCurrent(served: Served, use: FieldUse, data: RegisterValue, salt: num
 }
 
 /**
- * Returns the data with a client's entries; undefined if a patch was made on rows from elsewhere. Throws for invalid
+ * Returns the data with a client's entries, or undefined if a patch does not fit the stored rows. Throws for invalid
  * entries.
  */
 function written(

@@ -36,13 +36,13 @@ import { isEarlierRelease } from './short-votes'
 import { type StrongContext, type StrongSettings, setRows, workOn } from './state'
 
 /**
- * A register forgets its oldest writers. So a write needs a position at most this old, to prove on retry that it was
- * not applied.
+ * A register forgets its oldest writers. So a write includes the register's operation count from at most this long ago.
+ * A retry uses it to prove that the write was not applied.
  */
 const placeMs = 10_000
 /**
- * The operation ends after this many conflicts, unless its caller has a deadline. Turns do not hold back the members'
- * own changes.
+ * The operation ends after this many conflicts, unless its caller has a deadline. Even rows that are reserved for it
+ * can conflict with the members' own changes.
  */
 const answersMax = 100
 /** The extra wait for a connected member, which sends a heartbeat twice a second while it is busy. */
@@ -314,7 +314,8 @@ function receiveAnswer(
   const isPartial = verdict.partial.length > 0
   const data = answeredFields(fields, isPartial ? {} : call.whole, verdict.entries, versions)
   const whole = isPartial ? call.whole : (data ?? {})
-  // A log that this client cannot compact is forgotten, so that the next read fetches a new snapshot.
+  // A map is cached as a snapshot with patches. If this client cannot compact them, it drops them, and the next read
+  // fetches a new snapshot.
   if (!isPartial) keepFields(context, key, fields, withShortLogs(fields, whole, versions) ?? {})
   if (request.kind === 'read' && data !== undefined) {
     const kept = copyOf(context, key).whole
@@ -376,7 +377,7 @@ export function callTimer(context: StrongContext, settings: StrongSettings, atte
 
 function cancelled(context: StrongContext, call: RowCall): Outcome<never> {
   const { to, ask } = call
-  // Releases the turn that the write may hold on its rows.
+  // Releases the rows that the member may have reserved for this write.
   if (to !== undefined && ask?.write) signal(context, to, 'refusal', ask.name)
   return failureOf(call, call.reason ?? 'No member answered in time.')
 }

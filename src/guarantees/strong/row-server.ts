@@ -43,7 +43,7 @@ import {
 /** Set once a client has a read rule or a filter (`selection-part.ts`). */
 export interface WithRowGuard {
   rowGuard?: {
-    /** Returns the replacement of `verdictOn`. */
+    /** Returns a version of `verdictOn` that also applies read rules and filters. */
     readonly verdicts: (context: StrongContext) => typeof verdictOn
     readonly dataFor: (
       context: StrongContext,
@@ -185,7 +185,7 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
     const verdict = (rowGuard?.verdicts(context) ?? verdictOn)(served, request, agreed, known)
     const turnMs = Math.min(slowTurnMsMax, write?.turnMs ?? 0)
     const wantsTurn = verdict.is === 'outdated' && turnMs > 0 && !isReadOnly(settings.changeFilter, key, from, value)
-    // A later write of this round may have made it apply.
+    // A write that conflicted may fit now, after a later write of the same round. It then joins the next round.
     if (verdict.is === 'applies' || (wantsTurn && mustWait(request, turns))) again.push(request)
     else if (verdict.is === 'denied') {
       rejectChange(context, from, name, verdict.reason)

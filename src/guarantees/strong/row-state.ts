@@ -43,8 +43,8 @@ export interface RowQueue {
 }
 
 /**
- * `rows`: only the used keys count. `whole`: every change of the field conflicts. `plain`: the member takes no patch
- * either.
+ * The data that a write depends on. `rows`: only changes to the keys that it used conflict. `whole`: every change of
+ * the field conflicts. `plain`: like `whole`, and the write sends the full value instead of a patch.
  */
 export type Scope = 'rows' | 'whole' | 'plain'
 

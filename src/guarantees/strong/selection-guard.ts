@@ -60,7 +60,7 @@ const readableKeys = (map: MapVersion, reader: Reader, keys: readonly Scalar[]):
 
 const otherSchema = 'This map has a read rule, so it needs the same schema as the server. Update the application.'
 
-/** No rows have this hash. */
+/** No rows have this hash, so a write that is checked against it always conflicts. */
 const wrongDigest = -1
 
 /** Returns the function that decides about writes, with the read rules and selections of this moment. */

@@ -93,8 +93,8 @@ function sweepLater(context: SelectionContext): void {
 }
 
 /**
- * A log keeps the rows that its patches delete. So a saved value under a read rule is written again when a row has left
- * it.
+ * A map is saved as a snapshot with patches, so removed rows stay on disk. Under a read rule, the saved value is
+ * therefore rewritten when a row leaves it.
  */
 function eraseLeftRows(context: SelectionContext, fields: StrongSettings['fields'], before: WithLastValues): void {
   eachChange(before.lastValues, context.lastValues, name => {
@@ -113,7 +113,7 @@ function eraseLeftRows(context: SelectionContext, fields: StrongSettings['fields
     const short = isOwn ? { ...data, [name]: compacted(rowType, log) } : withoutLogs([field], data, versions)
     dropLastValue(context, name)
     keepLastValue(context, { kind: 'keep', field: name, data: short })
-    // The next value is made from the copy.
+    // Compacts the cached copy too, because the next saved value is built from it.
     if (isOwn) changeCopies(context, whole => (isSameEntry(entryIn(whole, name), now) ? { ...whole, ...short } : whole))
   })
 }
@@ -166,7 +166,7 @@ export function selectionPart(fields: Fields): Part {
     initial: initial as SelectionContext,
     codec: selectionCodec,
     request(context, { request }) {
-      // The handle of a filter has waited already.
+      // A filter's rows are dropped at once, because its handle has already waited after the last unsubscribe.
       if (request.kind === 'unwatch' && request.field !== mapOf(request.field)) dropSelections(context, [request.field])
       sweepLater(context)
     },
@@ -182,7 +182,7 @@ export function selectionPart(fields: Fields): Part {
       if (isRenewed) context.renewing = [...context.renewing, peer]
       for (const [key, { clients }] of context.selected) {
         if (!isRenewed) setSelector(context, key, peer)
-        // The members that are left may be too few for a read.
+        // The remaining members may be too few for a quorum. Clients find that out by reading again.
         if (isVoter(context, peer)) for (const client of clients.keys()) notifyOfAll(context, key, client, true)
       }
     },
@@ -226,7 +226,7 @@ function connected(context: SelectionContext, fields: Fields, peer: string): voi
   if (isVoter(context, peer)) sweepLater(context)
 }
 
-/** This part sends the notices of a register in which a peer may read only some rows. */
+/** If a peer may read only some rows of a register, this part sends its change notifications. */
 function watchRuled(context: SelectionContext, key: string, peer: string, isWatching: boolean): void {
   toLive(context, peer, 'unwatch', key)
   setSelector(context, key, peer, { isWatching })

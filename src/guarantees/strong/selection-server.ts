@@ -229,7 +229,10 @@ function moveTo(context: SelectionContext, fields: Fields, key: string, data: Re
   setRegister(context, key, { data, clients, interests })
 }
 
-/** Follows what this member has accepted, which is enough for a notice. Returns false if nothing is new. */
+/**
+ * Updates the selections to a value that this member has accepted. It need not be agreed on, because a notice only
+ * makes clients read again. Returns false if nothing is new.
+ */
 export function followAcceptors(context: SelectionContext, fields: Fields): boolean {
   for (const [key, { stored }] of context.selected) {
     const value = acceptedValue(context, key)
@@ -241,7 +244,10 @@ export function followAcceptors(context: SelectionContext, fields: Fields): bool
   return false
 }
 
-/** A round has ended. Its answers are made of the agreed state. After a failure, changes could go unnoticed. */
+/**
+ * Updates the selections to the state that a round has agreed on. After a failed round, clients must read again, or
+ * changes could go unnoticed.
+ */
 export function roundEnded(
   context: SelectionContext,
   fields: Fields,
@@ -260,7 +266,9 @@ export function roundEnded(
   moveTo(context, fields, key, agreed.value ?? {})
 }
 
-/** Makes sure that a register exists for the first selection of an agreed version. */
+/**
+ * Records that a client has read a register. For the first such client, tracking starts from the agreed value `data`.
+ */
 export function startSelecting(context: SelectionContext, key: string, peer: string, data: RegisterValue): void {
   const isNew = !context.selected.has(key)
   if (!selectorOf(context, key, peer).hasRead) setSelector(context, key, peer, { hasRead: true })

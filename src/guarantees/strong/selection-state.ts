@@ -55,7 +55,7 @@ export interface Interests {
 
 /** A register with selections. */
 export interface SelectedRegister {
-  /** The version that all its selections are made of. */
+  /** The register value from which all its selections were computed. */
   readonly data: RegisterValue
   /** The value of this member's acceptor when that was last looked at. */
   readonly stored: RegisterValue | undefined
@@ -65,7 +65,7 @@ export interface SelectedRegister {
 }
 
 export interface WithSelections extends WithRowGuard {
-  /** On a member: by key. */
+  /** On a member: the registers in which clients have selections, by key. */
   selected: OrderedMap<SelectedRegister>
   /** On a member: the clients whose permissions are being replaced. */
   renewing: readonly string[]

@@ -17,7 +17,7 @@ import {
 
 type State = CasState<RegisterValue>
 
-/** Entries of a register, where a tail may stand for a log. */
+/** The entries of a register. A map or set is a log (a snapshot with patches), or a tail (only the last patches). */
 export interface Entries {
   readonly [name: string]: RegisterEntry | LogTail
 }
@@ -32,7 +32,10 @@ export interface StateDiff extends CasState<Entries> {
   readonly hasAllRows: boolean
 }
 
-/** Returns the versions of its logs that a store can extend. */
+/**
+ * Returns the ids of recent versions of the logs in a value. A peer then needs to send only the patches after one of
+ * them.
+ */
 export function idsIn(value: RegisterValue = {}): readonly number[] {
   return Object.values(value).flatMap(content => (content instanceof RowLog ? recentIds(content) : []))
 }
@@ -144,7 +147,7 @@ export function isSameState(a: CasState<RegisterValue>, b: CasState<RegisterValu
   )
 }
 
-/** The fields whose data or layout differs between two values of a register. */
+/** Returns the fields whose data or type description differs between two values of a register. */
 export function changedData(before: RegisterValue = {}, after: RegisterValue = {}): readonly string[] {
   const names = new Set([...Object.keys(before), ...Object.keys(after)])
   return fieldsOfEntries([...names].filter(name => !isSameEntry(entryIn(before, name), entryIn(after, name))))

@@ -1,6 +1,8 @@
 /**
- * A node's state for strong fields: its acceptors, its operations, and the queues of its clients (peers without a
- * vote).
+ * A node's state for strong fields: its CASPaxos acceptors, its operations, and the queues in which clients (peers
+ * without a vote) take turns to write.
+ *
+ * An epoch is a version of the member list. During a change, both the old and the new members vote in a joint epoch.
  */
 
 import { once } from '../../core/base/memo'
@@ -97,10 +99,12 @@ export interface RowsState {
 /** The size and number of a register's records on disk. */
 export interface SavedRegister {
   readonly wholeBytes: number
-  /** The number of differences that count, and their bytes. */
+  /** The number of diffs saved since the last full record, and their bytes. */
   readonly count: number
   readonly diffBytes: number
-  /** The largest number of any record, or -1. A crash may have left differences that the whole record replaces. */
+  /**
+   * The highest number of any record, or -1. It can exceed `count`, because a crash may leave obsolete diffs behind.
+   */
   readonly top: number
 }
 
@@ -341,7 +345,7 @@ export interface Reconfiguration {
 export interface Ended {
   readonly run: RunningOperation
   readonly outcome: Outcome<CasAnswer<RegisterValue, unknown>>
-  /** The member that has taken the lead, if a round ends for that. */
+  /** Set if the round ended because another member took the lead: the name of that member. */
   readonly leader?: string
 }
 

@@ -168,7 +168,7 @@ export function startAttempt(
       proposer = `${writer}/${number}`
       const all = backends.size
       const operation = casPrepared(operationId(writer, number), propose, {
-        // At least `write` servers promise, so that one of them still knows if fewer are emptied.
+        // At least `write` servers must promise, so that the promise survives if fewer than that lose their data.
         system: counts([...backends.keys()], needsAll ? { read: all, write: all } : { read: needed, write }),
         proposer,
         hint: { counter },

@@ -21,7 +21,7 @@ import { decodeValue, encodeValue } from './record'
 
 /** The steps of a repair. Each has its own deadline. */
 export interface RepairSteps {
-  /** Resolves to true if the key is healed on the server. */
+  /** Restores (heals) a key on a server that lost its data. Resolves to true if that succeeded. */
   readonly heal: (key: string, server: string) => Promise<RunOutcome<boolean>>
   /** Runs a request to one server. */
   readonly ask: <Value>(server: string, request: () => Promise<Value>) => Promise<RunOutcome<Value>>
@@ -38,7 +38,8 @@ async function repair(
   keys: Iterable<string> | AsyncIterable<string>,
   { heal, ask }: RepairSteps,
 ): Promise<RunOutcome<readonly string[]>> {
-  // 1. Read the markers first, so that step 3 notices a server that is emptied again meanwhile.
+  // 1. Read each server's marker, the record that shows whether it lost its data. Step 3 then notices a server that is
+  //    emptied again meanwhile.
   const emptied = new Map<string, string>()
   for (const server of servers) {
     const marker = await ask(server, () => markers.check(server))

@@ -66,12 +66,14 @@ async function releaseTurn(backend: KvBackend, key: string, writer: string): Pro
     const seen = await backend.get(key)
     if (parseTicket(seen)?.writer === writer) await backend.compareAndSet(key, seen, released)
   } catch {
-    // The ticket expires.
+    // A ticket that is not released expires by itself.
   }
 }
 
 export interface QueuedCall extends BatchCall {
-  /** The emptied server on which this call heals the key. Its result is true if that succeeded. */
+  /**
+   * The server that lost its data, if this call restores (heals) the key there. Its result is true if that succeeded.
+   */
   readonly heals: string | undefined
   /** When the call joined the queue. */
   sinceMs: number
@@ -125,7 +127,7 @@ export function keyQueue(
   let counter = 0
   let newest = noBallot
   let roundTripMs = 1
-  /** The setbacks of each kind since the last success. */
+  /** The failed attempts since the last success, counted by cause. */
   let setbacks = noSetbacks()
   /** The latest attempt to write this client's ticket, by server. */
   const claims = new Map<string, Promise<boolean>>()
@@ -288,7 +290,7 @@ export function keyQueue(
 /**
  * Returns the register that `needed` servers have accepted with one ballot. They are a write quorum, so it was chosen.
  * They are also a read quorum, so one of them would show any later register that was chosen before the read began.
- * Servers that do not count are left out, unless all servers agree.
+ * Servers that may have lost a vote are ignored, unless all servers agree.
  */
 function agreedOn(
   answers: ReadonlyMap<string, Seen>,

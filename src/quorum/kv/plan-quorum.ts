@@ -161,7 +161,7 @@ function planOf(
   for (let trial = 0; trial < trials; trial++) {
     freeMs.fill(0)
     readMs[trial] = phase('record', trial, 0, needed)
-    // A write reads the ticket beside the record.
+    // A write reads two keys in parallel: the record, and the ticket with which competing clients take turns.
     servers.forEach(({ ticket }, at) => {
       freeMs[at] = Math.max(freeMs[at] as number, ticket[trial] as number)
     })

@@ -17,16 +17,16 @@ export type KvRecord = AcceptorState<Register>
 const confirmed = 'meldkit-kv-1 '
 const provisional = 'meldkit-kv-1?'
 
-/** Returns true for a record that counts without the server's marker. See `server.ts`. */
+/** Returns true for a record that can be trusted without checking whether its server has lost data. See `server.ts`. */
 export const isConfirmed = (text: string | undefined): boolean => text?.startsWith(confirmed) === true
 
-/** The backend key of a server's marker. See `markers.ts`. */
+/** The backend key of a server's marker, which shows whether the server has lost its data. See `markers.ts`. */
 export const markerKey = '~server'
 
 /** Returns the backend key of a user's key. Keys with one leading `~` are left for `turnKey` and `markerKey`. */
 export const recordKey = (key: string): string => (key.startsWith('~') ? `~${key}` : key)
 
-/** Returns the backend key that holds the ticket of a user's key. See `key-queue.ts`. */
+/** Returns the backend key of the ticket with which clients take turns on a user's key. See `key-queue.ts`. */
 export const turnKey = (key: string): string => `~turn:${key}`
 
 /** Returns the JSON of a value. Throws if it is not JSON or bytes. */

@@ -1,12 +1,13 @@
 /**
- * One key on one server as a CASPaxos acceptor, and whether its answers count.
+ * One key on one server as a CASPaxos acceptor, and whether its answers count towards a quorum.
  *
  * The servers run no protocol code. The client computes the acceptor's answer from a server's record, and the answer
  * counts once compare-and-set has stored the acceptor's next state. Ballots only grow, so a record never repeats.
  *
- * A record starts as provisional, because the request that creates it may arrive after the server was emptied. A
- * missing or provisional record counts only if the server's marker, read afterwards, vouches for it. A confirmed record
- * counts by itself. Only the client that wrote a provisional text confirms it, so that text cannot be written again.
+ * Each server has a marker, which shows whether it has lost its data (`markers.ts`). A record starts as provisional,
+ * because the request that creates it may arrive after such a loss. A missing or provisional record counts only if the
+ * marker, read afterwards, vouches for it. A confirmed record counts by itself. Only the client that wrote a
+ * provisional text confirms it, so that text cannot be written again.
  */
 import { type AcceptorAnswer, type AcceptorAsk, acceptor, type Ballot, isBelow, noBallot } from '../protocols/acceptor'
 import type { KvBackend } from './backend'

@@ -1,5 +1,6 @@
 /**
- * One replica of a multi-writer register. It reports its value, stores newer ones, and tracks its epoch.
+ * One replica of a multi-writer register. It reports its value, stores values with a newer tag (version), and tracks
+ * its epoch (the version of the member list).
  *
  * It also remembers the ids of some overwritten writes, which proves that an `unknown` write took effect. A missing id
  * proves nothing.

@@ -32,7 +32,7 @@ import { isLargerTag, isSameTag, type Tag, type Versioned } from './versioning'
 /** Options of `abdRead` and `abdWrite`. */
 export interface AbdOptions {
   readonly id: OperationId
-  /** The replicas and their quorums. A joint epoch requires a quorum of both systems. */
+  /** The replicas and their quorums. While the members change, both an old and a new quorum are required. */
   readonly configuration: Configuration
   /** The time limit of the operation, in milliseconds. Default: 2,000. */
   readonly deadlineMs?: number

@@ -1,9 +1,9 @@
 /**
- * The replica of many CASPaxos registers, by key. An erased register leaves a floor that all registers share.
+ * The replica of many CASPaxos registers, by key. All erased registers share one summary, the floor.
  *
- * An erased register behaves like its tombstone: it rejects the same ballots, continues its version and position, and
- * knows its writers' last operations. The floor needs one ballot, three numbers and a bounded number of rows.
- * `cas-removal.ts` decides when to erase.
+ * An erased register behaves like its tombstone: it rejects the same ballots, continues its version and operation
+ * count, and knows each writer's last operation (its row). The floor needs one ballot, three numbers and a bounded
+ * number of rows. `cas-removal.ts` decides when to erase.
  */
 import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import {

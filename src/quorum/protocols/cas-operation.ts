@@ -45,8 +45,8 @@ export interface CasOptions<Value> {
   /**
    * For a resumed operation, a `place` that the register had reached before the first attempt. Default: 0.
    *
-   * It lets the operation proceed although older rows were dropped. Never pass a `place` that you read after the first
-   * attempt, or the change can be applied twice.
+   * It lets the operation proceed although the register has forgotten older operations. Never pass a `place` that you
+   * read after the first attempt, or the change can be applied twice.
    */
   readonly since?: number
   /**

@@ -74,7 +74,7 @@ function prepare<V, R>(run: CasRun<V, R>, state: State<V>, note?: string): Next<
 }
 
 function count<V>(_: unknown, state: State<V>, round: Round, answer: AcceptorAnswer<CasState<V>>): State<V> {
-  // An erased register has no accepted ballot, but still has a state with its counters and rows.
+  // An erased register has no accepted ballot, but still has a state with its counters and recorded operations.
   const isNewer = answer.kind === 'promised' && (state.value === undefined || isBelow(state.accepted, answer.accepted))
   return isNewer
     ? casStateWith(state, { round, accepted: answer.accepted, value: answer.value })
@@ -132,7 +132,8 @@ function proposing<V, R>(
 function agreed<V, R>(run: CasRun<V, R>, state: State<V>): Next<V, R> {
   const { ballot, counter, result, version, isHinted } = state
   const value = state.value as CasState<V>
-  // A ballot between the two would need promises from a read quorum, which overlaps the acceptors that promised `next`.
+  // No ballot between this one and `next` can succeed. It would need promises from a read quorum, which overlaps the
+  // acceptors that promised `next`.
   const promised = { ballot: nextOf(ballot), state: value }
   const hint = run.isPromising ? { counter, promised } : { counter }
   const answer = { result: result as R, version, place: value.places, hint }

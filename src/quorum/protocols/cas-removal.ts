@@ -2,7 +2,8 @@
  * Removes the tombstones of deleted CASPaxos registers.
  *
  * First every member accepts a read, so that no lagging member can restore an older value. Then each member erases the
- * register, unless it has accepted something since. The floor in `acceptors.ts` makes the second step invisible.
+ * register, unless it has accepted something since. Proposers notice no difference, because `acceptors.ts` keeps a
+ * summary of all erased registers.
  */
 
 import type { OperationId } from '../../core/base/outcome'

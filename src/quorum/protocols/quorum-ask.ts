@@ -1,8 +1,9 @@
 /**
  * The requests and answers of plain quorum operations.
  *
- * Each request names its epoch and its target member. So a stand-in, a replica of another epoch or a successor at the
- * same address is never mistaken for that member.
+ * Each request names its epoch (the version of the member list) and its target member. So a stand-in, a replica of
+ * another epoch or a successor at the same address is never mistaken for that member. A stand-in keeps writes, called
+ * hints, for an unreachable member (hinted handoff).
  */
 
 /** A request of `quorumRead` or `quorumWrite`. It is safe to send twice. */

@@ -117,7 +117,10 @@ function settle<V>(work: Work<V>, parts: QuorumParts<V>): void {
   }
 }
 
-/** Returns the slots that count. With `notFound: 'waits'`, empty answers count only once no more can arrive. */
+/**
+ * Returns the members' responses that count towards the quorum. With `notFound: 'waits'`, empty answers count only once
+ * no more can arrive.
+ */
 function countedSlots<V>({ phase, slots, plan }: Work<V>): readonly Slot<V>[] {
   const isWaiting =
     phase === 'query' && plan.notFound === 'waits' && slots.some(({ state }) => state === 'open' || state === 'idle')

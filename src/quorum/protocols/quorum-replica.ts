@@ -1,5 +1,6 @@
 /**
- * A replica for plain quorum reads and writes. It keeps its own copies, and hints for other members.
+ * A replica for plain quorum reads and writes. It keeps its own copies, and hints (writes to hand off to unreachable
+ * members).
  *
  * The caller must persist the state before it sends the answer, so all acknowledgements are `durable`.
  */
@@ -19,7 +20,9 @@ export interface QuorumReplicaState<V> {
 export interface QuorumReplicaOptions<V> {
   /** The replica's unique id. A replica that loses its data needs a new one. */
   readonly id: string
-  /** The epoch of its configuration. When that changes, create the replica again and keep the state. */
+  /**
+   * The epoch (version number) of its configuration. When that changes, create the replica again and keep the state.
+   */
   readonly epoch: number
   readonly join: Versioning<V>
 }

@@ -1,6 +1,6 @@
 /**
- * Sends the requests of a plain quorum operation, and counts their answers by member. A stand-in is a non-member that
- * replaces an unavailable member.
+ * Sends the requests of a plain quorum operation, and tracks their answers in one slot per member. A stand-in is a
+ * non-member that replaces an unavailable member.
  */
 
 import type { Quorums } from '../systems/quorums'
@@ -117,7 +117,7 @@ export function countResponse<V>(
 
   const { answer } = event
   const { epoch } = plan.configuration
-  // A replica in an earlier epoch may catch up, and then apply a duplicate that is still in flight.
+  // A replica with an older member list may catch up, and then apply a duplicate that is still in flight.
   if (answer.kind === 'refused') return countNo(work, i, answer.epoch < epoch ? 'lost' : 'no')
   if (answer.epoch !== epoch) {
     // The replica may have stored the write, although its answer does not count.

@@ -71,7 +71,7 @@ function stepOperation<Stored, Ask, Answer, Value>(
 /** A replica's state, and the answers that wait for the disk. */
 export interface ServedReplica<Stored, Ask, Answer> {
   readonly stored: Stored
-  /** The token of the last write. */
+  /** The token (sequence number) of the last disk write. */
   readonly token: number
   /** The waiting answers, ascending by token. */
   readonly answers: readonly HeldAnswer<Ask, Answer>[]

@@ -15,7 +15,8 @@ export interface ReadWrite {
 /** Options for quorums larger than a majority. */
 export interface MajorityOptions {
   /**
-   * The number of members to add to the majority. Without joint epochs, add one for each changed member. Default: 0.
+   * The number of members to add to the majority. If you change members without `jointConfiguration`, add one for each
+   * changed member. Default: 0.
    */
   readonly plus?: number
   /** The minimum size of a quorum. Default: 0. */
