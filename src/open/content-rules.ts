@@ -81,7 +81,8 @@ function answerOfRows(
   const old = behindView(before)
   for (const [key, cell] of changedCells(before, after, guarantee === 'strong' || guarantee === 'quorum')) {
     const was = before.get(key)
-    // A strong change replaces the whole cell, so it cannot show deleted content again.
+    // The cell (a row's CRDT state) may hold deleted content that a change could restore, so the read rule checks that
+    // too. A strong change replaces the whole cell, and cannot restore anything.
     const row = guarantee === 'strong' ? was : old && contentOf(old.show, key, cell)
     if (row === undefined && change.isPartial) continue
     // This comes first, because the reason of a write rule could quote the row.

@@ -1,12 +1,16 @@
 /**
- * Exports all eventual and causal data as bytes, and imports them.
+ * Exports all eventual and causal data as bytes, and imports them. Strong data is excluded, because only a majority
+ * knows its current value.
  *
- * Format: `MX`, the version, and the length of the first part (4 bytes). The canonical bytes of the eventual and the
- * causal data follow, each in a frame with a checksum. A store that cannot read some fields writes version 2. That
- * version also has the length of the second part, and the list of those fields after it. A part may be in the named
- * form (`types/named-fields.ts`). Version 3 is written after a rejection, or while changes wait for a server. It wraps
- * an export of confirmed state: `MX`, 3, the length of that export, the export, and a frame with the void dots and the
- * pending entries of each class. Strong data is excluded, because only a majority knows its current value.
+ * Version 1 is `MX`, the version, and the length of the first part (4 bytes). The canonical bytes of the eventual and
+ * the causal data follow, each in a frame with a checksum. A part may include field names (`types/named-fields.ts`).
+ *
+ * A store that cannot read some fields writes version 2. It also has the length of the second part, and the list of
+ * those fields after it.
+ *
+ * Version 3 is written after a rejection, or while changes wait for a server. It wraps an export of the confirmed
+ * state: `MX`, 3, the length of that export, the export, and one more frame. That frame has the ids of rejected changes
+ * and the pending changes, for eventual and for causal data.
  */
 
 import { joinContexts, subtractContexts } from '../clocks/causal-context'
@@ -67,13 +71,16 @@ export function exported(context: StoreContext, options?: ExportOptions): Uint8A
   return joined(3, [data, outbox])
 }
 
-/** Returns the hidden fields of a store, and the markers of its single rows. */
+/** Returns the fields that are hidden from a store, and a marker for each map of which it has only some rows. */
 const lacksIn = (context: StoreContext): readonly string[] =>
   context.state().partial.lacks.filter(name => classes.every(of => name !== historyOf(of)))
 
 const outboxMark = 0x6d786f31
 
-/** Returns true if another version could not find a type from its identity alone (`types/versions/translator.ts`). */
+/**
+ * Returns true if an export must describe a type, because a store with another schema could not infer it
+ * (`types/versions/translator.ts`).
+ */
 function needsNames({ tag, children }: AnyCrdt, depth = 0): boolean {
   return (
     depth > 4 ||
@@ -120,7 +127,8 @@ function split(bytes: Uint8Array, versionMax: number): readonly [Uint8Array, Uin
 
 /**
  * Merges an export (`join`), or rewrites the data that only it has as new changes (`offer`). Throws before changing
- * anything: `DecodeError` for invalid bytes, and other errors for a forked history or read-only fields.
+ * anything: `DecodeError` for invalid bytes, and other errors for read-only fields or a fork (two different changes
+ * with one id).
  */
 export function imported(context: StoreContext, bytes: Uint8Array, how: 'join' | 'offer'): void {
   context.assertOpen()

@@ -21,7 +21,7 @@ export const features = {
   offer: /* @__PURE__ */ lazy('offer', () => import('../node/replicated/offer')),
   members: /* @__PURE__ */ lazy('members', () => import('../guarantees/membership/handle')),
   calls: callsCode,
-  // Loaded by the step of a node
+  // Loaded when the node first handles an event that needs them
   translator: /* @__PURE__ */ lazy('other schema versions', () => import('./type-code')),
   ranges: /* @__PURE__ */ lazy('comparing large replicas', () => import('../node/sync/ranges/ranges')),
   fragments: /* @__PURE__ */ lazy('large transfers', () => import('../node/sync/fragments/fragments')),

@@ -1,6 +1,4 @@
-/**
- * Assembles the node of a store from the parts that its schema needs.
- */
+/** Assembles the node of a store, its pure state machine, from the parts that its plan (the analyzed schema) needs. */
 
 import type { Self } from '../core/base/protocol'
 import { membershipPart } from '../guarantees/membership/part'
@@ -93,7 +91,8 @@ function filtered(machine: NodeMachine, changeFilter: ChangeFilter): NodeMachine
     initial: machine.initial,
     partsIn: machine.partsIn,
     step(state, event) {
-      // A filter may change another store.
+      // A change filter may change another store, which nests that store's step in this one. So the outer filter is
+      // restored afterwards.
       const outer = stepping
       stepping = changeFilter
       try {

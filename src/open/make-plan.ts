@@ -29,7 +29,7 @@ export function planOf(schema: Schema): Plan {
     return `Schema: expected fields by name, such as { notes: eventual(text()) }, got ${show(schema)}.`
   })
   for (const name of Object.keys(schema)) checkField(name, schema[name])
-  // Migrations are under symbols.
+  // Includes symbol keys, under which a schema keeps its migrations.
   const keys = Reflect.ownKeys(schema) as string[]
   // A copy, since the application may change its objects.
   const content: unknown[] = []

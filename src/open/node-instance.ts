@@ -124,7 +124,10 @@ export function startInstance(
   return { name, shell, peers, disk }
 }
 
-/** A broadcast reaches all its connections before the next one starts, so all stores share this. */
+/**
+ * Caches the last encoded message. A broadcast reaches all its connections before the next one starts, so all stores
+ * share the cache.
+ */
 const last = /* @__PURE__ */ lastShort()
 
 function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, codecs: Codecs, own: OwnRoom): LinkSetup {
@@ -144,15 +147,15 @@ function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, co
       after: (ms, run) => clock.after(ms, run, false),
       every: (ms, run) => repeating(clock, ms, run),
       nowMs: clock.monotonicMs,
-      // More is read once the node has processed what was read.
+      // Connections read more input only after the node has processed the earlier input.
       soon: run => shell.inbound.idle(() => afterTurn(run)),
     },
   }
 }
 
 /**
- * Calls the `credentials` option. If it fails, no hello is sent to a server, which might admit the client as a guest
- * and reject all its pending changes.
+ * Calls the `credentials` option. If it fails, no handshake is sent to a server, which might admit the client as a
+ * guest and reject all its pending changes.
  */
 async function credentialsFor(
   { label, isIncoming }: Connection,

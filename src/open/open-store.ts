@@ -59,7 +59,7 @@ export class OpenStore implements StoreContext, ReportSource {
   /** The imports that wait for lazy code. Created on first use. */
   imports: Suspended | undefined
   readonly #caughtUp: FirstSyncWatch
-  /** Most stores are never asked for their status. */
+  /** Created on first use, because most stores are never asked for their status. */
   #report: Report | undefined
   #closing: Promise<void> | undefined
 

@@ -381,7 +381,7 @@ function checkedUser(user: unknown): unknown {
     () => 'Permissions: user',
     () => checkValue(user),
   )
-  // The welcome carries the user before the release of the client is known.
+  // The user is sent in the handshake, before the client's release is known, and earlier releases cannot decode dates.
   invariant(!holdsDate(checked), 'value', () => 'Permissions: user cannot hold a Date. Use date.toISOString().')
   checkPermissions(
     utf8Length(JSON.stringify(checked)) <= userBytesMax,

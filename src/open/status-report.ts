@@ -287,7 +287,7 @@ function peersOf(
     .map((name): [string, PeerStatus] => {
       const { behind, ahead, heardMs, needsUpgrade = false } = known.get(name) ?? {}
       const end = ended(name)
-      // Neighbors that both reach the server exchange only their pending changes.
+      // Two connected clients that both reach the server, such as tabs, exchange only their pending changes.
       const isNeighbor = state.outbox.contacts.get(name)?.hello?.role === 'follower' && state.outbox.role === 'follower'
       const link = peers.links.to(name)
       // An idle peer sends only heartbeats, which reach the link but not the node.

@@ -58,7 +58,7 @@ export class Supervisor implements OwnRoom {
   #cancelConnect = nothing
   #isEnding = false
   #isOver = false
-  /** True if the storage has data of release 0.1. That belongs to a room without a generation. */
+  /** True if the storage has data of release 0.1. Such data can belong only to a room that was never deleted. */
   #isEarly = false
   /** The reason why the storage could not be used after it became free, or could not be reopened. */
   #refused: string | undefined
@@ -140,7 +140,9 @@ export class Supervisor implements OwnRoom {
     this.#retryMs = Math.min(this.#retryMs * 2, retryMsMax)
   }
 
-  /** A server ignores the room of its clients. An edge server adopts it, because it forwards their data. */
+  /**
+   * Adopts a peer's room. A server ignores the room of its clients, unless it forwards their data to a central server.
+   */
   adopt(room: string, isFromClient: boolean): void {
     if (isFromClient && !this.#dials()) return
     this.room = this.#isEarly ? roomNameIn(room) : room
@@ -247,7 +249,8 @@ export class Supervisor implements OwnRoom {
     this.#isEarly ||= Boolean(session && this.#dials() && isEarly(session))
     const room = this.room ?? (this.#isEarly ? earlyRoom : undefined)
     if (room !== undefined && stored === undefined) {
-      // A new room's first changes must not queue behind this write, which `save` delays.
+      // Bypasses the write queue, so that a new room's first changes do not wait for this write, which the room's
+      // `save` option delays.
       if (instance === undefined) session?.write([roomRecord(room)]).catch(nothing)
       else next.disk.keep(roomRecord(room))
     }
@@ -286,7 +289,7 @@ export class Supervisor implements OwnRoom {
     }
     const { shell, disk } = this.instance
     if (shell.state.handover?.found === undefined) return
-    // The node can continue as its previous writer only once this write is saved.
+    // The node can reuse the writer id of its previous run only once its first write is saved.
     await new Promise<void>(soon)
     await this.#atMost(disk.writing)
   }

@@ -30,7 +30,7 @@ import { features } from './features'
 import type { OpenStore } from './open-store'
 import type { ExportOptions, StoreVerbs } from './store'
 
-/** Stores with the same plan share a factory, and so their getters. */
+/** Stores with the same schema share a factory, and so their getters. */
 const factoryOf = /* @__PURE__ */ memoByIdentity((plan: Plan) =>
   madeWhenRead<OpenStore, StoreVerbs<Schema>>(shownBy, { ...verbs, ...handlesOf(plan) }),
 )
@@ -196,9 +196,10 @@ async function synced(context: OpenStore, options: ReachedOptions = {}): Promise
 const answerMs = 2000
 
 /**
- * Returns a check that is true once the server has decided about the changes that are here now.
+ * Returns a check that is true once the server has accepted or rejected the changes that are here now.
  *
- * A store without an outbox waits for the peer of its first sync instead, but only briefly and while that is connected.
+ * A store that keeps no pending changes for a server waits for the peer of its first sync instead, but only briefly and
+ * while that is connected.
  */
 function ownChanges(context: OpenStore): () => boolean {
   const before = classes.map(of => shownOf(context.state(), of).seen)
@@ -230,7 +231,7 @@ function membersOf(context: StoreContext): StoreMembers {
     remove: readonly string[],
     options: AskOptions = {},
   ): Promise<Outcome<StoreMembersValue>> => {
-    // The members are a register of strong data.
+    // The member list is stored like a strong field, so it needs that code too.
     const missing = notLoaded([strongCode, features.members])
     const left = missing.length === 0 ? ok(options) : await loadWithin(context, missing, options)
     return left.kind === 'ok' ? features.members.get().changeMembers(context, add, remove, left.value) : left

@@ -8,13 +8,14 @@ import { layoutOf } from '../types/shape'
 import type { Translator } from '../types/versions/version-reader'
 import { features } from './features'
 
-/** Shared by all stores with the same plan. */
+/** Shared by all stores with the same schema. */
 interface Versions {
   readonly description: Description
   /** @throws NotLoadedError */
   readonly translator: () => Translator
   /**
-   * Returns the translator if it was ever needed. Until then, no store with this plan holds fields of other versions.
+   * Returns the code that reads other versions, if it was ever needed. Until then, no store with this schema holds
+   * fields of other versions.
    */
   readonly usedTranslator: () => Translator | undefined
 }

@@ -13,13 +13,13 @@ export interface Migration {
   /** All fields under their first names, including the removed ones. */
   readonly stored: Schema
   readonly names: ReadonlyMap<string, { readonly label: string; readonly isRemoved: boolean }>
-  /** Returns a stored class as the application sees it. */
+  /** Converts the stored type of all eventual, or all causal, fields to the migrated type that the application sees. */
   readonly show: (of: 'eventual' | 'causal', record: AnyCrdt) => AnyCrdt
   /** The number of `evolve` calls that led to the schema. */
   readonly version: number
   /** The stored types of the fields of all earlier versions. */
   readonly earlier: readonly AnyCrdt[]
-  /** True if the eventual class holds causal fields. */
+  /** True if a migration has made some eventual fields causal. They are still stored with the eventual data. */
   readonly isOrdered: boolean
 }
 

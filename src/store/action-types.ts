@@ -15,7 +15,10 @@ export interface Actions<ByName = { readonly [name: string]: Action }> {
   readonly byName: ByName
   /** @internal */
   readonly code: { readonly isLoaded: () => boolean; readonly load: () => Promise<void> }
-  /** Returns the `OwnPart` of one node instance. Naming that type would publish the types of a node. @internal */
+  /**
+   * Returns the module that runs the actions in a store. It is typed `unknown` to keep internal types out of the public
+   * API. @internal
+   */
   readonly serve: (instance: object) => unknown
 }
 

@@ -26,7 +26,7 @@ type Needed = ((members: readonly string[]) => number) | undefined
 
 /** How long an operation without a deadline waits for a connection, if its transports report no progress. */
 const absentMs = 2400
-/** The same for the list of members, and for a new member. */
+/** How long an operation without a deadline waits for the list of members, or for a new member to connect. */
 const membersMs = 5000
 /** How long it waits while one attempt to connect follows another. */
 const connectingMs = 30_000
@@ -164,7 +164,7 @@ function questions(store: StoreContext): Questions {
     const notBegun = (reason: string) => notStarted(isRead ? undefined : options.operation, reason)
     if (options.signal?.aborted === true) return notBegun('The signal was aborted before the operation started.')
     if (instead !== undefined) return instead()
-    // The member decides if only some fields of a group are read-only.
+    // Fails early only if all fields of the group are read-only. Otherwise the member that receives the change decides.
     const denied = plan.agreed.flatMap(({ key, label }) =>
       isRead || key !== request.key ? [] : rights.problemOf(label),
     )
@@ -218,7 +218,8 @@ function questions(store: StoreContext): Questions {
     try {
       return cancel()
     } catch {
-      // A recipe has aborted the signal in the middle of a step.
+      // The signal was aborted inside a change callback, while the node is busy. So the operation is cancelled
+      // afterwards.
       soon(cancel)
       return undefined
     }

@@ -60,7 +60,7 @@ export class FewMap<Key, Value> {
   }
 }
 
-/** The same for a `Set`. */
+/** A `Set` that allocates a hash table only for its second item. */
 export class FewSet<Item> extends FewMap<Item, true> {
   add(item: Item): void {
     this.set(item, true)

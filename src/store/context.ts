@@ -27,7 +27,10 @@ import type { RelayStatus } from './status'
 import type { Wait, Waiters } from './waiters'
 import type { Watchers } from './watchers'
 
-/** One instance of a store's node. A store starts another when it takes over a storage. */
+/**
+ * One instance of a store's node, the state machine that holds its data. A node has a part for each feature, and
+ * handles one event per step. A store starts another instance when it takes over a storage.
+ */
 export interface NodeInstance {
   readonly name: string
   readonly shell: Shell

@@ -59,7 +59,7 @@ export interface RoomsStatus {
   readonly clients: number
   /** The accepted writes that are not saved yet. */
   readonly unsavedWrites: number
-  /** The rooms whose feeds lack changes. */
+  /** The number of rooms whose change feeds have not delivered all changes yet. */
   readonly feedsBehind: number
   /** The estimated memory of the rooms, in bytes. */
   readonly memoryBytes: number

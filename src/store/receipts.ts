@@ -48,8 +48,8 @@ export function receiptOfOperation(context: StoreContext, text: OperationId): Re
 }
 
 /**
- * A sole server reports its saved changes on each connection. Other members, and a server behind an edge server, must
- * be asked.
+ * A sole server reports its saved changes on each connection. Other members must be asked, and so must a central server
+ * that is reached through another server.
  */
 function askWhoSaved(context: StoreContext, operation: OperationId): void {
   const { id, counter } = dotOf(operation)
@@ -57,7 +57,7 @@ function askWhoSaved(context: StoreContext, operation: OperationId): void {
   const { outbox, members } = context.state()
   const isAlone = votersOf(members).length === 1 && outbox.upstream === votersOf(members)[0]
   const request = { kind: 'await', of: classOfOperation(operation), dots }
-  // Later, because a recipe may look up a receipt.
+  // Deferred, because a change callback may look up a receipt, and the node accepts no request while one runs.
   if (outbox.role === 'follower' && !isAlone) soon(() => context.currentNode().shell.ask(operation, request, false))
 }
 

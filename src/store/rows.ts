@@ -168,7 +168,10 @@ function onDemandFields(plan: Plan, onDemand: unknown = []): readonly Field[] {
   })
 }
 
-/** The node stores a migrated eventual or causal field under its first type. */
+/**
+ * Returns a field's type as the application sees it. A migrated eventual or causal field is still stored with its
+ * original type.
+ */
 function shownTypeOf({ shown, local }: Plan, field: Field): Field['type'] {
   const of = local.find(each => each === field)?.of
   const record = of && (shown[of].lens?.shape ?? shown[of])

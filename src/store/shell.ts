@@ -23,7 +23,8 @@ import { afterTurn, type Clock, logWarning, soon } from './platform'
 import { Timers } from './timers'
 
 /**
- * The time after which the queue yields to the event loop. If the last event takes as long again, that is half a frame.
+ * The time after which the queue yields to the event loop. Even if the last event doubles it, a slice takes only half a
+ * frame at 60 Hz.
  */
 const sliceMs = 4
 
@@ -88,7 +89,7 @@ export class InboundQueue<Event> {
       try {
         this.#take(event)
       } finally {
-        // An event is never repeated because one of its effects has thrown.
+        // The event is removed even if one of its effects has thrown, so that it never runs twice.
         if (!this.#isPaused) events.shift()
       }
       if (clock.monotonicMs() >= endMs) break
@@ -218,7 +219,7 @@ export class Shell {
     return this.parts().flatMap(part => part.resume?.(this.state) ?? [])
   }
 
-  /** Reports that all writes up to this token are durable. */
+  /** Reports that all writes up to the sequence number `token` are durable. */
   saved(token: number): void {
     this.#dispatch({ kind: 'persisted', token })
   }

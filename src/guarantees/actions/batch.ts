@@ -113,7 +113,7 @@ export function pauseOf(context: Pick<NodeState, 'self' | 'members' | 'voting' |
     : undefined
 }
 
-/** All strong registers must be claimed first, unless actions are paused. */
+/** Runs one batch. The caller must first lock all strong registers with `claimRegisters`, unless actions are paused. */
 export function runBatch(context: ActionsContext, settings: ActionsSettings): void {
   const { token } = context
   const state: Mutable<ActionsState> = { ...context.actions }

@@ -70,14 +70,14 @@ export function absentPart(): Part<{ hadActions: boolean }, ActionsMessage> {
   }
 }
 
-/** `to` adds the part to a node that has not made a call yet. */
+/** A request from the store. Setting `to` makes a node that has not made a call yet add this module first. */
 export type CallsRequest = { readonly to?: 'calls' } & (
   | { readonly kind: 'call'; readonly call: Call }
   /** The calls of the node that this one replaces. */
   | { readonly kind: 'adopt'; readonly calls: readonly Call[] }
   /** Ends a call that is not queued. It fails with the reason if no server can have it. */
   | { readonly kind: 'withdraw'; readonly operation: OperationId; readonly reason: string }
-  /** Acknowledges the result of a follow-up. */
+  /** Acknowledges the result of a follow-up (an action that another action scheduled with `later`). */
   | { readonly kind: 'acknowledge'; readonly operation: OperationId }
   | { readonly kind: 'flush' }
 )
@@ -200,7 +200,10 @@ const earlyMax = 2048
 const hasEdits = (context: StepContext, { dots }: CallsMessage): boolean =>
   dots === undefined || classes.every(of => contextLeq(dots[of], shownOf(context, of).seen))
 
-/** The tab with the storage keeps a queued call. Any tab answers a question about a call that it has. */
+/**
+ * Handles a call from another tab. The tab that holds the storage saves it if it is queued. Any tab that already has
+ * the call answers a request for its result.
+ */
 function receiveHanded(context: CallsContext, options: NodeOptions, tab: string, ask: CallRequest): void {
   const known = entryOf(context.calls, ask.operation)
   const call = { ask, timeMs: context.moment.wallMs, isShared: true, isSent: true, result: undefined }

@@ -65,7 +65,7 @@ export interface Entry extends Call {
   readonly position: number
   /** The changes that were made before it. */
   readonly after: Dots | undefined
-  /** The token of the last write of its record. Undefined if it has none. */
+  /** The sequence number of the last disk write of its record. Undefined if it has no record. */
   readonly token: number | undefined
   readonly weight: number
 }
@@ -87,7 +87,7 @@ export interface Calls {
   readonly end: number
   /** The server that the entries before `unsent` were sent to. */
   readonly server: string | undefined
-  /** The total weight of the sent calls without a result, for flow control. */
+  /** The total weight (size plus a fixed overhead) of the sent calls without a result, for flow control. */
   readonly sentWeight: number
   /** The number of resends since the oldest call got its result. Undefined while the resend timer is not set. */
   readonly resends: number | undefined
@@ -153,7 +153,10 @@ export function* entriesFrom({ entries, end }: Calls, from: number): Generator<E
   }
 }
 
-/** Returns true if a call must be saved. A follow-up is already saved in the room that scheduled it. */
+/**
+ * Returns true if a call must be saved. A follow-up (an action scheduled with `later`) is already saved in the room
+ * that scheduled it.
+ */
 export const isDurable = ({ ask }: Call): boolean => ask.isQueued && !isFollowUp(ask.operation)
 
 export function setEntry({ calls }: CallsContext, entry: Entry): void {
@@ -165,7 +168,7 @@ export function storeEntry(context: CallsContext, entry: Entry): void {
   setEntry(context, { ...entry, token: persist(context, prefix + entry.ask.operation, encodeRecord(format, entry)) })
 }
 
-/** Appends a call, behind the changes that the store has now. */
+/** Appends a call. It is sent only after the changes that the store has now. */
 export function addEntry(context: CallsContext, call: Call, position = context.calls.end, token?: number): void {
   const { ask, result } = call
   const after =
@@ -188,7 +191,10 @@ export function removeEntry(context: CallsContext, entry: Entry): void {
   calls.positions = champDelete(calls.positions, entry.ask.operation as string)
 }
 
-/** Call it only for a new call of the application, whose earlier promises have then seen their results. */
+/**
+ * Drops the oldest results beyond `finishedMax`. Call it only when the application makes a new call. By then, the
+ * promises of earlier calls have read their results.
+ */
 export function dropOldResults(context: CallsContext): void {
   const { calls } = context
   for (; calls.unfinished - calls.oldest > finishedMax; calls.oldest++) {

@@ -21,7 +21,10 @@ import { type Calls, type Entry, entriesFrom, entryOf, routeOf, type WithCalls }
 import { absentPart, type CallsRequest, callsPart } from './calls-part'
 import { bytesIn, type CallRequest, callerMs, callerOf, isCallId, outcomeOf, valueBytesMax } from './messages'
 
-/** Returns the part `calls`, or the part `actions` of a store without them. */
+/**
+ * Returns the node module with this name: `calls` sends calls, and `actions` refuses them in a store that has no
+ * actions.
+ */
 export const partOf = (name: string, options: NodeOptions): Part =>
   (name === 'calls' ? callsPart(options) : absentPart()) as Part
 
@@ -32,7 +35,7 @@ export interface Caller {
   readonly pending: () => readonly PendingCall[]
   /** Counts the queued calls that have no result yet. */
   readonly countQueued: () => number
-  /** Lets the server forget the result of a follow-up. */
+  /** Lets the server forget the result of a follow-up (an action scheduled with `later`). */
   readonly acknowledge: (operation: OperationId) => void
 }
 
@@ -94,7 +97,7 @@ function newCaller(context: StoreContext): Caller {
     try {
       withdraw()
     } catch {
-      // A recipe has aborted the signal, in the middle of a step.
+      // The signal was aborted inside a change callback, while the node is busy. So the call is withdrawn afterwards.
       soon(withdraw)
       return unknown(operation, reason)
     }

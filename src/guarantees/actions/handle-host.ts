@@ -15,7 +15,7 @@ import { digestOf } from '../strong/results'
 import { actionsPart, type RunMessage } from './part'
 import type { ActionsHost, CallerRights } from './state'
 
-/** The hooks through which a room server delivers follow-ups to other rooms. */
+/** The hooks through which a room server delivers follow-ups (actions scheduled with `later`) to other rooms. */
 export interface RoomLink {
   /** Throws for an invalid name. */
   readonly checkRoom: (room: unknown) => void

@@ -14,11 +14,12 @@ import { checked, opened, readText, writeText } from '../../node/wire/blobs'
 import { type Format, flag, listOf, oneOf, optional, recordOf } from '../../node/wire/formats'
 
 // A call id is `<caller>/<number>`. A caller is `<random>.<start>`, with its start time in base 36. The start time
-// determines when a server may forget the caller. Each follow-up has its own caller, which starts with `~`.
+// determines when a server may forget the caller. Each follow-up (an action scheduled with `later`) has its own caller,
+// which starts with `~`.
 
-/** How long a store uses one caller. */
+/** How long a store uses one caller id before it creates a new one. */
 export const callerMs: number = 60 * 60 * 1000
-/** How long a server remembers a caller after its start: 30 days for each of its calls. */
+/** How long a server remembers a caller after its start. Even its last call is thus remembered for 30 days. */
 export const rememberedMs: number = 30 * 24 * 60 * 60 * 1000 + callerMs
 
 const form = /^~?[\w-]{1,40}\.[\da-z]{1,10}\/[1-9]\d{0,14}$/
@@ -45,7 +46,7 @@ export interface StoredRecord {
   readonly value: Uint8Array
 }
 
-/** A record, by the rest of its key. Its value is undefined if it is damaged. */
+/** A stored record, named by its key without the prefix. Its value is undefined if it is damaged. */
 export type FoundRecord<Value> = readonly [name: string, value: Value | undefined, bytes: number]
 
 /** Reads the records with a prefix, and reports the damaged ones. */

@@ -34,7 +34,7 @@ export interface RunMessage {
   readonly isRun: true
 }
 
-/** `answered` brings the result of a follow-up in another room. */
+/** `answered` delivers the result of a follow-up (an action scheduled with `later`) that ran in another room. */
 export type ActionsRequest =
   | { readonly kind: 'answered'; readonly operation: OperationId; readonly result: Result }
   | { readonly kind: 'save' }
@@ -93,7 +93,7 @@ export function actionsPart(
       const { outgoing } = (before as unknown as WithActions).actions.followUps
       if (outgoing !== followUps.outgoing || isReady(context, settings)) host.notify()
     },
-    // The data of a backup lacks the batch in flight.
+    // A backup lacks the edits of the batch that is being written, so it must omit that batch's results too.
     backup({ actions }) {
       const { results, followUps } = actions.staged?.before ?? actions
       return [...resultRecords(results), ...followUpRecords(followUps)]

@@ -103,7 +103,7 @@ export function findResult(results: Results, operation: OperationId, nowMs: numb
   const kept = caller && champGet(caller.results, number)
   if (kept !== undefined) return kept
   if (caller !== undefined && number <= caller.floor) return dropped
-  // The result of a follow-up stays until it is acknowledged, however old it is.
+  // The result of a follow-up (an action scheduled with `later`) stays until it is acknowledged, however old it is.
   if (isFollowUp(name)) return undefined
   const startMs = startOf(name)
   return startMs + rememberedMs <= nowMs || (!caller && startMs <= results.forgottenMs) ? expired : undefined

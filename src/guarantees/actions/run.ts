@@ -41,10 +41,10 @@ import type { ActionField, ActionsContext, ActionsSettings } from './state'
 /** The strong fields during a batch. Each is decoded once, and all its changes become one patch or encoded replica. */
 interface Registers {
   readonly node: WithStrong & Pick<NodeState, 'schema' | 'members'>
-  /** The changed registers, without the changes of `open`. */
+  /** The changed registers. Edits of the decoded fields in `open` are not included yet. */
   readonly values: Map<string, RegisterValue>
   readonly open: Map<ActionField, OpenField & { now: Replica<AnyCrdt> }>
-  /** An upper bound of the bytes that the open fields add. */
+  /** An upper bound of the bytes that the edits in `open` will add once they are encoded. */
   growth: number
 }
 
@@ -167,7 +167,7 @@ interface Edits {
 }
 
 const reasonLengthMax = 1000
-/** The latest time that the id of a follow-up can hold: the year 9999. */
+/** The latest time for which `later` can schedule an action, since the time is part of its id: the year 9999. */
 const atMsMax = 253_402_300_800_000
 /** A smaller `at` is probably a duration, or a time in seconds. */
 const year2001 = 1e12

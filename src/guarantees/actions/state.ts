@@ -38,7 +38,7 @@ export interface CallerRights {
   readonly actions: true | readonly string[]
   /** Undefined means all fields. */
   readonly read: readonly string[] | undefined
-  /** True for the server's own code. It can name a user, and deliver follow-ups. */
+  /** True for the server's own code. It can name a user, and deliver follow-ups (actions scheduled with `later`). */
   readonly isTrusted: boolean
 }
 
@@ -103,7 +103,7 @@ export interface ActionsState {
   readonly waiting: Champ<number, Waiting>
   readonly first: number
   readonly end: number
-  /** The first call that no batch has seen. Queued ones before it wait for the end of a pause. */
+  /** The position of the first call that no batch has seen. Queued calls before it wait until actions can run again. */
   readonly unseen: number
   readonly loads: Champ<string, Load>
   /** The approximate memory of the waiting calls. */
@@ -128,12 +128,18 @@ export function updateActions(context: WithActions, parts: Partial<ActionsState>
 
 type Draft = Mutable<ActionsState>
 
-/** Estimates memory. A weight includes a fixed 4 KB per call, which is far more than its real overhead. */
+/**
+ * Estimates the memory of a call from its flow control weight. That includes a fixed 4 KB, which is far more than the
+ * real overhead.
+ */
 const bytesOf = ({ weight }: Waiting): number => 2 * (weight - 3900)
 
 const loadOf = ({ loads }: Draft, peer: string): Load => champGet(loads, peer) ?? { positions: emptyChamp(), weight: 0 }
 
-/** Drops a call that waits already, and those beyond twice a caller's window. The caller sends them again. */
+/**
+ * Queues a call, unless it is a duplicate or its caller exceeds twice the flow control window. The caller resends
+ * dropped calls.
+ */
 export function addCall(draft: Draft, from: string, ask: CallRequest): void {
   const { positions, weight: before } = loadOf(draft, from)
   const waiting = { from, ask, weight: weightOf(ask) }

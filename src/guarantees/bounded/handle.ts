@@ -189,7 +189,9 @@ function boundedHandle<T extends AnyCrdt>(
   }
 }
 
-/** Returns the larger of the age that the members prove and the age that the relay engine proves. */
+/**
+ * Returns the data's maximum age, as measured against the members and against the relay engine. The larger age counts.
+ */
 function ageOf(context: StoreContext, of: DataClass, at: Now): number | undefined {
   const byMembers = ageIn(context.state<WithAges>(), of, at)
   if (context.relay === undefined) return byMembers

@@ -71,7 +71,7 @@ function sendPoll(context: AgeContext, of: DataClass, peer?: string): void {
   for (const name of names) send<AgeMessage>(context, name, { to: 'age', kind: 'ask', of, asker, number })
 }
 
-/** Discards all proofs and polls again if the wall clock was set back, because their age is then unknown. */
+/** Discards all answers and polls again if the wall clock was set back, because their age is then unknown. */
 function resetIfClockSetBack(context: AgeContext, bounds: Bounds, before: NodeState): void {
   if (before.life === 0 || !isSetBack(before.aheadMs, context.moment)) return
   for (const of of classes) setAge(context, of, emptyAge(context.ages[of].count))
@@ -96,7 +96,7 @@ function receiveAge(context: AgeContext, from: string, message: AgeMessage): voi
     const has = subtractContexts(sync.replica.seen, hasIn(syncWith(context, of, from), from, asker))
     send<AgeMessage>(context, from, { ...message, kind: 'answer', epoch: context.members.epoch, has })
   } else if (asker !== sessionOf(sync)) note(context, 'answer to an earlier instance dropped')
-  // A later epoch may have members that this node does not know, and so has not polled.
+  // The sender has a newer member list, which may include members that this node has not polled.
   else if (message.epoch > context.members.epoch) askFor(context, from)
   else if (othersIn(context).includes(from))
     setAge(context, of, withAnswer(context.ages[of], from, message, sync.replica.seen))

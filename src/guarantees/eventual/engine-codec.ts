@@ -68,7 +68,7 @@ export function streamLayouts(
 ): StreamLayouts {
   const own: Layout = [recordOutline, (['causal', 'eventual'] as const).map(of => [of, layoutOf(plan[of])]), true]
   const bySize = new Map<number, readonly Part[]>()
-  /** The limit may change once the engine knows its server. */
+  /** Splits this schema's layout to fit the engine's message size limit, which may change after it connects. */
   function pieces(): readonly Part[] {
     const size = engine.messageBytesMax - partOverhead
     if (!bySize.has(size)) bySize.set(size, piecesOf(own, size))
@@ -172,7 +172,7 @@ export interface StreamCodec {
   readonly failedAtFieldOf: (held: StreamContent) => boolean
 }
 
-/** The translator must be loaded. */
+/** Creates the codec of a stream. The code of `translator`, which reads other schema versions, must be loaded. */
 export function streamCodec(
   plan: Plan,
   limits: Limits,
@@ -180,8 +180,9 @@ export function streamCodec(
   translator: () => Translator,
 ): StreamCodec {
   /**
-   * Set once a record of another version was read. Its writer may be release 4cafbd4, which skips positional records
-   * that it does not know, and would leave them out of its snapshots. At the named form it stops reading instead.
+   * True once data of another schema version was read. Field names are then written too, because that writer may run
+   * release 4cafbd4. It skips unknown data without names, and would omit it from its snapshots. With names, it stops
+   * reading instead.
    */
   let isNamed = false
   let failedAt: AnyCrdt | undefined
@@ -233,7 +234,7 @@ export function streamCodec(
       return byClass(of => (blobs[of].length === 0 ? undefined : decodeClass(plan[of], blobs[of])))
     },
     failedAtFieldOf(held) {
-      // Several fields may share one descriptor.
+      // Several fields may share the type object at which decoding failed, so all of them are checked.
       const states = classes.flatMap(of =>
         ((held[of]?.state ?? []) as StructState).filter((_, at) => plan[of].children[at]?.[1] === failedAt),
       )

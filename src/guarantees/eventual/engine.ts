@@ -94,7 +94,8 @@ export function engineRelay(
   const duty = snapshotDuty(options)
   const sendTimer = alarm(clock, () => {
     const behind = isBehind()
-    // The stores that should have published these changes did not. Each counts again from its next message.
+    // The stores that should have published these changes did not. This store relies on each of them again only after
+    // its next message.
     if (behind === 'later') held.writers.clear()
     if (behind !== 'no') void attempt(send)
   })
@@ -297,7 +298,8 @@ export function engineRelay(
       // The first sent message was read back, so everything before it has been read.
       if (!status.isCaughtUp && part.number >= firstSince) {
         blockedProblem = undefined
-        // Claims the types at once. If this is lost, the first message with content repeats it.
+        // Publishes this schema's layout at once, because the first recorded type of a field wins. If this is lost, the
+        // first message with content repeats it.
         for (const each of layouts.renewal()) void append(each)
         setStatus({ isCaughtUp: true, isConnected: true, problem: undefined })
       } else if (boundsMs.length > 0) context.settled()

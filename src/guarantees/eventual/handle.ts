@@ -147,7 +147,7 @@ function localHandles<T extends AnyCrdt>(field: LocalField): (context: StoreCont
 const rowsIn = (context: StoreContext, field: LocalField) => (filter: unknown) => {
   const real = () => rowsCode.get().localRows(context, field, filter, localReader(context, field))
   if (rowsCode.isLoaded()) return real()
-  // Views accept no plain `Map`.
+  // The empty value comes from the type, because derived views do not accept a plain `Map`.
   const loading = { value: field.type.view(field.type.bottom), isComplete: false }
   const read = (): unknown => {
     try {

@@ -60,7 +60,8 @@ export interface Source {
 }
 
 /**
- * How long a source may be quiet before it is asked, and how long its answer may take unless it is known to be slow.
+ * How long a source may be quiet before it is pinged. It is also the ping's timeout, unless the source is known to be
+ * slow.
  */
 const answerMs = 4000
 const checkMs = answerMs / 2
@@ -127,7 +128,7 @@ function engineSource({ clock, watchers }: StoreContext, strong: EngineStrong, {
   void watching.then(check)
   const stopChecks = repeating(clock, checkMs, () => void check())
   return {
-    // The engine may report an update of this store later than it answers it.
+    // Includes this store's own updates, because the engine's notice may arrive after the update has resolved.
     mark: () => `${strong.updates(key)} ${revision}`,
     problem: () => problem,
     readMs: () => Math.max(answerMs, strong.timing.answerMs()),
@@ -257,7 +258,7 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
   const { clock, watchers } = context
   const source = sourceOf(context, field)
   let last: { readonly value: V } | undefined = first.kind === 'pending' ? undefined : first
-  /** The mark at which the last read began, if it has succeeded. */
+  /** The value of `source.mark()` when the last read began, if that read succeeded. */
   let readAt: string | undefined
   let failure: string | undefined
   let [pageEvents, failures, endedMs] = [0, 0, -Infinity]

@@ -26,7 +26,7 @@ export interface KeepRequest {
   readonly data: RegisterValue
 }
 
-/** The saved values by field. Ballots only order the records. */
+/** The saved values by field. The record format has Paxos ballots, which serve only as sequence numbers here. */
 export interface WithLastValues {
   lastValues: OrderedMap<readonly [StrongAcceptor, SavedRegister]>
 }

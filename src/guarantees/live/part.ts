@@ -53,7 +53,9 @@ export interface WithLive extends WithLastValues {
 
 type Context = StepContext & WithLive
 
-/** Members with other schemas may watch keys that this one only stores. */
+/**
+ * The limit of watched keys. The schema does not bound them, because members with other schemas may watch other keys.
+ */
 const keysMax = 2048
 const unwatched: Watch = { fields: [], peers: [], sources: [], notices: 0 }
 
@@ -107,10 +109,11 @@ export function livePart(
     },
     disconnected(context, peer, isRenewed) {
       for (const [key, watch] of context.live) {
-        // A peer does not watch again when only its permissions are new.
+        // The subscription stays if only the peer's permissions have changed, because the peer does not resubscribe
+        // then.
         const peers = isRenewed ? watch.peers : listed(watch.peers, peer, false)
         const left = { ...watch, peers, sources: listed(watch.sources, peer, false) }
-        // The members that are left may be too few for a read.
+        // The remaining members may be too few for a quorum. Subscribers find that out by reading again.
         if (watch.sources.includes(peer)) notify(context, key, left)
         else update(context, key, left)
       }

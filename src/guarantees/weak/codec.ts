@@ -76,7 +76,7 @@ const timingsFormat = /* @__PURE__ */ listOf(
 function writeWeak(to: BlobWriter, { session, by, number, spare, need, news, timings }: WeakMessage): void {
   for (const part of [session, by]) to.head.uint(part)
   if (timings !== undefined) {
-    // No message has the number 0.
+    // A 0 announces the timings. It is unambiguous, because message numbers start at 1.
     to.head.uint(0)
     timingsFormat.write(to, timings)
   }
@@ -142,7 +142,7 @@ export interface WeakMessage {
   /** Writers that the sender has lost. The receiver must forward their values again. */
   readonly need: readonly string[]
   readonly news: readonly WeakNews[]
-  /** For the fields in `news` that the receiver's schema lacks. */
+  /** The timing settings of those fields in `news` that the receiver's schema lacks. */
   readonly timings?: readonly FieldTiming[]
 }
 

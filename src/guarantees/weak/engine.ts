@@ -26,7 +26,7 @@ export interface EngineWeak {
   readonly end: () => Promise<void>
 }
 
-/** Only the next update waits for a cache call. */
+/** The deadline of a cache call. A slow call delays only the next cache update, never the application. */
 const deadline = { deadlineMs: 1_000 }
 /** A cache without notifications is polled ten times per expiry period, within these bounds. */
 const pollMsMin = 50

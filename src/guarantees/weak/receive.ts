@@ -113,7 +113,10 @@ export function removeLost(context: WeakContext): void {
 /** The maximum number of writers that a peer can exclude from forwarding. */
 const sparedMax = 10_000
 
-/** The sender of slots from a cache or the previous node instance. They have already passed the change filter. */
+/**
+ * The sender name for slots (each one writer's latest value) from a cache or the previous node instance. They have
+ * already passed the change filter.
+ */
 export const nobody = ''
 
 interface Reply {

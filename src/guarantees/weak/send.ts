@@ -36,7 +36,9 @@ import {
 const earliestMs = 1_735_689_600_000
 /** The year 2060. Adding `aheadMsMax` stays below the largest timestamp, so a later one always exists. */
 const latestMs = 2_840_140_800_000
-/** Ten years: clocks are set to a wrong year, but seldom to a wrong decade. */
+/**
+ * The furthest that a timestamp may be ahead: ten years. Clocks are set to a wrong year, but seldom to a wrong decade.
+ */
 const aheadMsMax = 315_360_000_000
 
 /**

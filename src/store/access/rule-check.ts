@@ -20,7 +20,7 @@ export interface RuledChange<Value, User> {
   readonly after: Value
 }
 
-/** The additional input of row rules. */
+/** A change with the additional input that the rules for a map's rows need. */
 export interface TimedChange extends RuledChange<unknown, unknown> {
   readonly now?: number
   /** True if a row that `before` lacks may exist on the server. */

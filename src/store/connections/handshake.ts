@@ -58,7 +58,10 @@ export function encodeGrant(grant: Grant | undefined): Uint8Array {
   return writer.copy()
 }
 
-/** The feature level of this release. Level 1 adds short messages, 2 room names and writer tables, and 3 the outbox. */
+/**
+ * The feature level of this release. Level 1 adds short message forms. Level 2 adds room names, and tables that
+ * abbreviate writer ids. Level 3 adds pending changes that a server accepts or rejects.
+ */
 const ownLevel = 3
 
 /**
@@ -208,7 +211,7 @@ const nameLengthMax = 1024
 export function encodeHello({ protocol, store, name, life, credentials, room }: RoomHello): Uint8Array {
   const writer = byteWriter()
   writer.uint(protocol)
-  // A peer of another protocol can read the number, and needs nothing else.
+  // The protocol number comes first, so a peer with another protocol can refuse without decoding the rest.
   for (const text of [store, name, credentials]) writer.value(text)
   writer.uint(life)
   if (room !== undefined) writer.value(room)

@@ -82,7 +82,7 @@ export interface LinkedPeer {
   readonly received?: Grant | undefined
   /** True if this store has dialed it, on this connection or another one. */
   readonly isDialed?: boolean
-  /** True if its release has the outbox protocol. */
+  /** True if its release supports pending changes, which a client keeps until the server accepts or rejects them. */
   readonly hasOutbox?: boolean
 }
 

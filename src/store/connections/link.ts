@@ -156,7 +156,7 @@ export class Link {
         this.#tick(isIncoming ? 2 : 1, `nothing was received for ${3 * keepAliveMs} ms`)
     })
     this.#cancelHandshake = timers.after(handshakeMs, () => this.stop(`no handshake within ${handshakeMs} ms`))
-    // A transport may call them without their object.
+    // A transport may call these handlers without `this`.
     this.handlers = {
       frame: frame => this.#arrived(frame),
       closed: (reason, code) => this.#end(reason, code, false, true),
@@ -256,7 +256,7 @@ export class Link {
     if (own === undefined || own === theirs) return
     if (theirs !== undefined) {
       const [kept, other] = this.isIncoming ? [theirs, own] : [own, theirs]
-      // An equal, such as a tab, may return with another room.
+      // The refusal is not final for a peer such as a tab, which may reconnect with another room.
       this.#end(otherRoom(kept, other), this.connection.isIncoming === undefined ? 'refused' : 'final', true)
       return
     }
@@ -334,7 +334,8 @@ export class Link {
       if (this.stage === 'closed') return
       const { protocol, name, life } = setup.self
       const store = connection.storeName ?? setup.self.store
-      // Tabs of earlier releases would refuse a room. A server that has announced one can read it.
+      // Only a server is sent the room, because tabs of earlier releases would refuse such a hello. A server that has
+      // announced a room can read it.
       const room = connection.isIncoming === false ? setup.own?.room : undefined
       this.#helloMs = setup.timers.nowMs()
       this.write('hello', encodeHello({ protocol, store, name, life, credentials, room }))
@@ -437,7 +438,7 @@ export class Link {
       const tables = this.connection.isIncoming === false ? 'once' : 'kept'
       this.codec = setup.codec(level >= 1, level >= 2 ? tables : undefined)
     }
-    // Each of the two may close the link.
+    // Sending the permissions and comparing the rooms may each close the link.
     setup.gate?.sync(this)
     if (this.isAccepted()) this.compareRooms()
     if (!this.isAccepted()) return

@@ -90,7 +90,7 @@ export class NodeLinks implements LinkOwner {
   readonly inputs: InputScheduler
   readonly #strangers: PendingPeers
   #isClosed = false
-  /** True while a peer is disconnected for its input. */
+  /** True while `disconnect` closes a peer's connections because of invalid input. */
   #isRefusing = false
 
   constructor(readonly setup: LinkSetup) {

@@ -244,7 +244,7 @@ export class Peers implements LinkEvents, ShellPeers {
     }
   }
 
-  /** Decodes a message of a part that had to be loaded first. */
+  /** Decodes a message whose codec had to be loaded first. */
   #lateEventOf(from: string, bytes: Uint8Array, codec: ConnectionCodec): OutsideEvent | undefined {
     try {
       return this.#eventOf(from, bytes, codec)
@@ -305,7 +305,7 @@ const tooLong = (message: NodeMessage, bytes: number, bytesMax: number): string 
       'so other stores cannot receive it. Split this text, list or entry into several.',
   )
 
-/** The limit is for the data in a message. */
+/** Returns the limits for a whole message. The configured size limit covers only its data, so the envelope is added. */
 const messageLimits = (limits: StoreLimits): Limits => {
   return { ...limits, sizeMax: (limits.sizeMax ?? sizeMaxDefault) + envelopeBytesMax }
 }

@@ -31,7 +31,7 @@ export async function backup(plan: Plan, state: NodeState, parts: readonly Part[
     ]
   })
   if (state.schema !== undefined) {
-    // A page of the outbox keeps the bytes of the version that wrote it.
+    // Pending changes stay encoded in the schema version that wrote them, so the backup needs those versions too.
     const hasPages = classes.some(of => state.outbox[of].follower?.outbox.pages.length)
     const texts = new Set([...(hasPages ? state.schema.stored : []), state.schema.own.text])
     records.unshift(...Array.from(texts, (text, i) => schemaRecord(i + 1, text)))

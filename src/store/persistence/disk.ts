@@ -12,7 +12,7 @@ import type { RecordChange, StorageSession } from '../adapter'
 export interface UndoRecords {
   /** The records at the time of opening. */
   readonly found: Pick<StorageSession, 'records' | 'damaged'>
-  /** Adds records to the next write, which saves the node's records up to `token`. */
+  /** Adds records to the next write. `token` is the sequence number of the node's last record in that write. */
   collect?: (changes: Map<string, Uint8Array | undefined>, token: number) => void
   /** Starts a write even if the node has nothing to save. */
   readonly write: () => void
@@ -171,7 +171,10 @@ export const trialKey = 'trial'
 /** Returns true for the records that answers about strong and quorum data wait for. */
 export const isVote = (key: string): boolean => /^(strong|quorum)\//.test(key)
 
-/** Returns true for the records that a peer waits for: votes, results, the stop of a member, and a new rejection. */
+/**
+ * Returns true for the records that a peer waits for: votes, results of actions, a member's report of data loss, and
+ * rejections of changes.
+ */
 export const isUrgent = (key: string): boolean =>
   isVote(key) || /^(eventual|causal)\/ledger$|^recovery\/report|^actions\//.test(key)
 

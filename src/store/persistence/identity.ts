@@ -102,7 +102,7 @@ export const otherRoom = (kept: string, other: string): string =>
 
 export const roomRecord = (room: string): RecordChange => textRecord(roomKey, room)
 
-/** Returns true for a client's storage with data of release 0.1, which has neither a room nor a ledger. */
+/** Returns true for a client's storage with data of release 0.1, which records neither a room nor rejected changes. */
 export function isEarly(session: StorageSession): boolean {
   const has = (form: RegExp): boolean => [...session.records.keys()].some(key => form.test(key))
   const stored = textIn(session, roomKey)
