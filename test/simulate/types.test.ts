@@ -16,7 +16,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { setFixture } from '../arbitraries/add-wins-set'
 import { mutants } from '../mutants'
 import { broken } from '../mutants/mutant'
-import { byDepth, isDeep, isLong, slow } from '../support/depth'
+import { byDepth, isDeep, isLong } from '../support/depth'
 import { add, editsOf, fateOf, keepingFaults, patience, runsOf, scenarioOf, tableOf, types } from './types'
 
 const seed = Number(process.env.MELDKIT_SEED ?? 20260101)
@@ -29,7 +29,7 @@ const problemOf = ({ scenario, schedule, problem }: Run) =>
   problem && `${scenario}, seed ${schedule.seed}: ${problem.kind}: ${problem.text}`
 
 describe('a new incarnation for each start: everything converges', () => {
-  test.each(types.map((type, at) => [type.name, type, at] as const))('%s', slow, (name, type, at) => {
+  test.each(types.map((type, at) => [type.name, type, at] as const))('%s', (name, type, at) => {
     const from = seed + 1000 * at
     for (const [turn, kind] of allFaults.entries()) {
       // In `npm test` each type meets some kinds of fault, and each kind some types.
