@@ -31,14 +31,10 @@ async function signOut() {
 
 function Holds({ held }: { held: { id: string; until: number }[] }) {
   const [now, setNow] = useState(Date.now)
-  useEffect(
-    () =>
-      clearInterval.bind(
-        null,
-        setInterval(() => setNow(Date.now()), 1000),
-      ),
-    [],
-  )
+  useEffect(() => {
+    const timer = setInterval(() => setNow(Date.now()), 1000)
+    return () => clearInterval(timer)
+  }, [])
   const left = (until: number) => new Date(Math.max(0, until - now)).toISOString().slice(15, 19)
   return <p>{held.map(({ id, until }) => `Seat ${id} is held for ${left(until)}\n`)}</p>
 }
