@@ -3,6 +3,7 @@
 //
 // 1. One run without a mistake records the test files that reach each mutant.
 // 2. Each mutant then runs against only those files, until a test fails.
+// 3. The failing file runs again without the mutant, since it may fail for another reason.
 
 import { spawn } from 'node:child_process'
 import { createHash, randomInt } from 'node:crypto'
@@ -114,7 +115,10 @@ async function verdictOf({ id, path }) {
   if (files.length === 0) return 'NOT REACHED'
   const timeoutMs = files.reduce((sum, file) => sum + 3 * (durations.get(file) + 200), 90_000)
   const { failure } = await runTests(id, [...files, '--bail=1'], timeoutMs)
-  return failure === undefined ? 'SURVIVED' : `caught by ${failure}`
+  if (failure === undefined) return 'SURVIVED'
+  // A negative id turns no mutant on.
+  const control = failure.startsWith('test/') ? await runTests(-id, [failure], timeoutMs) : {}
+  return control.failure === undefined ? `caught by ${failure}` : `UNCLEAR: ${failure} also fails without it`
 }
 
 process.chdir(root)

@@ -11,6 +11,7 @@ import { problemOf, streamCodec, streamLayouts } from '../../src/guarantees/even
 import { mustWait, streamNotices, withOldHold } from '../../src/guarantees/eventual/engine-notices'
 import { streamReceiver } from '../../src/guarantees/eventual/engine-stream'
 import { planOf } from '../../src/open/make-plan'
+import { everyType } from '../../src/open/versions'
 import { fakeClock } from '../store/fake-clock'
 import { preload, virtualGroup } from '../store/virtual-group'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
@@ -23,7 +24,7 @@ const dots = (counter: number) => ({
 })
 
 async function streamIn(time: VirtualTime) {
-  await preload()
+  await preload(everyType)
   const [group, engine] = [virtualGroup(time), memoryEngine()]
   async function start(replica: string, options?: StoreOptions, more?: Partial<RelayEngine>) {
     const inner = engine.relay()
