@@ -88,7 +88,8 @@ export class Peers implements LinkEvents, ShellPeers {
         }),
     }
     const begun = await Promise.allSettled(peers.map(async transport => transport.start(host)))
-    this.#stops = begun.flatMap(each => (each.status === 'fulfilled' ? each.value : []))
+    // Unlike `flatMap`, `map` leaves no spare capacity. A server keeps this array for each room.
+    this.#stops = begun.filter(each => each.status === 'fulfilled').map(each => each.value)
     const broken = begun.find(each => each.status === 'rejected')
     if (broken === undefined) return
     await this.pause()
