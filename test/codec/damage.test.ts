@@ -25,8 +25,10 @@ function* flips(bytes: Uint8Array, from: number): Iterable<Uint8Array> {
 
 const counts = { truncations: 0, flips: 0, accepted: 0 }
 /** A flip may also turn the format version into another valid one, which does not match the body. */
-const isHeaderFault = (fault: DecodeError | undefined) =>
-  fault?.code === 'non-canonical' ? fault.offset === 1 : /^(checksum|malformed|type|version)$/.test(`${fault?.code}`)
+const isHeaderFault = (fault: DecodeError | undefined, isInVersion: boolean) =>
+  fault?.code === 'non-canonical'
+    ? isInVersion && fault.offset === 1
+    : /^(checksum|malformed|type|version)$/.test(`${fault?.code}`)
 /** A field of an open struct may become an unknown one, or one of another type. */
 const inner = /^(limit|malformed|non-canonical|truncated|type|upgrade)$/
 
@@ -57,7 +59,8 @@ describe('a damaged message', () => {
     for (const bytes of of(name)) {
       for (const flipped of flips(bytes, 0)) {
         const fault = decodeFault(type, flipped)
-        if (!isHeaderFault(fault)) expect.unreachable(`${fault?.code}: ${Buffer.from(flipped).toString('hex')}`)
+        if (!isHeaderFault(fault, flipped[1] !== bytes[1]))
+          expect.unreachable(`${fault?.code}: ${Buffer.from(flipped).toString('hex')}`)
         counts.flips++
       }
     }
@@ -87,7 +90,9 @@ describe('a damaged message', () => {
     bytes.forEach((byte, at) => {
       expect(decodeFault(typeOf(type), resealed(bytes.subarray(0, at)))?.code).toBe('truncated')
       for (let bit = 0; bit < 8; bit++)
-        expect(decodeFault(typeOf(type), bytes.with(at, byte ^ (1 << bit)))).toSatisfy(isHeaderFault)
+        expect(decodeFault(typeOf(type), bytes.with(at, byte ^ (1 << bit)))).toSatisfy(fault =>
+          isHeaderFault(fault, at === 1),
+        )
     })
   })
 
