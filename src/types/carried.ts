@@ -39,7 +39,7 @@ export interface CarriedField extends FieldState {
   withState(state: unknown): CarriedField
 }
 
-/** A record type, or the product under it. */
+/** A struct type, or the tuple of field types (a product) that it is built on. */
 type Slots = Pick<ProductParts, 'bottom'>
 
 const none: readonly never[] = []

@@ -119,7 +119,7 @@ export interface QuorumRun extends QueuedOperation {
   /** The current round. In a read of a map or set, its values are `Finding`s (`cache.ts`) instead of copies. */
   readonly round: QuorumOperation<Copy, Copy | undefined>
   readonly state: QuorumOperation<Copy, Copy | undefined>['initial']
-  /** The write to store, once the recipe has run. */
+  /** The write to store, once the application's change callback has run. */
   readonly made: PreparedWrite | undefined
   /** True if an earlier round may have stored the write on a member. */
   readonly mayHold: boolean
@@ -146,7 +146,7 @@ export const emptyQuorumData: () => QuorumDataState = /* @__PURE__ */ once(() =>
   }
 })
 
-/** Reads a quorum field, or changes it by a recipe. */
+/** Reads a quorum field, or changes it with a callback. */
 export interface QuorumRequest extends Timed {
   readonly kind: 'quorum'
   readonly key: string

@@ -86,7 +86,7 @@ export function keepWritten(context: RowsContext, settings: RowsSettings, of: Da
   }
 }
 
-/** Keeps the deletions that a saved undo history may need. No server sends them, and it may load later. */
+/** Keeps deleted rows that a saved undo history may need. No server sends them, and that history may load later. */
 export function keepDeletions(context: RowsContext, settings: RowsSettings, { records }: NodeStart): void {
   const histories = [...records.keys()].filter(key => key.startsWith('undo/'))
   for (const map of settings.maps.filter(({ name }) => histories.some(key => key.endsWith(`/${name}`)))) {
