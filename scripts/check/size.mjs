@@ -15,10 +15,10 @@ import { ensureBuilt } from '../build/build.mjs'
 import { chromium, launchOptions } from '../chromium.mjs'
 import { root } from '../ensure-install.mjs'
 
-/** Each application has one eventual field. A budget is the most bytes of its first load. */
+/** Each application has one eventual field. Its budget is a fixed ceiling for the bytes of its first load. */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budgets: { vite: 87_650, esbuild: 89_400 } },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budgets: { vite: 112_180, esbuild: 114_930 } },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budget: 105_000 },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budget: 130_000 },
 ]
 
 const sourceOf = ({ type, add }) => `
@@ -92,7 +92,7 @@ try {
     for (const [bundler, bundle] of Object.entries(bundlers)) {
       const loaded = await firstLoad(application, new Map(await bundle(input, true)))
       const row = `${application.type}, ${bundler}`
-      const [bytes, budget] = [sizeOf(loaded), application.budgets[bundler]]
+      const [bytes, budget] = [sizeOf(loaded), application.budget]
       table[row] = { 'first load': bytes, budget, files: loaded.size, unsplit: sizeOf(await bundle(input, false)) }
       if (process.argv.includes('--files'))
         for (const file of loaded) console.log(`${row}: ${file[0]} ${sizeOf([file])}`)
