@@ -172,7 +172,10 @@ function makeMap<T>(options: SchemaOptions<T> | undefined): LwwMap<T> {
 function cellType<T>(rule: ValueRule<T>): Crdt<Cell<T>, T | undefined, unknown, 'causal'> {
   return dotFunType<T | undefined, T | undefined, unknown>({
     tag: 'lwwMapCell',
-    view: state => latestEntry(shown(state, rule))?.value,
+    view(state) {
+      const won = latestEntry(shown(state, rule))
+      return won && rule.read(won)
+    },
     edit: () => undefined,
     stamped: true,
     writeValue: (writer, value) => writer.optional(value),

@@ -55,7 +55,7 @@ export function lwwRegister<T>(initial: T, options?: SchemaOptions<T>): LwwRegis
     tag: 'lwwRegister',
     view(state) {
       const won = latestEntry(shown(state, rule))
-      return won === undefined ? first : (won.value as T)
+      return won === undefined ? first : rule.read(won)
     },
     edit: scope => ({
       set: value => overwrite(scope, rule.store(value), scope.stamp),

@@ -46,11 +46,7 @@ export function mvRegister<T>(options?: SchemaOptions<T>): MvRegister<T> {
   const type = dotFunType<T, readonly T[], MvRegisterEdit<T>>({
     tag: 'mvRegister',
     view: memoByIdentity((state: MvRegisterState<T>) =>
-      Object.freeze(
-        liveEntries(state)
-          .filter(rule.shows)
-          .map(entry => entry.value as T),
-      ),
+      Object.freeze(liveEntries(state).filter(rule.shows).map(rule.read)),
     ),
     edit: scope => ({ set: value => overwrite(scope, rule.store(value), 0) }),
     stamped: false,

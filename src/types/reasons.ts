@@ -12,7 +12,7 @@ import type { AnyCrdt, Contribution, Explanation, Facets, FacetsOf } from './con
 import type { CounterRow, CounterState } from './counter-rows'
 import { contribution, type DotEntry, type DotFun, latestEntry, liveEntries } from './dot-fun'
 import type { ProductState } from './product'
-import type { StandardSchema } from './schema'
+import { type StandardSchema, shown, type ValueRule, valueRule } from './schema'
 
 /** The optional functions of a type (its facets) that only read a state. */
 export type Reasons<State = unknown> = Pick<Facets<State>, 'why' | 'part'>
@@ -32,21 +32,19 @@ const derivedReasons = /* @__PURE__ */ memoByIdentity(
 )
 
 function builtInReasons(type: AnyCrdt & { readonly schema?: StandardSchema; readonly cell?: AnyCrdt }): Reasons {
-  // A delete in a map writes `undefined`, which no schema rejects.
-  const isValid = ({ value }: DotEntry<unknown>): boolean =>
-    value === undefined || !(type.schema?.['~standard'].validate(value) as { issues?: unknown } | undefined)?.issues
+  const rule = valueRule(type.schema)
   switch (type.tag) {
     case 'enableWinsFlag':
     case 'disableWinsFlag':
     case 'mvRegister':
     case 'register':
-      return dotFunReasons(live => live.filter(isValid))
+      return dotFunReasons(live => shown(live, rule), rule)
     case 'lwwRegister':
     case 'lwwMapCell':
       return dotFunReasons(live => {
-        const winner = latestEntry(live.filter(isValid))
+        const winner = latestEntry(shown(live, rule))
         return winner === undefined ? [] : [winner]
-      })
+      }, rule)
     case 'removeWinsSetCell':
       return dotFunReasons(removesFirst)
     case 'maxRegister':
@@ -88,12 +86,14 @@ export function noFacets(type: AnyCrdt): InvariantError {
  */
 export function dotFunReasons<Payload>(
   winners: (live: DotFun<Payload>) => DotFun<Payload> = live => live,
+  rule?: ValueRule<unknown>,
 ): Reasons<DotFun<Payload>> {
+  const explain = (entry: DotEntry<Payload>) => contribution(rule ? { ...entry, value: rule.read(entry) } : entry)
   return {
     why(state) {
       const live = liveEntries(state)
       const won = winners(live)
-      return { winners: won.map(contribution), losers: live.filter(entry => !won.includes(entry)).map(contribution) }
+      return { winners: won.map(explain), losers: live.filter(entry => !won.includes(entry)).map(explain) }
     },
   }
 }

@@ -63,7 +63,7 @@ export function register<T>(initial: T, options?: SchemaOptions<T>): Register<T>
   const type: Register<T> = {
     ...latticeParts('register', bottom),
     join: (a, b) => (wins(b, a) ? b : a),
-    view: ([write]) => (write !== undefined && rule.shows(write) ? (write.value as T) : first),
+    view: ([write]) => (write !== undefined && rule.shows(write) ? rule.read(write) : first),
     edit: scope => ({ set: value => emitWrite(scope, rule.store(value)) }),
     alive: ([write]) => write !== undefined,
     since: (newer, older, { selects, claimed }) =>

@@ -2,12 +2,16 @@
  * Validates register values with any library that implements Standard Schema, version 1 (standardschema.dev).
  *
  * A validator runs on local writes and on reads, never in a merge: replicas that rejected different writes would
- * diverge. It must be synchronous, because edits and views are.
+ * diverge. It must be synchronous, because edits and views are. A read never throws, because any peer can store a
+ * value that the validator does not expect.
  */
 
+import { copyBytes, isBytes } from '../codec/byte-values'
 import { checkValue } from '../codec/check-value'
+import { isDate, isPlainObject, valuesEqual } from '../codec/value'
 import { InvariantError, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
+import { isObject } from '../core/base/objects'
 
 /** A validator that implements Standard Schema, such as one from Zod, Valibot or ArkType. */
 export interface StandardSchema<Output = unknown> {
@@ -47,22 +51,86 @@ export interface SchemaOptions<Output> {
 export interface ValueRule<T> {
   /** Returns the value to store, or throws if it is invalid. */
   store(value: T): T
-  /** Returns true if a stored value is valid, and therefore visible. */
-  shows(entry: { readonly value: unknown }): boolean
+  /** Returns true if a stored value is valid, and therefore visible. Never throws. */
+  shows(entry: Write): boolean
+  /** Returns the value that readers get for a write, always the same one. An invalid value is returned as stored. */
+  read(entry: Write): T
+}
+
+interface Write {
+  readonly value: unknown
 }
 
 /** Without a schema, every storable value is valid. */
 export function valueRule<T>(schema: StandardSchema | undefined): ValueRule<T> {
-  if (schema === undefined) return { store: value => checkValue(value), shows: () => true }
+  if (schema !== undefined) return ruleOf(schema) as ValueRule<T>
+  return { store: value => checkValue(value), shows: () => true, read: entry => entry.value as T }
+}
+
+/** All users of a validator share its results, so that a view and `why` return the same objects. */
+const ruleOf = /* @__PURE__ */ memoByIdentity((schema: StandardSchema): ValueRule<unknown> => {
+  // An object can outlive its write, as in an undo.
+  const ofObject = memoByIdentity((value: object) => visibleForm(schema, value))
+  const ofScalar = memoByIdentity((entry: Write) => visibleForm(schema, entry.value))
+  const formOf = (entry: Write): unknown => (isObject(entry.value) ? ofObject(entry.value) : ofScalar(entry))
   return {
     store(value) {
       const stored = checkValue(accepted(schema, value))
       // Stored values are validated again on reads, so a schema must accept its own output.
       accepted(schema, stored, 'its own output ')
-      return stored as T
+      return stored
     },
-    shows: memoByIdentity((entry: { readonly value: unknown }) => validate(schema, entry.value).issues === undefined),
+    shows: entry => formOf(entry) !== undefined,
+    read(entry) {
+      const form = formOf(entry)
+      return form === undefined ? entry.value : form
+    },
   }
+})
+
+/** Returns what readers get for a stored value, or undefined if it is invalid or a delete. */
+function visibleForm(schema: StandardSchema, stored: unknown): unknown {
+  if (stored === undefined) return undefined
+  let isValid = false
+  try {
+    const result = validate(schema, stored)
+    if (result.issues !== undefined) return undefined
+    isValid = true
+    if (valuesEqual(stored, result.value)) return stored
+    const output = storable(result.value)
+    // A transform such as `n * 100` has already run when the value was written, and must not run twice.
+    if (!valuesEqual(output, storable(accepted(schema, output)))) return stored
+    if (isObject(output)) storedForms.set(output, stored)
+    return output
+  } catch {
+    return isValid ? stored : undefined
+  }
+}
+
+/** Returns a frozen copy of an output, without its undefined properties. Throws if it could not be stored. */
+const storable = (output: unknown): unknown => checkValue(mutableCopy(output, true))
+
+/** Returns the stored value that a validator has turned into `output`, if there is one. */
+export const storedFormOf = (output: object): unknown => storedForms.get(output)
+
+const storedForms = /* @__PURE__ */ new WeakMap<object, unknown>()
+
+/** Copies the plain parts of a value. Some validators edit their input, and stored values must not change. */
+function mutableCopy(value: unknown, dropsUndefined = false, copies?: Map<object, unknown>): unknown {
+  if (!isObject(value)) return value
+  const isArray = Array.isArray(value)
+  if (!isArray && !isPlainObject(value)) {
+    // Only stored bytes have their own `toJSON`. A caller's `Buffer` must keep its class.
+    if (isBytes(value) && Object.hasOwn(value, 'toJSON')) return copyBytes(value)
+    return isDate(value) && Object.isFrozen(value) ? new Date(+value) : value
+  }
+  if (copies?.has(value)) return copies.get(value)
+  const copy = (isArray ? value.slice() : { ...value }) as Record<string, unknown>
+  const known = (copies ?? new Map<object, unknown>()).set(value, copy)
+  for (const key of isArray ? value.keys() : Object.keys(copy))
+    if (isObject(copy[key])) copy[key] = mutableCopy(copy[key], dropsUndefined, known)
+    else if (dropsUndefined && copy[key] === undefined) delete copy[key]
+  return copy
 }
 
 /** Returns the entries with valid values. A delete, which writes undefined, is always valid. */
@@ -75,14 +143,19 @@ export function shown<Entry extends { readonly value: unknown }>(
 }
 
 function validate(schema: StandardSchema, value: unknown): SchemaResult<unknown> {
-  const result = schema['~standard'].validate(value)
+  const standard = schema['~standard']
+  const result = standard.validate(mutableCopy(value))
   if (!('then' in result)) return result
+  // Zod returns a rejected promise when a check throws. Unhandled, it would end the process.
+  result.then(ignore, ignore)
   throw new InvariantError(
     'argument',
-    `A schema must be synchronous, got a promise from ${schema['~standard'].vendor}. ` +
-      'Run async checks before the change.',
+    `A schema must be synchronous, got a promise from ${standard.vendor}. Run async checks before the change. ` +
+      `If it has none, a check has thrown for ${show(value)}.`,
   )
 }
+
+const ignore = (): void => {}
 
 function accepted(schema: StandardSchema, value: unknown, label = ''): unknown {
   const result = validate(schema, value)

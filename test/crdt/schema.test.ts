@@ -173,12 +173,12 @@ describe('a stored value', () => {
   })
 })
 
-test('a schema that answers with a promise is refused, when writing and when reading', () => {
+test('a schema that answers with a promise is refused when writing, and hides the value when reading', () => {
   const schema = z.number().refine(async age => age > 0)
   const Age = lwwRegister(0, { schema })
   const error = errorOf(() => change(Age, replica(Age, 'a'), age => age.set(1)))
   expect([error.code, error.message]).toEqual(['argument', expect.stringContaining('got a promise from zod')])
-  expect(errorOf(() => view(Age, wrote('bob', 1))).code).toBe('argument')
+  expect(view(Age, wrote('bob', 1))).toBe(0)
 })
 
 test('a value is validated once for each write that is read', () => {

@@ -16,6 +16,8 @@ import { change } from '../../replica/change'
 import { emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { dotEntry } from '../../types/dot-fun'
+import type { Register } from '../../types/register'
+import { valueRule } from '../../types/schema'
 import { logOf, RowLog } from '../rows/row-log'
 
 function stateOf(type: AnyCrdt, stored: Json | undefined): unknown {
@@ -24,7 +26,9 @@ function stateOf(type: AnyCrdt, stored: Json | undefined): unknown {
 
 /** Returns what the application sees of a stored value. */
 export function plainView(type: AnyCrdt, stored: Json | undefined): unknown {
-  return stored === undefined || type.lens !== undefined ? type.view(stateOf(type, stored)) : stored
+  if (stored === undefined || type.lens !== undefined) return type.view(stateOf(type, stored))
+  // An invalid value is not hidden: showing the initial value instead would sell the same stock again.
+  return valueRule((type as Register<unknown>).schema).read({ value: stored })
 }
 
 /** Returns the value to store after a recipe; undefined if it wrote nothing. */

@@ -17,6 +17,8 @@ import { withCarried } from '../../types/carried'
 import type { Show } from '../../types/champ-view'
 import type { AnyCrdt } from '../../types/contract'
 import { type DotFun, latestEntry } from '../../types/dot-fun'
+import type { LwwMap } from '../../types/lww-map'
+import { shown, valueRule } from '../../types/schema'
 import type { DataClass } from '../node-message'
 import type { ReplicatedSettings } from '../replicated/settings'
 
@@ -147,8 +149,7 @@ export function withoutPast({ type, cell: cellType }: RowMap, cell: unknown): un
   if (type.tag !== 'lwwMap') return cellType.withoutHistory ? strippedBy(cellType)(cell as object) : cell
   const writes = cell as DotFun<unknown>
   if (writes.length === 1) return cell
-  const value: unknown = cellType.view(cell)
-  return [latestEntry(writes.filter(write => write.value === value))]
+  return [latestEntry(shown(writes, valueRule((type as LwwMap<unknown>).schema)))]
 }
 
 const hashesBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>

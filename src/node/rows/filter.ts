@@ -5,7 +5,9 @@
 import { DecodeError } from '../../codec/format'
 import { isDate, isPlainObject } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
+import { isObject } from '../../core/base/objects'
 import type { Scalar } from '../../core/collections/key'
+import { storedFormOf } from '../../types/schema'
 
 /**
  * Selects rows of a map. A row must meet all conditions, so `{}` selects every row.
@@ -87,8 +89,18 @@ export function matches({ keys, prefix, where }: Filter, key: string, row: unkno
 
 function meets(where: Filter['where'], value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false
-  for (const { 0: name, 1: wanted } of where) if ((value as Record<string, unknown>)[name] !== wanted) return false
+  for (const { 0: name, 1: wanted } of where) if (propertyOf(value, name) !== wanted) return false
   return true
+}
+
+/**
+ * Reads a property for a filter. If the validator drops it or makes it an object, the stored one counts: a client with
+ * another validator may filter by it.
+ */
+function propertyOf(row: object, name: string): unknown {
+  const property = (row as Record<string, unknown>)[name]
+  if (property !== undefined && !isObject(property)) return property
+  return (storedFormOf(row) as Record<string, unknown> | undefined)?.[name]
 }
 
 /** Returns true if some filters together select every row that `filter` can select. */
