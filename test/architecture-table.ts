@@ -127,7 +127,7 @@ export const folders: Readonly<Record<string, Folder>> = {
   },
   open: {
     holds: 'the assembly of a store from the shell and the guarantees',
-    mayImport: [...toOpen, 'development'],
+    mayImport: [...toOpen, 'development', 'types/settle/structure'],
     impure: true,
     classes: ['open-store', 'rules', 'status-report', 'supervisor'],
   },

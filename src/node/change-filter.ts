@@ -20,7 +20,7 @@ import { authoredDots, isInitialWriter } from '../clocks/initial-writer'
 import { type ReplicaId, replicaIdParts } from '../clocks/replica-id'
 import type { Delta } from '../replica/replica'
 import type { AnyCrdt } from '../types/contract'
-import { fieldView } from '../types/contract'
+import { fieldView, shownState } from '../types/contract'
 import type { StructState } from '../types/struct'
 import { declaredField } from '../types/struct'
 import type { DataClass } from './node-message'
@@ -44,9 +44,23 @@ export interface IncomingChange<Values = { readonly [field: string]: unknown }> 
   readonly value: Values
 }
 
+/** The states of a field before and after a change. Unlike its values, they include what the schema does not show. */
+export interface StoredChange {
+  readonly type: AnyCrdt
+  readonly before: unknown
+  readonly after: unknown
+  /** True if equal parts need not be identical, because the two states may have been decoded separately. */
+  readonly mayBeCopies?: boolean
+}
+
+/** The reason to reject a change that would leave only a part of a private row. */
+export const splitRowReason = 'This row was deleted and edited at the same time, so its read rule cannot be checked.'
+
 /** An incoming change with the previous values of its fields, which rules about content need. */
 export interface FilteredChange extends IncomingChange {
   readonly before?: (field: string) => unknown
+  /** Returns the states under a stored name, the declared type first. Other schema versions may add further types. */
+  readonly stored?: (field: string) => readonly StoredChange[]
   /** Returns the approximate memory that the change adds, in bytes. */
   readonly growth?: () => number
 }
@@ -94,9 +108,13 @@ export function incomingOf(
   const changed = fields.map(
     ({ name, parts: [old, next] }) => old !== next || seeds.some(id => isInitialWriter(id, name)),
   )
+  const stored = (name: string): readonly StoredChange[] =>
+    fieldsAcross(type, shownState(type, before.state), shownState(type, after.state))
+      .filter(field => field.name === name)
+      .map(field => ({ type: field.type, before: field.parts[0], after: field.parts[1] }))
   const changeOf = (are: readonly boolean[]): FilteredChange => {
     const data = [...new Set(fields.flatMap(({ name }, at) => (are[at] ? [name] : [])))]
-    return { of, from, writers, data, value: shownBy(data, viewIn(type, after)), before: viewIn(type, before) }
+    return { of, from, writers, data, value: shownBy(data, viewIn(type, after)), before: viewIn(type, before), stored }
   }
   if (delta === undefined || writers.every(name => name === from)) return changeOf(changed)
   const named = fields.map(field => dotsIn(field.type, field.parts[2]))

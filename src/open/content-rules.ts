@@ -5,6 +5,7 @@
 
 import { isPlainObject } from '../codec/value'
 import { InvariantError, invariant, show } from '../core/base/error'
+import { champGet } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import { contentOf, isMap, whyNoRows } from '../node/rows/fields'
 import type { Guaranteed } from '../schema/catalog'
@@ -16,11 +17,12 @@ import {
   type Rules,
   ruledChange,
   type TimedChange,
+  unreadableRowReason,
 } from '../store/access/rule-check'
 import { refusePromise } from '../store/context'
 import { shownFields } from '../store/plan'
 import { behindView } from '../types/champ-view'
-import { fieldView, type Scope } from '../types/contract'
+import { type AnyCrdt, fieldView, type Scope } from '../types/contract'
 import { looksSame } from '../types/looks-same'
 import { type StructState, scopeOf } from '../types/struct'
 import type { ChangedValues } from './store'
@@ -74,25 +76,32 @@ type Rows = ReadonlyMap<string, unknown>
 /** Returns the first answer of the rules about a change that is not `true`. */
 function answerOfRows(
   { read, write }: RowRules<unknown, unknown>,
-  { guarantee }: Guaranteed,
+  { guarantee, type }: Guaranteed,
   change: TimedChange,
 ): unknown {
-  const [before, after] = [change.before, change.after] as [Rows, Rows]
-  const old = behindView(before)
-  for (const [key, cell] of changedCells(before, after, guarantee === 'strong' || guarantee === 'quorum')) {
-    const was = before.get(key)
-    // The cell (a row's CRDT state) may hold deleted content that a change could restore, so the read rule checks that
-    // too. A strong change replaces the whole cell, and cannot restore anything.
-    const row = guarantee === 'strong' ? was : old && contentOf(old.show, key, cell)
+  const before = change.before as Rows
+  const after = change.after as Rows
+  // A deleted row may keep content that a later change can restore, so the rules protect that too. A strong change
+  // replaces the whole row, and cannot restore anything.
+  const contentIn = (rows: Rows, key: string): unknown => {
+    const stored = guarantee === 'strong' ? undefined : behindView(rows)
+    return stored ? contentOf(stored.show, key, champGet(stored.map, key)) : rows.get(key)
+  }
+  for (const key of changedKeys(type, before, after, change.storedKeys?.())) {
+    const row = contentIn(before, key)
     if (row === undefined && change.isPartial) continue
     // This comes first, because the reason of a write rule could quote the row.
     if (read !== undefined && row !== undefined && read({ user: change.user, key, row }) !== true)
-      return 'There is no permission to change this row.'
-    if (write === undefined || (was === undefined && !after.has(key))) continue
+      return unreadableRowReason
+    const staysDeleted = !before.has(key) && !after.has(key)
+    const was = staysDeleted ? row : before.get(key)
+    const next = staysDeleted ? contentIn(after, key) : after.get(key)
+    if (write === undefined || (was === undefined && next === undefined)) continue
     const answer = write({
       key,
       before: was,
-      after: after.get(key),
+      // The content of a deleted row stays the same if the row is deleted once more.
+      after: staysDeleted && next === was ? undefined : next,
       get user() {
         return change.user
       },
@@ -105,20 +114,22 @@ function answerOfRows(
   return true
 }
 
-/**
- * Returns the keys that a change has written, with their cells before it. A write that loses to a concurrent one counts
- * too.
- *
- * @param mayBeCopies True if equal cells need not be identical, because the two versions may have been decoded
- * separately.
- */
-function changedCells(before: Rows, after: Rows, mayBeCopies: boolean): (readonly [key: string, cell: unknown])[] {
-  const [a, b] = [behindView(before), behindView(after)]
-  const cells = new Map<string, unknown>()
-  const isShared = a !== undefined && a.show === b?.show
-  if (isShared) eachDifference(a.map, b.map, (key, cell) => cells.set(key as string, cell))
-  else for (const key of [...before.keys(), ...after.keys()]) cells.set(key, undefined)
-  return [...cells].filter(([key]) => (isShared && !mayBeCopies) || !looksSame(before.get(key), after.get(key)))
+/** Returns the keys that a change has written. Only a server passes `storedKeys`. */
+function changedKeys(
+  type: AnyCrdt,
+  before: Rows,
+  after: Rows,
+  storedKeys: readonly string[] | undefined,
+): Iterable<string> {
+  const keys = new Set(storedKeys)
+  const old = behindView(before)
+  const next = behindView(after)
+  if (old === undefined || old.show !== next?.show || type.lens !== undefined || type.isUpcast) {
+    // A migration or `upcast` computes these rows, perhaps under other keys than the stored ones.
+    for (const key of [...before.keys(), ...after.keys()])
+      if (!looksSame(before.get(key), after.get(key))) keys.add(key)
+  } else if (storedKeys === undefined) eachDifference(old.map, next.map, key => keys.add(key as string))
+  return keys
 }
 
 /** Content rules by field name. A rule returns `true` to allow a change, or the reason to reject it. */
@@ -219,7 +230,8 @@ function previewOf(reasonOf: Rules['check'], context: PreviewHost, rejected: (re
   }
   const check: Preview['check'] = (field, before, after) => {
     try {
-      const reason = reasonOf(field, ruledChange(user, before, after, now, options.onDemand?.includes(field)))
+      const isPartial = options.onDemand?.includes(field)
+      const reason = reasonOf(field, ruledChange(user, before, after, now, { isPartial }))
       if (reason === undefined) return
       const rejection: Rejection = { by: context.self(), data: [field], reason }
       throw new InvariantError('rule', `${field}: ${reason}`, rejection)

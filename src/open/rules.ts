@@ -8,13 +8,10 @@ import { holdsDate } from '../codec/json-bytes'
 import { isPlainObject, valuesEqual } from '../codec/value'
 import { utf8Length } from '../codec/value-writer'
 import { invariant, named, show } from '../core/base/error'
-import { type OtherVersions, valueIn } from '../guarantees/strong/field-data'
-import type { RegisterValue } from '../guarantees/strong/register-value'
+import type { OtherVersions } from '../guarantees/strong/field-data'
 import type { ChangeFilter, FilteredChange, IncomingChange } from '../node/change-filter'
-import { shownBy } from '../node/change-filter'
 import { markersFor } from '../node/rows/markers'
 import type { Access, RowAccess } from '../store/access/access'
-import { ruledChange } from '../store/access/rule-check'
 import type { Actions } from '../store/action-types'
 import type { Connection } from '../store/adapter'
 import { FewMap, FewSet, setNewest } from '../store/collections'
@@ -25,8 +22,11 @@ import type { Admission, LinkedPeer } from '../store/connections/link-options'
 import type { NodeLinks } from '../store/connections/links'
 import { refusePromise } from '../store/context'
 import type { StoreOptions } from '../store/options'
-import { fieldByLabel, labelOf, type Plan } from '../store/plan'
+import { type Field, fieldByLabel, type Plan } from '../store/plan'
 import type { Clock } from '../store/platform'
+import { ruleProblem, validatorProblem } from './guards/content-checks'
+import { answerOfRead } from './guards/incomplete-rows'
+import { inFields, migrated } from './guards/shown-change'
 
 export interface AccessParts {
   readonly plan: Plan
@@ -100,10 +100,10 @@ export class RuledAccess implements Access {
     const ruled = plan.fields.filter(field => rules.has(field.label) && includes(given.read, field.name))
 
     const readerOf =
-      (label: string, rule = rules.get(label)) =>
-      (key: string, row: unknown) => {
+      ({ label, type }: Field, rule = rules.get(label)) =>
+      (key: string, row: unknown, cell?: unknown) => {
         try {
-          const answer = rule?.({ user, key, row } as never)
+          const answer = answerOfRead(rule as never, { user, key, row }, type, cell)
           if (typeof answer === 'object') refusePromise(answer, `The read rule of ${label} must be synchronous.`)
           return answer === true
         } catch (error) {
@@ -113,7 +113,7 @@ export class RuledAccess implements Access {
           return false
         }
       }
-    const readers = new Map(ruled.map(field => [field.name, readerOf(field.label)]))
+    const readers = new Map(ruled.map(field => [field.name, readerOf(field)]))
     const hash = hashWriter(0)
     hash.value(user ?? null)
     return { readers, markers: markersFor([...readers.keys()], plan.local, hash.hash()) }
@@ -184,8 +184,7 @@ export class RuledAccess implements Access {
     if (!isAllowed) return `There is no permission to change ${migrated(change, plan).data.join(', ') || 'this'}.`
     if (isOfRights) return undefined
     const isTrusted = peer !== undefined && this.#isTrusted(change.from, peer)
-    // Other servers have applied the rules to the changes of their clients.
-    const broken = isTrusted ? undefined : this.#brokenRule(change, peer?.given?.user)
+    const broken = this.#contentProblem(change, peer, isTrusted)
     if (broken !== undefined || allows === undefined) return broken
     const writers = [...new Set([...change.writers, change.from])]
     const reason = allows(isTrusted ? change : { ...change, writers })
@@ -193,25 +192,20 @@ export class RuledAccess implements Access {
     return reason
   }
 
-  /** Returns the reason of the first rule that a change breaks. A rule that throws rejects it. */
-  #brokenRule(stored: FilteredChange, user: unknown): string | undefined {
-    const { options, plan, clock, onError } = this.#parts
-    if (options.rules === undefined || options.authorize === undefined) return undefined
-    const { of, data, value, before = () => undefined } = migrated(stored, plan)
+  /** Checks what a change stores. A check that throws rejects it. */
+  #contentProblem(change: FilteredChange, peer: KnownPeer | undefined, isTrusted: boolean): string | undefined {
+    const { options, plan, onError } = this.#parts
+    // Other servers have applied the rules to the changes of their clients.
+    const rules = isTrusted || options.authorize === undefined ? undefined : options.rules
+    // The changes of a server are final, and it may have a newer validator.
+    const isFiltered = options.canApply !== undefined && peer?.role !== 'server' && !this.#isMember(change.from)
+    const isChecked = (label: string): boolean =>
+      isFiltered || (rules !== undefined && (rules.byField?.has(label) ?? true))
     try {
-      for (const field of data) {
-        // Removing one's weak value is always allowed.
-        if (of === 'weak' && value[field] === undefined) continue
-        const change = ruledChange(
-          () => user,
-          () => before(field),
-          () => value[field],
-          () => clock.wallMs(),
-        )
-        const reason = options.rules.check(field, change)
-        if (reason !== undefined) return reason
-      }
-      return stored.growth && options.rules.checkGrowth?.(stored.growth())
+      return (
+        validatorProblem(change, plan, isChecked) ??
+        (rules && ruleProblem(change, peer?.given?.user, rules, this.#parts))
+      )
     } catch (error) {
       onError(error)
       return 'A rule has failed on the server.'
@@ -231,34 +225,6 @@ export class RuledAccess implements Access {
       ),
     )
   }
-}
-
-/** Splits a strong change into its fields. A group changes as one register, under the group's name. */
-function inFields(change: FilteredChange, { agreed }: Plan, versions: OtherVersions | undefined): FilteredChange {
-  const data = change.data.flatMap(key => {
-    const names = agreed.filter(each => each.key === key).map(({ name }) => name)
-    return names.length === 0 ? [key] : names
-  })
-  const look = (field: string, register: unknown = {}): unknown => {
-    const found = agreed.find(({ name }) => name === field)
-    return found && valueIn(found, register as RegisterValue, versions)
-  }
-  const value = shownBy(data, field => look(field, change.value))
-  return { ...change, data, value, before: field => look(field, change.before?.(field)) }
-}
-
-/** Returns a change with the names and values that the application uses. */
-function migrated(change: FilteredChange, plan: Plan): FilteredChange {
-  if (plan.shown.eventual === plan.eventual || change.of === 'members') return change
-  const data = [...new Set(change.data.map(name => labelOf(plan, name)))]
-  const look = (label: string, stored: FilteredChange['before']): unknown => {
-    const field = fieldByLabel(plan, label)
-    const value = stored?.(field?.name ?? label)
-    const values = change.of === 'weak' && value !== undefined ? field?.type.lens?.values : undefined
-    return values === undefined ? value : values.to(value)
-  }
-  const value = shownBy(data, label => look(label, name => change.value[name]))
-  return { ...change, data, value, before: label => look(label, change.before) }
 }
 
 function canChange({ write, strong, members }: Grant, change: FilteredChange): boolean {
@@ -299,7 +265,7 @@ export function changeFilterOf(
 ): ChangeFilter {
   return change => {
     try {
-      const { before: _, growth: __, ...shown } = plan ? migrated(change, plan) : change
+      const { before: _, growth: __, stored: ___, ...shown } = plan ? migrated(change, plan) : change
       const answer: unknown = canApply(shown)
       refusePromise(answer, 'canApply returned a promise, so nothing is applied. Return true or false synchronously.')
       if (answer === true) return undefined

@@ -14,6 +14,7 @@ import { holdsBytes, holdsDate } from '../../codec/json-bytes'
 import type { Json } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/outcome'
+import type { StoredChange } from '../../node/change-filter'
 import { readBlobs, readText, withBlobs, writeText } from '../../node/wire/blobs'
 import {
   firstTag,
@@ -28,11 +29,11 @@ import { change } from '../../replica/change'
 import { decode, encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
-import type { AnyCrdt, Edit, Schemas } from '../../types/contract'
+import { type AnyCrdt, type Edit, type Schemas, shownState } from '../../types/contract'
 import { namedForm } from '../../types/named-fields'
 import { view } from '../../views/view'
 import { hasRecords } from '../membership/field-types'
-import { isPlainType, plainChange, plainView } from '../strong/register-value'
+import { isPlainType, plainChange, plainView, plainWrite } from '../strong/register-value'
 
 export type Copy = object
 
@@ -61,6 +62,8 @@ export interface Copies<C extends Copy = Copy> {
   /** Returns true if a version is implausibly far ahead. A forged maximum version would block all later writes. */
   readonly isForged: (held: C | undefined, offered: C) => boolean
   readonly shown: (copy: C | undefined) => unknown
+  /** Describes a write for the change filter. */
+  readonly stored: (before: C | undefined, after: C | undefined) => StoredChange
   /** Returns the value to report for a retried change, given the copy that the retry has read. */
   readonly shownAfter: (found: C | undefined, made: C) => unknown
   /** Returns undefined if the recipe changes nothing. Its errors propagate. */
@@ -92,6 +95,7 @@ function taggedCopies(type: AnyCrdt): Copies<Tagged> {
     join: (held, offered) => (isSameTag(held.version, offered.version) ? held : largerTag(held, offered)),
     isForged: (held, { version }) => version.seq > (held?.version.seq ?? 0) + aheadMax,
     shown,
+    stored: (before, after) => plainWrite(type, before?.value, after?.value),
     shownAfter: (_, made) => shown(made),
     change(found, recipe, { operation }) {
       const value = plainChange(type, found?.value, edit => recipe(edit, shown(found) as never))
@@ -159,6 +163,12 @@ function joinedCopies<T extends AnyCrdt>(type: T, isHosted: boolean): Copies<Del
     join: (held, offered) => merge(type, held, offered),
     isForged: () => false,
     shown,
+    stored: (before = empty, after = empty) => ({
+      type,
+      before: shownState(type, before.state),
+      after: shownState(type, after.state),
+      mayBeCopies: true,
+    }),
     shownAfter: (found = empty, made) => shown(merge(type, found, made)),
     change(found = empty, recipe, { last, fresh, nowMs }) {
       const writer = last !== undefined && highestOf(found.seen, last.id) === last.counter ? last.id : fresh

@@ -6,6 +6,7 @@
  * client only values that a quorum held.
  */
 
+import { once } from '../../core/base/memo'
 import { shownBy } from '../../node/change-filter'
 import { note, send } from '../../node/effects'
 import { changeBy, deny, hasVote, isVoter, rejectedBy, sendRefusal } from '../membership/operations'
@@ -47,10 +48,12 @@ export function proxyWorkFor(
     sendRefusal(context, from, 'quorum', name)
     return 'answered'
   }
-  const value = shownBy([key], () => copies.shown(heldWith(field, held, offered).copy))
+  const after = once(() => heldWith(field, held, offered))
+  const value = shownBy([key], () => copies.shown(after().copy))
   const why = changeFilter({
     ...changeBy(from, 'quorum', [key], value),
     before: () => copies.shown(held.copy),
+    stored: () => [copies.stored(held.copy, after().copy)],
   })
   if (why === undefined) return undefined
   if (isAwaited) return verify(why)

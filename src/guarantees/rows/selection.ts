@@ -7,20 +7,18 @@
 import { type AnyChamp, champEach, champGet, champUpdate, emptyChamp } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
 import { type Filter, matches } from '../../node/rows/filter'
+import type { RowReader } from '../../node/rows/markers'
 import { withBlobs } from '../../node/wire/blobs'
 import { encode } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'
 import { isSameRow, patchBetween, type Rows, withState } from './patch'
 import { idAfter, LogTail } from './row-log'
 
-/** A read rule, applied to one user. */
-export type Reader = (key: string, row: unknown) => boolean
-
 export interface Selection {
   /** The stored name of the map. */
   readonly field: string
   readonly filter: Filter | undefined
-  readonly reader: Reader | undefined
+  readonly reader: RowReader | undefined
   readonly rows: AnyChamp
   /** The rows of the last answer, and the id of that version. The id is 0 before the first answer. */
   readonly sent: AnyChamp
@@ -52,8 +50,8 @@ export function storedRows(type: AnyCrdt, { state }: Rows): (key: Scalar) => Sto
 /** The criteria of a selection. */
 export type Wanted = Pick<Selection, 'field' | 'filter' | 'reader'>
 
-export const selects = ({ filter, reader }: Wanted, { key, row }: StoredRow): boolean =>
-  row !== undefined && (filter === undefined || matches(filter, key, row)) && (reader?.(key, row) ?? true)
+export const selects = ({ filter, reader }: Wanted, { key, row, cell }: StoredRow): boolean =>
+  row !== undefined && (filter === undefined || matches(filter, key, row)) && (reader?.(key, row, cell) ?? true)
 
 /** Makes a selection. It scans the map, unless the filter has keys. */
 export function selectionOf(type: AnyCrdt, all: Rows, wanted: Wanted): Selection {

@@ -11,6 +11,7 @@ import { type Json, recordOf, valuesEqual } from '../../codec/value'
 import { InvariantError, show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
 import { memoByIdentity } from '../../core/base/memo'
+import type { StoredChange } from '../../node/change-filter'
 import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
 import { change } from '../../replica/change'
 import { emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
@@ -29,6 +30,12 @@ export function plainView(type: AnyCrdt, stored: Json | undefined): unknown {
   if (stored === undefined || type.lens !== undefined) return type.view(stateOf(type, stored))
   // An invalid value is not hidden: showing the initial value instead would sell the same stock again.
   return valueRule((type as Register<unknown>).schema).read({ value: stored })
+}
+
+/** Describes the write of a plain value for the change filter. The old value is left out if rules can see it. */
+export function plainWrite(type: AnyCrdt, before: Json | undefined, after: Json | undefined): StoredChange {
+  if (valuesEqual(before, after)) return { type, before: type.bottom, after: type.bottom }
+  return { type, before: stateOf(type, type.lens && before), after: stateOf(type, after) }
 }
 
 /** Returns the value to store after a recipe; undefined if it wrote nothing. */

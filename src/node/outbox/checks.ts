@@ -28,6 +28,7 @@ import {
 } from '../../replica/settle'
 import { type AnyCrdt, shownState } from '../../types/contract'
 import { showsSame } from '../../types/shows-same'
+import { splitRowReason } from '../change-filter'
 import { timeSpan } from '../steady-clock'
 import { latestStampIn } from '../sync/change-filter'
 import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
@@ -57,6 +58,10 @@ export function problemOf(
   const { context, settings, from, of } = inbound
   const { type, judge } = settings[of]
   const rejection = judge?.(from, { before, after }, isWhole ? delta : undefined)
+  // A row that the server has lost looks like a deleted one, but its author may still return it.
+  const isIncomplete = (field: string): boolean => hasDots(missingIn(ledgerIn(context, of), field))
+  if (rejection?.reason === splitRowReason && rejection.data.some(isIncomplete))
+    return { reason: needsLost, data: rejection.data }
   if (rejection !== undefined) return rejection
   const reason = growthProblem(inbound, before, after, delta)
   if (reason !== undefined) return { reason, data: [] }

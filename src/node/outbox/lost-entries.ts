@@ -24,6 +24,7 @@ import { emptyLedger } from './ledger'
 import { joinOf } from './pages'
 import { adoptRepair, otherVerdicts } from './repair'
 import type { Inbound } from './settings'
+import { needsLost } from './settle-step'
 import { isDecided, replicaWithout } from './shown'
 import { lacksFor } from './source'
 
@@ -84,7 +85,8 @@ export function fillEntries(inbound: Inbound, entries: readonly Entry[]): void {
     else {
       const together = filledTogether(inbound, held, lost.slice(at))
       if (together === undefined) {
-        sendDrop(inbound, { dots: dotsOf(entry.delta), ...alone })
+        if (alone.reason !== needsLost || !awaitsAuthor(inbound))
+          sendDrop(inbound, { dots: dotsOf(entry.delta), ...alone })
         return
       }
       held = together

@@ -142,14 +142,15 @@ const strippedBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
 )
 
 /**
- * Returns a cell without deleted text, and for an `lwwMap` without the writes that have lost. Those may be from a time
- * when the row was another user's.
+ * Returns a cell without deleted text, and without the writes of an `lwwMap` or `mvMap` that its row does not show. No
+ * read rule has seen those, and they may be another user's.
  */
 export function withoutPast({ type, cell: cellType }: RowMap, cell: unknown): unknown {
-  if (type.tag !== 'lwwMap') return cellType.withoutHistory ? strippedBy(cellType)(cell as object) : cell
+  if (type.tag === 'orMap') return cellType.withoutHistory ? strippedBy(cellType)(cell as object) : cell
   const writes = cell as DotFun<unknown>
   if (writes.length === 1) return cell
-  return [latestEntry(shown(writes, valueRule((type as LwwMap<unknown>).schema)))]
+  const valid = shown(writes, valueRule((type as LwwMap<unknown>).schema))
+  return type.tag === 'lwwMap' ? [latestEntry(valid)] : valid
 }
 
 const hashesBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>

@@ -16,12 +16,13 @@ import type { AnyCrdt } from '../../types/contract'
 import { isPlainEdit } from '../replicated/partial-copies'
 import { addWriters, bucketOf, type Cells, cellsIn, contentOf, digestsOf, type RowMap, withoutPast } from './fields'
 import { type Filter, type Filters, matches } from './filter'
+import type { RowReader } from './markers'
 import type { Digests, PatchEnd } from './messages'
 
 /** One follower's view of one map. */
 export interface Reader {
   readonly map: RowMap
-  readonly canRead: ((key: string, row: unknown) => boolean) | undefined
+  readonly canRead: RowReader | undefined
   /** True if it gets rows without their deleted text. */
   readonly isStripped: boolean
 }
@@ -110,7 +111,7 @@ export const isSelected = (filters: Filters, map: RowMap, key: string, cell: unk
 
 function isHeld({ map, canRead }: Reader, selection: Selection, key: string, cell: unknown): boolean {
   const row = selectedRow(selection, map, key, cell)
-  return row !== undefined && (canRead === undefined || canRead(key, row))
+  return row !== undefined && (canRead === undefined || canRead(key, row, cell))
 }
 
 /** Visits the cells that a selection may select. Only filters without keys need a scan. */

@@ -24,8 +24,13 @@ export interface RuledChange<Value, User> {
 export interface TimedChange extends RuledChange<unknown, unknown> {
   readonly now?: number
   /** True if a row that `before` lacks may exist on the server. */
-  readonly isPartial?: boolean
+  readonly isPartial?: boolean | undefined
+  /** On a server: returns the keys whose stored content has changed, even if their rows look the same. */
+  readonly storedKeys?: (() => readonly string[]) | undefined
 }
+
+/** The reason to reject a change of a row that its author may not read. */
+export const unreadableRowReason = 'There is no permission to change this row.'
 
 /** A local change that a server rejected. `onRejected` receives it. */
 export interface Rejection {
@@ -92,10 +97,11 @@ export function ruledChange(
   before: () => unknown,
   after: () => unknown,
   now: () => number,
-  isPartial = false,
+  rows: Pick<TimedChange, 'isPartial' | 'storedKeys'>,
 ): RuledChange<unknown, never> & TimedChange {
   return {
-    isPartial,
+    isPartial: rows.isPartial,
+    storedKeys: rows.storedKeys,
     get now() {
       return now()
     },
