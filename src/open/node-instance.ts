@@ -7,7 +7,6 @@ import { type CausalContext, contextLeq, countDots, joinContexts, subtractContex
 import { explained, invariant, show } from '../core/base/error'
 import type { OwnPart } from '../node/node'
 import { classes } from '../node/node-message'
-import type { NodeState } from '../node/node-state'
 import { savedOf, shownOf } from '../node/outbox/context'
 import { awaitsServer, heldElsewhere } from '../node/outbox/queries'
 import { namesHeld } from '../node/sync/leaf-fields'
@@ -15,6 +14,7 @@ import { connectionCodec, lastShort } from '../node/wire/connection-codec'
 import type { Codecs } from '../node/wire/wire'
 import { loggedChanges } from '../replica/diff'
 import { loggedDeltas } from '../replica/replica'
+import { privateMapsIn } from '../store/access/private-maps'
 import { type Connection, StorageError, type StorageSession } from '../store/adapter'
 import { protocol } from '../store/connections/handshake'
 import type { LinkSetup } from '../store/connections/link'
@@ -108,19 +108,22 @@ export function startInstance(
   name: string,
   session: StorageSession | undefined,
   supervisor: DiskHost & OwnRoom,
-  previous?: NodeState,
+  replaced?: NodeInstance,
 ): NodeInstance {
   const { options, plan } = host
   const shell = new Shell(host)
   const peers = new Peers(host, shell)
   const disk = new Disk(session, shell, supervisor)
-  if (options.authorize || options.canApply)
+  const previous = replaced?.shell.state
+  const earlier = replaced?.peers.access
+  if (options.authorize || options.canApply || earlier || privateMapsIn(session).length > 0)
     peers.access = new (features.rules.get().RuledAccess)(host, peers, versionsOf(plan))
   const { node, codecs } = nodeMaker(plan, options, session === undefined, peers.access?.changeFilter)
   peers.links = new NodeLinks(linkSetup(host, name, shell, peers, codecs, supervisor))
   const members = membersFor(plan, options, name)
   const actions = options.actions?.serve({ host, name, shell, peers, disk }) as OwnPart | undefined
   shell.start(node({ id: name }, actions), peers, disk, { members, epoch: 0, previous, ...recordsOf(session) })
+  peers.access?.start(disk, earlier?.privateMaps)
   return { name, shell, peers, disk }
 }
 

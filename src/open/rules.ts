@@ -2,31 +2,39 @@
  * Enforces `authorize`, `rules` and `canApply`: admits peers, and filters their changes.
  */
 
-import { checkValue } from '../codec/check-value'
 import { hashWriter } from '../codec/hash-writer'
-import { holdsDate } from '../codec/json-bytes'
-import { isPlainObject, valuesEqual } from '../codec/value'
-import { utf8Length } from '../codec/value-writer'
-import { invariant, named, show } from '../core/base/error'
+import { valuesEqual } from '../codec/value'
+import { invariant, show } from '../core/base/error'
 import type { OtherVersions } from '../guarantees/strong/field-data'
 import type { ChangeFilter, FilteredChange, IncomingChange } from '../node/change-filter'
 import { markersFor } from '../node/rows/markers'
 import type { Access, RowAccess } from '../store/access/access'
-import type { Actions } from '../store/action-types'
+import { type PrivateMap, privateMapRecord, privateMapsIn } from '../store/access/private-maps'
 import type { Connection } from '../store/adapter'
 import { FewMap, FewSet, setNewest } from '../store/collections'
 import { gateOf, permit } from '../store/connections/gate'
-import type { Grant, Hello, Permissions, Refusal } from '../store/connections/handshake'
-import { everything, grantOf, includes, isRefusal } from '../store/connections/handshake'
+import type { Grant, Hello, Permissions } from '../store/connections/handshake'
+import { encodeGrant, everything, includes, isRefusal } from '../store/connections/handshake'
 import type { Admission, LinkedPeer } from '../store/connections/link-options'
 import type { NodeLinks } from '../store/connections/links'
 import { refusePromise } from '../store/context'
 import type { StoreOptions } from '../store/options'
+import type { Disk } from '../store/persistence/disk'
 import { type Field, fieldByLabel, type Plan } from '../store/plan'
 import type { Clock } from '../store/platform'
 import { ruleProblem, validatorProblem } from './guards/content-checks'
 import { answerOfRead } from './guards/incomplete-rows'
+import { checkedGrant, checkedRefusal } from './guards/permissions'
 import { inFields, migrated } from './guards/shown-change'
+import {
+  isPublished,
+  logPublished,
+  ruledFields,
+  ruledMaps,
+  type WithheldMap,
+  withheldAmong,
+  withheldProblem,
+} from './guards/withheld-maps'
 
 export interface AccessParts {
   readonly plan: Plan
@@ -36,6 +44,7 @@ export interface AccessParts {
 }
 
 export interface AccessPeers {
+  readonly links?: NodeLinks
   readonly members: () => readonly string[]
   readonly names: { readonly has: (peer: string) => boolean }
   /**
@@ -54,11 +63,16 @@ interface KnownPeer extends Pick<LinkedPeer, 'given' | 'role'> {
  * How many disconnected peers keep their permissions: changes that arrived before a connection closed may still wait.
  */
 const goneMax = 1000
-const none: KnownPeer['before'] = []
+/** How many private maps a server accepts from other servers. A store keeps no more unknown fields either. */
+const privateMapsMax = 4000
+const none: readonly never[] = []
 
 export class RuledAccess implements Access {
   readonly gate: Access['gate']
   readonly changeFilter: ChangeFilter
+  privateMaps: readonly PrivateMap[] = none
+  #withheld: readonly WithheldMap[] = none
+  #disk: Disk | undefined
   readonly #known = new FewMap<string, KnownPeer>()
   #count = 0
   #hasReadFailed = false
@@ -79,28 +93,51 @@ export class RuledAccess implements Access {
     this.changeFilter = (incoming, isOfRights = false) => this.#problemOf(incoming, isOfRights, allows)
   }
 
-  follow({ name, given, role }: LinkedPeer, isNew: boolean): void {
+  start(disk: Disk, earlier: readonly PrivateMap[] = none): void {
+    const stored = privateMapsIn(disk.found)
+    this.#disk = disk
+    if (stored.length > 0) this.#setPrivateMaps(stored)
+    this.addPrivateMaps([...ruledMaps(this.#parts), ...earlier])
+  }
+
+  addPrivateMaps(maps: readonly PrivateMap[]): void {
+    const isNew = (map: PrivateMap): boolean => !this.privateMaps.includes(map) && !isPublished(this.#parts, map)
+    const added = [...new Set(maps)].filter(isNew).slice(0, privateMapsMax - this.privateMaps.length)
+    if (added.length === 0) return
+    this.#setPrivateMaps(this.privateMaps.concat(added))
+    for (const map of added) this.#disk?.keep(privateMapRecord(map))
+    for (const link of [...(this.#peers.links?.all ?? none)].filter(({ stage }) => stage === 'open')) {
+      const peer = (this.#peers.links as NodeLinks).peerOf(link.name)
+      if (this.#holdsAllRows(peer)) this.#sendPrivateMaps(peer)
+      else link.close('permissions have changed')
+    }
+  }
+
+  follow(peer: LinkedPeer, isNew: boolean): void {
+    const { name, given, received, role } = peer
     const peers = this.#peers
     const known = this.#known
     const last = known.get(name)
     const before = last !== undefined && peers.isUnmet(name) ? last.before : none
     setNewest(known, name, { given, role, before: isNew && last !== undefined ? [...before, last.given] : before })
+    if (this.#holdsAllRows(peer)) {
+      if (isNew || given !== last?.given) this.#sendPrivateMaps(peer)
+      this.addPrivateMaps(received?.privateMaps ?? none)
+    } else this.#forgetPublished()
     if (++this.#count % goneMax > 0) return
     // Only disconnected peers are evicted, so a flood of new names cannot displace a connected one.
     for (const gone of [...known.keys()].filter(name => !peers.names.has(name)).slice(0, -goneMax)) known.delete(gone)
   }
 
-  rowsOf({ name, given, role }: LinkedPeer): RowAccess | undefined {
+  rowsOf(peer: LinkedPeer): RowAccess | undefined {
     const { options, plan, onError } = this.#parts
-    const rules = options.rules?.readers
-    if (!rules?.size || given === undefined) return undefined
-    // Servers hold all rows, and apply the rules to their own clients.
-    if (given.forward || role === 'server' || (given.members && this.#isMember(name))) return undefined
-    const { user } = given
-    const ruled = plan.fields.filter(field => rules.has(field.label) && includes(given.read, field.name))
+    if (this.privateMaps.length === 0 || this.#holdsAllRows(peer)) return undefined
+    const { user, read } = peer.given ?? everything
+    const ruled = ruledFields(this.#parts).filter(({ name }) => includes(read, name))
+    const withheld = this.#withheld.filter(({ name }) => includes(read, name))
 
     const readerOf =
-      ({ label, type }: Field, rule = rules.get(label)) =>
+      ({ label, type }: Field, rule = options.rules?.readers?.get(label)) =>
       (key: string, row: unknown, cell?: unknown) => {
         try {
           const answer = answerOfRead(rule as never, { user, key, row }, type, cell)
@@ -116,7 +153,10 @@ export class RuledAccess implements Access {
     const readers = new Map(ruled.map(field => [field.name, readerOf(field)]))
     const hash = hashWriter(0)
     hash.value(user ?? null)
-    return { readers, markers: markersFor([...readers.keys()], plan.local, hash.hash()) }
+    const local = withheld.flatMap(({ of, name }) => (of === 'strong' ? [] : { of, name, datum: { guarantee: of } }))
+    for (const { name } of local) readers.set(name, () => false)
+    const markers = markersFor([...readers.keys()], [...plan.local, ...local], hash.hash())
+    return { readers, markers: markers.concat(withheld.flatMap(({ of, name }) => (of === 'strong' ? name : []))) }
   }
 
   permit(links: NodeLinks, peer: string, permissions: Permissions | boolean): void {
@@ -127,6 +167,32 @@ export class RuledAccess implements Access {
     invariant(permit(links, peer, given), 'argument', () => {
       return `permit: no peer ${show(peer)} is connected. See status().peers for the names.`
     })
+  }
+
+  /** Servers hold all rows, and apply the read rules to their own clients. */
+  #holdsAllRows({ name, given = everything, role }: Pick<LinkedPeer, 'name' | 'given' | 'role'>): boolean {
+    return given.forward || role === 'server' || (given.members && this.#isMember(name))
+  }
+
+  #setPrivateMaps(maps: readonly PrivateMap[]): void {
+    this.privateMaps = maps
+    this.#withheld = withheldAmong(this.#parts, maps)
+  }
+
+  /** The list precedes all rows on the connection, so the other server can withhold them in time. */
+  #sendPrivateMaps({ name, given, hasOutbox }: LinkedPeer): void {
+    const { privateMaps } = this
+    if (privateMaps.length > 0 && given !== undefined && hasOutbox)
+      this.#peers.links?.to(name)?.write('permissions', encodeGrant({ ...given, privateMaps }))
+  }
+
+  /** Runs when a client connects. A script that only opens the storage, without rules, publishes nothing. */
+  #forgetPublished(): void {
+    for (const map of this.privateMaps.filter(each => isPublished(this.#parts, each))) {
+      this.#setPrivateMaps(this.privateMaps.filter(each => each !== map))
+      this.#disk?.keep({ ...privateMapRecord(map), value: undefined })
+      logPublished(this.#parts, map)
+    }
   }
 
   #admitted(
@@ -199,10 +265,12 @@ export class RuledAccess implements Access {
     const rules = isTrusted || options.authorize === undefined ? undefined : options.rules
     // The changes of a server are final, and it may have a newer validator.
     const isFiltered = options.canApply !== undefined && peer?.role !== 'server' && !this.#isMember(change.from)
+    const isWithholding = this.#withheld.length > 0 && !(peer && this.#holdsAllRows({ ...peer, name: change.from }))
     const isChecked = (label: string): boolean =>
       isFiltered || (rules !== undefined && (rules.byField?.has(label) ?? true))
     try {
       return (
+        (isWithholding ? withheldProblem(change, this.#withheld) : undefined) ??
         validatorProblem(change, plan, isChecked) ??
         (rules && ruleProblem(change, peer?.given?.user, rules, this.#parts))
       )
@@ -274,130 +342,4 @@ export function changeFilterOf(
     }
     return 'It is forbidden by canApply.'
   }
-}
-
-/** @throws InvariantError `argument` when it has no reason, or other keys. */
-export function checkedRefusal(given: Refusal): Refusal {
-  const { refuse, retry = true, ...others } = given
-  const isValid = typeof refuse === 'string' && refuse !== '' && typeof retry === 'boolean'
-  checkPermissions(
-    isValid && Object.keys(others).length === 0,
-    () => `authorize returned ${show(given)}. A refusal looks like { refuse: "Signed out", retry: false }.`,
-  )
-  return { refuse, retry }
-}
-
-function checkPermissions(fact: boolean, problem: () => string): asserts fact {
-  invariant(fact, 'argument', () => `Permissions: ${problem()}`)
-}
-
-const known = ['read', 'write', 'strong', 'actions', 'history', 'members', 'forward', 'user']
-/** A user travels in the handshake, and in a header between the processes of a cluster. */
-const userBytesMax = 4096
-
-/**
- * Validates permissions, and fills in their defaults.
- *
- * @param from what gave them, for messages: `authorize returned`.
- * @param declared the actions of the store. Without them any names pass, since another process may have them.
- * @throws InvariantError `argument` for anything but permissions, names that the schema lacks, and what contradicts
- * itself.
- */
-export function checkedGrant(given: unknown, from: string, plan: Plan, declared?: Actions): Grant {
-  // Errors, maps and `new Boolean(false)` have no keys either, and must not let anybody in.
-  checkPermissions(
-    isPlainObject(given),
-    () =>
-      `${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. ` +
-      'Return true, permissions such as { write: ["notes"] }, false, or a reason for the refusal.',
-  )
-  for (const key of Object.keys(given as object))
-    checkPermissions(
-      known.includes(key),
-      () => `${from} ${show(given)}, and there is no permission ${show(key)}. The permissions are ${known.join(', ')}.`,
-    )
-  const local = plan.written.map(({ label }) => label)
-  const agreed = plan.agreed.map(({ label }) => label)
-  const { read, history, write, strong, actions, members, forward, user } = given as Permissions
-  checkFields('read', read, [...local, ...agreed])
-  checkFields('write', write, local)
-  checkFields('strong', strong, agreed)
-  checkActions(actions, declared)
-  for (const [key, flag] of Object.entries({ history, members, forward }))
-    checkPermissions(
-      flag === undefined || typeof flag === 'boolean',
-      () => `${key} must be true or false, got ${show(flag)}.`,
-    )
-  checkPermissions((read as unknown) !== false, () => 'read cannot be false. Return false to refuse the peer.')
-  const grant = grantOf(given as Permissions, checkedUser(user))
-  const stored = (labels: Grant['read']): Grant['read'] =>
-    labels === true || labels.map(label => fieldByLabel(plan, label)?.name ?? label)
-  return {
-    ...grant,
-    ...(Array.isArray(actions) && { actions: [...new Set(actions)].sort() }),
-    read: stored(grant.read),
-    write: stored(readable('write', grant, local)),
-    strong: stored(whole(readable('strong', grant, agreed), grant.read, plan)),
-  }
-}
-
-function checkedUser(user: unknown): unknown {
-  if (user === undefined) return user
-  const checked = named(
-    () => 'Permissions: user',
-    () => checkValue(user),
-  )
-  // The user is sent in the handshake, before the client's release is known, and earlier releases cannot decode dates.
-  invariant(!holdsDate(checked), 'value', () => 'Permissions: user cannot hold a Date. Use date.toISOString().')
-  checkPermissions(
-    utf8Length(JSON.stringify(checked)) <= userBytesMax,
-    () => `user has more than ${userBytesMax} bytes as JSON. Return only what rules need, such as an id and a role.`,
-  )
-  return checked
-}
-
-function checkActions(actions: unknown, declared: Actions | undefined): void {
-  if (actions === undefined || typeof actions === 'boolean') return
-  checkPermissions(
-    Array.isArray(actions) && actions.every(name => typeof name === 'string'),
-    () => `actions must be true or an array of names, got ${show(actions)}.`,
-  )
-  if (declared !== undefined) checkFields('actions', actions, Object.keys(declared.byName))
-}
-
-function checkFields(key: string, fields: unknown, names: readonly string[]): void {
-  if (fields === undefined || typeof fields === 'boolean') return
-  checkPermissions(Array.isArray(fields), () => `${key} must be true or an array of fields, got ${show(fields)}.`)
-  for (const name of fields)
-    checkPermissions(
-      names.includes(name),
-      () => `${key} cannot list ${show(name)}. It accepts ${names.join(', ') || 'no field of this schema'}.`,
-    )
-}
-
-/** Limits a write permission to the readable fields. `true` means all of those. */
-function readable(key: 'write' | 'strong', grant: Grant, names: readonly string[]): Grant['write'] {
-  const { read, [key]: fields } = grant
-  if (read === true) return fields
-  if (fields === true) return names.filter(name => read.includes(name))
-  for (const name of fields)
-    checkPermissions(
-      read.includes(name),
-      () => `${key} names ${show(name)}, and read does not. Add it to read: a writable field must be readable.`,
-    )
-  return fields
-}
-
-/** Registers of one group are changed at once, so a permission for one must cover all that the peer can read. */
-function whole(fields: Grant['strong'], read: Grant['read'], { agreed }: Plan): Grant['strong'] {
-  if (fields === true) return fields
-  for (const { label: name, key } of agreed.filter(each => fields.includes(each.label)))
-    for (const other of agreed)
-      checkPermissions(
-        other.key !== key || !includes(read, other.label) || fields.includes(other.label),
-        () =>
-          `strong names ${show(name)} without ${show(other.label)}, and the two are in one group. ` +
-          'List the whole group.',
-      )
-  return fields
 }

@@ -241,7 +241,7 @@ export class Supervisor implements OwnRoom {
     const host = this.#host
     const stored = session && storedRoom(session, this.room, host.options)
     const name = this.#nameOf(session)
-    const next = startInstance(host, name, session, this, instance?.shell.state)
+    const next = startInstance(host, name, session, this, instance)
     // This comes after the start, so that a storage with an incompatible schema stays untouched.
     if (session !== undefined && this.#own !== undefined) keepName(session, this.#own)
     this.#refused = undefined

@@ -15,6 +15,7 @@ import { classes, type DataClass } from '../node/node-message'
 import { shownOf } from '../node/outbox/context'
 import { awaitsServer, countPending, knownBy, unsentDots } from '../node/outbox/queries'
 import type { Schema } from '../schema/schema'
+import { privateMapRecord } from '../store/access/private-maps'
 import { sentence } from '../store/connections/refusals'
 import { type StoreContext, storeContexts, waitFor } from '../store/context'
 import { type Loadable, loadAll, NotLoadedError, notLoaded, suspended, withCode } from '../store/lazy'
@@ -85,7 +86,8 @@ const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
     context.assertOpen()
     // The store may be changed or closed while the code loads.
     const [state, parts] = [context.state(), context.currentNode().shell.parts()]
-    return withCode(() => features.backup.get().backup(context.plan, state, parts, into))
+    const more = context.currentNode().peers.access?.privateMaps.map(privateMapRecord) ?? []
+    return withCode(() => features.backup.get().backup(context.plan, state, parts, into, more))
   },
   permit: context => (peer, permissions) => {
     context.assertOpen()

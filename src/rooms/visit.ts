@@ -9,7 +9,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import { DecodeError } from '../codec/format'
 import { isPlainObject, valuesEqual } from '../codec/value'
 import { invariant, show } from '../core/base/error'
-import { features } from '../open/features'
+import { checkedGrant, checkedRefusal } from '../open/guards/permissions'
 import type { Actions } from '../store/action-types'
 import type { CloseCode, Connection, ConnectionHandlers } from '../store/adapter'
 import { FrameReader } from '../store/connections/frame'
@@ -58,7 +58,6 @@ export async function admit(
   const answer = authorize === undefined || (await authorize(request))
   if (answer === true) return actions ? { permissions: { ...fullAccess.permissions, actions: true } } : fullAccess
   if (answer === false || typeof answer === 'string') return { refuse: answer || 'not authorized' }
-  const { checkedGrant, checkedRefusal } = features.rules.get()
   if (isRefusal(answer)) return checkedRefusal(answer)
   // Throws for everything but a plain object.
   if (!isPlainObject(answer)) checkedGrant(answer, 'authorize returned', plan)

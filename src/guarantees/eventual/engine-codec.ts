@@ -7,10 +7,19 @@ import { show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { hashKey } from '../../core/collections/key'
 import { classes, type DataClass } from '../../node/node-message'
-import { type BlobReader, type BlobWriter, readBlobs, withBlobs } from '../../node/wire/blobs'
+import {
+  type BlobReader,
+  type BlobWriter,
+  readBlobs,
+  readText,
+  tryDecode,
+  withBlobs,
+  writeText,
+} from '../../node/wire/blobs'
 import { decode, encode } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
 import { byClass } from '../../schema/schema'
+import type { Access } from '../../store/access/access'
 import type { Plan } from '../../store/plan'
 import type { AnyCrdt, Schemas, VersionReader } from '../../types/contract'
 import { namedForm } from '../../types/named-fields'
@@ -33,6 +42,8 @@ import type { StreamContent } from './engine-stream'
 //
 // A layout is published as incomplete messages (`engine-chunks.ts`). Every release keeps those in its snapshots without
 // reading them, and drops them when they are old. So writers renew their layout, and unused versions expire.
+//
+// The name of each private map travels in the same way, before its rows. Every server that has read it renews it.
 
 /** The layouts of one stream. */
 interface StreamLayouts {
@@ -51,6 +62,7 @@ interface StreamLayouts {
 }
 
 const prefix = 'layout:'
+const privatePrefix = 'layout:private:'
 const renewalAge = partsAgeMax / 2
 /** How many layouts are remembered besides those that the stream has. */
 const earlierMax = 16
@@ -65,6 +77,7 @@ export function streamLayouts(
   plan: Pick<Plan, DataClass>,
   begun: Assembly,
   engine: { readonly messageBytesMax: number },
+  access?: () => Access | undefined,
 ): StreamLayouts {
   const own: Layout = [recordOutline, (['causal', 'eventual'] as const).map(of => [of, layoutOf(plan[of])]), true]
   const bySize = new Map<number, readonly Part[]>()
@@ -72,7 +85,7 @@ export function streamLayouts(
   function pieces(): readonly Part[] {
     const size = engine.messageBytesMax - partOverhead
     if (!bySize.has(size)) bySize.set(size, piecesOf(own, size))
-    return bySize.get(size) as readonly Part[]
+    return (bySize.get(size) as readonly Part[]).concat(access?.()?.privateMaps.map(privatePiece) ?? [])
   }
   const byName = new Map<string, Layout>()
   let recorded: readonly Layout[] = []
@@ -89,6 +102,8 @@ export function streamLayouts(
 
   return {
     update() {
+      const maps = [...begun.pending].flatMap(([from, { parts }]) => (from.startsWith(privatePrefix) ? parts : []))
+      access?.()?.addPrivateMaps(maps.flatMap(({ bytes }) => tryDecode(() => readBlobs(bytes, {}, readText)) ?? []))
       const names = [...begun.pending.keys()].flatMap(from =>
         from.startsWith(prefix) && from.endsWith('/0') ? [from.slice(0, -2)] : [],
       )
@@ -117,6 +132,11 @@ export function streamLayouts(
     forSnapshot: () =>
       pieces().flatMap(part => (begun.pending.has(part.from) ? [] : { parts: [part], age: renewalAge })),
   }
+}
+
+function privatePiece(map: string): Part {
+  const from = `${privatePrefix}${hashKey(map, 0) >>> 0}-${hashKey(map, 1) >>> 0}`
+  return { from, number: 0, at: 0, count: 2, bytes: withBlobs(to => writeText(to, map)) }
 }
 
 function piecesOf(layout: Layout, size: number): readonly Part[] {

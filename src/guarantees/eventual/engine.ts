@@ -88,7 +88,7 @@ export function engineRelay(
   const held = engineStream(context)
   const apply = streamReceiver(context, engine.label, changeFilter, refused)
   const begun = assembly()
-  const layouts = streamLayouts(plan, begun, engine)
+  const layouts = streamLayouts(plan, begun, engine, () => context.currentNode().peers.access)
   const codec = streamCodec(plan, limits, layouts, translator)
   const notices = streamNotices(context, self, { begun, codec, held, apply, isEnding: () => isEnding })
   const duty = snapshotDuty(options)

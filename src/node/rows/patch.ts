@@ -19,13 +19,13 @@ import { encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { historyOf } from '../field-set'
+import { fieldSet, historyOf } from '../field-set'
 import type { NodeEffect } from '../node-event'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
 import { baseOf, contactOf } from '../outbox/context'
 import { isFollowing } from '../outbox/roles'
-import { syncWith } from '../replicated/partial-state'
+import { hiddenFor, syncWith } from '../replicated/partial-state'
 import { bytesOf } from '../sync/item-size'
 import {
   addWriters,
@@ -41,6 +41,7 @@ import {
   withCells,
 } from './fields'
 import { type Filter, type Filters, isCovered } from './filter'
+import { markedMaps } from './markers'
 import type { PatchEnd } from './messages'
 import { filtersIn } from './sinks'
 import {
@@ -187,7 +188,9 @@ export function patchFor(
     needs: subtractContexts(needed, stream.needed),
     edits,
     dropped: updates.flatMap(({ map, dropped }) => (dropped.length > 0 ? { map: map.name, keys: dropped } : [])),
-    cleared: updates.flatMap(({ cleared }) => cleared ?? []),
+    cleared: updates
+      .flatMap(({ cleared }) => cleared ?? [])
+      .concat(mode === 'first' ? withheld(sending, of, maps) : []),
     added: onlyIn(filters, mode === 'next' ? served : noFilters),
     removed: mode === 'next' ? onlyIn(served, filters) : [],
   }
@@ -206,6 +209,12 @@ export function patchFor(
       sent,
     },
   }
+}
+
+/** Clears the private maps that this schema lacks. The follower's rows may be those of an earlier user. */
+function withheld({ context, peer }: Sending, of: DataClass, known: readonly RowMap[]): PatchEnd['cleared'] {
+  const marked = markedMaps(fieldSet(hiddenFor(context, peer)), of)
+  return marked.flatMap(map => (hasMap(known, map) ? [] : { map, count: 1, buckets: [0] }))
 }
 
 export function readerOf(context: RowsContext, peer: string, map: RowMap): Reader {

@@ -14,20 +14,28 @@ import type { Gate } from '../connections/link'
 import type { LinkedPeer } from '../connections/link-options'
 import type { NodeLinks } from '../connections/links'
 import { onAccess } from '../made-when-read'
+import type { Disk } from '../persistence/disk'
 import { type Plan, shownFields } from '../plan'
+import type { PrivateMap } from './private-maps'
 
 /** The rows that a peer may read. */
 export interface RowAccess {
   readonly readers: RowReaders
-  /** Pseudo field names that mark the filtered maps. They are listed among the peer's hidden fields. */
+  /** Additions to the peer's hidden fields: the markers of filtered maps, and the withheld strong maps. */
   readonly markers: readonly string[]
 }
 
-/** The rules of a store with `authorize` or `canApply`. */
+/** The rules of a store with `authorize`, `canApply` or private maps. */
 export interface Access {
   /** Undefined without `authorize`. */
   readonly gate: Gate | undefined
   readonly changeFilter: ChangeFilter
+  /** The maps that have a read rule here, on another server, or in an earlier version of the schema. */
+  readonly privateMaps: readonly PrivateMap[]
+  /** Reads and saves `privateMaps`. `earlier` are those of the instance that this one replaces. */
+  readonly start: (disk: Disk, earlier?: readonly PrivateMap[]) => void
+  /** Adds the private maps of another server. If one is new, the clients must reconnect. */
+  readonly addPrivateMaps: (maps: readonly PrivateMap[]) => void
   /**
    * Records a peer's permissions. Queued changes from an earlier connection do not get wider permissions from a new
    * one.

@@ -19,6 +19,8 @@ export interface Grant {
   /** The actions that the peer can call. Absent if it can call none. */
   readonly actions?: true | readonly string[]
   readonly user?: Json
+  /** Between servers: the maps that the sender knows as private. @internal */
+  readonly privateMaps?: readonly string[]
 }
 
 /** A result of `authorize` that refuses a client and can stop its retries: `{ refuse: 'Signed out', retry: false }`. */
@@ -117,11 +119,12 @@ export const decodeGrant = (bytes: Uint8Array): Grant | undefined => readBody(by
 function readGrant(reader: ByteReader): Grant | undefined {
   const value = reader.value()
   if (value === null) return undefined
-  const { read, write, strong, members, forward } = value as unknown as Grant
+  const { read, write, strong, members, forward, privateMaps } = value as unknown as Grant
   if (![read, write, strong].every(isFields))
     throw new DecodeError('malformed', 0, 'permissions with lists of fields', value)
   const grant = { read, write, strong, members: members === true, forward: forward === true }
-  return withOptional(grant, value as Permissions, (value as Permissions).user)
+  const maps = Array.isArray(privateMaps) && isFields(privateMaps) && { privateMaps }
+  return withOptional(maps ? { ...grant, ...maps } : grant, value as Permissions, (value as Permissions).user)
 }
 
 const isFields = (given: unknown): boolean =>

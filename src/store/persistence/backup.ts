@@ -13,14 +13,22 @@ import { encodeLacks, lacksRecord } from '../../node/replicated/lacks'
 import { schemaRecord } from '../../node/schema/part'
 import { encode } from '../../replica/encode'
 import { deltaOf } from '../../replica/replica'
-import type { Storage } from '../adapter'
+import type { RecordChange, Storage } from '../adapter'
 import { StorageError } from '../adapter'
 import type { Plan } from '../plan'
 
 /**
  * Writes one record each for eventual and causal data, with the rejections (ledger) and the pending changes (outbox).
+ *
+ * @param more the records that the store keeps beside those of its node.
  */
-export async function backup(plan: Plan, state: NodeState, parts: readonly Part[], into: Storage): Promise<void> {
+export async function backup(
+  plan: Plan,
+  state: NodeState,
+  parts: readonly Part[],
+  into: Storage,
+  more: readonly RecordChange[],
+): Promise<void> {
   const records = classes.flatMap(of => {
     const { ledger, follower } = state.outbox[of]
     const pending = follower === undefined ? [] : outboxRecords({ of, type: plan[of] }, follower.outbox)
@@ -46,7 +54,7 @@ export async function backup(plan: Plan, state: NodeState, parts: readonly Part[
   try {
     if (session.records.size > 0 || session.damaged.length > 0)
       throw new StorageError('failed', `The storage ${into.label} is not empty. Back up into a new one.`)
-    await session.write(records)
+    await session.write([...records, ...more])
   } finally {
     await session.close()
   }

@@ -1,0 +1,186 @@
+// Every kind of rule, on every guarantee that it supports, with older, equal and newer clients.
+
+import { describe, expect, onTestFinished, test } from 'vitest'
+import * as incompleteRows from '../../src/open/guards/incomplete-rows'
+import * as invalidValues from '../../src/open/guards/invalid-values'
+import * as storedRows from '../../src/open/guards/stored-rows'
+import * as withheldMaps from '../../src/open/guards/withheld-maps'
+import * as privateMaps from '../../src/store/access/private-maps'
+import * as validation from '../../src/types/schema'
+import { replacing } from '../outbox/model/mutants'
+import { type AnyEdit, story } from '../outbox/stories'
+import { slow } from '../support/depth'
+import { type Cell, cells, hasMaps, hasRegister, isAgreed, type Stage, stageOf } from './table'
+
+interface Promised {
+  readonly name: string
+  readonly appliesTo: (cell: Cell) => boolean
+  readonly check: (stage: Stage) => Promise<void>
+  /** Mistakes that the check must catch in at least one cell. */
+  readonly mutants?: Readonly<Record<string, () => () => void>>
+}
+
+const order = (owner: string, status = 'open') => ({ owner, status, tags: [] })
+const forbidden = /Not yours|no permission|forbidden by canApply|not forwarded/
+const isPrivate = ({ kind }: Cell) => kind === 'a read rule'
+/** Such a client would have to send the whole map, of which it has only its own rows. */
+const needsSameSchema = (cell: Cell) => isPrivate(cell) && cell.guarantee === 'strong' && cell.client !== 'equal'
+
+const overlooking = (isNew: boolean) =>
+  replacing(invalidValues, 'invalidValueIn', real => change => [real(change)].find(found => found?.isNew !== isNew))
+
+const promises: readonly Promised[] = [
+  {
+    name: 'only its owner changes a value',
+    appliesTo: hasMaps,
+    async check({ serve, join, write }) {
+      await serve()
+      const [ann, bob] = [await join('ann'), await join('bob')]
+      expect(await write(ann.values, rows => rows.set('a', order('ann')))).toBe('ok')
+      expect(await write(bob.values, rows => rows.set('a', { ...order('ann'), tags: ['b'] }))).toMatch(forbidden)
+    },
+  },
+  {
+    name: 'only its owner changes a property, and the server keeps one that it does not know',
+    appliesTo: cell => hasMaps(cell) && !needsSameSchema(cell),
+    async check({ serve, join, write, read, property, cell }) {
+      await serve()
+      const [ann, bob] = [await join('ann'), await join('bob')]
+      expect(await write(ann.records, rows => rows.at('a').owner.set('ann'))).toBe('ok')
+      expect(await write(ann.records, rows => rows.at('a')[property].set('of Ann'))).toBe('ok')
+      expect(await write(bob.records, rows => rows.at('a')[property].set('of Bob'))).toMatch(forbidden)
+      if (!hasRegister(cell)) expect(await write(bob.records, rows => rows.at('b').owner.set('bob'))).toBe('ok')
+      expect((await read((await join('ann')).records)).get('a')[property]).toBe('of Ann')
+    },
+    mutants: {
+      'rules skip a row whose declared properties are unchanged': replacing(storedRows, 'changedRows', real => map => {
+        const shown = (state: unknown, key: string) => JSON.stringify(map.type.view(state).get(key))
+        return real(map).filter(({ key }) => shown(map.before, key) !== shown(map.after, key))
+      }),
+    },
+  },
+  {
+    name: 'a client with other properties is asked to update',
+    appliesTo: needsSameSchema,
+    async check({ serve, join, write }) {
+      await serve()
+      expect(await write((await join('ann')).records, rows => rows.at('a').owner.set('ann'))).toMatch(/same schema/)
+    },
+  },
+  {
+    name: 'an invalid row is rejected',
+    appliesTo: cell => hasMaps(cell) && cell.client !== 'equal',
+    async check({ serve, join, write, read }) {
+      await serve()
+      const reason = await write((await join('bob')).values, rows => rows.set('a', order('ann', 'paid')))
+      expect(reason).toContain('"values.a" is invalid: the server\'s validator rejects it')
+      expect((await read((await serve('newer')).values)).size).toBe(0)
+    },
+    mutants: { 'an invalid value passes': overlooking(true) },
+  },
+  {
+    name: 'a register takes only valid values that its rule allows',
+    appliesTo: hasRegister,
+    async check({ serve, join, write, cell }) {
+      await serve()
+      const { single } = await join('ann')
+      expect(await write(single, value => value.set(order('bob')))).toMatch(forbidden)
+      if (cell.client !== 'equal')
+        expect(await write(single, value => value.set(order('ann', 'paid')))).toMatch(/validator rejects|not forwarded/)
+      expect(await write(single, value => value.set(order('ann')))).toBe('ok')
+    },
+  },
+  {
+    name: 'a row that the validator hides keeps its key, until the server replaces it',
+    appliesTo: hasMaps,
+    async check({ serve, join, write }) {
+      await write((await serve('newer')).values, rows => rows.set('a', order('ann', 'paid')))
+      const server = await serve()
+      const { values } = await join('bob')
+      expect(await write(values, rows => rows.set('a', order('bob')))).toContain('validator hides it')
+      expect(await write(values, rows => rows.set('b', order('bob')))).toBe('ok')
+      await write(server.values, rows => rows.set('a', order('')))
+      expect(await write(values, rows => rows.set('a', order('bob')))).toBe('ok')
+    },
+    mutants: { 'a hidden row counts as absent': overlooking(false) },
+  },
+  {
+    name: 'old rows get new defaults, and one that makes the validator throw hides no other',
+    appliesTo: hasMaps,
+    async check({ serve, join, write, read }) {
+      await write((await serve('older')).values, rows => {
+        rows.set('a', { owner: 'ann', status: 'open' })
+        rows.set('b', order('throws'))
+      })
+      const server = await serve()
+      expect(await write((await join('ann')).values, rows => rows.set('c', order('ann')))).toBe('ok')
+      expect(Object.fromEntries(await read(server.values))).toEqual({ a: order('ann'), c: order('ann') })
+    },
+    mutants: {
+      'readers get the stored value': replacing(validation, 'valueRule', real => schema => ({
+        ...real(schema),
+        read: ({ value }) => value as never,
+      })),
+      'a validator that throws ends the read': replacing(validation, 'valueRule', real => schema => ({
+        ...real(schema),
+        shows: ({ value }) => real(schema).store(value) !== undefined,
+      })),
+    },
+  },
+  {
+    name: 'a server without the map withholds its rows, and keeps them',
+    appliesTo: isPrivate,
+    async check({ serve, join, write, read }) {
+      await serve()
+      await write((await join('ann')).values, rows => rows.set('a', order('ann')))
+      await serve('empty')
+      const { values } = await join('bob')
+      expect([...((await read(values)) ?? [])]).toEqual([])
+      expect(await write(values, rows => rows.set('a', order('bob')))).toMatch(/private|No member has this field/)
+      await serve()
+      expect([...(await read((await join('ann')).values))]).toEqual([['a', order('ann')]])
+    },
+    mutants: {
+      'a storage forgets its private maps': replacing(privateMaps, 'privateMapsIn', () => () => []),
+      'anyone overwrites a withheld row': replacing(withheldMaps, 'withheldProblem', () => () => undefined),
+    },
+  },
+  {
+    name: 'an edit of a row that was deleted meanwhile returns to its author',
+    appliesTo: cell => isPrivate(cell) && !isAgreed(cell),
+    async check({ w, serve, join, write, property }) {
+      await serve()
+      const line = w.at.line()
+      const [laptop, phone, bob] = [await join('ann'), await join('ann', { peers: [line] }), await join('bob')]
+      await write(laptop.records, rows => rows.at('a').owner.set('ann'))
+      line.cut()
+      phone.records.change((rows: AnyEdit) => rows.at('a')[property].set('secret'))
+      await write(laptop.records, rows => rows.delete('a'))
+      line.heal()
+      await w.pass(10_000)
+      expect(bob.records.value.size).toBe(0)
+      expect(JSON.stringify(w.rejections.map(({ reason, change }) => [reason, change?.after]))).toMatch(
+        /deleted and edited.*secret/,
+      )
+    },
+    mutants: { 'a part of a deleted row remains': replacing(incompleteRows, 'splitsRow', () => () => false) },
+  },
+]
+
+const run = ({ check }: Promised, cell: Cell) => story(true, w => check(stageOf(w, cell)))()
+const isQuick = ({ guarantee, client }: Cell) => client === 'newer' && ['eventual', 'strong'].includes(guarantee)
+
+describe.each(promises.map(promise => [promise.name, promise] as const))('%s', (_, promise) => {
+  const applicable = cells.filter(promise.appliesTo)
+  for (const cell of applicable)
+    test(`${cell.kind}, ${cell.guarantee}, ${cell.client} client`, isQuick(cell) ? {} : slow, () => run(promise, cell))
+
+  for (const [name, apply] of Object.entries(promise.mutants ?? {}))
+    test(`catches the mutant in which ${name}`, slow, async () => {
+      onTestFinished(apply())
+      const runAll = async () => {
+        for (const cell of applicable) await run(promise, cell)
+      }
+      await expect(runAll()).rejects.toMatchObject({ name: 'AssertionError' })
+    })
+})
