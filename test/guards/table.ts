@@ -120,8 +120,8 @@ export function stageOf(w: Story, cell: Cell) {
     /** Resolves to `ok`, or to the reason of the failure. A weak change has no answer, so the server's value counts. */
     async write(handle: AnyEdit, recipe: (edit: AnyEdit) => unknown): Promise<string> {
       const before = cell.guarantee === 'weak' && server.single.value
-      // Strong and quorum registers have `set` on their handles.
-      const result = handle.change ? handle.change((edit: AnyEdit) => void recipe(edit)) : recipe(handle)
+      // Strong and quorum registers have only `update`.
+      const result = handle.change ? handle.change((edit: AnyEdit) => void recipe(edit)) : recipe({ set: (value: unknown) => handle.update(() => value) })
       await w.pass(500)
       if (cell.guarantee === 'weak') return server.single.value === before ? 'not forwarded' : 'ok'
       const outcome: AnyEdit = await w.wait(isAgreed(cell) ? result : result.reached('accepted', { deadline: '10s' }))
