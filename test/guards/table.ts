@@ -121,7 +121,9 @@ export function stageOf(w: Story, cell: Cell) {
     async write(handle: AnyEdit, recipe: (edit: AnyEdit) => unknown): Promise<string> {
       const before = cell.guarantee === 'weak' && server.single.value
       // Strong and quorum registers have only `update`.
-      const result = handle.change ? handle.change((edit: AnyEdit) => void recipe(edit)) : recipe({ set: (value: unknown) => handle.update(() => value) })
+      const result = handle.change
+        ? handle.change((edit: AnyEdit) => void recipe(edit))
+        : recipe({ set: (value: unknown) => handle.update(() => value) })
       await w.pass(500)
       if (cell.guarantee === 'weak') return server.single.value === before ? 'not forwarded' : 'ok'
       const outcome: AnyEdit = await w.wait(isAgreed(cell) ? result : result.reached('accepted', { deadline: '10s' }))
