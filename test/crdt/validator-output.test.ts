@@ -155,7 +155,10 @@ test('strong and quorum registers show the output, and keep showing an invalid v
   const storage = memoryStorage()
   const start = (schema: StandardSchema) => {
     const type = register<unknown>(null, { schema })
-    return open({ agreed: strong(type), copied: quorum(type), invalid: strong(type) }, { storage })
+    return open(
+      { agreed: strong(type), copied: quorum(type), invalid: strong(type) },
+      { storage, replica: 'a', members: ['a'] },
+    )
   }
   const older = await start(z.unknown())
   await older.agreed.update(() => ({ due }))
@@ -165,5 +168,9 @@ test('strong and quorum registers show the output, and keep showing an invalid v
   const newer = await start(Task)
   const reads = await Promise.all([newer.agreed.read(), newer.copied.read(), newer.invalid.read()])
   expect(reads).toMatchObject([{ value: task }, { value: task }, { value: 7 }])
+  await newer.agreed.update(value => value)
   await newer.close()
+  const again = await start(z.unknown())
+  expect(await again.agreed.read()).toMatchObject({ value: { due } })
+  await again.close()
 })

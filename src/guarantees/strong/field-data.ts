@@ -242,7 +242,12 @@ export function withValue(
   value: RegisterEntry,
   versions?: OtherVersions,
 ): RegisterValue {
-  if (field.type.lens === undefined) return withFieldEntry(field, data, value)
+  if (field.type.lens === undefined) {
+    // An unchanged value keeps its stored form, which may have properties that the validator drops.
+    const isSame = 'schema' in field.type && valuesEqual(valueIn(field, data), value)
+    const stored = entryIn(data, field.name)
+    return withFieldEntry(field, data, isSame && stored !== undefined ? stored : value)
+  }
   // Converting an unchanged value back could lose precision.
   const set = (edit: RegisterEdit<unknown>, now: unknown): unknown => valuesEqual(now, value) || edit.set(value)
   return withChange(field, data, set, versions)
