@@ -136,6 +136,8 @@ export interface Voting {
   readonly transferred: readonly string[]
   /** The members that have lost data and not caught up yet, each with a message for people. */
   readonly lost: ReadonlyMap<string, string>
+  /** The stopped strong and quorum keys, if this member's loss does not stop them all. */
+  readonly stopped?: readonly string[] | undefined
   /** The epoch of the membership change that this member has started in order to recover lost data; 0 before that. */
   readonly renewed: number
   /** The requests that wait while a restarted member checks if it lost data. Otherwise undefined. */

@@ -206,8 +206,14 @@ export function isDeferred(context: StepContext, from: string, message: NodeMess
  * size.
  *
  * It cannot if the quorum needs all members and only this one has lost data. That lets one of two members catch up.
+ * Without a `key`, the answer is for any data.
  */
-export function abstains({ self, voting: { lost }, members: { members } }: StepContext, size: number): boolean {
+export function abstains(
+  { self, voting: { lost, stopped }, members: { members } }: StepContext,
+  size: number,
+  key?: string,
+): boolean {
+  if (key !== undefined && stopped?.includes(key) === false) return false
   if (!lost.has(self) || !members.includes(self)) return false
   return size < members.length || members.length === 1 || lost.size > 1
 }

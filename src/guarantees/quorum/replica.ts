@@ -122,7 +122,8 @@ export function answerRequest(context: QuorumContext, settings: QuorumSettings, 
     return
   }
   // A member that lost data still stores writes: that is how it catches up.
-  const isWithheld = field && ask.kind === 'read' && abstains(context, sizeAmong(field.declared.read, members.members))
+  const isWithheld =
+    field && ask.kind === 'read' && abstains(context, sizeAmong(field.declared.read, members.members), key)
   const held = heldBy(context, key)
   if (field === undefined || !isServed || isWithheld || !hasBase(held, ask)) sendRefusal(context, from, 'quorum', name)
   else if (ask.kind === 'read') answerWhenSaved<QuorumMessage>(context, from, answerTo(context, from, ask, field, held))

@@ -12,6 +12,7 @@ import { isAlone, votersOf } from '../../node/members'
 import { isReachable } from '../../node/sync/queries'
 import { majorityOf } from '../../quorum/systems/standard'
 import { setVoting } from '../membership/operations'
+import { endFieldStop } from './field-stop'
 import type { Loss } from './report'
 import { otherMembers, type RecoveryContext, saveNext, sendReport, update } from './state'
 
@@ -33,9 +34,11 @@ export function setLoss(context: RecoveryContext, name: string, loss: Loss | und
   if (loss === undefined) lost.delete(name)
   else {
     const proof = witness === undefined ? '' : ` The client ${show(witness)} has seen a later change.`
+    // A client does not know if the stop covers all fields.
+    const which = name === context.self ? 'Its' : 'Some or all of its'
     const remedy =
       votersOf(context.members).length === 1
-        ? 'Its strong and quorum fields have stopped. Restore its latest data. To go on without that,'
+        ? `${which} strong and quorum fields have stopped. Restore its latest data. To go on without that,`
         : 'It does not vote until it has caught up from a majority of the members. ' +
           'Connect them. If too few of them still have their data,'
     const text =
@@ -55,6 +58,7 @@ export function warn(context: RecoveryContext, text: string): void {
 /** Stops voting, also across restarts. */
 export function lose(context: RecoveryContext, loss: Loss, witness?: string): void {
   note(context, 'member lost data')
+  endFieldStop(context)
   update(context, { loss })
   setLoss(context, context.self, loss, witness)
   setVoting(context, { renewed: 0 })

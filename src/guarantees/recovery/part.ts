@@ -15,10 +15,12 @@ import type { NodeOptions, NodeState } from '../../node/node-state'
 import type { Part } from '../../node/part'
 import { unlessDamaged } from '../../node/wire/members-codec'
 import { hasVote, isVoter, setVoting } from '../membership/operations'
+import { endFieldStop, stopFields } from './field-stop'
 import { catchUp, catchUpTimer, dropVotes, endIfCaughtUp, lose, setLoss, voteAgain, warn } from './loss'
 import {
   countOf,
   decodeReport,
+  decodeStop,
   encodeReport,
   includes,
   isSameWrite,
@@ -29,6 +31,7 @@ import {
   recoveryCodec,
   reportOfMarks,
   reportRecord,
+  stopRecord,
   withAllBefore,
 } from './report'
 import {
@@ -85,7 +88,10 @@ export function recoveryPart(
     requests: ['catchUp', 'acceptLoss', 'save', 'inMemory', 'witnessed'],
     initial: { recovery: emptyRecovery() },
     codec: recoveryCodec,
-    start: (context, event) => load(context, event, keys.length > 0),
+    start(context, event) {
+      load(context, event, keys.length > 0)
+      loadStop(context, event)
+    },
     request(context, { operation, request }) {
       if (request.kind === 'save') return saveMarks(context)
       if (request.kind === 'inMemory') ignoreLossBefore(context, request.sinceMs)
@@ -176,6 +182,19 @@ function load(context: RecoveryContext, { records, damaged }: NodeStart, hasFiel
   if (isCut || (isUnreadable && !isAlone(context))) update(context, { loss: 'damaged' })
 }
 
+/** Limits a saved loss to the fields that were stopped. Without a matching record, it covers them all. */
+function loadStop(context: RecoveryContext, { records }: NodeStart): void {
+  const bytes = records.get(stopRecord)
+  if (bytes === undefined) return
+  const { history, loss } = context.recovery
+  const stop = unlessDamaged(context, stopRecord, () => decodeStop(bytes, history))
+  if (stop === undefined || loss !== 'older' || !isAlone(context)) persist(context, stopRecord, undefined)
+  else {
+    update(context, { loss: undefined })
+    stopFields(context, stop)
+  }
+}
+
 /** Runs once, also if the part was added after the start. */
 function begin(context: RecoveryContext, isVolatile: boolean): void {
   const { history, marks, loss } = context.recovery
@@ -196,10 +215,12 @@ function begin(context: RecoveryContext, isVolatile: boolean): void {
 }
 
 function acceptLoss(context: RecoveryContext): void {
+  const { stop } = context.recovery
+  endFieldStop(context)
   dropVotes(context)
   // A client may still report the mark of a lost write later, which must not stop this member again.
   if (isAlone(context)) ignoreLossBefore(context, context.moment.wallMs)
-  if (isAlone(context) || context.recovery.loss !== undefined) voteAgain(context)
+  if (isAlone(context) || context.recovery.loss !== undefined || stop !== undefined) voteAgain(context)
 }
 
 function ignoreLossBefore(context: RecoveryContext, beforeMs: number): void {
@@ -302,12 +323,15 @@ function numberVotes(context: RecoveryContext, before: NodeState): void {
 }
 
 function sendSaved(context: RecoveryContext, token: number): void {
-  const { writes, savedLoss } = context.recovery
+  const { writes, savedLoss, stopToken } = context.recovery
   const done = writes.filter(write => write.token <= token)
   const last = done.at(-1)
   if (last === undefined) return
   update(context, { saved: last.history, savedLoss: last.loss, writes: writes.slice(done.length) })
   sendReport(context, [...new Set(done.flatMap(({ to }) => to))], 'update', noMarks)
   const text = context.voting.lost.get(context.self)
-  if (isAlone(context) && text !== undefined && savedLoss === undefined && last.loss !== undefined) warn(context, text)
+  const isStopSaved = stopToken > 0 && stopToken <= token
+  if (isStopSaved) update(context, { stopToken: 0 })
+  const isNew = isStopSaved || (savedLoss === undefined && last.loss !== undefined)
+  if (isAlone(context) && text !== undefined && isNew) warn(context, text)
 }

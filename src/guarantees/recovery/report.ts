@@ -160,3 +160,35 @@ export function decodeReport(bytes: Uint8Array): Report {
 
 /** Returns a report with only marks, as clients and backups keep it. */
 export const reportOfMarks = (marks: Report['marks']): Report => ({ history: noWrites, marks, loss: undefined })
+
+/** The fields that clients without a proof have stopped (`field-stop.ts`). */
+export interface FieldStop {
+  /** The names of fields, or of groups. A permission always covers a whole group. */
+  readonly keys: readonly string[]
+  /** The highest write number that those clients have returned. */
+  readonly claimed: number
+}
+
+/**
+ * Limits the loss in the saved report to some fields. A release that does not know this record stops all fields. It
+ * holds the report's write number, so it is void once such a release has written another report.
+ */
+export const stopRecord = 'recovery/stopped'
+const stopMark = 0x53b7
+
+export function encodeStop({ keys, claimed }: FieldStop, history: WriteHistory): Uint8Array {
+  return checked(stopMark, to => {
+    to.head.uint(countOf(history))
+    to.head.uint(claimed)
+    to.head.list(keys, key => writeText(to, key))
+  })
+}
+
+/** Returns undefined if the record belongs to another history. Throws `DecodeError`. */
+export function decodeStop(bytes: Uint8Array, history: WriteHistory): FieldStop | undefined {
+  return opened(bytes, stopMark, from => {
+    const count = from.head.uint()
+    const stop = { claimed: from.head.uint(), keys: from.head.list(() => readText(from)) }
+    return count === countOf(history) ? stop : undefined
+  })
+}

@@ -11,6 +11,8 @@ import { votersOf } from '../../node/members'
 import type { StepContext } from '../../node/part'
 import {
   encodeReport,
+  encodeStop,
+  type FieldStop,
   type Loss,
   type Mark,
   noWrites,
@@ -18,6 +20,7 @@ import {
   type Report,
   reportOfMarks,
   reportRecord,
+  stopRecord,
   type WriteHistory,
   withWrite,
 } from './report'
@@ -43,6 +46,12 @@ export interface RecoveryState extends Report {
   readonly isDirty: boolean
   /** On a sole member: the clients that have its last saved mark, or know of its loss. */
   readonly informed: Champ<string, true>
+  /** On a sole member: the stop of some fields. It is undefined while `loss` stops them all. */
+  readonly stop: FieldStop | undefined
+  /** The write that saves the latest fields of `stop`, or 0 once they are on disk. */
+  readonly stopToken: number
+  /** The connected clients that have asked for a field of `stop`. Only they are sent the loss. */
+  readonly refused: Champ<string, true>
   /** On a client: the last mark from each sole member, and whether one has changed since the last write. */
   readonly witnessed: ReadonlyMap<string, Mark>
   readonly isWitnessedDirty: boolean
@@ -63,6 +72,9 @@ export const emptyRecovery = (): RecoveryState => ({
   heard: [],
   isDirty: false,
   informed: emptyChamp(),
+  stop: undefined,
+  stopToken: 0,
+  refused: emptyChamp(),
   witnessed: noMarks,
   isWitnessedDirty: false,
 })
@@ -85,8 +97,9 @@ export function otherMembers({ self, members, isRemoved }: StepContext): readonl
 
 /** Saves the recovery state. Once it is on disk, the peers in `to` receive the number of the latest write. */
 export function save(context: RecoveryContext, to: readonly string[]): void {
-  const { history, loss, writes } = context.recovery
-  const token = persist(context, reportRecord, encodeReport(context.recovery))
+  const { history, marks, loss, stop, writes } = context.recovery
+  if (stop !== undefined) persist(context, stopRecord, encodeStop(stop, history))
+  const token = persist(context, reportRecord, encodeReport({ history, marks, loss: stop ? 'older' : loss }))
   update(context, { writes: [...writes, { token, history, loss, to }], isDirty: false })
 }
 

@@ -3,7 +3,7 @@
  *
  * The member numbers each step that changes strong or quorum data. It sends the last saved number (a "mark") before any
  * message about such data. The client saves the mark, and returns it first on each connection. A member that lacks that
- * write stops (`loss.ts`).
+ * write stops all fields (`loss.ts`), or those that the client may change (`field-stop.ts`).
  */
 
 import { champDelete, champEntries, champGet, champSet, emptyChamp } from '../../core/collections/champ'
@@ -15,6 +15,7 @@ import type { NodeOptions, NodeState } from '../../node/node-state'
 import { keysChangedIn } from '../../node/part'
 import { fieldsIn } from '../../node/replicated/partial-state'
 import { changeBy, connectionOf, hasVote, sendRefusal } from '../membership/operations'
+import { stopFields } from './field-stop'
 import { lose, setLoss } from './loss'
 import {
   encodeReport,
@@ -72,7 +73,7 @@ export function numberChanges(context: RecoveryContext, before: NodeState, keys:
 
 /** Sends the last saved mark, or the loss, to the clients that this step addresses and that lack it. */
 export function informClients(context: RecoveryContext, { recovery: before }: Partial<WithRecovery>): void {
-  const { saved, savedLoss: loss, informed: all } = context.recovery
+  const { saved, savedLoss: loss, informed: all, refused } = context.recovery
   // After a data loss no mark is sent, so that clients keep the mark that revealed the loss.
   const latest = (loss ?? context.recovery.loss) === undefined ? saved.lives.slice(-1) : []
   const isLossNew = loss !== before?.savedLoss
@@ -87,7 +88,13 @@ export function informClients(context: RecoveryContext, { recovery: before }: Pa
   if (informed !== all) update(context, { informed })
   if (peers.length === 0) return
   const history = { floor: 0, lives: latest.map(mark => withProof(context, mark)) }
-  sendFirst(context, peers, { history, marks: noMarks, loss })
+  const isRefused = (peer: string): boolean => champGet(refused, peer) === true
+  sendFirst(
+    context,
+    peers.filter(peer => !isRefused(peer)),
+    { history, marks: noMarks, loss },
+  )
+  if (refused.size > 0) sendFirst(context, peers.filter(isRefused), { history, marks: noMarks, loss: 'older' })
 }
 
 /** Adds a proof, a keyed hash that clients cannot forge (`proofs.ts`). Only a member with actions does so. */
@@ -107,7 +114,8 @@ function needsMark(context: RecoveryContext, effect: NodeEffect): effect is Extr
 
 /** Forgets what a peer was sent, and a loss that it has reported to this client. */
 export function forgetPeer(context: RecoveryContext, peer: string): void {
-  const { informed } = context.recovery
+  const { informed, refused } = context.recovery
+  if (champGet(refused, peer)) update(context, { refused: champDelete(refused, peer) })
   if (champGet(informed, peer)) update(context, { informed: champDelete(informed, peer) })
   if (!hasVote(context)) setLoss(context, peer, undefined)
 }
@@ -140,7 +148,7 @@ export function returnMark(context: RecoveryContext, member: string): void {
   if (mark !== undefined) sendFirst(context, [member], reportOfMarks(new Map([[member, mark]])))
 }
 
-/** Stops a sole member if it lacks the write that a trusted client returns. */
+/** Stops fields if a sole member lacks the write that a client returns: all with a proof, or those it may change. */
 export function checkReturned(
   context: RecoveryContext,
   from: string,
@@ -148,31 +156,47 @@ export function checkReturned(
   { changeFilter, groups = {} }: NodeOptions,
   keys: readonly string[],
 ): void {
-  const { history, loss } = context.recovery
+  const { history, loss, informed } = context.recovery
   const mark = marks.get(context.self)
   if (mark === undefined || !isAlone(context) || includes(history, mark)) return
   const mayChange = (...data: string[]): boolean => changeFilter?.(changeBy(from, 'strong', data), true) === undefined
   const { proof, ...bare } = mark
+  // Without fields, the filter also accepts a client that may only call actions.
+  const isProven = proof !== undefined && mayChange() && proof === withProof(context, bare).proof
   // The running instance has all its own writes, unless its process was restored from a memory snapshot. Only a proof
   // shows that.
-  const isTrusted = mark.life !== context.life && keys.some(key => fieldsIn(groups, key).some(name => mayChange(name)))
-  // Without fields, the filter also accepts a client that may only call actions.
-  if (!isTrusted && !(proof !== undefined && mayChange() && proof === withProof(context, bare).proof)) return
-  update(context, { history: withFloor(history, Math.min(mark.count, countMax)) })
+  if (!isProven && mark.life === context.life) return
+  const stopped = isProven ? keys : keys.filter(key => mayChange(...fieldsIn(groups, key)))
+  if (stopped.length === 0) return
+  const claimed = Math.min(mark.count, countMax)
+  if (stopped.length < keys.length && loss === undefined) {
+    stopFields(context, { keys: stopped, claimed }, from)
+    // The client keeps its mark until there is a new one. An older one would not reveal a second restore.
+    update(context, { informed: champSet(informed, from, true) })
+    return
+  }
+  update(context, { history: withFloor(history, claimed) })
   if (loss === undefined) lose(context, 'older', from)
 }
 
 /**
- * Refuses a request while a sole member has stopped, so that the operation fails at once. Returns false for any other
- * message.
+ * Refuses a request for data that a sole member has stopped, so that the operation fails at once. Returns false for
+ * any other message.
  *
  * Requests are dropped until the stop is saved. If another process has the later data, the client then retries with
  * that data.
  */
 export function refusesAsk(context: RecoveryContext, from: string, message: NodeMessage): boolean {
-  const { loss, savedLoss } = context.recovery
+  const { loss, savedLoss, stopToken, refused } = context.recovery
   const { to, name, key } = message as { readonly to: string; readonly name?: AskName; readonly key?: string }
-  if (loss === undefined || !isAlone(context) || (to !== 'strong' && to !== 'quorum') || !name || !key) return false
-  if (savedLoss !== undefined) sendRefusal(context, from, to, name)
+  if ((to !== 'strong' && to !== 'quorum') || !name || !key) return false
+  if ((loss === undefined && !context.voting.stopped?.includes(key)) || !isAlone(context)) return false
+  const isSaved = loss === undefined ? stopToken === 0 : savedLoss !== undefined
+  if (!isSaved) return true
+  if (loss === undefined && !champGet(refused, from) && connectionOf(context, from)?.hasOutbox === true) {
+    update(context, { refused: champSet(refused, from, true) })
+    sendFirst(context, [from], { ...reportOfMarks(noMarks), loss: 'older' })
+  }
+  sendRefusal(context, from, to, name)
   return true
 }

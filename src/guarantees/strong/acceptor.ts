@@ -50,7 +50,7 @@ export function answerVoteRequest(
   const { epoch, key, name, ask } = message
   if (rejectsOtherEpoch(context, from, epoch) || isDeferred(context, from, message)) return
   const mayVote =
-    isKept(strong, keys, key) && hasVote(context) && !abstains(context, majorityOf(members.members.length))
+    isKept(strong, keys, key) && hasVote(context) && !abstains(context, majorityOf(members.members.length), key)
   if (!mayVote || context.voting.held.length >= operationsMax) {
     signal(context, from, 'refusal', name)
     return
@@ -124,6 +124,8 @@ export function loadAcceptors(
 
 /** Deletes the records of damaged registers, so that this member can vote on them again. */
 export function dropLostVotes(context: StrongContext): void {
+  // While the other keys are in use, a damaged one must not start again from nothing.
+  if (context.voting.stopped !== undefined) return
   const lost = dropDamaged(context, votePrefix, context.strong.lost)
   for (const key of context.strong.lost.filter(each => !lost.includes(each))) {
     const { saved } = context.strong.rows

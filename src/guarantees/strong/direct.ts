@@ -18,11 +18,14 @@ import { hasQueue, removeWaiting, type StrongContext, setStrong, type WaitingOpe
 const claimOf = ({ strong }: StrongContext, key: string): WaitingOperation | undefined =>
   strong.waiting.find(each => each.key === key && each.work.kind === 'claim')
 
+/** Nothing is ever agreed on a damaged or stopped register. */
+const isOutOfUse = ({ strong, voting }: StrongContext, key: string): boolean =>
+  strong.lost.includes(key) || voting.stopped?.includes(key) === true
+
 /** Claims the registers, or gives the claims up. Returns false if there was nothing to do. */
 export function claimRegisters(context: StrongContext, keys: readonly string[], isWanted: boolean): boolean {
   for (const key of keys) {
-    // Nothing is ever agreed on a damaged register.
-    if ((isWanted && !context.strong.lost.includes(key)) === (claimOf(context, key) !== undefined)) continue
+    if ((isWanted && !isOutOfUse(context, key)) === (claimOf(context, key) !== undefined)) continue
     if (claimOf(context, key) !== undefined) release(context, key)
     else enqueueOwn(context, key, { kind: 'claim', isHeld: false })
     return true
@@ -31,7 +34,7 @@ export function claimRegisters(context: StrongContext, keys: readonly string[], 
 }
 
 export function holdsRegisters(context: StrongContext, keys: readonly string[]): boolean {
-  return keys.every(key => context.strong.lost.includes(key) || workOn(context, key).some(isHeldClaim))
+  return keys.every(key => isOutOfUse(context, key) || workOn(context, key).some(isHeldClaim))
 }
 
 /** Stores the new values of held registers, and lets the other operations go on. */
