@@ -163,7 +163,7 @@ export const reportOfMarks = (marks: Report['marks']): Report => ({ history: noW
 
 /** The fields that clients without a proof have stopped (`field-stop.ts`). */
 export interface FieldStop {
-  /** The names of fields, or of groups. A permission always covers a whole group. */
+  /** The names of fields, or of groups. A group is one register, so it stops as a whole. */
   readonly keys: readonly string[]
   /** The highest write number that those clients have returned. */
   readonly claimed: number

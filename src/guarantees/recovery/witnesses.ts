@@ -166,7 +166,7 @@ export function checkReturned(
   // The running instance has all its own writes, unless its process was restored from a memory snapshot. Only a proof
   // shows that.
   if (!isProven && mark.life === context.life) return
-  const stopped = isProven ? keys : keys.filter(key => mayChange(...fieldsIn(groups, key)))
+  const stopped = isProven ? keys : keys.filter(key => fieldsIn(groups, key).some(name => mayChange(name)))
   if (stopped.length === 0) return
   const claimed = Math.min(mark.count, countMax)
   if (stopped.length < keys.length && loss === undefined) {
