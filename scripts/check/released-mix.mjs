@@ -40,6 +40,8 @@ async function libraryIn(folder, entries) {
 /** `paths` has the version's entry points. Throws if a scenario fails. */
 export async function checkMix(folder, paths) {
   const isFirst = paths['meldkit/rooms'] === undefined
+  // Releases before 0.2 cannot read dates, and their servers cannot accept the changes of today's clients.
+  const isEarly = paths['meldkit/rows'] === undefined
   const entries = isFirst ? commonEntries : [...commonEntries, ...serverEntries]
   const released = await libraryIn(folder, entries)
   const current = Object.assign({}, ...(await Promise.all(entries.map(entry => import(entry)))))
@@ -56,15 +58,19 @@ export async function checkMix(folder, paths) {
       await run(scenario, now, old)
     }
     await run(asClients, now, old)
-    await run(beforeServer, old, now)
+    await run(isEarly ? beforeServer : asClients, old, now)
   }
   await run(initialInOldClient, old)
   await run(weakThroughServer, old)
   await run(catchingUp, released)
-  await checkDates(released, current)
+  if (isEarly) await checkDates(released, current)
   // Only the first release cannot read records with new fields, and has no rooms and no rules.
   if (isFirst) await run(streamWithNewRecords, old)
-  else for (const check of [checkServers, checkUpdates]) await check(released, current)
+  else {
+    await checkServers(released, current)
+    await checkUpdates(released, current, isEarly)
+  }
+  if (!isEarly) await checkServers(current, released)
   clearInterval(alive)
 }
 

@@ -1,6 +1,5 @@
-// Runs plain clients of a released version against today's servers over WebSockets. Part of
-// `node scripts/check/released.mjs`. `released-updates.mjs` has the reverse, where the clients wait for the server's
-// update.
+// Runs plain clients of one version against the servers of another over WebSockets. Part of
+// `node scripts/check/released.mjs`. `released-updates.mjs` updates them one after another.
 
 import { deepStrictEqual, match } from 'node:assert'
 import { WebSocket } from 'ws'
@@ -10,10 +9,10 @@ import { deadline, eventually, ok } from './released-support.mjs'
 export const serverEntries = ['meldkit/rooms', 'meldkit/transport/websocket', 'meldkit/transport/websocket-server']
 
 /** Both arguments hold the exports of a version. Throws if a scenario fails. */
-export async function checkServers(released, current) {
+export async function checkServers(clients, servers) {
   for (const serve of [plainServer, roomServer])
-    await day(serve, current, released).catch(cause => {
-      throw new Error(`Released clients and a current server (${serve.name}) do not sync.`, { cause })
+    await day(serve, servers, clients).catch(cause => {
+      throw new Error(`Clients and a server of another version (${serve.name}) do not sync.`, { cause })
     })
 }
 

@@ -12,9 +12,12 @@ import { WebSocket } from 'ws'
 import { root } from '../ensure-install.mjs'
 import { deadline, eventually, ok } from './released-support.mjs'
 
-/** Both arguments hold the exports of a version. Throws if a scenario fails. */
-export async function checkUpdates(released, current) {
-  for (const scenario of [hiddenFields, retiredWriters, partlyLost, unsentAndForbidden, newClientFirst, plainBeside]) {
+/** Takes the exports of two versions. `isEarly` is true for a release before 0.2. Throws if a scenario fails. */
+export async function checkUpdates(released, current, isEarly) {
+  const scenarios = isEarly
+    ? [hiddenFields, retiredWriters, partlyLost, unsentAndForbidden, newClientFirst]
+    : [serverFirst, clientFirst]
+  for (const scenario of [...scenarios, plainBeside]) {
     const site = siteOf(scenario === retiredWriters ? shopSchema : smallSchema)
     await scenario(site, released, current).catch(cause => {
       throw new Error(`The update fails in the scenario ${scenario.name}.`, { cause })
@@ -262,4 +265,48 @@ async function plainBeside(site, released, current) {
   await eventually(() => deepStrictEqual(ben.refusals.length > 0 || room.likes.value === 2, true))
   deepStrictEqual([...before.refusals, ...ben.refusals], [])
   await showAll([room, guest.store, ben.store], 'ab')
+}
+
+function serverFirst(site, released, current) {
+  return inSteps(site, [
+    { server: released, client: released },
+    { server: current, client: released },
+    { server: current, client: current },
+  ])
+}
+
+function clientFirst(site, released, current) {
+  return inSteps(site, [
+    { server: released, client: released },
+    { server: released, client: current },
+    { server: current, client: current },
+  ])
+}
+
+/** A client with a `read` list takes pending changes into each step of an update. Only the forbidden one is rejected. */
+async function inSteps(site, steps) {
+  let previous = steps[0].client
+  const disk = previous.memoryStorage()
+  const storage = previous.memoryStorage()
+  let letters = ''
+  for (const [i, { server, client }] of steps.entries()) {
+    await offline(site, previous, 'guest', storage, store => {
+      store.cart.change(cart => cart.add('poison'))
+      edit(store, 'abc'[i])
+    })
+    letters += 'abc'[i]
+    const room = await site.serve(server, disk)
+    if (i === 0) room.secret.change(secret => secret.set('staff only'))
+    const { store, refusals, rejections } = await site.client(client, 'guest', storage)
+    await showAll([room, store], letters)
+    await eventually(() =>
+      deepStrictEqual(
+        rejections.map(({ reason }) => reason),
+        ['No poison'],
+      ),
+    )
+    deepStrictEqual([room.secret.value, store.secret.value, refusals], ['staff only', '', []])
+    await store.close()
+    previous = client
+  }
 }

@@ -11,9 +11,10 @@ import ts from 'typescript'
 import { ensureBuilt } from '../build/build.mjs'
 import { root } from '../ensure-install.mjs'
 import { importTs } from '../run-ts.mjs'
-import { checkMix } from './released-mix.mjs'
 
 await ensureBuilt()
+// It imports from dist/, which may not have existed until now.
+const { checkMix } = await import('./released-mix.mjs')
 const { assertClaims } = await importTs('test/support/claims.ts')
 const versions = readdirSync(join(root, 'test', 'released'), { withFileTypes: true }).filter(entry =>
   entry.isDirectory(),
