@@ -283,7 +283,7 @@ function clientFirst(site, released, current) {
   ])
 }
 
-/** A client with a `read` list takes pending changes into each step of an update. Only the forbidden one is rejected. */
+/** A client with a `read` list takes pending changes into each step of an update. One of them is forbidden. */
 async function inSteps(site, steps) {
   let previous = steps[0].client
   const disk = previous.memoryStorage()

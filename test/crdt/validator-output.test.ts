@@ -132,7 +132,7 @@ describe('an old row', () => {
     expect([{ state: 'open', owner: 'ann' }, { due }, { owner: 'bob' }].map(isFound)).toEqual([true, true, false])
   })
 
-  test('keeps its winning write when a read rule strips the others', () => {
+  test('keeps its winning write when a read rule strips the losers', () => {
     const cell = champGet(merge(Tasks, old, wrote('bob')).state, 't1')
     const map = { type: Tasks, cell: Reflect.get(Tasks, 'cell') } as unknown as RowMap
     expect(withoutPast(map, cell)).toMatchObject([{ value: { due, owner: 'bob' } }])

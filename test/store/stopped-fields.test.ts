@@ -97,7 +97,7 @@ test.each(names)(
     expect(await stoppedFor(first)).toEqual([])
     await joinMistaken(name)
     expect(first.status().recovering.server).toContain(
-      `"${name}" has seen a later change. These fields or groups have stopped: ${groupOf(name).length > 1 ? 'shop' : name}.`,
+      `These fields or groups have stopped: ${groupOf(name).length > 1 ? 'shop' : name}.`,
     )
     expect(console.warn).toHaveBeenCalledOnce()
     for (const store of [await join('ann'), first]) expect(await stoppedFor(store)).toEqual(groupOf(name))

@@ -32,7 +32,7 @@ export function stopFields(context: RecoveryContext, added: FieldStop, witness?:
   // New members would take over the stopped fields as if they were complete.
   const stopped = [...keys, membersKey]
   setVoting(context, { stopped, lost: new Map(context.voting.lost).set(context.self, reason) })
-  // With a promise from before the stop, this member's next change would end as `unknown` instead of `failed`.
+  // With a promise from before the stop, this member's next change would resolve to `unknown` instead of `failed`.
   context.parts.find(part => part.name === 'strong')?.votesLost?.(context)
 }
 
