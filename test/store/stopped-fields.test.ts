@@ -44,7 +44,7 @@ function withShop<Args extends unknown[]>(run: (shop: ReturnType<typeof shopIn>,
 function shopIn({ clock, hub, wait, pass }: Stores) {
   const opened: Shop[] = []
   async function add(opening: Promise<Shop>): Promise<Shop> {
-    const store = await wait(opening)
+    const store = await opening
     opened.push(store)
     await pass(200)
     return store
