@@ -10,7 +10,7 @@ import { pauseOf } from '../guarantees/actions/batch'
 import { type FollowUp, type FollowUps, followUpPrefix } from '../guarantees/actions/follow-ups'
 import type { Result } from '../guarantees/actions/messages'
 import type { ActionsRequest } from '../guarantees/actions/part'
-import type { WithActions } from '../guarantees/actions/state'
+import { hasDueWork, type WithActions } from '../guarantees/actions/state'
 import type { OpenStore } from '../open/open-store'
 import type { RecordChange } from '../store/adapter'
 import type { Registration } from './registry'
@@ -105,9 +105,9 @@ export function roomFollowUps(host: FollowUpsHost, room: string, disk: RoomDisk,
   }
 
   function isSettled(): boolean {
-    const { followUps, staged, answered, waiting } = actionsNow()
-    const isDue = answered.size > 0 || (followUps.scheduled?.atMs ?? Infinity) <= clock.wallMs()
-    const isBusy = staged !== undefined || ((isDue || waiting.size > 0) && pauseOf(context.state()) === undefined)
+    const { followUps, staged } = actionsNow()
+    const state = context.state<WithActions>()
+    const isBusy = staged !== undefined || (hasDueWork(state, clock.wallMs()) && pauseOf(state) === undefined)
     return !isBusy && untried === 0 && followUps.outgoing === seen
   }
 

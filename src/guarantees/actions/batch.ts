@@ -37,12 +37,13 @@ import {
 } from './messages'
 import { findResult, forgetExpired, hasCaller, type KeptResult, keepResult, type Results, saveResults } from './results'
 import { changedRegisters, type Draft, draftOf, runAction } from './run'
-import { withoutFirst } from './schedule'
+import { withItem, withoutFirst } from './schedule'
 import {
   type ActionsContext,
   type ActionsSettings,
   type ActionsState,
   type CallerRights,
+  hasEarlierCall,
   type Reply,
   type Staged,
   takeCalls,
@@ -94,6 +95,8 @@ function publishStaged(context: StepContext, settings: ClassSettings, delta: Del
 const batchMax = 500
 /** The maximum number of results in a message, which keeps it below the size limit of a connection. */
 const answersMax = 32
+/** Follow-ups that use a stopped field are tried again together, at each multiple of this time. */
+const retryMs = 10_000
 
 interface Batch {
   readonly context: ActionsContext
@@ -108,7 +111,7 @@ interface Batch {
 export function pauseOf(context: Pick<NodeState, 'self' | 'members' | 'voting' | 'outbox'>): string | undefined {
   if (context.outbox.role !== 'authority' || (votersOf(context.members).length > 0 && !isAlone(context)))
     return 'The server is not the only member, so it cannot run actions.'
-  return abstains(context as ActionsContext, 1)
+  return context.voting.stopped === undefined && abstains(context as ActionsContext, 1)
     ? `The server has stopped running actions. ${context.voting.lost.get(context.self)}`
     : undefined
 }
@@ -121,11 +124,16 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
   const batch: Batch = { context, settings, draft: draftOf(context), results, followUps, pause }
   const ended = pause === undefined ? runFollowUps(batch, state) : []
   const replies = new Map<string, Reply>()
-  takeCalls(state, pause !== undefined, batchMax, ({ from, ask }) => {
+  const hasStopped = context.voting.stopped !== undefined
+  takeCalls(state, pause !== undefined || hasStopped, batchMax, ({ from, ask }) => {
     const rights = settings.rightsOf(from)
     // The caller sends it again on its next connection.
     if (rights === undefined) return true
     const reply = replies.get(from) ?? { answers: [], hasEdits: false }
+    // Queued calls keep their order, so they wait behind one that uses a stopped field.
+    const isOrdered = ask.isQueued && ask.mode !== 'look' && !isFollowUp(ask.operation)
+    if (hasStopped && isOrdered && hasEarlierCall(state, from, ask.operation)) return false
+    batch.draft.isBlocked = false
     const result = answer(batch, rights, ask, reply)
     if (result === undefined) return false
     reply.answers.push({ operation: ask.operation, ...result })
@@ -176,19 +184,40 @@ function runFollowUps(batch: Batch, state: Mutable<ActionsState>): readonly Foll
     due.push(followUps.scheduled.item)
     followUps.scheduled = withoutFirst(followUps.scheduled)
   }
-  for (const [followUp, result] of answered.sort(([a], [b]) => a.order - b.order)) finish(batch, followUp, result)
+  const ended: FollowUp[] = []
+  for (const [followUp, result] of answered.sort(([a], [b]) => a.order - b.order)) {
+    batch.draft.isBlocked = false
+    finish(batch, followUp, result)
+    if (batch.draft.isBlocked) state.answered = champSet(state.answered, followUp.operation, result)
+    else ended.push(followUp)
+  }
+  state.answeredBlocked = state.answered.size
   for (const followUp of due)
-    if (followUp.room === undefined) finish(batch, followUp, run(batch, followUp, followUp.user, false))
+    if (followUp.room === undefined) runHere(batch, followUp)
     else followUps.outgoing = champSet(followUps.outgoing, followUp.operation, followUp)
-  return answered.map(([followUp]) => followUp)
+  return ended
 }
 
-/** Nobody waits for a follow-up, so a failure that `orElse` does not handle goes to `onError`. */
+/** Runs a follow-up of this room, or postpones it if it uses a stopped field. */
+function runHere(batch: Batch, followUp: FollowUp): void {
+  const { context, draft, followUps } = batch
+  const result = run(batch, followUp, followUp.user, false)
+  if (!draft.isBlocked) finish(batch, followUp, result)
+  if (!draft.isBlocked) return
+  const atMs = (Math.floor(context.moment.wallMs / retryMs) + 1) * retryMs
+  followUps.scheduled = withItem(followUps.scheduled, followUp, atMs, followUp.order)
+}
+
+/**
+ * Ends a follow-up, unless its `orElse` uses a stopped field. Nobody waits for it, so a failure that `orElse` does not
+ * handle goes to `onError`.
+ */
 function finish(batch: Batch, followUp: FollowUp, result: Result): void {
   const { action, orElse, room, user } = followUp
-  endFollowUp(batch.context, batch.followUps, followUp)
   const isHandled = result.kind === 'failed' && orElse !== undefined
   const { kind, value } = isHandled ? run(batch, orElse, user, false) : result
+  if (batch.draft.isBlocked) return
+  endFollowUp(batch.context, batch.followUps, followUp)
   if (kind === 'ok') return
   const what = isHandled
     ? `${orElse.action}, the orElse of ${action},`
@@ -216,6 +245,7 @@ function answer(batch: Batch, rights: CallerRights, ask: CallRequest, reply: Rep
   const result = problem === undefined ? run(batch, ask, user, !isTrusted, reply) : failure(problem)
   // Peers that cannot run anything must not fill the memory.
   const isStranger = isFull || (rights.actions !== true && rights.actions.length === 0)
+  if (batch.draft.isBlocked && ask.isQueued) return undefined
   if (!isStranger || hasCaller(results, operation)) keepResult(results, operation, { result, action, owner, read })
   return result
 }

@@ -21,6 +21,7 @@ import {
   type ActionsState,
   addCall,
   dropCalls,
+  hasDueWork,
   updateActions,
   type WithActions,
 } from './state'
@@ -113,6 +114,7 @@ function emptyState(): ActionsState {
     loads: emptyChamp(),
     waitingBytes: 0,
     answered: emptyChamp(),
+    answeredBlocked: 0,
     staged: undefined,
     timedMs: undefined,
   }
@@ -142,9 +144,8 @@ function forget(context: WithActions, peer: string): void {
 
 /** Returns true if calls or follow-ups wait for a batch. */
 function hasWork(context: ActionsContext, settings: ActionsSettings): boolean {
-  const { waiting, unseen, end, answered, followUps } = context.actions
-  const isDue = answered.size > 0 || (followUps.scheduled?.atMs ?? Infinity) <= context.moment.wallMs
-  if ((waiting.size === 0 && !isDue) || settings.isStopped()) return false
+  const { unseen, end } = context.actions
+  if (!hasDueWork(context, context.moment.wallMs) || settings.isStopped()) return false
   return pauseOf(context) === undefined || unseen < end
 }
 

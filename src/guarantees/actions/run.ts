@@ -137,6 +137,8 @@ export interface Draft {
   /** The batch's eventual changes merged into one delta, and likewise its causal changes. */
   readonly deltas: { [Of in DataClass]?: Delta<AnyCrdt> }
   readonly registers: Registers
+  /** True if the last action has failed because it used a field that a loss of data has stopped. */
+  isBlocked?: boolean
   /** For eventual and for causal data: the memory that all other data used when the batch began. */
   readonly elsewhere: { [Of in DataClass]?: number }
 }
@@ -183,6 +185,7 @@ export function runAction(
 ): RunResult {
   const planned: Planned[] = []
   let isOpen = true
+  draft.isBlocked = false
   try {
     const input = argumentsFor(settings, action, args)
     const now = context.moment.wallMs
@@ -194,6 +197,8 @@ export function runAction(
     const edits = withEdits(context, settings, draft, edit => {
       const given = { user, now, room: settings.room(), edit, value: valuesOf(context, settings, draft), later }
       value = checkedResult(action, settings.definitions.get(action)?.run(given as never, input as never))
+      // The action may have caught the error.
+      if (draft.isBlocked) throw stoppedError(context)
     })
     const growth =
       checkEdits(context, settings, draft, edits) + planned.reduce((sum, each) => sum + bytesIn(each.args), 0)
@@ -284,8 +289,16 @@ function plannedOf(settings: ActionsSettings, given: unknown, nowMs: number, use
 
 const isStrong = ({ datum }: ActionField): boolean => datum.guarantee === 'strong'
 
+const stoppedError = ({ self, voting }: ActionsContext): Error =>
+  new Error(`The action uses a field that has stopped. ${voting.lost.get(self)}`)
+
 /** Returns an object with one property for each field, which is computed when it is read. */
-function byField(context: ActionsContext, { fields }: ActionsSettings, get: (field: ActionField) => unknown): object {
+function byField(
+  context: ActionsContext,
+  { fields }: ActionsSettings,
+  draft: Draft,
+  get: (field: ActionField) => unknown,
+): object {
   return new Proxy(
     {},
     {
@@ -303,6 +316,10 @@ function byField(context: ActionsContext, { fields }: ActionsSettings, get: (fie
           throw new Error(
             `The stored data of ${field.label} is damaged. Restore a backup, or call members.acceptLoss().`,
           )
+        if (isStrong(field) && context.voting.stopped?.includes(field.key)) {
+          draft.isBlocked = true
+          throw stoppedError(context)
+        }
         return get(field)
       },
     },
@@ -311,7 +328,7 @@ function byField(context: ActionsContext, { fields }: ActionsSettings, get: (fie
 
 /** Returns the values as they are before the next action. */
 function valuesOf(context: ActionsContext, settings: ActionsSettings, draft: Draft): object {
-  return byField(context, settings, field =>
+  return byField(context, settings, draft, field =>
     field.of === undefined
       ? strongValue(draft.registers, field)
       : fieldView(settings.replicated[field.of].type, draft.replicas[field.of].state as StructState, field.at),
@@ -327,7 +344,7 @@ function withEdits(
 ): Edits {
   const edits: Edits = { classes: [], strong: [] }
   const mutators = new Map<ActionField | DataClass, unknown>()
-  const edit = byField(context, settings, field =>
+  const edit = byField(context, settings, draft, field =>
     field.of === undefined ? mutators.get(field) : Reflect.get(mutators.get(field.of) as object, field.label),
   )
   const options = { now: stampTime(context.clock, context.moment, context.moment.wallMs) }

@@ -1,7 +1,15 @@
 /** The state of a server that runs actions, including the queue of calls that wait for the next batch. */
 
 import type { Json } from '../../codec/value'
-import { type Champ, champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
+import {
+  type Champ,
+  champDelete,
+  champEach,
+  champEntries,
+  champGet,
+  champSet,
+  emptyChamp,
+} from '../../core/collections/champ'
 import type { DataClass } from '../../node/node-message'
 import type { Mutable } from '../../node/part'
 import type { ReplicatedSettings } from '../../node/replicated/settings'
@@ -110,6 +118,8 @@ export interface ActionsState {
   readonly waitingBytes: number
   /** The results from other rooms, by follow-up id. */
   readonly answered: Champ<string, Result>
+  /** How many of them wait because their `orElse` uses a stopped field. */
+  readonly answeredBlocked: number
   readonly staged: Staged | undefined
   /** The time of the follow-up for which the timer runs. */
   readonly timedMs: number | undefined
@@ -174,6 +184,21 @@ export function takeCalls(draft: Draft, isPaused: boolean, count: number, end: (
   }
   draft.unseen = Math.max(draft.unseen, position)
   if (!isPaused) draft.first = position
+}
+
+/** Returns true if a peer has an earlier call that still waits. */
+export function hasEarlierCall(state: ActionsState, peer: string, operation: string): boolean {
+  const { positions } = loadOf(state, peer)
+  const own = champGet(positions, operation) as number
+  for (const [, position] of champEntries(positions)) if (position < own) return true
+  return false
+}
+
+/** Returns true if calls or follow-ups are due, other than those that wait for a stopped field. */
+export function hasDueWork({ actions, voting }: Pick<ActionsContext, 'actions' | 'voting'>, wallMs: number): boolean {
+  const { waiting, unseen, end, answered, answeredBlocked, followUps } = actions
+  if ((followUps.scheduled?.atMs ?? Infinity) <= wallMs) return true
+  return voting.stopped ? unseen < end || answered.size > answeredBlocked : waiting.size > 0 || answered.size > 0
 }
 
 export function dropCalls(draft: Draft, peer: string): void {
