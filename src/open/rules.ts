@@ -63,8 +63,6 @@ interface KnownPeer extends Pick<LinkedPeer, 'given' | 'role'> {
  * How many disconnected peers keep their permissions: changes that arrived before a connection closed may still wait.
  */
 const goneMax = 1000
-/** How many private maps a server accepts from other servers. A store keeps no more unknown fields either. */
-const privateMapsMax = 4000
 const none: readonly never[] = []
 
 export class RuledAccess implements Access {
@@ -102,7 +100,7 @@ export class RuledAccess implements Access {
 
   addPrivateMaps(maps: readonly PrivateMap[]): void {
     const isNew = (map: PrivateMap): boolean => !this.privateMaps.includes(map) && !isPublished(this.#parts, map)
-    const added = [...new Set(maps)].filter(isNew).slice(0, privateMapsMax - this.privateMaps.length)
+    const added = [...new Set(maps)].filter(isNew)
     if (added.length === 0) return
     this.#setPrivateMaps(this.privateMaps.concat(added))
     for (const map of added) this.#disk?.keep(privateMapRecord(map))
@@ -131,10 +129,11 @@ export class RuledAccess implements Access {
 
   rowsOf(peer: LinkedPeer): RowAccess | undefined {
     const { options, plan, onError } = this.#parts
-    if (this.privateMaps.length === 0 || this.#holdsAllRows(peer)) return undefined
+    if (this.#holdsAllRows(peer)) return undefined
     const { user, read } = peer.given ?? everything
     const ruled = ruledFields(this.#parts).filter(({ name }) => includes(read, name))
     const withheld = this.#withheld.filter(({ name }) => includes(read, name))
+    if (ruled.length + withheld.length === 0) return undefined
 
     const readerOf =
       ({ label, type }: Field, rule = options.rules?.readers?.get(label)) =>

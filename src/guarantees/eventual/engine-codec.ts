@@ -43,7 +43,7 @@ import type { StreamContent } from './engine-stream'
 // A layout is published as incomplete messages (`engine-chunks.ts`). Every release keeps those in its snapshots without
 // reading them, and drops them when they are old. So writers renew their layout, and unused versions expire.
 //
-// The name of each private map travels in the same way, before its rows. Every server that has read it renews it.
+// The name of each private map travels like a layout, before its rows. Every server that has read it renews it.
 
 /** The layouts of one stream. */
 interface StreamLayouts {

@@ -1,5 +1,5 @@
 /**
- * Finds the stored values that a validator hides. A rule would see an absent row or an initial value in their place,
+ * Finds the stored values that a validator hides. A rule would see an absent row or an initial value instead,
  * so it cannot decide about a change that involves one.
  */
 

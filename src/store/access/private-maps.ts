@@ -1,5 +1,5 @@
 /**
- * The records which say that a map has had a read rule. `open/guards/withheld-maps.ts` acts on them.
+ * One record for each map that has had a read rule. `open/guards/withheld-maps.ts` acts on them.
  *
  * The key holds all information, so a damaged record still counts. Earlier releases leave these records as they are.
  */
