@@ -33,6 +33,7 @@ export type { DataClass } from '../node/node-message'
 export type { NodeSyncOptions } from '../node/node-state'
 export type { RowFilter } from '../node/rows/filter'
 export type { SchemaStatus } from '../node/schema/status'
+export { OtherUserError } from '../store/access/owner'
 export type { RejectedChange, Rejection, RuledChange, Rules } from '../store/access/rule-check'
 export {
   type CheckTokenOptions,
@@ -114,11 +115,13 @@ export type {
   ServerStatus,
   StorageStatus,
   StoreStatus,
+  UserMismatch,
 } from '../store/status'
 export type { Subscribe, SubscribeOptions } from '../store/watchers'
 export type { RowChange, RowRead, RowRules } from './content-rules'
 export { type FieldRules, rulesOf, type SchemaRules } from './content-rules'
 export { open } from './open'
+export { discardWork, handOverWork } from './pending-work'
 export { type PendingChange, pendingChanges } from './status-report'
 export type {
   ChangedValues,

@@ -140,6 +140,7 @@ function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, co
     // The random part distinguishes two stores that share a name by mistake and start in the same millisecond.
     self: { protocol, store, name, life: clock.wallMs() * 1024 + (random() % 1024) },
     own,
+    ownership: host.ownership,
     events: peers,
     gate: peers.access?.gate,
     limits: connections ? { ...linkLimits, ...connections } : linkLimits,

@@ -27,6 +27,8 @@ import { Waiters } from '../store/waiters'
 import { Watchers } from '../store/watchers'
 import type { StoreEngines } from './engines'
 import { features } from './features'
+import { topologyOf } from './make-node'
+import { type ClientUser, Ownership } from './ownership'
 import { FirstSyncWatch, type Report, type ReportSource, report } from './status-report'
 import { Supervisor } from './supervisor'
 import { versionsOf } from './versions'
@@ -42,6 +44,7 @@ export class OpenStore implements StoreContext, ReportSource {
   readonly isWaitedFor: boolean
   readonly refusals: Refusals = new Refusals(this)
   readonly rights: Rights = new Rights(this)
+  readonly ownership: Ownership | undefined
   readonly watchers: Watchers
   readonly waiters: Waiters
   readonly supervisor: Supervisor
@@ -67,6 +70,7 @@ export class OpenStore implements StoreContext, ReportSource {
     readonly plan: Plan,
     readonly options: StoreOptions,
     readonly onError: (error: unknown) => void,
+    user?: ClientUser,
   ) {
     this.clock = options.clock ?? systemClock
     this.random = options.random ?? systemRandom()
@@ -75,6 +79,8 @@ export class OpenStore implements StoreContext, ReportSource {
     this.isWaitedFor = Boolean(options.peers?.length)
     this.watchers = new Watchers(onError)
     this.waiters = new Waiters(this.clock)
+    const isClient = (user ?? options.user) !== undefined || !topologyOf(options).decides
+    this.ownership = isClient ? new Ownership(this, user) : undefined
     this.supervisor = new Supervisor(this)
     this.engines = options.engine && features.engines.get().enginesOf(this, versionsOf(plan))
     this.strong = this.engines?.strong as StoreContext['strong']
@@ -111,6 +117,7 @@ export class OpenStore implements StoreContext, ReportSource {
     undoes: CausalContext | undefined = this.onChange && emptyContext(),
   ): OperationId | undefined {
     this.assertOpen()
+    this.ownership?.assertOwn()
     const guarded = guard(this.rights.guarded(this.preview?.checked(of, recipe) ?? recipe))
     const now = this.clock.wallMs()
     const request: ReplicatedRequest = { kind: 'change', of, recipe: guarded.recipe as never, now, undoes }
@@ -186,6 +193,7 @@ export class OpenStore implements StoreContext, ReportSource {
   #isDrained(): boolean {
     const state = this.state<{ readonly calls?: { readonly sentWeight: number } }>()
     if (!reachesServer(state)) return true
+    if (this.ownership?.awaitsSave()) return false
     return !state.calls?.sentWeight && classes.every(of => !hasDots(unsentDots(state, this.plan, of)))
   }
 }

@@ -14,6 +14,7 @@ import { layoutOf } from '../types/shape'
 import { features } from './features'
 import { planOf } from './make-plan'
 import { OpenStore } from './open-store'
+import type { ClientUser } from './ownership'
 import type { ChangedValues, CheckedSchema, Store, StoreVerbs } from './store'
 import { storeOf } from './verbs'
 import { everyType } from './versions'
@@ -31,6 +32,7 @@ import { everyType } from './versions'
  * @throws InvariantError `schema` if a migration is impossible, or stored data has other types. Nothing is written
  * then.
  * @throws StorageError `locked` if the storage is in use and cannot wait; `failed` if it cannot be opened.
+ * @throws OtherUserError if the storage has pending work of another user.
  * @throws Error if on-demand code cannot be loaded, or a transport fails to start.
  *
  * @example
@@ -59,8 +61,13 @@ export interface Opened {
   readonly context: OpenStore
 }
 
-/** Does the work of `open`. A server of rooms passes the name of the `room`. */
-export async function openWithParts(schema: Schema, given: StoreOptions, room?: string): Promise<Opened> {
+/** Does the work of `open`. A server of rooms passes the name of the `room`, and a room client its `user`. */
+export async function openWithParts(
+  schema: Schema,
+  given: StoreOptions,
+  room?: string,
+  user?: ClientUser,
+): Promise<Opened> {
   const plan = planOf(schema)
   checkOptions(given)
   const onError = given.onError ? quietly(given.onError) : reportQuietly
@@ -72,7 +79,7 @@ export async function openWithParts(schema: Schema, given: StoreOptions, room?: 
   const observed = copy.observer && features.observer.get()
   const options = observed?.observedOptions(copy, onError) ?? copy
   for (const name of plan.guarantees) runtimeOf(name).check?.(fieldsWith(plan, name), plan, options.members ?? [])
-  const context = new OpenStore(plan, options, onError)
+  const context = new OpenStore(plan, options, onError, user)
   const begin = async (): Promise<void> => {
     await context.supervisor.begin(room)
     context.undoRecords = context.currentNode().disk.undo

@@ -30,6 +30,7 @@ import { labelOf, shownFields } from '../store/plan'
 import type { FieldStatus, FirstSync, PeerStatus, RelayStatus, StorageStatus, StoreStatus } from '../store/status'
 import type { StructState } from '../types/struct'
 import type { StoreEngines } from './engines'
+import type { Ownership } from './ownership'
 import { versionsOf } from './versions'
 
 /** A change that the server has neither accepted nor rejected yet. */
@@ -67,7 +68,12 @@ export interface PendingChange {
 export function pendingChanges(store: { readonly status: () => StoreStatus }): readonly PendingChange[] {
   const context = storeContexts.get(store?.status)
   invariant(context !== undefined, 'argument', () => `pendingChanges: expected an open store, got ${show(store)}.`)
-  const [state, { plan }] = [context.state(), context]
+  return pendingIn(context)
+}
+
+export function pendingIn(context: StoreContext): readonly PendingChange[] {
+  const state = context.state()
+  const { plan } = context
   const changes = classes.flatMap(of => {
     const { follower, ledger } = state.outbox[of]
     const entries = follower === undefined ? [] : allEntries(plan[of], follower.outbox, schemasOf(state))
@@ -154,6 +160,7 @@ export class FirstSyncWatch {
 
 export interface ReportSource extends StoreContext {
   readonly supervisor: { readonly storage: () => StorageStatus }
+  readonly ownership: Ownership | undefined
   readonly engines: StoreEngines | undefined
   readonly firstSync: () => FirstSync
 }
@@ -235,7 +242,7 @@ function statusOf(
   marks: { readonly [of in DataClass]: Marks },
   reported: StoreStatus['peers'] | undefined,
 ): StoreStatus {
-  const { plan, refusals, rights } = source
+  const { plan, refusals, rights, ownership } = source
   const state = source.state()
   const { members, isMember, isRemoved, peers, damaged, kept } = nodeStatus(state)
   const needsUpgrade = (of: DataClass) =>
@@ -263,6 +270,7 @@ function statusOf(
     refused: refusals.reasons,
     isRefusedForGood: refusals.isFinal(),
     user: rights.grant?.user,
+    ...(ownership?.mismatch && { userMismatch: ownership.mismatch }),
     readOnly: rights.readOnly,
     schema: schemaStatus(state, plan, versionsOf(plan).usedTranslator(), name => labelOf(plan, name)),
     engines: source.engines?.status() ?? {},

@@ -33,6 +33,9 @@ import { afterTurn, soon } from '../store/platform'
 import type { StorageStatus } from '../store/status'
 import { features } from './features'
 import { saved, startInstance, unsavedError } from './node-instance'
+import type { Ownership } from './ownership'
+
+type Host = StoreHost & { readonly ownership: Ownership | undefined }
 
 /** How long closing waits for a disk. */
 const diskMsMax = 10_000
@@ -63,9 +66,9 @@ export class Supervisor implements OwnRoom {
   /** The reason why the storage could not be used after it became free, or could not be reopened. */
   #refused: string | undefined
   readonly #unsubscribe: () => void
-  readonly #host: StoreHost
+  readonly #host: Host
 
-  constructor(host: StoreHost) {
+  constructor(host: Host) {
     this.#host = host
     this.#own = host.options.replica
     this.#unsubscribe = host.page.subscribe(event => this.#followPage(event))
@@ -236,19 +239,22 @@ export class Supervisor implements OwnRoom {
   }
 
   /** Starts an instance, which replaces the current one. */
-  #start(session: StorageSession | undefined): void {
+  #start(found: StorageSession | undefined): void {
     const { instance } = this
     const host = this.#host
-    const stored = session && storedRoom(session, this.room, host.options)
+    const stored = found && storedRoom(found, this.room, host.options)
+    const claim = found && host.ownership?.claim(found)
+    const session = claim?.session ?? found
     const name = this.#nameOf(session)
     const next = startInstance(host, name, session, this, instance)
     // This comes after the start, so that a storage with an incompatible schema stays untouched.
+    claim?.commit(name)
     if (session !== undefined && this.#own !== undefined) keepName(session, this.#own)
     this.#refused = undefined
     this.room ??= stored
     this.#isEarly ||= Boolean(session && this.#dials() && isEarly(session))
     const room = this.room ?? (this.#isEarly ? earlyRoom : undefined)
-    if (room !== undefined && stored === undefined) {
+    if (room !== undefined && (stored === undefined || session !== found)) {
       // Bypasses the write queue, so that a new room's first changes do not wait for this write, which the room's
       // `save` option delays.
       if (instance === undefined) session?.write([roomRecord(room)]).catch(nothing)

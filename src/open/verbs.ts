@@ -15,6 +15,7 @@ import { classes, type DataClass } from '../node/node-message'
 import { shownOf } from '../node/outbox/context'
 import { awaitsServer, countPending, knownBy, unsentDots } from '../node/outbox/queries'
 import type { Schema } from '../schema/schema'
+import { ownerRecord } from '../store/access/owner'
 import { privateMapRecord } from '../store/access/private-maps'
 import { sentence } from '../store/connections/refusals'
 import { type StoreContext, storeContexts, waitFor } from '../store/context'
@@ -87,6 +88,8 @@ const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
     // The store may be changed or closed while the code loads.
     const [state, parts] = [context.state(), context.currentNode().shell.parts()]
     const more = context.currentNode().peers.access?.privateMaps.map(privateMapRecord) ?? []
+    const owner = context.ownership?.owner
+    if (owner?.id !== undefined) more.push(ownerRecord(owner))
     return withCode(() => features.backup.get().backup(context.plan, state, parts, into, more))
   },
   permit: context => (peer, permissions) => {

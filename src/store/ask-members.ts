@@ -139,6 +139,7 @@ export async function askMembers(
   options: AskOptions,
 ): Promise<Outcome<NodeReply>> {
   context.assertOpen()
+  if (!question.isRead) context.ownership?.assertOwn()
   checkDeadline(options.deadline)
   context.questions ??= questions(context)
   const isPatient = options.deadline !== undefined || question.otherwise === 'queue'
@@ -154,6 +155,7 @@ function questions(store: StoreContext): Questions {
   const { plan, clock, waiters, rights } = store
   const slots = new FewMap<OperationId, Slot[]>()
   let [asked, unknowns] = [0, 0]
+  let changes = 0
 
   async function ask(
     question: MemberRequest,
@@ -245,7 +247,12 @@ function questions(store: StoreContext): Questions {
   }
 
   return {
-    ask,
+    ask(question, options, watch) {
+      if (question.isRead) return ask(question, options, watch)
+      changes++
+      return ask(question, options, watch).finally(() => changes--)
+    },
+    hasChanges: () => changes > 0,
     replied(operation, outcome) {
       for (const slot of slots.get(operation) ?? []) slot.outcome = outcome
     },

@@ -4,6 +4,8 @@ import type { OperationId, Outcome } from '../core/base/outcome'
 import type { NodeEffect, NodeReply } from '../node/node-event'
 import type { NodeMessage } from '../node/node-message'
 import type { Rights } from './access/access'
+import type { Owner } from './access/owner'
+import type { Grant } from './connections/handshake'
 import type { Refusals } from './connections/refusals'
 import type { StoreObserver } from './observer'
 import type { StoreOptions } from './options'
@@ -20,6 +22,8 @@ export interface StoreHost {
   readonly refusals: Refusals
   /** The permissions of this store at its servers. */
   readonly rights: Rights
+  /** Undefined in a server. */
+  readonly ownership: OwnerGuard | undefined
   readonly onError: (error: unknown) => void
   /** Set by the first request that is answered later (`ask-members.ts`). */
   questions: ReplyListener | undefined
@@ -27,6 +31,16 @@ export interface StoreHost {
   readonly settled: () => void
   /** Called when a peer has rejected a change that was made here. */
   readonly rejected: (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void
+}
+
+/** Keeps a client's pending work with its user. `open/ownership.ts` implements it. */
+export interface OwnerGuard {
+  readonly owner: Owner
+  /** Each of these two may change the owner. It returns false if the connection must be refused. */
+  readonly meetServer: (grant: Grant) => boolean
+  readonly meetNeighbor: (theirs: Owner, label: string) => boolean
+  /** @throws InvariantError `permission` if new work would mix with that of another user. */
+  readonly assertOwn: () => void
 }
 
 /** The application's observer, as `observed.ts` wraps it. */
@@ -38,6 +52,8 @@ export interface OwnObserver extends StoreObserver {
 /** Receives the answers of the node. */
 export interface ReplyListener {
   readonly replied: (operation: OperationId, outcome: Outcome<NodeReply>) => void
+  /** Returns true while a strong or quorum change waits for its outcome. */
+  readonly hasChanges: () => boolean
   /** The node was replaced: it answers nothing more. */
   readonly ended: (reason: string) => void
 }

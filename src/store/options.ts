@@ -70,6 +70,12 @@ export interface StoreOptions<Values = IncomingChange['value']> {
    */
   readonly credentials?: string | CredentialsSource
   /**
+   * The id of the signed-in user, as `authorize` returns it in `user.id`. The store then syncs only as that user.
+   *
+   * @see docs/users.md
+   */
+  readonly user?: string | undefined
+  /**
    * Returns the permissions of each connecting peer, such as `{ write: ['notes'] }`.
    *
    * Return `true` for full access, and `false` or a reason to refuse the peer. Default: every peer has full access.
@@ -156,6 +162,7 @@ const known: { readonly [Name in keyof Required<StoreOptions>]: true } = {
   stream: true,
   members: true,
   credentials: true,
+  user: true,
   authorize: true,
   canApply: true,
   rules: true,
@@ -200,6 +207,7 @@ export function checkOptions(options: StoreOptions): void {
       )
   const { replica, members = [], peers = [], storage, rules, actions } = options
   if (replica !== undefined) checkNames([replica])
+  if (options.user !== undefined) checkUser(options.user)
   checkNames(members)
   invariant(members.length <= quorumMembersMax, 'argument', () => {
     return `Store: expected at most ${quorumMembersMax} members, got ${members.length}.`
@@ -226,6 +234,12 @@ export function checkOptions(options: StoreOptions): void {
       'Store: storage must come from meldkit/storage/…, such as indexedDbStorage(name), ' +
       `got ${showUncalled(storage)}.`,
   )
+}
+
+export function checkUser(user: unknown): void {
+  invariant(typeof user === 'string' && user !== '' && user.length <= 4096, 'argument', () => {
+    return `Store: user must be the id of a user, as a string of 1 to 4096 characters, got ${show(user)}.`
+  })
 }
 
 /** Refuses engines that lack the capability that they are given for. It is loaded with the engines. */

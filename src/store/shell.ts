@@ -58,9 +58,13 @@ export class InboundQueue<Event> {
     this.#schedule()
   }
 
+  isEmpty(): boolean {
+    return this.#events.first() === undefined
+  }
+
   /** Calls `run` once nothing waits. */
   idle(run: () => void): void {
-    if (this.#events.first() === undefined) run()
+    if (this.isEmpty()) run()
     else this.#whenIdle = [...(this.#whenIdle ?? []), run]
   }
 
@@ -100,7 +104,7 @@ export class InboundQueue<Event> {
 
   /** Plans the next slice, or calls those that wait for the queue to be empty. */
   #schedule(): void {
-    if (this.#events.first() === undefined) {
+    if (this.isEmpty()) {
       const due = this.#whenIdle
       this.#whenIdle = undefined
       if (due) for (const run of due) run()

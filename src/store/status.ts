@@ -34,6 +34,8 @@ export interface StoreStatus {
   readonly isRefusedForGood: boolean
   /** The `user` that the server's `authorize` returned for this store, if any. */
   readonly user: unknown
+  /** Set while the store stays offline because its credentials are those of another user. */
+  readonly userMismatch?: UserMismatch
   /** The fields that this store has no permission to change. The array keeps its identity until it changes. */
   readonly readOnly: readonly string[]
   /** The save and sync state of each eventual and causal field, by name. */
@@ -49,6 +51,18 @@ export interface StoreStatus {
    * `needsUpgrade`.
    */
   readonly kept: readonly string[]
+}
+
+/**
+ * A server has admitted a store as another user than the one that it belongs to.
+ *
+ * @see docs/users.md
+ */
+export interface UserMismatch {
+  /** The id of the user that the store and its pending work belong to. */
+  readonly owner: string
+  /** The id that `authorize` has returned. Undefined if it returned no user. */
+  readonly signedIn: string | undefined
 }
 
 /** The progress of a store's first sync. */

@@ -130,6 +130,7 @@ function newCaller(context: StoreContext): Caller {
     call(action, args, options) {
       const { operation, otherwise = 'fail', deadline, signal, user } = options
       context.assertOpen()
+      context.ownership?.assertOwn()
       checkDeadline(deadline)
       invariant(otherwise === 'fail' || otherwise === 'queue', 'argument', () => {
         return `${action}: otherwise must be "fail" or "queue", got ${show(otherwise)}.`

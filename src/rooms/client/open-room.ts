@@ -23,6 +23,7 @@ import type { PathOptions } from './options'
 import type { Listed, Unsent } from './room-list'
 import type { Tab } from './tab'
 import type { RoomAddress } from './types'
+import { clientUser } from './user'
 
 export interface ListedStorage extends Storage {
   /** Writes the current count to the list, if this tab holds the storage. */
@@ -152,7 +153,9 @@ export async function openRoom(host: Host, tab: Tab, address: RoomAddress, purpo
   const { schema, url: _, ...own } = host.options.paths[address.path] as PathOptions<Schema>
   const replica = `${host.user}:${device}`
   const options = { ...sharedOptions(host, address, replica), ...own, replica, storage, peers } as StoreOptions
-  const { store, context } = await openWithParts(schema, options)
+  const { user } = host.options
+  const signedIn = user === undefined || own.user !== undefined ? undefined : clientUser(user, tab, address.path)
+  const { store, context } = await openWithParts(schema, options, undefined, signedIn)
   inside = context
   refuseWhilePaused(context, tab)
 

@@ -19,7 +19,7 @@ import type { RoomAddress } from './types'
 export interface RoomClientOptions<Schemas> extends Pick<StoreOptions, 'onError' | 'clock' | 'random' | 'page'> {
   /** The address of the server, such as `wss://shop.example`. A room is at `url/path/room`. */
   readonly url: string
-  /** The id of the signed-in user. Each user has separate data. Default: none, for a guest. */
+  /** The id of the signed-in user, as in `user.id`. Each user has separate data. Default: none, for a guest. */
   readonly user?: string | undefined
   /** Returns the token for a connection. If it fails, the client retries. `onError` or the console gets the error. */
   readonly credentials?: string | ((request: CredentialsRequest) => string | Promise<string>)

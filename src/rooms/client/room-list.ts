@@ -6,6 +6,7 @@
  * is written to it, so no crash hides an unsent change. Only the tab that holds a room's storage changes its record.
  */
 
+import { deletionsOf } from '../../store/access/owner'
 import type { Storage, StorageSession } from '../../store/adapter'
 import { textIn, textRecord } from '../../store/persistence/disk'
 import { type Host, listName, randomName } from './host'
@@ -54,8 +55,7 @@ export function transact<T>(storage: Storage, edit: (records: Records) => T): Pr
 }
 
 /** Deletes all records of an open storage. */
-export const clear = (session: StorageSession): Promise<void> =>
-  session.write([...session.records.keys(), ...session.damaged].map(key => ({ key, value: undefined })))
+export const clear = (session: StorageSession): Promise<void> => session.write(deletionsOf(session))
 
 /** Deletes a storage once it is free. One without `delete` is emptied. */
 export const deleteStorage = (storage: Storage): Promise<unknown> =>
@@ -68,6 +68,8 @@ export interface Head {
   readonly revision: number
   /** True from the decision to sign out until the list is deleted. */
   readonly isSignedOut?: boolean
+  /** The paths whose server has returned the option `user` as the id of the user. */
+  readonly userPaths?: readonly string[] | undefined
 }
 
 export interface Unsent {
@@ -83,7 +85,7 @@ export interface Listed extends Unsent {
 }
 
 /** The rooms that are open or have unsent changes, by key. */
-export interface Snapshot {
+export interface Snapshot extends Pick<Head, 'userPaths'> {
   readonly revision: number
   readonly rooms: ReadonlyMap<string, Listed>
 }
@@ -104,6 +106,7 @@ export const mayHaveUnsent = ({ isOpen, count }: Listed): boolean => isOpen || c
 /** The list, as an edit sees it. */
 export interface Draft {
   readonly rooms: Map<string, Listed>
+  readonly userPaths: Set<string>
   isSignedOut: boolean
 }
 
@@ -133,18 +136,20 @@ export function editList(
       revision: host.clock.wallMs(),
     }
     const before = roomsIn(records)
-    const draft: Draft = { rooms: new Map(before), isSignedOut: false }
+    const draft: Draft = { rooms: new Map(before), userPaths: new Set(head.userPaths), isSignedOut: false }
     edit(draft)
     const changed = [...draft.rooms].filter(
       ([key, now]) => now !== before.get(key) && JSON.stringify(now) !== JSON.stringify(before.get(key)),
     )
     for (const [key, listed] of changed) records.set(key, listed)
-    const isChanged = changed.length > 0 || draft.isSignedOut || !stored
+    const hasNewPath = draft.userPaths.size > (head.userPaths?.length ?? 0)
+    if (hasNewPath) head = { ...head, userPaths: [...draft.userPaths] }
+    const isChanged = changed.length > 0 || hasNewPath || draft.isSignedOut || !stored
     if (isChanged) {
       head = { ...head, revision: head.revision + 1, isSignedOut: draft.isSignedOut }
       records.set(headKey, head)
     }
     const rooms = new Map([...draft.rooms].filter(([, listed]) => mayHaveUnsent(listed)))
-    return { device: head.device, snapshot: { revision: head.revision, rooms }, isChanged }
+    return { device: head.device, snapshot: { revision: head.revision, rooms, userPaths: head.userPaths }, isChanged }
   })
 }

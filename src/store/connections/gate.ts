@@ -4,6 +4,7 @@
  * A store loads this with `open/rules.ts`, which checks the application's answers and enforces them.
  */
 
+import { idOf, namesUser } from '../access/owner'
 import type { Connection } from '../adapter'
 import { isThenable } from '../context'
 import { roomNameIn } from '../persistence/identity'
@@ -51,11 +52,22 @@ function decide(link: Link, answer: Admission): void {
   else link.accept(grantOf(answer))
 }
 
+const isForOtherUser = ({ theirOwner }: Link, given: Grant | undefined): boolean =>
+  given !== undefined && theirOwner?.source === 'option' && theirOwner.id !== idOf(given.user)
+
+/** Returns true if new permissions replace the user that the peer's replica name starts with. */
+function replacesUser({ name, given }: Link, next: Grant): boolean {
+  const id = idOf(given?.user)
+  return id !== idOf(next.user) && namesUser(name, id)
+}
+
 function sendPermissions(link: Link): void {
   const { given, knowsPermissions, level } = link
   const room = link.setup.own?.room
+  // `permit` may have changed the user before the client's `owner` frame arrived.
+  if (isForOtherUser(link, given)) link.refuseUser()
   // An earlier release would take hidden fields for missing ones.
-  if (!knowsPermissions && (Array.isArray(given?.read) || given?.history === false))
+  else if (!knowsPermissions && (Array.isArray(given?.read) || given?.history === false))
     link.stop(
       'this client can read only some fields, which its release of Meldkit does not support: update it',
       'refused',
@@ -77,6 +89,8 @@ export function permit(links: NodeLinks, peer: string, given: Grant | undefined)
     if (given === undefined) link.close('no longer authorized', 'refused')
     // The pending result of `authorize` may predate this change.
     else if (!link.isAccepted()) link.close('permissions have changed')
+    // Work in flight must not run as the new user. The next handshake shows whether the client has any.
+    else if (replacesUser(link, given)) link.close('permissions have changed')
     else {
       link.given = given
       if (link.stage === 'open') sendPermissions(link)

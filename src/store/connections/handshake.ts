@@ -62,9 +62,9 @@ export function encodeGrant(grant: Grant | undefined): Uint8Array {
 
 /**
  * The feature level of this release. Level 1 adds short message forms. Level 2 adds room names, and tables that
- * abbreviate writer ids. Level 3 adds pending changes that a server accepts or rejects.
+ * abbreviate writer ids. Level 3 adds pending changes that a server accepts or rejects. Level 4 adds `owner` frames.
  */
-const ownLevel = 3
+const ownLevel = 4
 
 /**
  * The body of a welcome: the peer's permissions, the level of this release, and the sender's room if it has one.
@@ -171,7 +171,8 @@ export interface Permissions {
   /**
    * Plain data about the user, up to 4 KB. Rules receive it, and the peer reads it as `status().user`.
    *
-   * While the peer is connected, no other user can connect under its name.
+   * While the peer is connected, no other user can connect under its name. Its `id`, or the value itself if it is a
+   * string or a number, identifies the user that pending work belongs to.
    */
   readonly user?: unknown
   /** Never set. It distinguishes permissions from a `Refusal`. */

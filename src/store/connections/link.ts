@@ -10,8 +10,10 @@
 import { DecodeError } from '../../codec/format'
 import { escapeControls } from '../../core/base/log-text'
 import type { ConnectionCodec, Tables } from '../../node/wire/connection-codec'
+import { decodeOwner, encodeOwner, type Owner, otherUserReason, presumedOwner } from '../access/owner'
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
 import { Queue } from '../collections'
+import type { OwnerGuard } from '../host'
 import { type OwnRoom, otherRoom } from '../persistence/identity'
 import { afterTurn, soon } from '../platform'
 import { type FrameKind, FrameReader, FrameWriter, frameHeaderBytes, type Received } from './frame'
@@ -44,6 +46,7 @@ export interface LinkSetup {
   /** Undefined without `authorize`. */
   readonly gate: Gate | undefined
   readonly own: OwnRoom | undefined
+  readonly ownership?: OwnerGuard | undefined
 }
 
 interface LinkClock extends Later {
@@ -111,6 +114,8 @@ export class Link {
   knowsPermissions: boolean | undefined
   /** The feature level of the peer's release, from its welcome (`handshake.ts`). */
   level = 0
+  /** The user that the peer's pending work belongs to, if it has sent one. */
+  theirOwner: Owner | undefined
   codec: ConnectionCodec
   /** The monotonic time of the peer's last frame, or of connecting. */
   heardMs: number
@@ -124,6 +129,9 @@ export class Link {
   #isReading = true
   #theirRoom: string | undefined
   #sentRoom: string | undefined
+  #sentOwner: Owner | undefined
+  /** True if this client welcomes its server only once it knows as which user it was admitted. */
+  #isWary = false
   #quietTicks = 0
   readonly #stopTicks: () => void
   #cancelDoubt: (() => void) | undefined
@@ -240,8 +248,8 @@ export class Link {
     this.given = this.sent = given
     const welcome = (): void => {
       this.#forgetStranger()
-      this.#sentRoom = this.#owner.roomBeside(this)
-      this.write('welcome', encodeWelcome(given, this.#sentRoom))
+      this.#isWary = this.connection.isIncoming === false && this.setup.ownership?.owner.id !== undefined
+      if (!this.#isWary) this.#sendWelcome()
       this.#resume('welcome')
     }
     this.#cork()
@@ -263,6 +271,26 @@ export class Link {
     // Frames keep their order, so the peer learns the room before it receives any of its data.
     if (this.level >= 2 && own !== this.#sentRoom) this.write('room', new TextEncoder().encode(own))
     this.#sentRoom = own
+  }
+
+  /** Closes the link if it leads to another user's tab. Otherwise sends this store's owner, before any of its work. */
+  compareOwners(): void {
+    const { ownership } = this.setup
+    if (ownership === undefined) return
+    const { isIncoming, label } = this.connection
+    const isNeighbor = isIncoming === undefined && this.received === undefined
+    // A tab of an earlier release sends only its name.
+    const theirs = this.level < 4 ? presumedOwner(this.name.split('~')[0]) : this.theirOwner
+    if (isNeighbor && theirs && !ownership.meetNeighbor(theirs, label)) this.refuseUser()
+    const { owner } = ownership
+    const isNeeded = isNeighbor ? owner.source !== 'guest' || this.#sentOwner : owner.source === 'option'
+    if (!isNeeded || this.level < 4 || owner === this.#sentOwner || !this.isAccepted()) return
+    this.#sentOwner = owner
+    this.write('owner', encodeOwner(owner))
+  }
+
+  refuseUser(): void {
+    this.#end(otherUserReason, 'refused', true)
   }
 
   /** Flushes the send queue, and closes. */
@@ -303,6 +331,17 @@ export class Link {
   #cork(): void {
     const uncork = this.connection.cork?.()
     if (uncork) soon(() => afterTurn(uncork))
+  }
+
+  #sendWelcome(): void {
+    this.#sentRoom = this.#owner.roomBeside(this)
+    this.write('welcome', encodeWelcome(this.sent, this.#sentRoom))
+  }
+
+  /** Closes the link if the permissions are another user's. A server without `authorize` sends none. */
+  #takeGrant(grant: Grant | undefined): void {
+    this.received = grant
+    if (grant && !this.isIncoming && this.setup.ownership?.meetServer(grant) === false) this.refuseUser()
   }
 
   #forgetStranger(): void {
@@ -404,8 +443,12 @@ export class Link {
     else if (kind === 'ping') this.write('pong')
     else if (kind === 'welcome' && this.knowsPermissions === undefined) this.#welcomed(body)
     else if (kind === 'permissions' && isOpen) {
-      this.received = decodeGrant(body)
+      this.#takeGrant(decodeGrant(body))
       if (owner.to(name) === this) setup.events.permitted?.(owner.peerOf(name))
+    } else if (kind === 'owner' && isOpen) {
+      this.theirOwner = decodeOwner(body)
+      setup.gate?.sync(this)
+      this.compareOwners()
     } else if (kind === 'room' && isOpen && this.#theirRoom === undefined) {
       this.#theirRoom = checkedRoom(String.fromCharCode(...body.subarray(0, roomLengthMax + 1)))
       this.compareRooms()
@@ -432,15 +475,17 @@ export class Link {
     this.knowsPermissions = body.length > 0
     if (body.length > 0) {
       const { grant, level, room } = decodeWelcome(body)
-      this.received = grant
+      this.#takeGrant(grant)
       this.level = level
       this.#theirRoom = room
       const tables = this.connection.isIncoming === false ? 'once' : 'kept'
       this.codec = setup.codec(level >= 1, level >= 2 ? tables : undefined)
     }
-    // Sending the permissions and comparing the rooms may each close the link.
+    if (this.#isWary && this.isAccepted()) this.#sendWelcome()
+    // Sending the permissions and each comparison may close the link.
     setup.gate?.sync(this)
     if (this.isAccepted()) this.compareRooms()
+    if (this.isAccepted()) this.compareOwners()
     if (!this.isAccepted()) return
     this.stage = 'open'
     this.roundTripMs = setup.timers.nowMs() - this.#helloMs
