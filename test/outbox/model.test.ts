@@ -18,6 +18,7 @@ import {
   firstSeedOfSeveral,
   firstSeedWithFeed,
   firstSeedWithRows,
+  firstSeedWithSwitches,
   scheduleOf,
   severalServers,
   topologies,
@@ -51,6 +52,7 @@ const occurrences = [
   ...['client close', 'client leave', 'client crash', 'server close', 'server crash', 'cut', 'separate'],
   ...['restored backup', 'lost disk', feedFault],
   ...['rows on demand', 'new teams', 'users on one hub', 'rejected edit of a hidden row'],
+  ...['other user refused', 'expired session refused', 'storage kept for its user', 'storage passed to another user'],
   ...['a frame', 'a record', 'an export', 'a value'].map(place => `row in ${place}`),
   ...['transaction with a row seen whole', 'cause with a row seen in order'],
   ...[
@@ -76,6 +78,7 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
       ...seedsFrom(firstSeedWithFeed, schedules / 5),
       ...seedsFrom(firstSeedOfSeveral, schedules),
       ...seedsFrom(firstSeedWithRows, byDepth(7, 70, 5000)),
+      ...seedsFrom(firstSeedWithSwitches, byDepth(7, 21, 2000)),
     ])
   }, 12_000 * schedules)
 

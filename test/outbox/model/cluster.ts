@@ -4,7 +4,15 @@
 import { causal, eventual, type OperationId } from 'meldkit'
 import { type UndoHandle, undoOf } from 'meldkit/edit'
 import type { RoomServer } from 'meldkit/rooms'
-import { type Receipt, type RowFilter, type Rows, type RowsHandle, rulesOf, type Store } from 'meldkit/store'
+import {
+  OtherUserError,
+  type Receipt,
+  type RowFilter,
+  type Rows,
+  type RowsHandle,
+  rulesOf,
+  type Store,
+} from 'meldkit/store'
 import { feedTable } from '../../rooms/feed-table'
 import type { Disk } from '../world/disk'
 import type { Address, Channel, Line } from '../world/network'
@@ -12,9 +20,10 @@ import type { RelayLine } from '../world/relay'
 import type { World } from '../world/world'
 import { type Change, createdKeys, type History, type Instance, keyOf, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
-import { rowRulesOf } from './row-rules'
+import { checkAuthor, rowRulesOf } from './row-rules'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
+import { expired, stranger } from './switches'
 import { isBad, valueText } from './tokens'
 
 /** A store whose fields are known only at run time. */
@@ -68,6 +77,7 @@ export interface Device extends User {
   isCut: boolean
   readonly channel: Channel
   version: number
+  credentials: string
 }
 
 interface Server {
@@ -145,6 +155,7 @@ export class Cluster {
         isCut: false,
         channel: world.channel(),
         version: 1,
+        credentials: user.name,
       }
     }
     this.devices = new Map(schedule.users.map(user => [user.name, device(user)]))
@@ -219,13 +230,49 @@ export class Cluster {
     this.history.grants.push({ user, role, fromMs: this.world.now() })
     for (const { running } of this.servers.values()) {
       await running?.rooms?.reauthorize({ user: this.schedule.hasRows ? { name: user } : user })
-      for (const [name, owner] of this.names)
-        try {
-          if (owner === user) running?.store?.permit(name, this.permissionsOf(user, running.version))
-        } catch (error) {
-          if (!/no peer .* is connected/.test(String(error))) throw error
-        }
+      this.permitAt(running, user, user)
     }
+  }
+
+  signIn(user: string, as: string, how: 'reconnect' | 'permit'): void {
+    const device = this.devices.get(user)!
+    if (device.credentials === as) return
+    device.credentials = as
+    if (how === 'permit' && !this.schedule.topology.startsWith('rooms'))
+      for (const { running } of this.servers.values()) this.permitAt(running, user, as)
+    else for (const line of device.lines.flat()) line.cut()
+    this.setCut(user)
+  }
+
+  /** The stranger stays offline at first, so all that he sees by then is from the user's storage or tabs. */
+  async visit(user: string): Promise<void> {
+    const { world, history } = this
+    const { disk, channel, version } = this.devices.get(user)!
+    const line = this.servers.get('server')!.address.line()
+    line.cut()
+    const options = { name: stranger, user: stranger, credentials: stranger, disk: disk.copy(), peers: [channel, line] }
+    const store = await world.open(this.schemaOf(version), options).catch(error => {
+      if (!(error instanceof OtherUserError)) throw error
+    })
+    history.count(store ? 'storage passed to another user' : 'storage kept for its user')
+    if (!store) return
+    await world.pass(50)
+    for (const { name, kind } of this.fieldsOf(version))
+      for (const token of kinds[kind]!.tokens(handleOf(store as unknown as AnyStore, name).value))
+        if (history.creators.has(keyOf(name, token))) history.find('leak', `${stranger} sees ${token} of ${user}`)
+    line.heal()
+    await world.pass(300)
+    world.crash(store)
+  }
+
+  /** Gives the connected tabs of a user the permissions of `as`. */
+  private permitAt(running: Server['running'], user: string, as: string): void {
+    for (const [name, owner] of this.names)
+      try {
+        if (owner === user) running?.store?.permit(name, this.permissionsOf(as, running.version))
+      } catch (error) {
+        if (!/no peer .* is connected/.test(String(error))) throw error
+      }
   }
 
   subscribe(running: Running, field: string, given: RowFilter): void {
@@ -286,10 +333,12 @@ export class Cluster {
 
   /** Lists may name only fields of the server's schema. */
   private permissionsOf(name: string, version: number) {
+    if (name === expired) return {}
+    const { hasRows, hasSwitches } = this.schedule
     const { read, write, teams } = this.roleOf(name)
-    const user = this.schedule.hasRows ? { name, ...(teams && { teams }) } : name
+    const user = hasRows ? { name, ...(hasSwitches && { id: name }), ...(teams && { teams }) } : name
     const known = (names: readonly string[]) => names.filter(name => name in this.schemaOf(version))
-    const history = !this.devices.get(name)!.lacksHistory
+    const history = !this.devices.get(name)?.lacksHistory
     return { user, history, write: write ? known(write) : true, ...(read && { read: known(read) }) }
   }
 
@@ -301,7 +350,10 @@ export class Cluster {
     const schema = this.schemaOf(version)
     const ruleOf = ({ name, kind }: Field) => [
       name,
-      ({ after }: { after: never }) => !kinds[kind]!.tokens(after).some(isBad) || `${name} has a bad token`,
+      ({ user, after }: { user: unknown; after: never }) => {
+        checkAuthor(history, user, name)
+        return !kinds[kind]!.tokens(after).some(isBad) || `${name} has a bad token`
+      },
     ]
     const isLax = topology === 'lax edge' && by !== 'server'
     const ruled = this.fieldsOf(1).filter(({ kind }) => kinds[kind]!.isRuled && !isLax)
@@ -362,6 +414,7 @@ export class Cluster {
     const refusals = new Set<string>()
     const store = (await world.open(this.schemaOf(version), {
       ...{ name: by, tab: by, credentials: user, aheadMs, disk, ...(isNamed && { replica: user }) },
+      ...(this.schedule.hasSwitches && { user, credentials: () => device.credentials }),
       ...(onDemand?.[0] && { onDemand }),
       peers: [channel, ...(device.isOnHub ? [this.hub] : []), ...(lines[Number(by.at(-1)) - 1] ?? [])],
       onRefused(peer, reason) {

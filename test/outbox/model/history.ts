@@ -104,6 +104,7 @@ export const findingKinds = [
   'untold',
   'diverged',
   'leak',
+  'wrong user',
   'stalled',
   'error',
 ] as const

@@ -12,13 +12,15 @@ import * as savedReports from '../../../src/node/outbox/saved-reports'
 import * as settleStep from '../../../src/node/outbox/settle-step'
 import * as rowCache from '../../../src/node/rows/cache'
 import * as rowUpdates from '../../../src/node/rows/updates'
+import { Ownership } from '../../../src/open/ownership'
 import { replicaOf } from '../../../src/replica/replica'
 import * as settle from '../../../src/replica/settle'
 import * as undoAfterVoid from '../../../src/replica/undo-after-void'
 import * as feedContent from '../../../src/rooms/feeds/content'
+import * as owner from '../../../src/store/access/owner'
 import * as counterRows from '../../../src/types/counter-rows'
 import type { Finding } from './history'
-import { firstSeedOfSeveral, firstSeedWithFeed } from './schedule'
+import { firstSeedOfSeveral, firstSeedWithFeed, firstSeedWithSwitches } from './schedule'
 
 export interface Mutant {
   readonly name: string
@@ -44,6 +46,24 @@ export const replacing =
   }
 
 export const mutants: readonly Mutant[] = [
+  {
+    name: 'pending changes are sent as the next user',
+    seed: firstSeedWithSwitches,
+    kind: 'wrong user',
+    apply: replacing(owner, 'isOtherUser', () => () => false),
+  },
+  {
+    name: 'a tab syncs with the tab of another user',
+    seed: firstSeedWithSwitches,
+    kind: 'leak',
+    apply: replacing(Ownership.prototype, 'meetNeighbor', () => () => true),
+  },
+  {
+    name: 'the next user opens a storage as it is',
+    seed: firstSeedWithSwitches,
+    kind: 'leak',
+    apply: replacing(Ownership.prototype, 'claim', () => session => ({ session, commit() {} })),
+  },
   {
     name: 'a feed misses a changed row',
     seed: firstSeedWithFeed,

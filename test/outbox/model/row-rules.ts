@@ -5,6 +5,7 @@ import { type History, keyOf, rolesOf } from './history'
 import { kinds } from './kinds'
 import { valuesIn } from './row-kinds'
 import type { Field, Role } from './schedule'
+import { stranger } from './switches'
 import { isBad } from './tokens'
 
 export interface RowUser extends Pick<Role, 'teams'> {
@@ -29,6 +30,11 @@ export function recordOwners({ owners }: History, field: Field, rowKey: string, 
   }
 }
 
+/** Each write rule calls this with the user that it has received. */
+export function checkAuthor(history: History, user: unknown, field: string): void {
+  if ((user as RowUser | undefined)?.name === stranger) history.find('wrong user', `${stranger} changes ${field}`)
+}
+
 /** A lax edge has only the read rule. */
 export function rowRulesOf(
   history: History,
@@ -38,13 +44,15 @@ export function rowRulesOf(
 ): RowRules<unknown, RowUser> {
   const read: RowRules<unknown, RowUser>['read'] = ({ user, key, row }) => {
     recordOwners(history, field, key, row)
+    if (user === undefined) return false
     if (mayReadRow(user, field, row)) return true
     const atMs = now()
     const isRight = rolesOf(history, user.name, atMs - 1000).some(role => !mayReadRow(role, field, row))
     if (isRight) history.denials.push({ user: user.name, field: field.name, key, atMs })
     return false
   }
-  const write: RowRules<unknown, RowUser>['write'] = ({ key, after }) => {
+  const write: RowRules<unknown, RowUser>['write'] = ({ user, key, after }) => {
+    checkAuthor(history, user, field.name)
     recordOwners(history, field, key, after)
     const tokens = tokensOfRow(field, after)
     // The reason quotes the row, so that it is a leak if it reaches another user.

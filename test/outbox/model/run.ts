@@ -23,6 +23,7 @@ import { checkHistory } from './oracle'
 import { RowChecks } from './row-checks'
 import type { Field, Schedule, Step } from './schedule'
 import { hasEdge, serversOf } from './schedule'
+import { checkUser } from './switches'
 import { type Counts, initialToken, isBad, tokenPattern, valueText } from './tokens'
 
 /** The time that stores get to recover. It covers the 30 s that a failed repair may wait. */
@@ -160,6 +161,10 @@ class Run {
         if (String(step.role.teams) !== String(cluster.roleOf(step.user).teams)) history.count('new teams')
         if (step.role.read) history.count('read list')
         return cluster.permit(step.user, step.role)
+      case 'sign in':
+        return cluster.signIn(step.user, step.as, step.how)
+      case 'visit':
+        return cluster.visit(step.user)
       case 'upgrade':
         await cluster.end(step.by, 'close')
         if (device) device.version = 2
@@ -207,6 +212,11 @@ class Run {
   /** Records which changes a store shows. */
   private observe(running: Running): void {
     const { history } = this
+    if (this.schedule.hasSwitches && running.instance.user !== 'server') {
+      const { user, userMismatch } = running.store.status()
+      checkUser(history, running.instance, user)
+      if (userMismatch) history.count(userMismatch.signedIn ? 'other user refused' : 'expired session refused')
+    }
     for (const field of running.fields) {
       const handle = handleOf(running.store, field.name)
       if (this.observed.get(handle) === handle.value) continue
@@ -252,6 +262,7 @@ class Run {
     }
     await this.startServers()
     for (const { name, lines, channel, disk, tabs } of cluster.devices.values()) {
+      cluster.signIn(name, name, 'reconnect')
       cluster.setCut(name, false)
       for (const line of lines.flat()) line.latencyMs = 5
       disk.delayMs = 2

@@ -4,6 +4,7 @@ import type { RowFilter } from 'meldkit/store'
 import { randomBits, saltOf } from '../../../src/lab/simulate/keyed-random'
 import { kinds } from './kinds'
 import { rowFieldsOf, withRows } from './row-schedule'
+import { withSwitches } from './switches'
 
 export const topologies = ['server', 'rooms', 'rooms with save'] as const
 
@@ -22,6 +23,8 @@ export const firstSeedWithFeed = 900_000
 
 /** Seeds from this one on have maps with rules per row, in all topologies. */
 export const firstSeedWithRows = 2_000_001
+/** Seeds from this one on also switch users. */
+export const firstSeedWithSwitches = 3_000_001
 
 export type Topology = (typeof topologies)[number] | keyof typeof severalServers
 
@@ -105,6 +108,10 @@ export type Step =
   | { readonly do: 'cut' | 'heal'; readonly user: string }
   | { readonly do: 'latency' | 'disk delay'; readonly user: string; readonly ms: number }
   | { readonly do: 'permit'; readonly user: string; readonly role: Role }
+  /** Changes the credentials of a device. Its tabs reconnect, or a server with `permit` changes their user. */
+  | { readonly do: 'sign in'; readonly user: string; readonly as: string; readonly how: 'reconnect' | 'permit' }
+  /** The stranger opens a tab on a user's device, with a copy of its storage. */
+  | { readonly do: 'visit'; readonly user: string }
   /** Connects a tab to exactly these servers. */
   | { readonly do: 'move'; readonly by: string; readonly to: readonly string[] }
   /** A tab subscribes again after a reload. Empty `keys` stand for some rows that exist by then. */
@@ -120,6 +127,7 @@ export interface Schedule {
   readonly hasRoles: boolean
   readonly hasFeed?: true
   readonly hasRows?: true
+  readonly hasSwitches?: true
   readonly fields: readonly Field[]
   readonly users: readonly User[]
   readonly steps: readonly Step[]
@@ -291,7 +299,9 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
     servers.length > 1 && below(6) === 0 ? [...drawServerSteps(servers, users, dice), step] : step,
   )
   const schedule = { seed, topology, hasRoles, fields, users, steps: mixed }
-  return hasRows ? withRows(schedule, dice, (by, some) => drawChange(by, some, dice, false)) : schedule
+  if (!hasRows) return schedule
+  const full = withRows(schedule, dice, (by, some) => drawChange(by, some, dice, false))
+  return seed < firstSeedWithSwitches ? full : withSwitches(full, dice, by => drawChange(by, fields, dice, false))
 }
 
 /** Returns the server that a user connects to at first. */
