@@ -53,7 +53,11 @@ import { webSocket } from 'meldkit/transport/websocket'
 import { WebSocket } from 'ws'
 
 const url = `ws://127.0.0.1:${server.address()?.port}/jazz`
-const store = await open(schema, { peers: [webSocket(url, { WebSocket: WebSocket as never })], credentials: 'ann' })
+const store = await open(schema, {
+  peers: [webSocket(url, { WebSocket: WebSocket as never })],
+  user: 'ann',
+  credentials: 'ann',
+})
 
 // #region call
 import { callsOf } from 'meldkit/store'

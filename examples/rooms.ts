@@ -72,6 +72,7 @@ if (!http.listening) await once(http, 'listening')
 const url = `ws://127.0.0.1:${(http.address() as AddressInfo).port}`
 
 const board = await open(schema, {
+  user: 'ann',
   replica: 'ann:phone',
   peers: [webSocket(`${url}/rooms/board-7`)],
   credentials: () => fetchToken(),

@@ -30,8 +30,8 @@ const app = await testRooms(schema, {
   rules,
   authorize: ({ credentials: id }) => ({ write: true, user: { id, isStaff: staff.has(id) } }),
 })
-const ann = await app.client('shop', { credentials: 'ann' })
-const bob = await app.client('shop', { credentials: 'bob' })
+const ann = await app.client('shop', { user: 'ann', credentials: 'ann' })
+const bob = await app.client('shop', { user: 'bob', credentials: 'bob' })
 
 ann.orders.change(orders => orders.set('o1', { owner: 'ann', item: 'tea', until: Date.now() + 60_000 }))
 await app.settle()
@@ -49,7 +49,7 @@ ann.cards.change(cards => {
 })
 
 // #region load
-const phone = await app.client('shop', { credentials: 'ann', onDemand: ['cards'] }) // or open(schema, { onDemand })
+const phone = await app.client('shop', { user: 'ann', credentials: 'ann', onDemand: ['cards'] }) // as in open
 
 const todo = phone.cards.rows({ where: { column: 'todo' } })
 const unsubscribe = todo.subscribe(({ value, isComplete }) => console.log(isComplete ? value.size : 'loading'))

@@ -20,7 +20,7 @@ const server = await open(schema, {
   replica: 'server',
   peers: [listener],
   authorize: (_, hello) =>
-    checkToken(secret, hello, ({ role }) => ({ write: role === 'editor' }), { audience: 'notes' }),
+    checkToken(secret, hello, ({ id, role }) => ({ user: { id }, write: role === 'editor' }), { audience: 'notes' }),
 })
 // #endregion
 const url = `ws://127.0.0.1:${listener.address()?.port}`
@@ -32,7 +32,7 @@ const token = await issueToken(secret, {
   name: 'ann:phone',
   expiresIn: '1h',
   audience: 'notes',
-  claims: { role: 'editor' },
+  claims: { id: 'ann', role: 'editor' },
 })
 
 // #endregion
@@ -42,7 +42,12 @@ import { WebSocket } from 'ws'
 
 Object.assign(globalThis, { WebSocket })
 // #region client
-const phone = await open(schema, { replica: 'ann:phone', peers: [webSocket(url)], credentials: () => token })
+const phone = await open(schema, {
+  user: 'ann',
+  replica: 'ann:phone',
+  peers: [webSocket(url)],
+  credentials: () => token,
+})
 // #endregion
 phone.notes.change(notes => notes.add('milk'))
 await until(() => server.notes.value.has('milk'))

@@ -16,7 +16,8 @@ const getAccessToken = () => sign({ sub: userId })
 
 // #region client
 const store = await open(schema, {
-  replica: `${encodeURIComponent(userId)}:${deviceId}`, // userId is the token's sub
+  user: userId, // the token's sub
+  replica: `${encodeURIComponent(userId)}:${deviceId}`,
   peers: [webSocket(url)],
   credentials: () => getAccessToken(), // from your provider's library
 })

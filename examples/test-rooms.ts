@@ -25,8 +25,8 @@ const app = await testRooms(schema, {
   actions,
   authorize: ({ credentials }) => ({ user: credentials, write: ['likes'], actions: ['hold'] }),
 })
-const ann = await app.client('jazz', { credentials: 'ann' })
-const bob = await app.client('jazz', { credentials: 'bob' })
+const ann = await app.client('jazz', { user: 'ann', credentials: 'ann' })
+const bob = await app.client('jazz', { user: 'bob', credentials: 'bob' })
 
 ann.likes.change(likes => likes.increment())
 await app.settle()
@@ -61,7 +61,7 @@ bob.likes.value // => 2
 // #region own
 import { open } from 'meldkit/store'
 
-const page = await open(schema, { peers: [app.transport('jazz')], clock: app.clock, credentials: 'cat' })
+const page = await open(schema, { peers: [app.transport('jazz')], clock: app.clock, user: 'cat', credentials: 'cat' })
 await app.settle()
 page.likes.value // => 2
 await page.close()
