@@ -129,7 +129,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     holds: 'the assembly of a store from the shell and the guarantees',
     mayImport: [...toOpen, 'development', 'types/settle/structure'],
     impure: true,
-    classes: ['open-store', 'rules', 'status-report', 'supervisor'],
+    classes: ['open-store', 'ownership', 'rules', 'status-report', 'supervisor'],
   },
   'adapters/transport': {
     holds: 'adapters to networks',

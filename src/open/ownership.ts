@@ -22,6 +22,7 @@ import {
   namesUser,
   OtherUserError,
   type Owner,
+  type OwnerGuard,
   ownerRecord,
   ownerText,
   presumedOwner,
@@ -30,7 +31,6 @@ import {
 import type { StorageSession } from '../store/adapter'
 import type { Grant } from '../store/connections/handshake'
 import type { StoreContext } from '../store/context'
-import type { OwnerGuard } from '../store/host'
 import { recordsOf } from '../store/persistence/disk'
 import { storedName } from '../store/persistence/identity'
 import { logWarning } from '../store/platform'
@@ -75,10 +75,12 @@ export class Ownership implements OwnerGuard {
     this.owner = this.#named
   }
 
-  meetServer(grant: Grant): boolean {
+  meetServer(grant: Grant, isFromPermit: boolean): boolean {
     const { owner } = this
     const next = this.#ownerOf(idOf(grant.user))
-    const isRefused = this.#refuses(next, grant)
+    // A server may assign another user to a plain replica name on purpose.
+    const isAssigned = isFromPermit && owner.source === 'server' && !owner.replica?.includes(':')
+    const isRefused = !isAssigned && this.#refuses(next, grant)
     this.mismatch = isRefused ? { owner: owner.id ?? (this.#client?.name as string), signedIn: next.id } : undefined
     this.#store.changed()
     if (isRefused) return false

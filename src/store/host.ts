@@ -4,8 +4,7 @@ import type { OperationId, Outcome } from '../core/base/outcome'
 import type { NodeEffect, NodeReply } from '../node/node-event'
 import type { NodeMessage } from '../node/node-message'
 import type { Rights } from './access/access'
-import type { Owner } from './access/owner'
-import type { Grant } from './connections/handshake'
+import type { OwnerGuard } from './access/owner'
 import type { Refusals } from './connections/refusals'
 import type { StoreObserver } from './observer'
 import type { StoreOptions } from './options'
@@ -31,16 +30,6 @@ export interface StoreHost {
   readonly settled: () => void
   /** Called when a peer has rejected a change that was made here. */
   readonly rejected: (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void
-}
-
-/** Keeps a client's pending work with its user. `open/ownership.ts` implements it. */
-export interface OwnerGuard {
-  readonly owner: Owner
-  /** Each of these two may change the owner. It returns false if the connection must be refused. */
-  readonly meetServer: (grant: Grant) => boolean
-  readonly meetNeighbor: (theirs: Owner, label: string) => boolean
-  /** @throws InvariantError `permission` if new work would mix with that of another user. */
-  readonly assertOwn: () => void
 }
 
 /** The application's observer, as `observed.ts` wraps it. */

@@ -6,6 +6,7 @@
 import { DecodeError } from '../../codec/format'
 import { explained, show } from '../../core/base/error'
 import { type RecordChange, StorageError, type StorageSession } from '../adapter'
+import type { Grant } from '../connections/handshake'
 import { storedName } from '../persistence/identity'
 
 export interface Owner {
@@ -21,6 +22,16 @@ export interface Owner {
   readonly id?: string | undefined
   /** The option `replica` of that user's store. */
   readonly replica?: string | undefined
+}
+
+/** Keeps a client's pending work with its user. `open/ownership.ts` implements it. */
+export interface OwnerGuard {
+  readonly owner: Owner
+  /** Each of these two may change the owner. It returns false if the connection must be refused. */
+  readonly meetServer: (grant: Grant, isFromPermit: boolean) => boolean
+  readonly meetNeighbor: (theirs: Owner, label: string) => boolean
+  /** @throws InvariantError `permission` if new work would mix with that of another user. */
+  readonly assertOwn: () => void
 }
 
 export const guest: Owner = { source: 'guest' }

@@ -55,10 +55,10 @@ function decide(link: Link, answer: Admission): void {
 const isForOtherUser = ({ theirOwner }: Link, given: Grant | undefined): boolean =>
   given !== undefined && theirOwner?.source === 'option' && theirOwner.id !== idOf(given.user)
 
-/** Returns true if new permissions replace the user that the peer's replica name starts with. */
+/** Returns true if new permissions replace the user of a replica name of the form `user:device`. */
 function replacesUser({ name, given }: Link, next: Grant): boolean {
   const id = idOf(given?.user)
-  return id !== idOf(next.user) && namesUser(name, id)
+  return id !== idOf(next.user) && name.includes(':') && namesUser(name, id)
 }
 
 function sendPermissions(link: Link): void {

@@ -10,10 +10,9 @@
 import { DecodeError } from '../../codec/format'
 import { escapeControls } from '../../core/base/log-text'
 import type { ConnectionCodec, Tables } from '../../node/wire/connection-codec'
-import { decodeOwner, encodeOwner, type Owner, otherUserReason, presumedOwner } from '../access/owner'
+import { decodeOwner, encodeOwner, type Owner, type OwnerGuard, otherUserReason, presumedOwner } from '../access/owner'
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
 import { Queue } from '../collections'
-import type { OwnerGuard } from '../host'
 import { type OwnRoom, otherRoom } from '../persistence/identity'
 import { afterTurn, soon } from '../platform'
 import { type FrameKind, FrameReader, FrameWriter, frameHeaderBytes, type Received } from './frame'
@@ -341,7 +340,8 @@ export class Link {
   /** Closes the link if the permissions are another user's. A server without `authorize` sends none. */
   #takeGrant(grant: Grant | undefined): void {
     this.received = grant
-    if (grant && !this.isIncoming && this.setup.ownership?.meetServer(grant) === false) this.refuseUser()
+    if (grant === undefined || this.isIncoming) return
+    if (this.setup.ownership?.meetServer(grant, this.stage === 'open') === false) this.refuseUser()
   }
 
   #forgetStranger(): void {
