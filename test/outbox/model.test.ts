@@ -78,7 +78,7 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
       ...seedsFrom(firstSeedWithFeed, schedules / 5),
       ...seedsFrom(firstSeedOfSeveral, schedules),
       ...seedsFrom(firstSeedWithRows, byDepth(7, 70, 5000)),
-      ...seedsFrom(firstSeedWithSwitches, byDepth(7, 21, 2000)),
+      ...seedsFrom(firstSeedWithSwitches, byDepth(7, 70, 2000)),
     ])
   }, 12_000 * schedules)
 

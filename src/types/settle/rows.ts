@@ -143,16 +143,26 @@ function isElement({ alive }: AnyCrdt): boolean {
 
 /** Rebases the delta of one row. Returns undefined if it edits a whole row that only a rejected change created. */
 export function rebaseRow(type: AnyCrdt, delta: Row, was: Row, now: Row, change: Rebasing): Row | undefined {
-  if (!isClearing(type, delta, was)) return rebaseEdit(type, delta, was, now, change)
-  if (isMarked(was) && !isPresent(was) && isPresent(now) && isCreated(delta)) {
+  if (isPresent(now) && replacesHidden(type, delta, was, now)) {
     // The change replaced a row that a rejected deletion had hidden. It now edits that row.
     const writes = withoutClearing(type, delta, was, change.seen) as Row | undefined
     const blank = joinDeltas(type, was, type.clear(was) as Row)
     const edit = writes && rebaseContent(type, writes, blank, now, change)
     return edit && withReturnedCovered(edit, blank, now)
   }
+  if (!isClearing(type, delta, was)) return rebaseEdit(type, delta, was, now, change)
   const rebased = rebaseContent(type, delta, was, now, change)
   return rebased && withReturnedCleared(type, rebased, delta, was, now)
+}
+
+/** Returns true if a delta clears a row that its author saw as deleted, and creates it again. */
+function replacesHidden(type: AnyCrdt, delta: Row, was: Row, now: Row): boolean {
+  if (!isMarked(was) || !isCreated(delta)) return false
+  if (!isPresent(was)) return isClearing(type, delta, was)
+  // A concurrent creation keeps the row present in `was`. Only the removed marks show what the author saw.
+  const removed = marksIn(delta).filter(mark => !isLive(mark))
+  const removesOne = (marks: readonly Mark[]): boolean => without(marks, removed).length < marks.length
+  return removesOne(marksOf(was)) && removesOne(onlyIn(marksOf(was, 'deleted'), marksIn(now)))
 }
 
 /** Extends a rebased delta that clears `was`, so that it also clears the content that has reappeared in `now`. */
