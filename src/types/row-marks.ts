@@ -9,10 +9,11 @@ import { hasSeen } from '../clocks/causal-context'
 import { compareDots, type Dot, isCounter } from '../clocks/dot'
 import { checkStamp, type Reader, type Writer } from '../codec/format'
 import { invariant, show } from '../core/base/error'
-import type { AnyCausalCrdt, Horizon, Scope } from './contract'
+import type { AnyCausalCrdt, AnyCrdt, Horizon, Scope } from './contract'
 import { type DotEntry, dotEntry, isLive, liveEntries, replacing } from './dot-fun'
 import { enableWinsFlag } from './enable-wins-flag'
 import { type ProductState, partScope } from './product'
+import { isStruct } from './shape'
 
 // The `onConflict` option of containers. It only affects what mutators write, so it is not part of a type's wire
 // identity.
@@ -98,6 +99,11 @@ export function isMarked(row: Row): boolean {
 /** Returns true if the row has a live creation mark, which means that its content has not been cleared. */
 export function isCreated(row: Row): boolean {
   return (row[0] as readonly Mark[]).some(mark => !hasKind(mark) && isLive(mark))
+}
+
+/** Returns true for a type of rows whose parts can fall back to their defaults one by one: a struct, map or set. */
+export function hasProperties(type: AnyCrdt | undefined): type is AnyCrdt {
+  return type !== undefined && (isStruct(type) || type.isKeyed === true)
 }
 
 function keepersOf(row: Row): readonly Mark[] {

@@ -11,12 +11,27 @@ import { story } from '../outbox/stories'
 import { byDepth, slow } from '../support/depth'
 
 const note = struct({ isPrivate: lwwRegister(false), title: lwwRegister(''), body: text(), stars: pnCounter() })
-const verbs = ['type', 'type', 'rename', 'star', 'delete', 'delete', 'undo', 'undo', 'redo', 'cut', 'heal'] as const
+const verbs = [
+  'type',
+  'type',
+  'rename',
+  'offend',
+  'star',
+  'delete',
+  'delete',
+  'undo',
+  'undo',
+  'redo',
+  'cut',
+  'heal',
+] as const
 const step = fc.tuple(fc.nat(2), fc.constantFrom(...verbs), fc.constantFrom(0, 3, 10, 300, 3000))
 
 function staysPrivate(onConflict: 'keep' | 'delete' | undefined) {
   const schema = { notes: eventual(orMap(note, { onConflict })) }
-  const rules = rulesOf(schema, { notes: { read: ({ user, row }) => !row.isPrivate || user === 'ann' } })
+  const rules = rulesOf(schema, {
+    notes: { read: ({ user, row }) => !row.isPrivate || user === 'ann', write: ({ after }) => after?.title !== 'rude' },
+  })
   const holds = story(true, async (w, steps: (readonly [number, (typeof verbs)[number], number])[]) => {
     const server = await w.serve(schema, { rules, authorize: (_, hello) => ({ user: hello.credentials, write: true }) })
     const join = async (credentials: string) => {
@@ -38,6 +53,7 @@ function staysPrivate(onConflict: 'keep' | 'delete' | undefined) {
           else if (!notes.has('n')) notes.at('n').isPrivate.set(true)
           if (verb === 'type') notes.at('n').body.insert(0, 'secret')
           if (verb === 'rename') notes.at('n').title.set('secret')
+          if (verb === 'offend') notes.at('n').title.set('rude')
           if (verb === 'star') notes.at('n').stars.increment()
         })
       history.endStep()

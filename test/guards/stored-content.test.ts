@@ -173,6 +173,40 @@ describe('a private row that is deleted during an edit', () => {
   )
 })
 
+test.each([0, 4, 12])('the edits of a private row share the rejection of its creation, %i ms apart', ms =>
+  story(true, async w => {
+    const isPolite = ({ after }: AnyEdit) => !String(after?.body).includes('rude')
+    const server = await serve(w, schema, { notes: { read, write: isPolite } })
+    const { notes } = await join(w, schema, 'ann')
+    notes.change((edit: AnyEdit) => void [create(edit), edit.at('n').body.insert(0, 'rude')])
+    for (let edits = 0; edits < 20 && notes.value.has('n'); edits++) {
+      notes.change((edit: AnyEdit) => void type(edit))
+      await w.pass(ms)
+    }
+    await w.pass(5000)
+    expect([bodiesOf(server), bodiesOf({ notes })]).toEqual([[], []])
+    expect(w.rejections.at(-1)?.reason).toBe('It depends on a change that was rejected.')
+  })(),
+)
+
+test(
+  'a row keeps its content if its deletion is rejected, and another user has created its key too',
+  story(true, async w => {
+    const of = { notes: eventual(orMap(note, { onConflict: 'delete' })), locked: eventual(pnCounter()) }
+    const server = await serve(w, of, { locked: () => false })
+    const line = w.at.line()
+    const bob = await join(w, of, 'bob', line)
+    line.cut()
+    await write(w, server.notes, create)
+    bob.notes.change((notes: AnyEdit) => void type(notes))
+    bob.transaction('eventual', (edit: AnyEdit) => void [remove(edit.notes), edit.locked.increment()])
+    bob.notes.change((notes: AnyEdit) => notes.at('n').owner.set('bob'))
+    line.heal()
+    await w.pass(10_000)
+    expect([bodiesOf(server), bodiesOf(bob)]).toEqual([['secret'], ['secret']])
+  }),
+)
+
 test.each([eventual, strong as never as typeof eventual])('a hidden property makes no row public (%#)', guarantee =>
   story(true, async w => {
     const release = (options: typeof small) => ({

@@ -191,8 +191,9 @@ export function decideEach(inbound: Inbound, entries: readonly Entry[], isHeld =
   const ledger = ledgerIn(context, of)
   const replica = syncedOf(context, of)
   const hasUndo = entries.some(({ undoes }) => undoes !== undefined && hasDots(undoes))
+  const privateMaps = [...(contactOf(context, from).event.readers?.keys() ?? [])]
   const decisions: Decisions = {
-    pass: withLoss(type, startPass(replica, ledger.voids, entries, hasUndo), ledger),
+    pass: { ...withLoss(type, startPass(replica, ledger.voids, entries, hasUndo), ledger), privateMaps },
     ready: [],
     replica,
     parked: [],

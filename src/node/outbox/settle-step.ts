@@ -17,6 +17,7 @@ import {
   subtractContexts,
 } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
+import { type Champ, champEntries, champGet } from '../../core/collections/champ'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { emptyDelta, makeDelta } from '../../replica/replica'
@@ -24,6 +25,7 @@ import { authorOf, blankDelta, rebaseDelta, removesMissing } from '../../replica
 import { replacesVoidWrite, undoRevealsVoid, withLastWrites } from '../../replica/undo-after-void'
 import type { AnyCrdt } from '../../types/contract'
 import { namedSeen } from '../../types/contract'
+import { hasProperties, isCreated, type Row } from '../../types/row-marks'
 import { fieldsAcross } from '../sync/leaf-fields'
 import { type SharedVersions, startTrail, type Trail, type Versions, versionsFor, withStep } from './author-versions'
 import { dotsOf, dotsOfAll, type Entry } from './entry'
@@ -39,6 +41,8 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends S
   readonly voids: CausalContext
   /** The changes of this pass whose undo would restore rejected content. */
   readonly irreversible: CausalContext
+  /** The stored names of the maps that may have a read rule. */
+  readonly privateMaps?: readonly string[] | undefined
   /** Set only if the server has lost content: the ledger, and the merged original forms of the rejected changes. */
   readonly loss?: { readonly ledger: Ledger; readonly rejected: Delta<AnyCrdt> } | undefined
 }
@@ -98,8 +102,25 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
   if (needsMissing(type, pass, entry)) return needsLost
   const { was, now } = authorsVersions(type, pass, entry)
   const delta = rebaseDelta(type, entry.delta, was, now, { voids })
-  if (delta === undefined) return needsVoid
-  return delta === entry.delta ? entry : { ...entry, delta }
+  if (delta === entry.delta) return entry
+  return delta === undefined || createsPrivateRow(type, pass, entry.delta, delta) ? needsVoid : { ...entry, delta }
+}
+
+/**
+ * Returns true if an edit would now create its row, because the row's creation was rejected. All other properties would
+ * have their defaults, and those must not decide who reads the edit.
+ */
+function createsPrivateRow(
+  type: AnyCrdt,
+  { privateMaps = [] }: Pass,
+  made: Delta<AnyCrdt>,
+  settled: Delta<AnyCrdt>,
+): boolean {
+  return fieldsAcross(type, made.state, settled.state).some(({ name, type: map, parts }) => {
+    if (!privateMaps.includes(name) || !hasProperties(map.children[0]?.[1])) return false
+    const [edits, rebased] = parts as [Champ<string, Row>, Champ<string, Row>]
+    return [...champEntries(edits)].some(([key, edit]) => !isCreated(edit) && isCreated(champGet(rebased, key) ?? edit))
+  })
 }
 
 /**
@@ -171,6 +192,7 @@ export function advanced<Version extends Delta<AnyCrdt>>(
     voids: isKept || isIn(voids, made) ? voids : joinContexts(voids, dots),
     irreversible: hasUndo && isKept && reveals(settled) ? joinContexts(irreversible, dots) : irreversible,
     hasUndo,
+    privateMaps: pass.privateMaps,
     loss: loss && !isKept ? { ...loss, rejected: merge(type, loss.rejected, delta) } : loss,
     lastWrites: hasUndo && !isSame ? withLastWrites(type, lastWrites, delta.state) : undefined,
   }

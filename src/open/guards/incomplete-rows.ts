@@ -10,7 +10,7 @@ import { isPlainObject } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
 import type { AnyCrdt } from '../../types/contract'
 import type { ProductState } from '../../types/product'
-import { isCreated, isMarked, marksOf, type Row } from '../../types/row-marks'
+import { hasProperties, isCreated, isMarked, marksOf, type Row } from '../../types/row-marks'
 import { onlyIn } from '../../types/sequences/dots'
 import { isDotStore, itemTypeOf } from '../../types/settle/structure'
 import { isStruct } from '../../types/shape'
@@ -19,10 +19,6 @@ import { declaredField } from '../../types/struct'
 import type { RowRead } from '../content-rules'
 import { hasValidator, holdsInvalidValue } from './invalid-values'
 import type { StoredRow } from './stored-rows'
-
-/** A register, text or counter has no parts that could fall back to defaults one by one. */
-const hasProperties = (row: AnyCrdt | undefined): row is AnyCrdt =>
-  row !== undefined && (isStruct(row) || row.isKeyed === true)
 
 /** @param cell the state under one key of the map. */
 export function isRemnant(map: AnyCrdt, cell: unknown): boolean {

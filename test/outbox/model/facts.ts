@@ -8,7 +8,7 @@ import { type Change, type Effect, type History, keyOf, type Loss, mayWrite, oth
 import { kinds, type Traits } from './kinds'
 import type { Role, Schedule } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
-import { isBad } from './tokens'
+import { deletion, isBad } from './tokens'
 
 /** Returns when the author first learned that the server had accepted a change. */
 const acceptedMsOf = ({ answers }: Change): number | undefined =>
@@ -74,6 +74,29 @@ export class Facts {
     return this.history.denials.some(
       ({ atMs, field, key, ...denial }) =>
         denial.user === user && change.atMs <= atMs && atMs <= toMs && this.writesRow(change, field, key),
+    )
+  }
+
+  /**
+   * The rule that a private row without `onConflict` is not both deleted and edited. Another store must have changed the
+   * same row, one of the two changes must remove something, and the server must name this reason.
+   */
+  racesWithDeletion(change: Change, failedMs: number): boolean {
+    const reasons = [...change.answers, change.rejection].map(answer => answer?.reason)
+    if (!reasons.some(reason => reason?.includes('deleted and edited at the same time'))) return false
+    const mayDelete = ({ effects, reverts }: Change): boolean =>
+      reverts !== undefined || effects.some(({ removes, touches }) => removes.length > 0 || touches[0] === deletion)
+    const isGuarded = (field: string): boolean =>
+      !this.traitsOf(field).hasWholeRows && !this.schedule.fields.find(({ name }) => name === field)!.isPublic
+    const sharesRow = ({ effects, reverts = [] }: Change): boolean =>
+      effects.some(({ field, slot }) => isGuarded(field) && this.writesRow(change, field, slot)) ||
+      reverts.some(sharesRow)
+    return this.history.changes.some(
+      other =>
+        other.instance !== change.instance &&
+        other.atMs <= failedMs &&
+        [change, other].some(mayDelete) &&
+        sharesRow(other),
     )
   }
 

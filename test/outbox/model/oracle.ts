@@ -175,6 +175,8 @@ class Oracle {
     if (facts.writesBadToken(change)) history.count('rejected by a rule')
     else if (!facts.isAlwaysPermitted(change, instance.user, failure.atMs)) history.count('rejected by a permission')
     else if (facts.meetsHiddenRow(change, instance.user, failure.atMs)) history.count('rejected edit of a hidden row')
+    else if (facts.racesWithDeletion(change, failure.atMs))
+      history.count('rejected race with the deletion of a private row')
     else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
     else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
