@@ -30,7 +30,8 @@ const server = await rooms(schema, {
   list: async () => new Set((await db.keys().all()).map(key => key.split('!')[1] as string)),
   rateLimits: { user: { messages: 100, bytes: 1_000_000 } },
   allowedOrigins: ['https://app.example'],
-  authorize: request => checkToken(env.SECRET, request, claims => claims.room === request.room && { write: true }),
+  authorize: request =>
+    checkToken(env.SECRET, request, ({ id, room }) => room === request.room && { user: { id }, write: true }),
 })
 http.on('request', (request, response) => {
   const isDown = request.url === '/ready' && !server.status().isReady
@@ -49,9 +50,11 @@ process.once('SIGTERM', stop)
 await once(http, 'listening')
 const { port } = http.address() as AddressInfo
 const client = await open(schema, {
+  user: 'ann',
   replica: 'ann:phone',
   peers: [webSocket(`ws://127.0.0.1:${port}/rooms/notes`, { WebSocket })],
-  credentials: () => issueToken(env.SECRET, { name: 'ann:phone', expiresIn: '1h', claims: { room: 'notes' } }),
+  credentials: () =>
+    issueToken(env.SECRET, { name: 'ann:phone', expiresIn: '1h', claims: { id: 'ann', room: 'notes' } }),
 })
 const outcome = await client.note.change(note => note.insert(0, 'Hello')).reached('accepted', { deadline: '20s' })
 outcome.kind // => 'ok'

@@ -1,10 +1,13 @@
 // Every kind of rule, on every guarantee that it supports, with older, equal and newer clients.
 
 import { describe, expect, onTestFinished, test } from 'vitest'
+import * as fieldStop from '../../src/guarantees/recovery/field-stop'
+import { lose } from '../../src/guarantees/recovery/loss'
 import * as incompleteRows from '../../src/open/guards/incomplete-rows'
 import * as invalidValues from '../../src/open/guards/invalid-values'
 import * as storedRows from '../../src/open/guards/stored-rows'
 import * as withheldMaps from '../../src/open/guards/withheld-maps'
+import * as owner from '../../src/store/access/owner'
 import * as privateMaps from '../../src/store/access/private-maps'
 import * as validation from '../../src/types/schema'
 import { replacing } from '../outbox/model/mutants'
@@ -164,6 +167,48 @@ const promises: readonly Promised[] = [
       )
     },
     mutants: { 'a part of a deleted row remains': replacing(incompleteRows, 'splitsRow', () => () => false) },
+  },
+  {
+    name: 'pending work waits for its user while another one is signed in',
+    appliesTo: hasMaps,
+    async check({ w, serve, join, read, cell }) {
+      const server = await serve()
+      const line = w.at.line()
+      let signedIn = 'ann'
+      const { values } = await join('ann', { user: 'ann', credentials: () => signedIn, peers: [line] })
+      line.cut()
+      await w.pass(500)
+      const options = isAgreed(cell) ? [{ otherwise: 'queue', deadline: '5m' }] : []
+      values.change((rows: AnyEdit) => void rows.set('a', order('ann')), ...options)
+      signedIn = 'bob'
+      line.heal()
+      await w.pass(5000)
+      expect([(await read(server.values)).size, w.rejections]).toEqual([0, []])
+      signedIn = 'ann'
+      await w.pass(20_000)
+      expect((await read(server.values)).get('a')).toEqual(order('ann'))
+    },
+    mutants: {
+      'all users count as one': replacing(owner, 'idOf', () => () => 'ann'),
+    },
+  },
+  {
+    name: 'a client from a test server stops only the field that it may change',
+    appliesTo: isAgreed,
+    async check({ w, serve, join, write }) {
+      const browser = { disk: w.disk(), replica: 'eve:browser' }
+      await serve('equal', { disk: w.disk() })
+      const eve = await join('eve', browser)
+      for (const key of 'abc') await write(eve.values, rows => rows.set(key, order('eve')))
+      await w.close(eve)
+      const server = await serve('equal', { authorize: () => ({ user: { id: 'eve' }, strong: ['values'] }) })
+      await join('eve', browser)
+      expect(await write(server.values, rows => rows.set('a', order('')))).toContain('lost data')
+      expect(await write(server.records, rows => rows.create('a'))).toBe('ok')
+    },
+    mutants: {
+      'any client stops all fields': replacing(fieldStop, 'stopFields', () => context => lose(context, 'older')),
+    },
   },
 ]
 
