@@ -43,7 +43,8 @@ function copy(value: unknown, depthLeft: number, whole: Check): unknown {
   if (!isArray && !isPlainObject(value))
     return isBytes(value) ? copyBytes(value) : isValidDate(value) ? frozenDate(+value) : refuseValue(whole)
   if (depthLeft === 0 || --whole.left < 0) refuseValue(whole)
-  if (isArray) return Object.freeze(Array.from(value as unknown[], item => copy(item, depthLeft - 1, whole)))
+  // `slice` drops the spare capacity.
+  if (isArray) return Object.freeze(Array.from(value as unknown[], item => copy(item, depthLeft - 1, whole)).slice())
   const record = value as Record<string, unknown>
   const keys = Object.keys(record).sort()
   return recordOf(

@@ -6,6 +6,7 @@
 import { isWellFormed } from '../clocks/replica-id'
 import { InvariantError } from '../core/base/error'
 import { hasClass } from '../core/base/heap-size'
+import { compactObject } from '../core/base/objects'
 import type { Scalar } from '../core/collections/key'
 import { isBytes, sameBytes } from './byte-values'
 
@@ -51,10 +52,7 @@ export const bytesLookalikes: WeakSet<object> = /* @__PURE__ */ new WeakSet()
 
 /** Creates a frozen plain object. Keys such as `__proto__` become own properties, as in `JSON.parse`. */
 export function recordOf(keys: readonly string[], values: readonly unknown[]): object {
-  const record = {}
-  keys.forEach((key, i) => {
-    Object.defineProperty(record, key, { value: values[i], enumerable: true, configurable: true, writable: true })
-  })
+  const record = compactObject(keys, values)
   if (keys[0] === '$bytes' || values[1] === 'Buffer') bytesLookalikes.add(record)
   return Object.freeze(record)
 }

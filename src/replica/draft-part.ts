@@ -5,7 +5,7 @@
  * draft of a child is created on first read.
  */
 
-import { withPrototype } from '../core/base/objects'
+import { copyFields, withPrototype } from '../core/base/objects'
 import type { Scalar } from '../core/collections/key'
 import { sourceOf, withSource } from '../types/carried'
 
@@ -113,7 +113,7 @@ function latest(part: ObjectPart): Fields {
 function copyOf(part: ObjectPart): Fields {
   if (part.copy !== undefined) return part.copy
   const prototype = Object.getPrototypeOf(part.view) as object | null
-  part.copy = { ...part.view }
+  part.copy = copyFields(part.view)
   return prototype === Object.prototype ? part.copy : (Object.setPrototypeOf(part.copy, prototype) as Fields)
 }
 

@@ -3,6 +3,7 @@
 import { fromBase64Url } from '../codec/byte-values'
 import { bytesLookalikes, isPlainObject, valueDepthMax, valueSizeMax } from '../codec/value'
 import { named, pathText } from '../core/base/error'
+import { copyFields } from '../core/base/objects'
 import type { AnyCrdt, KeyOf, Scope } from '../types/contract'
 import { facetsOf } from '../types/facets'
 import type { PieceHint } from '../types/sequences/list/list-pieces'
@@ -34,7 +35,7 @@ export function restoreBytes(next: unknown, now?: unknown): unknown {
       const restored = typeof part === 'object' ? visit(part, (known as Fields | undefined)?.[key], depth + 1) : part
       if (Object.is(restored, part)) continue
       // The copy has each key as its own property, so assigning `__proto__` is safe.
-      copy ??= isArray ? [...value] : { ...(value as Fields) }
+      copy ??= isArray ? [...value] : copyFields(value as Fields)
       ;(copy as Record<string, unknown>)[key] = restored
     }
     return copy ?? value

@@ -29,16 +29,18 @@ test('counts items that were appended to a cached array', () => {
 
 test.each([
   ['64 characters', 80, 'x'.repeat(64)],
-  ['65 characters', 146, 'x'.repeat(65)],
-  ['bytes', 26, new Uint8Array(10)],
-  ['an array', 66, [1, 'ab']],
-  ['an object', 50, { a: 1, b: 'ab' }],
+  ['65 characters', 152, 'x'.repeat(65)],
+  ['bytes', 290, new Uint8Array(10)],
+  ['an array', 88, [1, 'ab']],
+  ['an object', 80, { a: 1, b: 'ab' }],
 ])('the estimate for %s is %i bytes', (_, bytes, value) => expect(heapSize(value)).toBe(bytes))
 
 class TreeNode {}
 
 test.each(['run', 'parent', 'jump'])('does not follow the link `%s` of a class instance', name => {
-  expect(heapSize(Object.assign(new TreeNode(), { [name]: 'far', own: 'ab' }))).toBe(heapSize({ link: 0, own: 'ab' }))
+  expect(heapSize(Object.assign(new TreeNode(), { [name]: 'far', own: 'ab' }))).toBe(
+    heapSize(Object.assign(new TreeNode(), { link: 0, own: 'ab' })),
+  )
 })
 
 test('measures only the declared part of a class instance', () => {

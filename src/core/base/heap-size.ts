@@ -3,7 +3,12 @@
  *
  * The sizes of large parts are cached by identity, so after a change only new parts are visited. Arrays that versions
  * share only grow at their end, so their cached size is extended.
+ *
+ * The numbers are upper bounds for V8 without pointer compression, as in Node. One cost cannot be read from a value:
+ * whether other objects share its keys and their hidden class. Keys count as shared if they look like field names.
  */
+
+import { indexOfKey } from './objects'
 
 /** If an instance has this property, only its value is measured. The other properties are derived from it. */
 export const heapPart: unique symbol = /* @__PURE__ */ Symbol('part')
@@ -19,17 +24,39 @@ const known = /* @__PURE__ */ new WeakMap<object, Counted>()
 const rememberedMin = 512
 const listMin = 8
 
-const objectBytes = 16
 const slotBytes = 8
-/** Short strings are mostly keys and names, with one byte per character. Longer ones count two. */
+/** The header of a string, and a number that is not a small integer. */
+const boxBytes = 16
+const objectBytes = 24
+const arrayBytes = 48
+/** A plain object has four slots. Further properties are in an array that grows by three. */
+const inlineSlots = 4
+const overflowBytes = 32
+/** A `Date` with its read-only setters, or a `Uint8Array` with its buffer and `toJSON`. */
+const builtInBytes = 280
+/** The table of an object's numeric keys, and each entry of it. */
+const indexTableBytes = 144
+const indexBytes = 64
+/** A key that no other object has needs a hidden class. Freezing the object makes one more. */
+const hiddenClassBytes = 160
+/** An object with more keys is taken for a dictionary. */
+const fieldsMax = 32
+const fieldNameMax = 24
+/** Longer strings count two bytes per character, which saves reading them. */
 const shortText = 64
+const wideCharacter = /[\u0100-\uffff]/
 
 /** Returns the estimated bytes. O(uncached parts). */
 export function heapSize(of: unknown): number {
-  if (typeof of === 'string') return objectBytes + of.length * (of.length > shortText ? 2 : 1)
+  if (typeof of === 'string') {
+    const bytes = of.length > shortText || wideCharacter.test(of) ? 2 * of.length : of.length
+    return boxBytes + slotBytes * Math.ceil(bytes / slotBytes)
+  }
+  if (typeof of === 'number') return (of | 0) === of ? 0 : boxBytes
   if (typeof of !== 'object' || of === null) return 0
-  if (ArrayBuffer.isView(of)) return objectBytes + of.byteLength
-  return Array.isArray(of) ? sizeOfList(of) : sizeOfObject(of as Fields)
+  if (Array.isArray(of)) return sizeOfList(of)
+  if (ArrayBuffer.isView(of)) return builtInBytes + of.byteLength
+  return hasClass(of) ? sizeOfInstance(of as Fields) : sizeOfRecord(of as Fields)
 }
 
 type Fields = Readonly<Record<string | typeof heapPart, unknown>>
@@ -37,24 +64,55 @@ type Fields = Readonly<Record<string | typeof heapPart, unknown>>
 function sizeOfList(of: readonly unknown[]): number {
   const { length } = of
   const before = length < listMin ? undefined : known.get(of)
-  let bytes = before?.bytes ?? 2 * objectBytes
+  let bytes = before?.bytes ?? arrayBytes
   const from = before?.length ?? 0
   for (let i = from; i < length; i++) bytes += slotBytes + heapSize(of[i])
   if (length >= listMin && from < length && bytes >= rememberedMin) known.set(of, { length, bytes })
   return bytes
 }
 
-function sizeOfObject(of: Fields): number {
-  const isNode = hasClass(of)
-  const before = isNode ? known.get(of) : undefined
-  if (before !== undefined) return before.bytes
-  if (isNode && heapPart in of) return heapSize(of[heapPart])
+function sizeOfRecord(of: Fields): number {
   let bytes = objectBytes
+  let count = 0
+  let hasIndex = false
+  let hasOwnClass = false
+  let sharedBytes = 0
   for (const name in of) {
-    bytes += slotBytes
-    if (!isNode || !isLink(name)) bytes += heapSize(of[name])
+    bytes += heapSize(of[name])
+    if (indexOfKey(name) >= 0) {
+      hasIndex = true
+      bytes += slotBytes + indexBytes
+      continue
+    }
+    count++
+    // Hidden classes form a tree, so all keys after an unshared one need their own too.
+    hasOwnClass ||= count > fieldsMax || !isFieldName(name)
+    if (hasOwnClass) bytes += hiddenClassBytes + heapSize(name)
+    else sharedBytes += hiddenClassBytes + boxBytes + name.length
   }
-  if (isNode && bytes >= rememberedMin) known.set(of, { length: 0, bytes })
+  if (count > fieldsMax) bytes += sharedBytes
+  bytes += count > inlineSlots ? overflowBytes + slotBytes * count : slotBytes * inlineSlots
+  return bytes + (hasIndex ? indexTableBytes : 0) + (hasOwnClass ? hiddenClassBytes : 0)
+}
+
+/** Returns true for a short name of letters and `_`. A loop is faster than a pattern. */
+function isFieldName(name: string): boolean {
+  if (name.length > fieldNameMax) return false
+  for (let i = 0; i < name.length; i++) {
+    const code = name.charCodeAt(i)
+    if (code < 0x41 || code > 0x7a) return false
+  }
+  return true
+}
+
+function sizeOfInstance(of: Fields): number {
+  const before = known.get(of)
+  if (before !== undefined) return before.bytes
+  if (heapPart in of) return heapSize(of[heapPart])
+  if ('getTime' in of) return builtInBytes
+  let bytes = objectBytes
+  for (const name in of as Fields) bytes += slotBytes + (isLink(name) ? 0 : heapSize(of[name]))
+  if (bytes >= rememberedMin) known.set(of, { length: 0, bytes })
   return bytes
 }
 

@@ -31,7 +31,43 @@ export function hasMethod(value: unknown, name: string): boolean {
 
 /** Returns a plain object with the same keys, and with `change` applied to each value. */
 export function mapFields(fields: object, change: (value: unknown) => unknown): object {
-  return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, change(value)]))
+  return compactObject(
+    Object.keys(fields),
+    Object.values(fields).map(value => change(value)),
+  )
+}
+
+/** An index this large makes V8 keep all numeric keys of an object in a hash table, even after it is deleted. */
+const farIndex = 0x4000_0000
+
+/**
+ * Creates a plain object whose memory follows the number of its keys. With a spread, an assignment or
+ * `Object.fromEntries`, V8 reserves a slot for each lower index, so `{ 917: 2 }` takes 11 KB.
+ *
+ * Keys such as `__proto__` become own properties, as in `JSON.parse`.
+ */
+export function compactObject(keys: readonly string[], values: readonly unknown[]): Record<string, unknown> {
+  const record: Record<string, unknown> = {}
+  if (keys.some(key => indexOfKey(key) > 4 * keys.length)) {
+    record[farIndex] = 0
+    delete record[farIndex]
+  }
+  keys.forEach((key, i) => {
+    // Assigning is faster, but calls inherited setters, and turns a wide object into a hash table.
+    if (i < 12 && !(key in record)) record[key] = values[i]
+    else Object.defineProperty(record, key, { value: values[i], enumerable: true, configurable: true, writable: true })
+  })
+  return record
+}
+
+/** Like `arrayIndex`, but faster for keys that are mostly names. */
+export const indexOfKey = (key: string): number => (key.charCodeAt(0) <= 0x39 ? arrayIndex(key) : -1)
+
+/** Returns a shallow copy of a plain object. */
+export function copyFields<Fields extends object>(fields: Fields): Fields {
+  // Numeric keys come first.
+  for (const key in fields) return indexOfKey(key) < 0 ? { ...fields } : (mapFields(fields, value => value) as Fields)
+  return { ...fields }
 }
 
 /** Parses a property name as an array index, or returns -1. */

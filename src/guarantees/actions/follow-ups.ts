@@ -3,6 +3,7 @@
  */
 
 import type { Json } from '../../codec/value'
+import { heapSize } from '../../core/base/heap-size'
 import type { OperationId } from '../../core/base/outcome'
 import { type Champ, champEntries, emptyChamp } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
@@ -64,7 +65,7 @@ const format = /* @__PURE__ */ recordOf<Stored>({
 })
 
 function add(draft: Draft, operation: OperationId, stored: Stored, recordBytes: number): void {
-  const bytes = 300 + 2 * recordBytes
+  const bytes = 300 + Math.max(2 * recordBytes, heapSize(stored.args) + heapSize(stored.orElse?.args))
   draft.scheduled = withItem(draft.scheduled, { ...stored, operation, bytes }, stored.atMs, stored.order)
   draft.count = Math.max(draft.count, stored.order + 1)
   draft.bytes += bytes

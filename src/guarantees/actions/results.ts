@@ -4,6 +4,7 @@
  * Each result is a separate record, so the cost of a call does not grow with the number of callers or earlier calls.
  */
 
+import { heapSize } from '../../core/base/heap-size'
 import { type OperationId, operationIdParts } from '../../core/base/outcome'
 import {
   type Champ,
@@ -131,7 +132,7 @@ function callerIn(draft: Draft, name: string): Caller {
 function add(draft: Draft, operation: OperationId, kept: KeptResult, recordBytes: number): Caller {
   const { replica: name, number } = operationIdParts(operation)
   const { floor, results } = callerIn(draft, name)
-  const bytes = entryBytes + 2 * recordBytes
+  const bytes = entryBytes + Math.max(2 * recordBytes, heapSize(kept.result.value))
   const caller = { floor, results: champSet(results, number, { ...kept, bytes }) }
   draft.callers = champSet(draft.callers, name, caller)
   draft.bytes += bytes

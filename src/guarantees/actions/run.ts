@@ -3,6 +3,7 @@
 import { checkValue } from '../../codec/check-value'
 import { isPlainObject, type Json } from '../../codec/value'
 import { InvariantError, invariant, named, show } from '../../core/base/error'
+import { heapSize } from '../../core/base/heap-size'
 import { classes, type DataClass } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
 import { writerIn } from '../../node/replicated/class-data'
@@ -30,6 +31,7 @@ import {
   checkSize,
   entryIn,
   isPlainType,
+  memoryOf,
   type RegisterEntry,
   type RegisterValue,
 } from '../strong/register-value'
@@ -54,6 +56,8 @@ interface FieldEdit {
   readonly datum?: RegisterEntry
   readonly replica?: Replica<AnyCrdt>
   readonly bytes: number
+  /** The memory that it adds. */
+  readonly memory: number
 }
 
 const registersOf = (node: Registers['node']): Registers => ({
@@ -81,16 +85,24 @@ function strongValue(registers: Registers, field: ActionField): unknown {
   return view(type, now)
 }
 
+/** Returns the memory that an edit of so many encoded bytes adds. A short one is not worth measuring. */
+const addedMemory = (bytes: number, before: Delta<AnyCrdt>, after: Delta<AnyCrdt>): number =>
+  bytes < 512 ? 1024 : heapSize(after.state) - heapSize(before.state)
+
 /** Runs a recipe, and returns its edit without keeping it. */
 function editStrong(registers: Registers, field: ActionField, recipe: (edit: unknown) => void): FieldEdit | undefined {
   if (isPlainType(field.type)) {
     const before = dataOf(registers, field.key)
     const after = withChange(field, before, recipe)
-    return after === before ? undefined : { field, datum: entryIn(after, field.name) as RegisterEntry, bytes: 0 }
+    if (after === before) return undefined
+    const entry = entryIn(after, field.name) as RegisterEntry
+    return { field, datum: entry, bytes: 0, memory: memoryOf(after) - memoryOf(before) }
   }
   const { type, now } = decodedField(registers, field)
   const [replica, delta] = change(type, now, recipe)
-  return replica === now ? undefined : { field, replica, bytes: 256 + 4 * bytesOf(type, delta.state) }
+  if (replica === now) return undefined
+  const bytes = bytesOf(type, delta.state)
+  return { field, replica, bytes: 256 + 4 * bytes, memory: addedMemory(bytes, now, replica) }
 }
 
 /** Encodes the decoded fields into `values`. An entry of `edits` overrides its field's current replica. */
@@ -201,7 +213,7 @@ export function runAction(
       if (draft.isBlocked) throw stoppedError(context)
     })
     const growth =
-      checkEdits(context, settings, draft, edits) + planned.reduce((sum, each) => sum + bytesIn(each.args), 0)
+      checkEdits(context, settings, draft, edits) + planned.reduce((sum, each) => sum + heapSize(each.args), 0)
     const problem = isLimited ? settings.checkGrowth(growth) : undefined
     if (problem !== undefined) throw new Error(problem)
     return { result: { kind: 'ok', value }, planned, hasEdits: keepEdits(settings, draft, edits) }
@@ -376,14 +388,14 @@ function withEdits(
 
 /** Throws if the edits exceed a limit. Returns about the bytes that they add. */
 function checkEdits(context: ActionsContext, { replicated }: ActionsSettings, draft: Draft, edits: Edits): number {
-  let growth = edits.strong.reduce((sum, { bytes }) => sum + bytes / 2, 0)
+  let growth = edits.strong.reduce((sum, { memory }) => sum + memory, 0)
   for (const [of, after, delta] of edits.classes) {
     const { type } = replicated[of]
     draft.elsewhere[of] ??= elsewhere(context, of)
     const grown = { type, before: draft.replicas[of], after, delta, elsewhere: draft.elsewhere[of] }
     const problem = itemProblem(type, delta.state, replicated.messageBytes) ?? sizeProblem(replicated.ownLimits, grown)
     if (problem !== undefined) throw new Error(problem)
-    growth += 2 * bytesOf(type, delta.state)
+    growth += addedMemory(bytesOf(type, delta.state), grown.before, after)
   }
   return growth
 }

@@ -9,9 +9,11 @@ import { contextsDisjoint, emptyContext, highestOf, joinContexts } from '../../c
 import { type ReplicaId, replicaId } from '../../clocks/replica-id'
 import { mapReplicas } from '../../clocks/replica-map'
 import { hashWriter } from '../../codec/hash-writer'
+import { heapSize } from '../../core/base/heap-size'
 import { type AnyChamp, champEach, champGet, champOf, champSingle, champUpdate } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
+import { sizeOfPart } from '../../node/replicated/memory-limits'
 import { type BlobReader, readBlobs, withBlobs } from '../../node/wire/blobs'
 import { encode } from '../../replica/encode'
 import { type Delta, makeDelta, withoutHistory } from '../../replica/replica'
@@ -116,6 +118,9 @@ export function fits({ deleted, written }: RowChanges, rows: Rows, keys: readonl
 interface Decoded extends Pick<RowType, 'type' | 'layout'> {
   readonly rows: Rows
   readonly age: number
+  /** The rows of the snapshot, and the memory of those that patches have written since. Older versions keep them. */
+  readonly first: Rows
+  readonly patchMemory: number
 }
 
 const decoded = /* @__PURE__ */ new WeakMap<Patch, Decoded>()
@@ -139,9 +144,12 @@ export function rowsOfLog(rowType: RowType, log: RowLog): Rows {
   const known = decodedAt(start)
   if (known !== undefined && patches.length === 0) return known.rows
   let rows = known?.rows ?? rowType.decode(log.snapshot)
+  const first = known?.first ?? rows
+  let patchMemory = known?.patchMemory ?? 0
   const owner = {}
   for (const patch of patches.reverse()) {
     const { deleted, written } = decodePatch(rowType, patch)
+    patchMemory += heapSize(written.state)
     let state: AnyChamp = rows.state
     for (const key of deleted) state = champUpdate(state, key, () => undefined, owner)
     if (state.size === 0) state = written.state
@@ -152,13 +160,23 @@ export function rowsOfLog(rowType: RowType, log: RowLog): Rows {
     rows = withState(state, rows, written)
   }
   const age = ((known?.age ?? 0) + 1) % decodedMin
-  cacheRows(rowType, log, rows, age)
+  decoded.set(log.last, { type: rowType.type, layout: rowType.layout, rows, age, first, patchMemory })
   if (age === 0) releaseOld(log.last)
   return rows
 }
 
-function cacheRows({ type, layout }: RowType, log: RowLog, rows: Rows, age = 0): void {
-  decoded.set(log.last, { type, layout, rows, age })
+function cacheRows({ type, layout }: RowType, log: RowLog, rows: Rows): void {
+  decoded.set(log.last, { type, layout, rows, age: 0, first: rows, patchMemory: 0 })
+}
+
+/** Returns the memory of the rows that have been decoded from a log. */
+export function decodedMemory({ last }: RowLog): number {
+  let patch: Patch | undefined = last
+  for (let depth = 0; patch !== undefined && depth < decodedMin; depth++, patch = patch.parent) {
+    const found = decoded.get(patch)
+    if (found !== undefined) return sizeOfPart(found.first.state) + found.patchMemory
+  }
+  return 0
 }
 
 function releaseOld(last: Patch): void {

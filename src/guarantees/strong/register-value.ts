@@ -10,8 +10,9 @@ import { sizeOfValue } from '../../codec/size-writer'
 import { type Json, recordOf, valuesEqual } from '../../codec/value'
 import { InvariantError, show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
-import { memoByIdentity } from '../../core/base/memo'
+import { isObject } from '../../core/base/objects'
 import type { StoredChange } from '../../node/change-filter'
+import { sizeOfPart } from '../../node/replicated/memory-limits'
 import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
 import { change } from '../../replica/change'
 import { emptyDelta, emptyDeltaLog, replicaOf } from '../../replica/replica'
@@ -19,6 +20,7 @@ import type { AnyCrdt } from '../../types/contract'
 import { dotEntry } from '../../types/dot-fun'
 import type { Register } from '../../types/register'
 import { valueRule } from '../../types/schema'
+import { decodedMemory } from '../rows/patch'
 import { logOf, RowLog } from '../rows/row-log'
 
 function stateOf(type: AnyCrdt, stored: Json | undefined): unknown {
@@ -111,17 +113,19 @@ export function hasLogs(value: RegisterValue | undefined): boolean {
   return false
 }
 
-/** Decoded rows take about this many times the memory of their bytes. */
+/** Rows that are not decoded yet will take about this many times the memory of their bytes. */
 const decodedTimes = 6
 
 /** Estimates the memory of a value, including the decoded rows of its logs. */
-export const memoryOf = (value: RegisterValue | undefined): number => (value === undefined ? 0 : memoryOfEntries(value))
+export function memoryOf(value: RegisterValue = {}): number {
+  return Object.values(value).reduce((sum: number, entry) => sum + memoryOfEntry(entry), 0)
+}
 
-const memoryOfEntries = /* @__PURE__ */ memoByIdentity((value: RegisterValue): number => {
-  const sizeOf = (entry: RegisterEntry): number =>
-    entry instanceof RowLog ? decodedTimes * bytesOf(entry) : heapSize(entry)
-  return Object.values(value).reduce((sum: number, entry) => sum + sizeOf(entry), 0)
-})
+function memoryOfEntry(entry: RegisterEntry): number {
+  if (!isBytesOrLog(entry)) return isObject(entry) ? sizeOfPart(entry) : heapSize(entry)
+  const bytes = bytesOf(entry)
+  return Math.max(bytes + decodedMemory(logOf(entry)), entry instanceof RowLog ? decodedTimes * bytes : 0)
+}
 
 /** Returns true if a field of this type is stored as a plain value. */
 export function isPlainType(type: AnyCrdt): boolean {

@@ -43,8 +43,8 @@ export interface Growth {
  */
 const bounds = /* @__PURE__ */ new WeakMap<object, number>()
 const last = { seen: /* @__PURE__ */ emptyContext(), bytes: Infinity }
-/** Upper bounds on the memory for each encoded byte, and on the overhead of a change. */
-const bytesPerByte = 128
+/** Upper bounds on the memory for each byte of `bytesOf`, where a date is one, and on the overhead of a change. */
+const bytesPerByte = 320
 const bytesPerChange = 2048
 /**
  * Removals leave tombstones until a compaction. So they may exceed a limit by this factor, and beyond that by

@@ -71,8 +71,10 @@ export interface Recipient {
  * kept a thousand times.
  */
 export const heldBytesMax = 32 * 1024 * 1024
-/** A delta with a smaller encoding is assumed to take this much memory. */
+/** Each delta counts for at least this much memory. */
 const smallBytes = 1024
+/** A delta with a shorter encoding is not measured. A longer one can take a hundred times its bytes. */
+const measuredBytesMin = 64
 /** A delta with this many writers never counts as small. */
 const fewWriters = 64
 /** The number of cached intervals. */
@@ -149,8 +151,8 @@ export function exceedsMemory(milestones: readonly Milestone[], total: number): 
 export function memoryOf(type: AnyCrdt, { delta: { state, seen }, bytes }: OutboxEntry<AnyCrdt>): number {
   // Skip `bytesOf` for a delta that is clearly large. It would visit every character of a text.
   const mayBeSmall = bytes === undefined ? countReplicas(seen) < fewWriters : bytes.length < smallBytes
-  const isSmall = mayBeSmall && bytesOf(type, state) < smallBytes
-  return isSmall ? smallBytes : heapSize(state)
+  const isSmall = mayBeSmall && bytesOf(type, state) < measuredBytesMin
+  return isSmall ? smallBytes : Math.max(smallBytes, heapSize(state))
 }
 
 /** Advances a peer's position `from` past all consecutive deltas that it has `seen`. */

@@ -8,6 +8,7 @@ import { replicaId } from '../../clocks/replica-id'
 import { checkValue } from '../../codec/check-value'
 import { frozenMap, isDate, isPlainObject, valuesEqual } from '../../codec/value'
 import { InvariantError, messageOf, show } from '../../core/base/error'
+import { compactObject } from '../../core/base/objects'
 import { type AnyCrdt, type Contribution, emitClear, type Scope, shownType } from '../../types/contract'
 import { facetsOf } from '../../types/facets'
 import { refuse, storedValue } from '../../types/plain'
@@ -280,7 +281,10 @@ function plainValue(value: unknown, before: unknown): unknown {
   if (Array.isArray(value)) return value.map(part)
   if (isMap(value) || isPlainObject(value)) {
     const entries = isMap(value) ? [...value] : Object.entries(value)
-    return Object.fromEntries(entries.map(([key, item]) => [key, part(item, key)]))
+    return compactObject(
+      entries.map(([key]) => String(key)),
+      entries.map(([key, item]) => part(item, key)),
+    )
   }
   const elements = new Set(value as Iterable<unknown>)
   const kept = Array.isArray(before) ? before.filter(element => elements.has(element)) : []
