@@ -39,6 +39,8 @@ import { numberSize, type PartSource, readNumbers, readText, type ValueReader, v
 
 export interface ByteReader extends Reader, Ahead {
   offset(): number
+  /** Passes the unread bytes to `sizeOf`, skips as many as it returns, and returns a copy of those. */
+  skip(sizeOf: (rest: Uint8Array) => number): Uint8Array
   takeBytes<Mark = true>(from: number, forDates?: Mark): boolean | Mark
   /** Reads `size` bytes as text. */
   utf8(size: number): string
@@ -154,15 +156,18 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
   function text(size: number): string {
     if (size > end - at) fail('truncated', `text of ${size} bytes`, `${end - at} bytes`)
     // Most text is short ASCII, which a loop decodes faster than `TextDecoder`.
-    let ascii = ''
     if (size <= 24) {
+      // A concatenation would keep 32 bytes for each character after the twelfth.
+      const codes = new Array<number>(size)
       let i = 0
-      while (i < size && (bytes[at + i] as number) < 0x80) ascii += String.fromCharCode(bytes[at + i++] as number)
+      for (; i < size && (bytes[at + i] as number) < 0x80; i++) codes[i] = bytes[at + i] as number
       if (i === size) {
         at += size
-        return ascii
+        return size === 1 ? String.fromCharCode(codes[0] as number) : String.fromCharCode.apply(null, codes)
       }
     }
+    // Three bytes of UTF-8 may take only two in memory.
+    limits.memory?.take(size >> 1)
     try {
       const decoded = utf8.decode(bytes.subarray(at, at + size))
       at += size
@@ -221,12 +226,16 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     const length = uint()
     // Every item takes at least one byte.
     if (length > end - at) fail('truncated', `${length} more items`, `${end - at} bytes`)
-    limits.memory?.take(16 * length)
-    // `push` would allocate spare capacity.
+    limits.memory?.take(8 * length)
+    // `push` allocates spare capacity, which `slice` drops.
     if (length === 1) return [read(0)]
     const list: Item[] = []
-    for (let i = 0; i < length; i++) list.push(read(i))
-    return list
+    for (let i = 0; i < length; i++) {
+      // Reported one by one, so that a budget can watch the heap while a long list grows.
+      limits.memory?.take(8)
+      list.push(read(i))
+    }
+    return list.slice()
   }
 
   function float(): number {
@@ -350,6 +359,11 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     },
     key: previous => valuesOf().key(previous),
     offset: () => at,
+    skip(sizeOf) {
+      const start = at
+      at += sizeOf(bytes.subarray(at, end))
+      return new Uint8Array(bytes.subarray(start, at))
+    },
     extension() {
       if (at >= end || bytes[at] !== extended) return false
       if (bytesAt < 0) bytesAt = at

@@ -245,6 +245,16 @@ export interface Limits {
   readonly stampMax?: number
   /** The `Schemas` of `types/contract.ts`: reads the bytes of other versions of the program. @internal */
   readonly schemas?: (() => object) | undefined
+  /** A room server sets it, so that no message of a peer can exhaust the heap. @internal */
+  readonly heap?: FreeHeap | undefined
+}
+
+/** The memory that a process really has left. */
+export interface FreeHeap {
+  /** Returns true if so many more bytes fit. */
+  readonly fits: (bytes: number) => boolean
+  /** True if validators may copy the values that are decoded. */
+  readonly hasValidators: boolean
 }
 
 /** Limits with a memory budget, which a node uses for input from peers. */
@@ -257,6 +267,8 @@ export interface MemoryLimits extends Limits {
  */
 export interface Memory {
   take(bytes: number): void
+  /** Reports the empty slots that a validator's copy of one value would reserve for its numeric keys, in bytes. */
+  copy?(bytes: number): void
   /** Sets the field that the following allocations belong to. */
   field(name: string): void
 }

@@ -1,7 +1,7 @@
 /** Decodes values, keys, columns of numbers and text. Accepts only the shortest forms, and limits their size. */
 
 import { isWellFormed } from '../clocks/replica-id'
-import { isObject } from '../core/base/objects'
+import { indexOfKey, isObject } from '../core/base/objects'
 import type { Scalar } from '../core/collections/key'
 import { longMin, mediumMin, packMin, sharedPrefix, shortMin, unzigzag } from './byte-format'
 import { checkKeyOrder, type Packer, type Reader, sharedPrefixMax } from './format'
@@ -19,6 +19,12 @@ export interface PartSource extends Pick<Reader, 'uint' | 'memory' | 'refuse'> {
 
 /** The estimated memory of the object that a sequence builds from one number of a column. */
 const elementMemory = 64
+/** The least memory of an array or object, and of the table for its numeric keys. */
+const nestedMemory = 24
+const indexedMemory = 144
+/** V8 reserves one and a half slots for each index below a numeric key, unless that leaves a gap of `gapMax`. */
+const indexMemory = 12
+const gapMax = 1024
 /** The memory of a number or an empty element, in bytes. */
 export const numberSize = 8
 
@@ -63,11 +69,14 @@ export function readText(source: PartSource, packer: Packer): string {
 function unitsFrom(source: PartSource, size: number): string {
   const rest = source.left() - size
   let text = ''
+  const units: number[] = []
   while (source.left() > rest) {
     const unit = source.uint()
     if (unit > 0xffff) source.refuse('a UTF-16 unit', unit)
-    text += String.fromCharCode(unit)
+    // Each concatenation takes 32 bytes, so units are appended in batches.
+    if (units.push(unit) === 1024) text += String.fromCharCode(...units.splice(0))
   }
+  text += String.fromCharCode(...units)
   if (source.left() < rest) source.refuse('units that end with their bytes', rest - source.left())
   return isWellFormed(text) ? source.refuse('well-formed text as UTF-8', text.length, 'non-canonical') : text
 }
@@ -95,9 +104,13 @@ export function valueReader(
 ): ValueReader {
   const { uint, utf8: text, list: items } = reader
   let depth = 0
+  /** See `Memory.copy`. */
+  let copyBytes = 0
 
   function nested<Whole>(read: () => Whole): Whole {
-    if (depth++ === depthMax) reader.refuse(`nesting of at most ${depthMax} levels`, 'more', 'limit')
+    if (depth === depthMax) reader.refuse(`nesting of at most ${depthMax} levels`, 'more', 'limit')
+    reader.memory?.take(nestedMemory)
+    if (depth++ === 0) copyBytes = 0
     // Restore the depth after an error too, because the reader is reused.
     try {
       return read()
@@ -150,12 +163,26 @@ export function valueReader(
 
   function record(): object {
     const keys: string[] = []
+    let indices = 0
+    let highest = 0
+    let lowest = gapMax
     const values = items(i => {
       const name = key(keys[i - 1])
       if (typeof name !== 'string') return reader.refuse('a string as the key of a record', name)
       keys.push(name)
+      const index = indexOfKey(name)
+      if (index >= 0) {
+        indices++
+        highest = Math.max(highest, index)
+        lowest = Math.min(lowest, index)
+      }
       return value()
     })
+    if (indices > 0) reader.memory?.take(indexedMemory)
+    if (lowest < gapMax) {
+      copyBytes += indexMemory * Math.min(highest, gapMax * indices)
+      reader.memory?.copy?.(copyBytes)
+    }
     return recordOf(keys, values)
   }
 

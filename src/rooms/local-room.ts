@@ -26,6 +26,7 @@ import type { Clock } from '../store/platform'
 import type { StructState } from '../types/struct'
 import { type FeedsHost, hasFeedRecords, type RoomFeeds, roomFeeds } from './feeds/room-feeds'
 import { type FollowUpsHost, type RoomFollowUps, roomFollowUps } from './follow-ups'
+import type { ServerIntake } from './intake'
 import { type MemoryBudget, outOfMemory } from './memory-budget'
 import { checkRoomName } from './names'
 import type { RoomServerOptions } from './options'
@@ -44,6 +45,7 @@ export interface RoomKind extends Pick<RoomServerOptions, 'onOpen' | 'onChange' 
   readonly clock: Clock
   readonly lanes: Lanes
   readonly budget: MemoryBudget
+  readonly intake: ServerIntake
   readonly feeds?: FeedsHost
   /** When the server started, if it keeps its rooms only in memory. */
   readonly inMemorySinceMs?: number | undefined
@@ -75,7 +77,7 @@ export async function openRoom(
     const identity = [stored ?? wanted].find(each => each !== undefined && roomNameIn(each) === name) ?? name
     const isDeleted = isTombstone(session.records) && session.exported === undefined
     const isRefused = isDeleted && wanted !== undefined && wanted !== identity
-    if (isRefused || (isClient && kind.budget.isFull())) {
+    if (isRefused || (isClient && (kind.budget.isFull() || !kind.intake.hasRoomFor(storedBytes(session))))) {
       await session.close()
       return { ...unopened, identity, lacksMemory: !isRefused }
     }
@@ -88,6 +90,9 @@ export async function openRoom(
     throw error
   }
 }
+
+const storedBytes = ({ records, exported }: RoomSession): number =>
+  [...records.values()].reduce((sum, { length }) => sum + length, exported?.length ?? 0)
 
 const unopened: Room = {
   isGone: () => true,
@@ -176,6 +181,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
   }
 
   async connect(connection: Admitted): Promise<ConnectionHandlers | undefined> {
+    if (!connection.isServer) Object.assign(connection, { intake: this.#kind.intake.of(this.opened.context) })
     if (this.draining === undefined || connection.isServer)
       return this.isGone() ? undefined : this.#host?.connected(connection)
     await this.draining

@@ -7,6 +7,8 @@
  */
 
 import { getHeapStatistics } from 'node:v8'
+import { heapSize } from '../core/base/heap-size'
+import type { WithWeak } from '../guarantees/weak/state'
 import { classes } from '../node/node-message'
 import { heldLimits } from '../node/node-state'
 import { shownOf } from '../node/outbox/context'
@@ -15,6 +17,7 @@ import type { SyncState } from '../node/sync/sync-state'
 import type { StoreContext } from '../store/context'
 import type { Clock } from '../store/platform'
 import type { AnyCrdt } from '../types/contract'
+import { oldSpaceBytes } from './heap'
 import type { RoomServerOptions } from './options'
 import type { Admitted, Holding } from './room'
 
@@ -129,8 +132,6 @@ const roomBytes = 40 * 1024
 /** Counting costs more than a keystroke, so it happens only this often, or after large changes. */
 const countMs = 250
 
-export const heapBytesMax = (): number => getHeapStatistics().heap_size_limit
-
 /**
  * Returns the memory budget. On a small heap, the limits of each room shrink with it, since they also bound what one
  * message decodes to.
@@ -139,7 +140,7 @@ export function memoryOf({ budget, limits }: RoomServerOptions): {
   readonly bytesMax: number
   readonly options: Pick<RoomServerOptions, 'limits'>
 } {
-  const share = Math.floor((3 / 8) * heapBytesMax())
+  const share = Math.floor((3 / 8) * oldSpaceBytes())
   const { fieldBytesMax, storeBytesMax } = heldLimits()
   const smaller = { fieldBytesMax: Math.min(fieldBytesMax, share), storeBytesMax: share }
   return {
@@ -172,8 +173,9 @@ export function memoryBudget({ bytesMax, clock, keptBytes, closeUnused }: Memory
     countedMs = clock.monotonicMs()
     const kept = keptBytes()
     if (total + kept <= tightShare * bytesMax) return total + kept
-    // Both are upper bounds: the estimate is mostly too high, and the heap includes garbage.
-    const bytes = Math.min(total, getHeapStatistics().used_heap_size) + kept
+    // Both are upper bounds: the estimate is mostly too high, and the heap includes garbage. Bytes are outside of it.
+    const { used_heap_size: inside, external_memory: outside = 0 } = getHeapStatistics()
+    const bytes = Math.min(total + kept, inside + Math.max(outside, kept))
     if (bytes > reserveShare * bytesMax) for (const room of grown) room.shed()
     if (bytes > tightShare * bytesMax && countedMs - closedMs >= countMs) {
       closedMs = countedMs
@@ -215,12 +217,13 @@ export function memoryBudget({ bytesMax, clock, keptBytes, closeUnused }: Memory
   }
 }
 
-/** The data of a room as `limits.storeBytesMax` counts it, and the recent changes that it keeps for its clients. */
+/** The data of a room as `limits.storeBytesMax` counts it, its weak values, and the recent changes that it keeps. */
 function sizeOf(context: StoreContext): number {
   const state = context.state()
   const parts = context.currentNode().shell.parts()
   let bytes = roomBytes
   for (const part of parts) bytes += part.bytes?.(state) ?? 0
+  for (const { slots } of (state as Partial<WithWeak>).weak?.data ?? []) bytes += heapSize(slots)
   for (const of of classes) {
     bytes += sizeOfVersion(shownOf(state, of))
     const recent = (state[of].sync as unknown as SyncState<AnyCrdt>).outbox

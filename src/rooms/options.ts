@@ -123,9 +123,9 @@ export interface ClientFilter {
  * @see docs/deployment.md#limit-clients
  */
 export interface RoomsBudget {
-  /** The bytes of all open rooms, as `limits.storeBytesMax` counts them. Default: 3/8 of the heap limit. */
+  /** The bytes of all open rooms, as `limits.storeBytesMax` counts them. Default: 3/8 of the old space. */
   readonly memoryBytesMax?: number
-  /** The bytes of unfinished messages and unsent output on all connections. Default: 1/8 of the heap limit. */
+  /** The bytes of unfinished messages and unsent output on all connections. Default: 1/8 of the old space. */
   readonly bufferBytesMax?: number
 }
 

@@ -30,9 +30,11 @@ import { storageFailure } from './errors'
 import { type FeedsHost, namedFeeds } from './feeds/room-feeds'
 import { targets } from './follow-up-targets'
 import type { FollowUpsHost } from './follow-ups'
+import { heapGauge, oldSpaceBytes } from './heap'
+import { serverIntake } from './intake'
 import { openRoom, type RoomKind } from './local-room'
 import { management } from './manage'
-import { bufferBudget, heapBytesMax, memoryBudget, memoryOf } from './memory-budget'
+import { bufferBudget, memoryBudget, memoryOf } from './memory-budget'
 import { checkRoomName, deletedRoom, dueRoom, isRoomName, versionsSuffix } from './names'
 import { type ClientFilter, checkedFilter, type RoomServerOptions, storeOptionsOf } from './options'
 import { limiter } from './rate-limits'
@@ -180,16 +182,30 @@ export async function serve<S>(
     keptBytes: own.bytes ?? (() => 0),
     closeUnused: () => open.closeUnused(),
   })
+  const intake = serverIntake({
+    gauge: heapGauge(),
+    connections: () => ownRooms(open).flatMap(([, { room }]) => room.holdings().map(({ connection }) => connection)),
+    plan,
+    clock,
+    onError,
+    closeUnused: () => open.closeUnused(),
+  })
   const limits = { ...linkLimits, connectionsMax, ...options.connections }
   const { rules = rulesOf({}, {}), ...given } = storeOptionsOf(options)
   const common = { ...given, ...memory.options, replica, members: [replica], connections: limits }
-  const shared = { ...environment, options: common, budget, closeMs, refused }
+  const guarded = { ...common.limits, heap: intake.heap }
+  const shared = { ...environment, options: common, budget, intake, closeMs, refused }
   const documents: RoomKind = {
     ...options,
     ...shared,
     feeds,
     followUps: actions && followUps,
-    options: { ...common, ...(actions && { actions }), rules: { ...rules, checkGrowth: budget.checkGrowth } },
+    options: {
+      ...common,
+      limits: guarded,
+      ...(actions && { actions }),
+      rules: { ...rules, checkGrowth: budget.checkGrowth },
+    },
     inMemorySinceMs: own.bytes && !engine ? clock.wallMs() : undefined,
     revived: async room => deleted?.remove(room, true),
   }
@@ -220,7 +236,7 @@ export async function serve<S>(
     exists: async room => exists === undefined || Boolean(await exists(room)),
     admit: request => admit(options, request, plan),
     received: bufferBudget({
-      bytesMax: options.budget?.bufferBytesMax ?? heapBytesMax() / 8,
+      bytesMax: options.budget?.bufferBytesMax ?? oldSpaceBytes() / 8,
       clock,
       holdings: () => open.all().map(([name, { room }]) => [name, room.holdings()]),
       refuse(room, connection, reason) {
@@ -263,6 +279,7 @@ export async function serve<S>(
     closesMs = clock.monotonicMs() + closeMs()
     lobby.isClosing = true
     due.stop()
+    intake.stop()
     await Promise.all([processes?.beginClosing(), stores.close()])
     // Hooks can still open rooms, and feeds need their list until they are done.
     await Promise.all(open.all().map(([name]) => isRoomName(name) && open.retire(name)))

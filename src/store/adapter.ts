@@ -5,6 +5,8 @@
  * are durable. Neither interprets the bytes.
  */
 
+import type { NodeMessage } from '../node/node-message'
+
 /** A transport's connection to one peer. Frames arrive in order. Frames in flight may be lost when it closes. */
 export interface Connection {
   /** A description for logs and `authorize`, such as an address or a channel name. */
@@ -30,6 +32,20 @@ export interface Connection {
    * Closes the connection. The peer may see the reason, and the code if the transport can carry it. Safe to call twice.
    */
   readonly close: (reason: string, code?: CloseCode) => void
+  /** A room server sets it for its clients. @internal */
+  readonly intake?: Intake
+}
+
+/** Decides which messages of one connection a server has the memory for (`rooms/intake.ts`). @internal */
+export interface Intake {
+  /** Returns false if a message that has just arrived must be skipped. */
+  readonly admit: (message: NodeMessage) => boolean
+  /** Like `admit`, right before the node takes the message. Throws `DecodeError` if its data would not fit. */
+  readonly admitNow: (message: NodeMessage, from: string) => boolean
+  /** Returns false if a write that has waited in the node must be skipped. */
+  readonly admitWrite: () => boolean
+  /** Skips the writes that still wait, because an earlier one was refused. */
+  readonly stop: () => void
 }
 
 /**

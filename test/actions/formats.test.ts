@@ -4,8 +4,16 @@ import fc from 'fast-check'
 import { DecodeError } from 'meldkit'
 import { expect, test } from 'vitest'
 import { emptyContext } from '../../src/clocks/causal-context'
+import { checkValue } from '../../src/codec/check-value'
 import { parseOperationId } from '../../src/core/base/outcome'
-import { type ActionsMessage, actionsCodec, type CallsMessage, callsCodec } from '../../src/guarantees/actions/messages'
+import {
+  type ActionsMessage,
+  actionsCodec,
+  type CallsMessage,
+  callsCodec,
+  decodedRequest,
+  weightOf,
+} from '../../src/guarantees/actions/messages'
 import { type Schedule, withItem, withoutFirst } from '../../src/guarantees/actions/schedule'
 import type { MessageCodec } from '../../src/node/part'
 import { type Codecs, decodeMessage, encodeMessage } from '../../src/node/wire/wire'
@@ -23,7 +31,30 @@ const messages: readonly (ActionsMessage | CallsMessage)[] = [
 ]
 
 test.each(messages)('a message to $to is read as it was written', message => {
-  expect(decodeMessage(encodeMessage(message, codecs), {}, codecs)).toEqual(message)
+  const read = decodeMessage(encodeMessage(message, codecs), {}, codecs) as ActionsMessage
+  expect({ ...read, ask: read.ask && decodedRequest(read.ask) }).toEqual(message)
+})
+
+test('arguments of any shape stay encoded, and weigh what they did for their caller', () => {
+  const leaves = fc.oneof(
+    fc.jsonValue(),
+    fc.integer(),
+    fc.nat(2 ** 24),
+    fc.nat(70_000),
+    fc.uint8Array(),
+    fc.date({ noInvalidDate: true }),
+    fc.string({ minLength: 128 }),
+  )
+  const keys = fc.tuple(fc.nat(20), fc.string()).map(([shared, rest]) => 'k'.repeat(shared) + rest)
+  fc.assert(
+    fc.property(fc.dictionary(keys, leaves), given => {
+      const sent = { ...ask, args: checkValue(given) as never }
+      const message: ActionsMessage = { to: 'actions', ask: sent, acks: [] }
+      const read = (decodeMessage(encodeMessage(message, codecs), {}, codecs) as ActionsMessage).ask!
+      expect(read).not.toHaveProperty('args')
+      expect([decodedRequest(read), weightOf(read)]).toEqual([sent, weightOf(sent)])
+    }),
+  )
 })
 
 test('a damaged message is refused, or is one that can be written again', () => {

@@ -88,7 +88,8 @@ test('the counters of a vector range from 1 to counterMax', () => {
 })
 
 test.each<[string, number, (writer: Writer) => void, (reader: Reader) => unknown]>([
-  ['an array', 48, to => to.value([1, 2, 3]), from => from.value()],
+  ['numeric keys', 176, to => to.value({ 917: 2 }), from => from.value()],
+  ['an array', 72, to => to.value([1, 2, 3]), from => from.value()],
   ['bytes', 259, to => to.value(new Uint8Array(3)), from => from.value()],
   ['a date', 256, to => to.value(new Date(0)), from => from.value()],
   ['compressed text', 128, to => to.text('x'.repeat(64), packer), from => from.text(packer)],
@@ -98,7 +99,7 @@ test.each<[string, number, (writer: Writer) => void, (reader: Reader) => unknown
   const bytes = Uint8Array.from(bytesOfBody(write))
   const taken: number[] = []
   read(byteReader(bytes, 0, bytes.length, { memory: { take: size => taken.push(size), field: String } }))
-  expect(taken).toEqual([expected])
+  expect(taken.reduce((sum, size) => sum + size)).toBe(expected)
 })
 
 test('isWhole needs a complete header, the magic byte and the checksum', () => {

@@ -6,6 +6,7 @@
  */
 
 import { emptyContext } from '../../clocks/causal-context'
+import { DecodeError } from '../../codec/format'
 import { show } from '../../core/base/error'
 import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
@@ -18,6 +19,7 @@ import { keepOwn } from '../../node/replicated/class-data'
 import type { ClassSettings } from '../../node/replicated/class-settings'
 import { gather, nextRecord, recordKey, savedAt, writingOf, written } from '../../node/replicated/disk'
 import { rowsHooks } from '../../node/rows/hooks'
+import { anyRoom, limitsOf } from '../../node/sync/item-size'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import { byClass } from '../../schema/schema'
@@ -26,13 +28,17 @@ import { abstains } from '../membership/operations'
 import { releaseRegisters } from '../strong/direct'
 import { addFollowUp, endFollowUp, type FollowUp, type FollowUps, type Invocation } from './follow-ups'
 import {
+  argsBytesIn,
   bytesIn,
   type CallRequest,
+  decodedRequest,
   failure,
   isFollowUp,
+  type ReceivedRequest,
   type Result,
   sendAnswers,
   unknownResult,
+  userBytesIn,
   valueBytesMax,
 } from './messages'
 import { findResult, forgetExpired, hasCaller, type KeptResult, keepResult, type Results, saveResults } from './results'
@@ -128,7 +134,7 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
   takeCalls(state, pause !== undefined || hasStopped, batchMax, ({ from, ask }) => {
     const rights = settings.rightsOf(from)
     // The caller sends it again on its next connection.
-    if (rights === undefined) return true
+    if (rights === undefined || (ask.mode !== 'look' && !settings.admit(from))) return true
     const reply = replies.get(from) ?? { answers: [], hasEdits: false }
     // Queued calls keep their order, so they wait behind one that uses a stopped field.
     const isOrdered = ask.isQueued && ask.mode !== 'look' && !isFollowUp(ask.operation)
@@ -229,7 +235,7 @@ function finish(batch: Batch, followUp: FollowUp, result: Result): void {
 const mayCall = ({ actions }: CallerRights, action: string): boolean => actions === true || actions.includes(action)
 
 /** Returns the result of a call, and runs it if it is new. Returns undefined if it waits for the end of a pause. */
-function answer(batch: Batch, rights: CallerRights, ask: CallRequest, reply: Reply): Result | undefined {
+function answer(batch: Batch, rights: CallerRights, ask: ReceivedRequest, reply: Reply): Result | undefined {
   const { context, settings, results, followUps, pause } = batch
   const { operation, action, mode } = ask
   const { owner, read, isTrusted } = rights
@@ -241,8 +247,7 @@ function answer(batch: Batch, rights: CallerRights, ask: CallRequest, reply: Rep
   if (pause !== undefined && ask.isQueued) return undefined
   const isFull = !isTrusted && results.bytes + followUps.bytes > settings.replicated.limits.storeBytesMax / 2
   const problem = mode === 'withdraw' ? withdrawn : (problemOf(rights, ask) ?? pause ?? (isFull ? noMemory : undefined))
-  const user = isTrusted ? (ask.user ?? rights.user) : rights.user
-  const result = problem === undefined ? run(batch, ask, user, !isTrusted, reply) : failure(problem)
+  const result = problem === undefined ? decodeAndRun(batch, rights, ask, reply) : failure(problem)
   // Peers that cannot run anything must not fill the memory.
   const isStranger = isFull || (rights.actions !== true && rights.actions.length === 0)
   if (batch.draft.isBlocked && ask.isQueued) return undefined
@@ -250,16 +255,36 @@ function answer(batch: Batch, rights: CallerRights, ask: CallRequest, reply: Rep
   return result
 }
 
+/** Runs a call that its caller is permitted to make. */
+function decodeAndRun(batch: Batch, rights: CallerRights, received: ReceivedRequest, reply: Reply): Result {
+  const { decodeLimits } = batch.settings.replicated
+  // Each action has a validator. The server's own work must not fail for lack of memory.
+  const heap = rights.isTrusted ? undefined : decodeLimits.heap && { fits: decodeLimits.heap.fits, hasValidators: true }
+  const limits = limitsOf({ limits: { ...decodeLimits, heap }, room: anyRoom })
+  limits.memory?.field(received.action)
+  let ask: CallRequest
+  try {
+    ask = decodedRequest(received, limits)
+  } catch (error) {
+    if (error instanceof DecodeError) return failure(`The server cannot read the arguments. ${error.message}`)
+    throw error
+  }
+  if (bytesIn(ask.args) > valueBytesMax) return failure(tooLong)
+  return run(batch, ask, ask.user ?? rights.user, !rights.isTrusted, reply)
+}
+
+const tooLong = `The arguments have more than ${valueBytesMax} bytes.`
 const withdrawn = 'The call did not reach the server before its caller stopped waiting.'
 const noMemory =
   'The results and follow-ups of actions take half of the memory of this store. ' +
   'Raise limits.storeBytesMax on the server.'
 
-function problemOf(rights: CallerRights, { action, args, user }: CallRequest): string | undefined {
+function problemOf(rights: CallerRights, ask: ReceivedRequest): string | undefined {
+  const { action } = ask
   if (!mayCall(rights, action))
     return `There is no permission to call ${show(action)}. List it under actions in the result of authorize.`
-  if (user !== undefined && !rights.isTrusted) return 'Only the server can name the user of a call.'
-  return bytesIn(args) > valueBytesMax ? `The arguments have more than ${valueBytesMax} bytes.` : undefined
+  if (userBytesIn(ask) > 0 && !rights.isTrusted) return 'Only the server can name the user of a call.'
+  return argsBytesIn(ask) > valueBytesMax ? tooLong : undefined
 }
 
 /** A result is for the user who got it first, and only while that user has the same permissions. */

@@ -99,6 +99,7 @@ function serve(
     },
     isStopped: () => context.isClosed || (options.storage !== undefined && disk.found === undefined),
     checkGrowth: bytes => options.rules?.checkGrowth?.(bytes),
+    admit: peer => peers.links.to(peer)?.connection.intake?.admitWrite() ?? true,
     notify() {
       if (isNotified) return
       isNotified = true

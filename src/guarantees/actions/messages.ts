@@ -1,7 +1,9 @@
 /** Call ids, the messages between a caller (`calls`) and its server (`actions`), and their checksummed records. */
 
 import type { CausalContext } from '../../clocks/causal-context'
-import { DecodeError } from '../../codec/format'
+import { readerLender } from '../../codec/byte-reader'
+import { type EncodedValue, readEncodedValue } from '../../codec/encoded-value'
+import { DecodeError, type Limits } from '../../codec/format'
 import { readContext, writeContext } from '../../codec/replica-map'
 import { sizeOfValue } from '../../codec/size-writer'
 import type { Json } from '../../codec/value'
@@ -10,7 +12,7 @@ import { send } from '../../node/effects'
 import type { NodeStart } from '../../node/node-event'
 import type { DataClass } from '../../node/node-message'
 import type { MessageCodec, StepContext } from '../../node/part'
-import { checked, opened, readText, writeText } from '../../node/wire/blobs'
+import { type BlobReader, checked, opened, readText, writeText } from '../../node/wire/blobs'
 import { type Format, flag, listOf, oneOf, optional, recordOf } from '../../node/wire/formats'
 
 // A call id is `<caller>/<number>`. A caller is `<random>.<start>`, with its start time in base 36. The start time
@@ -86,6 +88,15 @@ export interface CallRequest {
   readonly isQueued: boolean
 }
 
+/** A request as a server receives it. Its values stay encoded until the permissions of its caller are checked. */
+export interface EncodedRequest extends Omit<CallRequest, 'args' | 'user'> {
+  readonly encodedArgs: EncodedValue | undefined
+  readonly encodedUser: EncodedValue | undefined
+}
+
+/** The server's own calls are never encoded. */
+export type ReceivedRequest = CallRequest | EncodedRequest
+
 /** The outcome of a call as plain data. Its `value` is the reason, unless it is `ok`. */
 export interface Result {
   readonly kind: Outcome<unknown>['kind']
@@ -102,7 +113,7 @@ export type Dots = { readonly [Of in DataClass]: CausalContext }
 /** Each entry of `acks` lets the server forget a caller's results, up to that call. */
 export interface ActionsMessage {
   readonly to: 'actions'
-  readonly ask: CallRequest | undefined
+  readonly ask: ReceivedRequest | undefined
   readonly acks: readonly OperationId[]
 }
 
@@ -130,7 +141,22 @@ export const valueBytesMax: number = 256 * 1024
 export const windowWeight: number = 2 * 1024 * 1024
 
 export const bytesIn = (value: Json | undefined): number => (value === undefined ? 0 : sizeOfValue(value))
-export const weightOf = ({ args, user }: CallRequest): number => 4096 + bytesIn(args) + bytesIn(user)
+export const argsBytesIn = (ask: ReceivedRequest): number =>
+  'encodedArgs' in ask ? (ask.encodedArgs?.size ?? 0) : bytesIn(ask.args)
+export const userBytesIn = (ask: ReceivedRequest): number =>
+  'encodedUser' in ask ? (ask.encodedUser?.size ?? 0) : bytesIn(ask.user)
+export const weightOf = (ask: ReceivedRequest): number => 4096 + argsBytesIn(ask) + userBytesIn(ask)
+
+/** Decodes the values of a request. Throws `DecodeError`. */
+export function decodedRequest(ask: ReceivedRequest, limits: Limits = {}): CallRequest {
+  if (!('encodedArgs' in ask)) return ask
+  const decode = (value: EncodedValue | undefined): Json | undefined =>
+    value && lend(value.bytes, 0, value.bytes.length, limits, [], reader => reader.value() as Json)
+  const { operation, mode, action, isQueued } = ask
+  return { operation, mode, action, args: decode(ask.encodedArgs), user: decode(ask.encodedUser), isQueued }
+}
+
+const lend = /* @__PURE__ */ readerLender()
 
 export const failure = (reason: string): Result => ({ kind: 'failed', value: reason })
 export const unknownResult = (reason: string): Result => ({ kind: 'unknown', value: reason })
@@ -170,13 +196,29 @@ export const askFormat: Format<CallRequest> = /* @__PURE__ */ recordOf<CallReque
   isQueued: flag,
 })
 
+const readEncoded = (from: BlobReader): EncodedValue | undefined =>
+  flag.read(from) ? readEncodedValue(from.head) : undefined
+
+/** The same bytes as `askFormat`. */
+const receivedFormat: Format<ReceivedRequest> = {
+  write: (to, ask) => askFormat.write(to, decodedRequest(ask)),
+  read: from => ({
+    operation: operation.read(from),
+    mode: mode.read(from),
+    action: readText(from),
+    encodedArgs: readEncoded(from),
+    encodedUser: readEncoded(from),
+    isQueued: flag.read(from),
+  }),
+}
+
 export const resultFormat: Format<Result> = /* @__PURE__ */ recordOf<Result>({ kind, value: json })
 
 const constant = <Value>(value: Value): Format<Value> => ({ write() {}, read: () => value })
 
 export const actionsCodec: MessageCodec<ActionsMessage> = /* @__PURE__ */ recordOf<ActionsMessage>({
   to: constant('actions'),
-  ask: optional(askFormat),
+  ask: optional(receivedFormat),
   acks: listOf(operation),
 })
 

@@ -18,7 +18,7 @@ import type { AnyCrdt } from '../../types/contract'
 import type { StandardSchema } from '../../types/schema'
 import type { StrongContext } from '../strong/state'
 import type { FollowUp, FollowUps } from './follow-ups'
-import { type Answer, type CallRequest, type Result, weightOf, windowWeight } from './messages'
+import { type Answer, type ReceivedRequest, type Result, weightOf, windowWeight } from './messages'
 import type { Results } from './results'
 
 /** An action as the server runs it. */
@@ -64,6 +64,8 @@ export interface ActionsHost {
   readonly isStopped: () => boolean
   /** Returns why the process has no memory for so many bytes. */
   readonly checkGrowth: (bytes: number) => string | undefined
+  /** Returns false if the server has paused its intake. The peer then sends its calls again later. */
+  readonly admit: (peer: string) => boolean
   /** Schedules a `RunMessage` and the delivery of outgoing follow-ups. Calling it twice is harmless. */
   readonly notify: () => void
 }
@@ -77,7 +79,7 @@ export interface ActionsSettings extends ActionsHost {
 /** A call that waits for the next batch. */
 interface Waiting {
   readonly from: string
-  readonly ask: CallRequest
+  readonly ask: ReceivedRequest
   readonly weight: number
 }
 
@@ -150,7 +152,7 @@ const loadOf = ({ loads }: Draft, peer: string): Load => champGet(loads, peer) ?
  * Queues a call, unless it is a duplicate or its caller exceeds twice the flow control window. The caller resends
  * dropped calls.
  */
-export function addCall(draft: Draft, from: string, ask: CallRequest): void {
+export function addCall(draft: Draft, from: string, ask: ReceivedRequest): void {
   const { positions, weight: before } = loadOf(draft, from)
   const waiting = { from, ask, weight: weightOf(ask) }
   if (before > 2 * windowWeight || champGet(positions, ask.operation as string) !== undefined) return

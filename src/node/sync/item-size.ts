@@ -7,6 +7,7 @@
 import {
   DecodeError,
   type DotWithStamp,
+  type FreeHeap,
   type Limits,
   type Memory,
   type MemoryLimits,
@@ -27,6 +28,9 @@ export interface Room {
   readonly option: string
 }
 
+/** Leaves the bound to `Limits.heap`. */
+export const anyRoom: Room = { bytes: Infinity, option: '' }
+
 interface Limited {
   readonly limits: Limits
   readonly room?: Room | undefined
@@ -37,19 +41,44 @@ interface Limited {
 export function limitsOf({ limits, room, schemas }: Limited): MemoryLimits {
   if (room === undefined && schemas === undefined) return limits
   const { sizeMax, depthMax, stampMax } = limits
-  return { sizeMax, depthMax, stampMax, schemas, memory: room && memoryIn(room) } as MemoryLimits
+  return { sizeMax, depthMax, stampMax, schemas, memory: room && memoryIn(room, limits.heap) } as MemoryLimits
 }
 
-function memoryIn({ bytes, option }: Room): Memory {
-  return new MemoryRecord(bytes, bytes, option) as unknown as Memory
+function memoryIn({ bytes, option }: Room, heap: FreeHeap | undefined): Memory {
+  return new MemoryRecord(bytes, option, heap) as unknown as Memory
 }
 
-const methods: Memory & ThisType<{ left: number; bytes: number; option: string; name: string | undefined }> = {
+/** The heap is first checked once a message has taken this much, and then after each step. */
+const uncheckedBytes = 4096
+const heapStepBytes = 32 * 1024
+
+interface Taken extends Room {
+  readonly heap: FreeHeap | undefined
+  taken: number
+  checkAt: number
+  name: string | undefined
+}
+
+function checkHeap({ heap, name }: Taken, bytes: number): void {
+  if (heap?.fits(bytes) === false) refuseMemory(name, "fit into the server's free memory (--max-old-space-size)")
+}
+
+function refuseMemory(field: string | undefined, expected: string): never {
+  throw new DecodeError('limit', 0, `${field === undefined ? 'the change' : show(field)} to ${expected}`, 'more')
+}
+
+const methods: Memory & ThisType<Taken> = {
   take(more) {
-    this.left -= more
-    if (this.left >= 0) return
-    const what = this.name === undefined ? 'the change' : show(this.name)
-    throw new DecodeError('limit', 0, `${what} to take at most ${this.bytes} bytes of memory (${this.option})`, 'more')
+    this.taken += more
+    if (this.taken > this.bytes) refuseMemory(this.name, `take at most ${this.bytes} bytes of memory (${this.option})`)
+    if (this.taken < this.checkAt) return
+    this.checkAt = this.taken + heapStepBytes
+    // Checking, merging and saving a change may take as much again as decoding it.
+    checkHeap(this, this.taken + more)
+  },
+  copy(bytes) {
+    // A validator also runs on its own output.
+    if (bytes > heapStepBytes && this.heap?.hasValidators) checkHeap(this, this.taken + 2 * bytes)
   },
   field(name) {
     this.name = name
@@ -59,9 +88,11 @@ const methods: Memory & ThisType<{ left: number; bytes: number; option: string; 
 const MemoryRecord = /* @__PURE__ */ withPrototype(
   class {
     constructor(
-      public left: number,
       readonly bytes: number,
       readonly option: string,
+      readonly heap: FreeHeap | undefined,
+      public taken = 0,
+      public checkAt = uncheckedBytes,
       public name: string | undefined = undefined,
     ) {}
   },

@@ -56,6 +56,7 @@ export function readBlobs<Whole>(bytes: Uint8Array, limits: Limits, read: (from:
         const from = at
         at += head.uint()
         if (at > bytes.length) head.refuse(`${at - from} bytes behind the head`, bytes.length - from, 'truncated')
+        head.memory?.take(blobMemory)
         return partOfBytes(bytes, from, at)
       },
     })
@@ -64,6 +65,9 @@ export function readBlobs<Whole>(bytes: Uint8Array, limits: Limits, read: (from:
     return whole
   })
 }
+
+/** The memory of a `Uint8Array`, without its content. */
+const blobMemory = 200
 
 const lendLength = /* @__PURE__ */ readerLender()
 const lendHead = /* @__PURE__ */ readerLender()

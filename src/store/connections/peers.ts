@@ -8,9 +8,11 @@ import { DecodeError, type Limits, sizeMaxDefault } from '../../codec/format'
 import { explained } from '../../core/base/error'
 import type { NodeEffect } from '../../node/node-event'
 import type { NodeMessage } from '../../node/node-message'
+import { heldLimits } from '../../node/node-state'
+import { limitsOf, type Room } from '../../node/sync/item-size'
 import type { ConnectionCodec } from '../../node/wire/connection-codec'
 import { type Access, deniedBy, hiddenOf } from '../access/access'
-import type { Connection, TransportHost } from '../adapter'
+import type { Connection, Intake, TransportHost } from '../adapter'
 import { FewMap, FewSet, setNewest } from '../collections'
 import type { StoreHost } from '../host'
 import { NotLoadedError } from '../lazy'
@@ -55,7 +57,7 @@ export class Peers implements LinkEvents, ShellPeers {
   access: Access | undefined
   /** Why a peer was refused last, or refused this store. */
   lastRefusal: string | undefined
-  readonly #limits: Limits
+  readonly #limits: MessageLimits
   /** Caches the links of the last broadcast. With a thousand peers, the lookups would dominate its cost. */
   #reached: (Link | undefined)[] | undefined
   #stops: readonly (() => Promise<void>)[] = []
@@ -163,6 +165,7 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   disconnect(peer: string, reason: string): void {
+    for (const link of this.links.open.get(peer) ?? []) link.connection.intake?.stop()
     this.links.disconnect(peer, reason)
     this.refused(peer, reason)
   }
@@ -219,14 +222,18 @@ export class Peers implements LinkEvents, ShellPeers {
 
   message(from: string, bytes: Uint8Array, codec: ConnectionCodec): void {
     this.#host.observer?.transferred?.('received', bytes.length)
+    const { inbound } = this.#shell
+    const intake = this.links.open.get(from)?.find(link => link.codec === codec)?.connection.intake
     try {
-      const event = this.#eventOf(from, bytes, codec)
-      if (event !== undefined) this.#shell.inbound.push(event)
+      const message = this.#decode(bytes, codec)
+      if (message === undefined) return
+      if (intake === undefined) inbound.push({ kind: 'message', from, message })
+      else if (intake.admit(message)) inbound.push(() => this.#lateEventOf(from, intake, () => message))
     } catch (error) {
       if (!(error instanceof NotLoadedError)) throw error
       // The message keeps its position in the queue. It is copied, because the transport may reuse its buffer.
       const kept = new Uint8Array(bytes)
-      this.#shell.inbound.push(() => this.#lateEventOf(from, kept, codec))
+      inbound.push(() => this.#lateEventOf(from, intake, () => this.#decode(kept, codec)))
     }
   }
 
@@ -235,20 +242,24 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   /** Returns undefined for a kind of message that only a newer program knows. */
-  #eventOf(from: string, bytes: Uint8Array, codec: ConnectionCodec): OutsideEvent | undefined {
+  #decode(bytes: Uint8Array, codec: ConnectionCodec): NodeMessage | undefined {
     try {
-      const message = codec.decode(bytes, this.#limits)
-      return message && { kind: 'message', from, message }
+      return codec.decode(bytes, limitsOf(this.#limits))
     } catch (error) {
       if (error instanceof DecodeError && error.code === 'upgrade') return undefined
       throw error
     }
   }
 
-  /** Decodes a message whose codec had to be loaded first. */
-  #lateEventOf(from: string, bytes: Uint8Array, codec: ConnectionCodec): OutsideEvent | undefined {
+  /** Returns the event of a message whose turn has come: its codec had to be loaded, or it needs free memory. */
+  #lateEventOf(
+    from: string,
+    intake: Intake | undefined,
+    read: () => NodeMessage | undefined,
+  ): OutsideEvent | undefined {
     try {
-      return this.#eventOf(from, bytes, codec)
+      const message = read()
+      return message && intake?.admitNow(message, from) !== false ? { kind: 'message', from, message } : undefined
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       this.disconnect(from, `input was refused: ${error.message}`)
@@ -306,8 +317,15 @@ const tooLong = (message: NodeMessage, bytes: number, bytesMax: number): string 
       'so other stores cannot receive it. Split this text, list or entry into several.',
   )
 
-/** Returns the limits for a whole message. The configured size limit covers only its data, so the envelope is added. */
-const messageLimits = (limits: StoreLimits): Limits => {
-  return { ...limits, sizeMax: (limits.sizeMax ?? sizeMaxDefault) + envelopeBytesMax }
+interface MessageLimits {
+  readonly limits: Limits
+  readonly room: Room
 }
+
+/** Returns the limits for a whole message. The configured size limit covers only its data, so the envelope is added. */
+const messageLimits = (limits: StoreLimits): MessageLimits => ({
+  limits: { ...limits, sizeMax: (limits.sizeMax ?? sizeMaxDefault) + envelopeBytesMax },
+  // Strong values travel in the envelope, and a low `storeBytesMax` does not apply to them.
+  room: { bytes: Math.max(sizeMaxDefault, heldLimits(limits).storeBytesMax), option: 'limits.storeBytesMax' },
+})
 const usualLimits = /* @__PURE__ */ messageLimits({})
