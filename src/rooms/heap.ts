@@ -68,7 +68,7 @@ const collector = /* @__PURE__ */ once((): { readonly gc?: Collector } => {
   }
 })
 
-const ownHeap = (): Heap => ({
+export const ownHeap = (): Heap => ({
   bytesMax: oldSpaceBytes(),
   used: () => getHeapStatistics().used_heap_size,
   nowMs: () => performance.now(),

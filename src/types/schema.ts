@@ -11,7 +11,7 @@ import { checkValue } from '../codec/check-value'
 import { isDate, isPlainObject, valuesEqual } from '../codec/value'
 import { InvariantError, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
-import { isObject } from '../core/base/objects'
+import { copyFields, isObject } from '../core/base/objects'
 
 /** A validator that implements Standard Schema, such as one from Zod, Valibot or ArkType. */
 export interface StandardSchema<Output = unknown> {
@@ -125,7 +125,7 @@ function mutableCopy(value: unknown, dropsUndefined = false, copies?: Map<object
     return isDate(value) && Object.isFrozen(value) ? new Date(+value) : value
   }
   if (copies?.has(value)) return copies.get(value)
-  const copy = (isArray ? value.slice() : { ...value }) as Record<string, unknown>
+  const copy = (isArray ? value.slice() : copyFields(value)) as Record<string, unknown>
   const known = (copies ?? new Map<object, unknown>()).set(value, copy)
   for (const key of isArray ? value.keys() : Object.keys(copy))
     if (isObject(copy[key])) copy[key] = mutableCopy(copy[key], dropsUndefined, known)

@@ -236,3 +236,15 @@ test(
     expect((await join(w, lax, 'bob')).notes.value.get('n')).toEqual([1])
   }),
 )
+
+test(
+  'a server refuses a client that sends it huge permissions',
+  story(true, async w => {
+    const refusals: string[] = []
+    await serve(w, schema, {}, { onRefused: (_, reason) => void refusals.push(reason) })
+    const actions = Array.from({ length: 5000 }, (_, n) => `action ${n}`)
+    await w.open(schema, { peers: [w.at.line()], authorize: () => ({ actions }) })
+    await w.pass(500)
+    expect(refusals[0]).toContain('permissions of at most 16384 bytes')
+  }),
+)

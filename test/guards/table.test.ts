@@ -1,19 +1,24 @@
 // Every kind of rule, on every guarantee that it supports, with older, equal and newer clients.
 
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { action, actionsOf, callsOf } from 'meldkit/store'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { z } from 'zod'
+import * as objects from '../../src/core/base/objects'
+import { actionsCodec, decodedRequest } from '../../src/guarantees/actions/messages'
 import * as fieldStop from '../../src/guarantees/recovery/field-stop'
 import { lose } from '../../src/guarantees/recovery/loss'
 import * as incompleteRows from '../../src/open/guards/incomplete-rows'
 import * as invalidValues from '../../src/open/guards/invalid-values'
 import * as storedRows from '../../src/open/guards/stored-rows'
 import * as withheldMaps from '../../src/open/guards/withheld-maps'
+import { ownHeap } from '../../src/rooms/heap'
 import * as owner from '../../src/store/access/owner'
 import * as privateMaps from '../../src/store/access/private-maps'
 import * as validation from '../../src/types/schema'
 import { replacing } from '../outbox/model/mutants'
 import { type AnyEdit, story } from '../outbox/stories'
 import { slow } from '../support/depth'
-import { type Cell, cells, hasMaps, hasRegister, isAgreed, type Stage, stageOf } from './table'
+import { type Cell, cells, hasMaps, hasRegister, isAgreed, type Stage, schemaOf, stageOf } from './table'
 
 interface Promised {
   readonly name: string
@@ -28,6 +33,14 @@ const forbidden = /Not yours|no permission|forbidden by canApply|not forwarded/
 const isPrivate = ({ kind }: Cell) => kind === 'a read rule'
 /** Such a client would have to send the whole map, of which it has only its own rows. */
 const needsSameSchema = (cell: Cell) => isPrivate(cell) && cell.guarantee === 'strong' && cell.client !== 'equal'
+
+const carts = (count: number) => Array.from({ length: count }, () => JSON.parse('{ "917": 2 }'))
+
+function liveBytes(): number {
+  const heap = ownHeap()
+  heap.collect('all')
+  return heap.used()
+}
 
 const overlooking = (isNew: boolean) =>
   replacing(invalidValues, 'invalidValueIn', real => change => [real(change)].find(found => found?.isNew !== isNew))
@@ -208,6 +221,42 @@ const promises: readonly Promised[] = [
     },
     mutants: {
       'any client stops all fields': replacing(fieldStop, 'stopFields', () => context => lose(context, 'older')),
+    },
+  },
+  {
+    name: 'rows with numeric keys take little memory',
+    appliesTo: ({ kind, client }) => kind === 'a write rule' && client === 'older',
+    async check({ serve, join, write }) {
+      await serve('older')
+      const { values } = await join('ann')
+      const before = liveBytes()
+      expect(await write(values, rows => rows.set('a', { carts: carts(3000) }))).toBe('ok')
+      expect(liveBytes() - before).toBeLessThan(3000 * 5000)
+    },
+    mutants: {
+      'an object has a slot for each lower index': replacing(
+        objects,
+        'compactObject',
+        () => (keys, values) => Object.fromEntries(keys.map((key, at) => [key, values[at]])),
+      ),
+    },
+  },
+  {
+    name: 'the arguments of a forbidden call are never decoded',
+    appliesTo: ({ guarantee }) => guarantee === 'eventual',
+    async check({ w, serve, join, cell }) {
+      await serve('equal', { actions: actionsOf(schemaOf(cell, 'equal'))({ order: action(z.any(), () => {}) }) })
+      const outcome = (callsOf(await join('bob')) as AnyEdit).order(carts(10))
+      const built = vi.spyOn(objects, 'compactObject')
+      onTestFinished(() => built.mockRestore())
+      expect(await w.wait(outcome)).toMatchObject({ kind: 'failed', reason: expect.stringContaining('permission') })
+      expect(built.mock.calls.filter(([keys]) => keys.includes('917'))).toEqual([])
+    },
+    mutants: {
+      'a call is decoded on arrival': replacing(actionsCodec, 'read', real => (...args) => {
+        const message = real(...args)
+        return { ...message, ask: message.ask && decodedRequest(message.ask) }
+      }),
     },
   },
 ]

@@ -67,7 +67,7 @@ export const hasMaps = ({ guarantee }: Cell): boolean => guarantee !== 'weak'
 export const hasRegister = ({ kind }: Cell): boolean => kind === 'a field rule' || kind === 'canApply'
 export const isAgreed = ({ guarantee }: Cell): boolean => guarantee === 'strong' || guarantee === 'quorum'
 
-function schemaOf(cell: Cell, version: Version): Schema {
+export function schemaOf(cell: Cell, version: Version): Schema {
   const declare = guarantees[cell.guarantee] as AnyEdit
   const { validator: schema, properties } = versions[version]
   const record = struct(Object.fromEntries(properties.map(name => [name, lwwRegister('')])))
@@ -120,10 +120,10 @@ export function stageOf(w: Story, cell: Cell) {
     /** Resolves to `ok`, or to the reason of the failure. A weak change has no answer, so the server's value counts. */
     async write(handle: AnyEdit, recipe: (edit: AnyEdit) => unknown): Promise<string> {
       const before = cell.guarantee === 'weak' && server.single.value
-      // Strong and quorum registers have only `update`.
+      // A quorum register has `write` instead, and a strong one `update`.
       const result = handle.change
         ? handle.change((edit: AnyEdit) => void recipe(edit))
-        : recipe({ set: (value: unknown) => handle.update(() => value) })
+        : recipe({ set: (value: unknown) => handle.write?.(value) ?? handle.update(() => value) })
       await w.pass(500)
       if (cell.guarantee === 'weak') return server.single.value === before ? 'not forwarded' : 'ok'
       const outcome: AnyEdit = await w.wait(isAgreed(cell) ? result : result.reached('accepted', { deadline: '10s' }))

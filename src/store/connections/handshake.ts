@@ -116,6 +116,17 @@ export function checkedRoom(name: unknown): string {
  */
 export const decodeGrant = (bytes: Uint8Array): Grant | undefined => readBody(bytes, readGrant)
 
+/**
+ * Bounds the permissions that an ordinary client sends, because they can take a hundred times their bytes in memory.
+ *
+ * @param given the sender's own permissions, if it is a client.
+ * @throws DecodeError `limit`
+ */
+export function checkGrantSize({ length }: Uint8Array, given: Grant | undefined): void {
+  if (length > helloBytesMax && given !== undefined && !given.members && !given.forward)
+    throw new DecodeError('limit', 0, `permissions of at most ${helloBytesMax} bytes`, length)
+}
+
 function readGrant(reader: ByteReader): Grant | undefined {
   const value = reader.value()
   if (value === null) return undefined

@@ -18,6 +18,7 @@ import { afterTurn, soon } from '../platform'
 import { type FrameKind, FrameReader, FrameWriter, frameHeaderBytes, type Received } from './frame'
 import {
   checkedRoom,
+  checkGrantSize,
   decodeGrant,
   decodeHello,
   decodeWelcome,
@@ -436,6 +437,7 @@ export class Link {
     }
     if (received === undefined) return
     const { kind, body } = received
+    if (kind === 'welcome' || kind === 'permissions') checkGrantSize(body, this.isIncoming ? this.given : undefined)
     const { setup, name } = this
     const owner = this.#owner
     const isOpen = this.stage === 'open'

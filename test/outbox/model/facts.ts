@@ -78,8 +78,8 @@ export class Facts {
   }
 
   /**
-   * The rule that a private row without `onConflict` is not both deleted and edited. Another store must have changed the
-   * same row, one of the two changes must remove something, and the server must name this reason.
+   * The rule that a private row without `onConflict` is not both deleted and edited. Another store must have changed
+   * the same row, one of the two changes must remove something, and the server must name this reason.
    */
   racesWithDeletion(change: Change, failedMs: number): boolean {
     const reasons = [...change.answers, change.rejection].map(answer => answer?.reason)
