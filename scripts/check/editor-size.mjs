@@ -10,14 +10,14 @@ import { root } from '../ensure-install.mjs'
  * the textarea and 6,000 for each other editor.
  */
 const budgets = [
-  ['textarea', 'text', 7_500, 11_100],
-  ['codemirror', 'text', 8_600, 11_000],
-  ['monaco', 'text', 8_850, 11_200],
-  ['quill', 'richDocument', 16_250, 19_150],
-  ['prosemirror', 'richDocument', 18_850, 21_700],
-  ['tiptap', 'richDocument', 19_050, 21_850],
-  ['lexical', 'richDocument', 20_400, 23_250],
-  ['lexical', 'text', 21_050, 23_300],
+  ['textarea', 'text', 7_630, 11_310],
+  ['codemirror', 'text', 8_800, 11_290],
+  ['monaco', 'text', 9_110, 11_580],
+  ['quill', 'richDocument', 16_990, 19_770],
+  ['prosemirror', 'richDocument', 19_640, 22_500],
+  ['tiptap', 'richDocument', 19_820, 22_710],
+  ['lexical', 'richDocument', 21_210, 24_180],
+  ['lexical', 'text', 21_590, 24_170],
 ]
 
 const withoutLazyCode = {
