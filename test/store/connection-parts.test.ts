@@ -349,7 +349,7 @@ describe('the peers of a node', () => {
       outbound: { isDue: () => true },
     }
     const peers = new Peers(host as never, { inbound: [] } as never)
-    peers.links = { to: () => link } as never
+    peers.links = { to: () => link, open: new Map() } as never
     const connect = (name: string) => peers.connected({ name, life: 1, label: 'test', role: 'client' })
     connect('ann')
     peers.met('ann')
