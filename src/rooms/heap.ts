@@ -21,10 +21,13 @@ export interface HeapSettings {
   readonly youngMebibytes?: number | undefined
 }
 
+/** Deno needs permissions to read the environment and the memory size, which matter only for Node's options. */
+const isDeno = (): boolean => 'Deno' in globalThis
+
 const ownSettings = (): HeapSettings => ({
   limitBytes: getHeapStatistics().heap_size_limit,
-  flags: [process.env.NODE_OPTIONS, ...process.execArgv].join(' '),
-  machineBytes: Math.min(totalmem(), process.constrainedMemory?.() || Infinity),
+  flags: [isDeno() ? '' : process.env.NODE_OPTIONS, ...process.execArgv].join(' '),
+  machineBytes: isDeno() ? 0 : Math.min(totalmem(), process.constrainedMemory?.() || Infinity),
   youngMebibytes: resourceLimits?.maxYoungGenerationSizeMb,
 })
 
