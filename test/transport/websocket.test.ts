@@ -384,6 +384,8 @@ describe('nodes over WebSockets', () => {
     flood.send(writer.frames('hello', encodeHello(hello('flood')))[0]!)
     await new Promise(resolve => flood.once('message', resolve))
     for (const frame of writer.frames('welcome')) flood.send(frame)
+    // The collections below block the server, so on a busy machine its handshake could time out.
+    await until('both are connected', () => server.told.length === 2)
     const before = process.memoryUsage().arrayBuffers
     let most = 0
     const total = 30_000_000
