@@ -117,7 +117,7 @@ function createsPrivateRow(
   settled: Delta<AnyCrdt>,
 ): boolean {
   return fieldsAcross(type, made.state, settled.state).some(({ name, type: map, parts }) => {
-    if (!privateMaps.includes(name) || !hasProperties(map.children[0]?.[1])) return false
+    if (!privateMaps.includes(name) || !map.isKeyed || !hasProperties(map.children[0]?.[1])) return false
     const [edits, rebased] = parts as [Champ<string, Row>, Champ<string, Row>]
     return [...champEntries(edits)].some(([key, edit]) => !isCreated(edit) && isCreated(champGet(rebased, key) ?? edit))
   })
