@@ -2,23 +2,13 @@
 // arguments.
 //
 // Bundlers put shared code into the application's entry chunk. A module that imports from there cannot run while that
-// chunk waits in a top-level `await open(…)`, so the page would hang (Rollup 4.60 and 5.2, and Vite 7). And esbuild
-// would move code into the first load that both a lazy module and an entry point reach. The price: such code is
-// published once for each module that needs it.
+// chunk waits in a top-level `await open(…)`, so the page would hang under Rollup before 4.64.5. And esbuild would move
+// code into the first load that both a lazy module and an entry point reach. The price: such code is published once for
+// each module that needs it. single-values.mjs makes those copies one value.
 
-import { reach, textOfAll } from './statements.mjs'
-
-/** A copy of these would differ from the original. */
-const hasIdentity = /^var \w+ = (class\b|.*\(\(\) => \((Symbol\(|new (Weak)?(Map|Set)\b))/
-
-/** Types compare their empty states with `===`, also those of other types. */
-const isEmptyState = ({ source, text }) => source.startsWith('src/types/') && /^var \w+ = \[\];$/.test(text)
-
-const canBeSingle = statement =>
-  isEmptyState(statement) || (hasIdentity.test(statement.text) && reach([statement]).size === 1)
+import { brokenRule, reach, textOfAll } from './statements.mjs'
 
 const listName = '$shared'
-const singleName = '$single'
 const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
 
 /**
@@ -34,33 +24,19 @@ const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
  */
 export function lazyModules({ statements, declared, exportsOf, open, published }, loaded) {
   const exportedBy = source => [...exportsOf.get(source).values()].map(local => declared.get(local))
-  const singles = [...reach(importsOf(statements).flatMap(exportedBy))].filter(
-    statement => published.has(statement) && !loaded.has(statement) && canBeSingle(statement),
-  )
-  const kernel = new Set([...loaded, addSingles(singles, statements, declared)])
-  const taken = new Set(published)
-  const assigned = new Set(statements.flatMap(({ assigns }) => [...assigns]))
   const modules = new Map()
   const ofStore = importsOf(reach([open]))
   const listed = new Set()
 
   /** `shared` are the statements that the importer has. */
   function add(source, shared) {
-    if (modules.has(source)) throw new Error(`${source} is loaded by a lazy module, so no other code can load it.`)
+    if (modules.has(source)) throw brokenRule(`${source} is loaded by a lazy module, so no other code can load it.`)
     const exported = [...exportsOf.get(source)]
     const needed = reach(exportedBy(source))
     const own = statements.filter(statement => needed.has(statement) && !shared.has(statement))
     const used = new Set([...own.flatMap(({ uses }) => uses), ...exported.map(([, local]) => local)])
-    for (const name of used) {
-      const statement = declared.get(name)
-      const isCopy = own.includes(statement) && taken.has(statement) && hasIdentity.test(statement.text)
-      if (statement.external || assigned.has(name) || (isCopy && !singles.includes(statement)))
-        throw new Error(
-          `${source} is loaded later, so it cannot use ${name}. ` +
-            'See "The files of dist/" in docs/internals/toolchain.md.',
-        )
-    }
-    for (const statement of own) taken.add(statement)
+    for (const { from } of [...used].map(name => declared.get(name)))
+      if (from !== undefined) throw brokenRule(`${source} is loaded later, so it cannot import ${from}.`)
     const inner = importsOf(own).map(each => [each, add(each, new Set([...shared, ...own]))])
     const loads = inner.flatMap(([each, { loads }]) => [each, ...loads])
     for (const name of inner.flatMap(([, { parameters }]) => parameters)) used.add(name)
@@ -79,39 +55,13 @@ export function lazyModules({ statements, declared, exportsOf, open, published }
     return modules.get(source)
   }
 
-  for (const source of importsOf(published).sort()) add(source, kernel)
+  for (const source of importsOf(published).sort()) add(source, loaded)
   const uses = [...listed]
   const text = `function ${listName}() {\n  return [${uses.join(', ')}];\n}`
   const list = { source: open.source, names: [listName], uses, needs: uses.map(name => declared.get(name)), text }
   statements.splice(statements.indexOf(open), 0, list)
   declared.set(listName, list)
   return modules
-}
-
-/**
- * Makes all copies of some constants one value: the first copy that runs registers it. So a page only loads those that
- * it uses itself. Returns the statement of the registry.
- */
-function addSingles(singles, statements, declared) {
-  const text = `var ${singleName} = /* @__PURE__ */ ((values) => (key, value) => values[key] ??= value)([]);`
-  const registry = {
-    source: 'scripts/build/lazy-modules.mjs',
-    names: [singleName],
-    uses: [],
-    needs: [],
-    assigns: [],
-    text,
-  }
-  statements.unshift(registry)
-  declared.set(singleName, registry)
-  singles.forEach((statement, key) => {
-    const [, name, value] = /^var (\w+) = (.*);$/s.exec(statement.text)
-    const named = value.replace(/^class (?=\{|extends )/, `class ${name} `)
-    statement.text = `var ${name} = /* @__PURE__ */ ${singleName}(${key}, ${named});`
-    statement.uses.push(singleName)
-    statement.needs.push(registry)
-  })
-  return registry
 }
 
 const importsOf = statements => [

@@ -4,27 +4,28 @@
 // scripts/build/common-js.cjs relies on the form of these lines.
 
 import { posix } from 'node:path'
-import { transformSync } from 'esbuild'
 import { parseAst } from 'rollup/parseAst'
 import { command, distName, entries, nodeName } from '../entries.mjs'
-import { arrange } from './arrange.mjs'
-import { inlineConstants } from './inline-constants.mjs'
 import { includeInnerImports, lazyModules, linkImports, withLazyPaths } from './lazy-modules.mjs'
 import { addShortMessages, hideHelpers, messageModules } from './short-messages.mjs'
-import { compile, parse, reach, textOfAll } from './statements.mjs'
+import { addSingleValues } from './single-values.mjs'
+import { checkSourceRules } from './source-rules.mjs'
+import { compile, nodesIn, parse, reach, textOfAll } from './statements.mjs'
 
 /** Returns the text of each module by its path in dist/. */
 export async function link() {
-  const code = inlineConstants(await compile())
+  const code = await compile()
   return new Map([...forBundlers(programOf(code)), ...forNode(programOf(code))])
 }
 
 /** Parses the code, and adds the statements that each entry point and the command need directly: their `roots`. */
 function programOf(code) {
   const program = parse(code)
+  checkSourceRules(program)
   const { statements, declared, exportsOf } = program
   for (const [name, local] of Object.values(entries).flatMap(source => [...exportsOf.get(source)]))
     keepName(declared.get(local), local, name)
+  addSingleValues(program, code)
   const exportedBy = source => [...exportsOf.get(source).values()].map(name => declared.get(name))
   const roots = new Map(Object.entries(entries).map(([name, source]) => [name, exportedBy(source)]))
   roots.set(
@@ -45,7 +46,7 @@ const primitives = /^src\/(core\/collections|clocks|codec|types|replica|views)\/
 const besideStore = /^meldkit\/(document|import)\b/
 
 /**
- * Many small files, which a bundler can move out of the first load one by one, and code that compresses well.
+ * Many small files, which a bundler can move out of the first load one by one.
  *
  * Bundlers keep the order of files, and related code compresses better side by side. So the `kernel`, which `open`
  * needs, is split less.
@@ -75,16 +76,13 @@ function forBundlers(program) {
     const { source } = chunk.at(-1)
     if (source !== command) addFile(files, `shared/${shortName(source)}`, { statements: chunk })
   }
-  return [...modulesOf(files, later, '', declared, arrange), ...messageModules]
+  return [...modulesOf(files, later, '', declared), ...messageModules]
 }
 
 /** Small entry points that are used without `meldkit`, and must not wait for all of it. */
 const standalone = ['meldkit/clocks', 'meldkit/collections', 'meldkit/quorum']
 
-/**
- * A few large files, since Node takes a millisecond or two for each. Functions stay declarations: V8 only skims those
- * until they are called, while it parses each arrow function of a module in full. Messages have no short form.
- */
+/** A few large files, since Node takes a millisecond or two for each. Messages have no short form. */
 function forNode(program) {
   const { statements, declared, roots, published } = program
   const neededBy = names => reach(names.flatMap(name => roots.get(name)))
@@ -108,19 +106,7 @@ function forNode(program) {
     if (key in entries) files.get(`${nodeName(key)}.js`).statements = chunk
     else addFile(files, key === command ? 'cli' : `node/shared/${name}`, { statements: chunk })
   }
-  return modulesOf(files, later, 'node/', declared, withShortLocals)
-}
-
-/**
- * Shortens the names inside function declarations, which Node then parses a tenth faster. Their own names stay, for
- * stack traces.
- */
-function withShortLocals(statements) {
-  const isFunction = ({ text }) => text.startsWith('function ')
-  const functions = statements.filter(isFunction)
-  if (functions.length === 0) return statements
-  const { code } = transformSync(functions.map(({ text }) => text).join('\n'), { minifyIdentifiers: true })
-  return [{ source: 'Functions', text: code }, ...statements.filter(statement => !isFunction(statement))]
+  return modulesOf(files, later, 'node/', declared)
 }
 
 /**
@@ -144,15 +130,15 @@ function entryFiles({ exportsOf }, nameOf) {
   return files
 }
 
-/** Returns the path and text of each file and each lazy module. `order` arranges the statements of a file. */
-function modulesOf(files, later, folder, declared, order) {
+/** Returns the path and text of each file and each lazy module. */
+function modulesOf(files, later, folder, declared) {
   const homes = new Map()
   for (const file of files.values())
     for (const name of file.statements.flatMap(({ names }) => names)) homes.set(name, file)
   for (const file of files.values()) file.imports = connect(file, homes, declared)
   const checked = new Set()
   for (const file of files.values()) checkOrder(file, checked)
-  const textOf = file => withLazyPaths(print(file, order), source => specifier(file, folder + lazyPath(source)))
+  const textOf = file => withLazyPaths(print(file), source => specifier(file, folder + lazyPath(source)))
   return [
     ...[...files].map(([path, file]) => [path, withTabs(textOf(file))]),
     ...[...later].map(([source, { text }]) => [folder + lazyPath(source), withTabs(text)]),
@@ -212,23 +198,19 @@ function connect(file, homes, declared) {
   return lines
 }
 
-function print({ imports, statements, exports }, order) {
+function print({ imports, statements, exports }) {
   const names = [...exports].map(([name, local]) => (name === local ? name : `${local} as ${name}`))
-  return [...imports, textOfAll(order(statements)), `export { ${names.sort().join(', ')} };\n`].join('\n')
+  return [...imports, textOfAll(statements), `export { ${names.sort().join(', ')} };\n`].join('\n')
 }
 
 /** Indents with tabs, which makes the package smaller. The text of template literals stays as it is. */
 function withTabs(code) {
-  const texts = templateTextsIn(parseAst(code)).filter(({ value }) => value.raw.includes('\n'))
+  const texts = nodesIn(parseAst(code)).filter(
+    ({ type, value }) => type === 'TemplateElement' && value.raw.includes('\n'),
+  )
   return code.replace(/^( {2})+/gm, (spaces, _, at) =>
     texts.some(({ start, end }) => start <= at && at <= end) ? spaces : '\t'.repeat(spaces.length / 2),
   )
-}
-
-function templateTextsIn(node, found = []) {
-  if (node?.type === 'TemplateElement') found.push(node)
-  else if (typeof node === 'object') for (const key in node) templateTextsIn(node[key], found)
-  return found
 }
 
 const specifier = (file, path) => `"${posix.relative(posix.dirname(file.path), path).replace(/^(?!\.)/, './')}"`

@@ -7,6 +7,10 @@ import { build } from 'tsup'
 import { root } from '../ensure-install.mjs'
 import { command, entries } from '../entries.mjs'
 
+export const pure = '/* @__PURE__ */'
+
+export const brokenRule = what => new Error(`${what}\nSee "Rules for src/" in docs/internals/toolchain.md.`)
+
 /** Returns all code in one scope, in which no name hides another. `lazy` are the known targets of `import()`. */
 export async function compile(lazy = []) {
   const found = new Set(lazy)
@@ -42,9 +46,10 @@ export function parse(code) {
     source = /^\/\/ (src\/.*)$/m.exec(code.slice(end, node.start))?.[1] ?? source
     end = node.end
     if (node.type === 'ImportDeclaration') {
+      if (node.specifiers.length === 0) throw brokenRule(`${source} imports ${node.source.raw} only for its effects`)
       for (const { type, local, start, end } of node.specifiers) {
         const what = type === 'ImportSpecifier' ? `{ ${code.slice(start, end)} }` : code.slice(start, end)
-        declared.set(local.name, { external: `import ${what} from ${node.source.raw};` })
+        declared.set(local.name, { external: `import ${what} from ${node.source.raw};`, from: node.source.value })
       }
     } else if (node.expression?.callee?.name === '__export') {
       const [{ name }, { properties }] = node.expression.arguments
@@ -56,42 +61,32 @@ export function parse(code) {
       for (const { local, exported } of node.specifiers)
         exportsOf.set(exported.value, new Map(namespaces.get(local.name)))
     } else {
-      const names = (node.declarations ?? [node]).flatMap(({ id }) => [...namesIn(id)])
-      const statement = { source, names, uses: namesIn(node), assigns: assignedIn(node), text: textOf(node, code) }
-      if (names.length === 0 && source !== command)
-        throw new Error(`${source} may only declare things at its top level: ${statement.text}`)
+      const names = (node.declarations ?? [node]).flatMap(({ id }) => namesIn(id))
+      const statement = { source, node, names, uses: namesIn(node), text: textOf(node, code) }
       for (const name of names) declared.set(name, statement)
       statements.push(statement)
     }
   }
   for (const statement of statements) {
-    statement.uses = [...statement.uses].filter(name => declared.has(name) && !statement.names.includes(name))
-    if (statement.uses.some(name => namespaces.has(name)))
-      throw new Error(`${statement.source} uses \`import * as\` as a value. Import the names.`)
+    statement.uses = statement.uses.filter(name => declared.has(name) && !statement.names.includes(name))
     statement.needs = statement.uses.map(name => declared.get(name)).filter(({ external }) => !external)
   }
-  // An import cannot be assigned to, so a variable stays in one file with the code that does that.
-  for (const statement of statements) for (const name of statement.assigns) declared.get(name)?.needs?.push(statement)
-  return { statements, declared, exportsOf }
+  return { statements, declared, exportsOf, namespaces }
 }
 
-/** Returns the names of the variables in a syntax tree. */
-function namesIn(node, names = new Set()) {
-  if (typeof node !== 'object' || node === null) return names
-  if (node.type === 'Identifier') return names.add(node.name)
-  for (const key in node) if (node.computed || !['key', 'property', 'label'].includes(key)) namesIn(node[key], names)
-  return names
+/** Returns the nodes of a syntax tree, without the names of properties and labels. */
+export function nodesIn(node, found = []) {
+  if (typeof node !== 'object' || node === null) return found
+  if (node.type !== undefined) found.push(node)
+  for (const key in node) if (node.computed || !labels.includes(key)) nodesIn(node[key], found)
+  return found
 }
 
-/** Returns the names of the variables that a syntax tree assigns to. */
-export function assignedIn(node, names = new Set()) {
-  if (typeof node !== 'object' || node === null) return names
-  const target =
-    node.type === 'UpdateExpression' ? node.argument : /^(AssignmentE|ForIn|ForOf)/.test(node.type) && node.left
-  if (target.type !== 'MemberExpression') namesIn(target, names)
-  for (const key in node) assignedIn(node[key], names)
-  return names
-}
+const labels = ['key', 'property', 'label']
+
+export const variablesIn = node => nodesIn(node).filter(({ type }) => type === 'Identifier')
+
+const namesIn = node => [...new Set(variablesIn(node).map(({ name }) => name))]
 
 /**
  * Returns the code of a statement, with a computed constant marked as pure. Otherwise bundlers keep a constant such as
@@ -101,8 +96,8 @@ function textOf(node, code) {
   const { init } = node.declarations?.[0] ?? {}
   if (!isComputed(init)) return code.slice(node.start, node.end)
   const value = code.slice(init.start, init.end)
-  const before = code.slice(node.start, init.start).replace('/* @__PURE__ */ ', '')
-  return `${before}/* @__PURE__ */ (() => (${value}))()${code.slice(init.end, node.end)}`
+  const before = code.slice(node.start, init.start).replace(`${pure} `, '')
+  return `${before}${pure} (() => (${value}))()${code.slice(init.end, node.end)}`
 }
 
 function isComputed(node) {

@@ -38,8 +38,8 @@ type NodeLimits = Pick<StoreOptions, 'sync' | 'limits'> &
 const makers = /* @__PURE__ */ new WeakMap<Plan, { readonly how: NodeLimits; readonly make: NodeMaker }>()
 
 /** The change filter of the node whose step is running. */
-let stepping: ChangeFilter | undefined
-const steppingFilter: ChangeFilter = (change, isOfRights) => (stepping as ChangeFilter)(change, isOfRights)
+const stepping: { filter?: ChangeFilter | undefined } = {}
+const steppingFilter: ChangeFilter = (change, isOfRights) => (stepping.filter as ChangeFilter)(change, isOfRights)
 
 /** Makes nodes, and encodes their messages. */
 export interface NodeMaker {
@@ -93,12 +93,12 @@ function filtered(machine: NodeMachine, changeFilter: ChangeFilter): NodeMachine
     step(state, event) {
       // A change filter may change another store, which nests that store's step in this one. So the outer filter is
       // restored afterwards.
-      const outer = stepping
-      stepping = changeFilter
+      const outer = stepping.filter
+      stepping.filter = changeFilter
       try {
         return machine.step(state, event)
       } finally {
-        stepping = outer
+        stepping.filter = outer
       }
     },
   }

@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from 'vitest'
 import { InvariantError, kindOf, named, pathText, show } from '../../src/core/base/error'
-import { memoByIdentity, once, sharedBy } from '../../src/core/base/memo'
+import { memoByIdentity, once } from '../../src/core/base/memo'
 import { arrayIndex } from '../../src/core/base/objects'
 import { checkPeerVersion } from '../../src/core/base/peer-version'
 
@@ -42,10 +42,9 @@ test('memoByIdentity also caches undefined', () => {
   expect(compute).toHaveBeenCalledTimes(2)
 })
 
-test('once and sharedBy keep the first value', () => {
+test('once keeps the first value', () => {
   const get = once(() => ({}))
   expect(get()).toBe(get())
-  expect([sharedBy(get(), 1), sharedBy(get(), 2), sharedBy({}, 3)]).toEqual([1, 1, 3])
 })
 
 test('arrayIndex accepts only canonical indexes', () => {

@@ -36,13 +36,3 @@ export function once<Made extends object>(make: () => Made): () => Made {
     return made
   }
 }
-
-/**
- * Returns the first value that was passed for a class. Lazy modules get copies of constants but share classes, so this
- * keeps a constant comparable with `===`.
- */
-export function sharedBy<Value>(owner: object, value: Value): Value {
-  const holder = owner as { shared?: Value }
-  holder.shared ??= value
-  return holder.shared
-}

@@ -4,10 +4,16 @@
 
 import { createContext, createElement, type ReactElement, type ReactNode, useContext, useMemo } from 'react'
 import { invariant, show } from '../../core/base/error'
+import { memoByIdentity } from '../../core/base/memo'
 import type { WithFilter } from '../../store/rows'
 
+/** Keyed by React's function, so that two copies of Meldkit share the context if they share React. */
+const contextFor = /* @__PURE__ */ memoByIdentity((create: typeof createContext) =>
+  create<ReadonlyMap<object, object>>(new Map()),
+)
+
 /** Maps each store and handle to the one that holds the server's data. */
-const ServerSide = /* @__PURE__ */ createContext<ReadonlyMap<object, object>>(/* @__PURE__ */ new Map())
+const ServerSide = /* @__PURE__ */ contextFor(createContext)
 
 /** The props of `Hydration`. */
 export interface HydrationProps<S extends object> {

@@ -11,7 +11,6 @@
  */
 
 import type { ReplicaId } from '../../clocks/replica-id'
-import { sharedBy } from '../../core/base/memo'
 
 /** The side of its parent on which a run starts: 0 for left, 1 for right. */
 export type Side = 0 | 1
@@ -54,10 +53,7 @@ class RunRecord implements Run {
 }
 
 /** The invisible root element. It is the parent of an insertion into an empty sequence. */
-export const rootRun: Run = /* @__PURE__ */ sharedBy(
-  RunRecord,
-  /* @__PURE__ */ new RunRecord('' as ReplicaId, 0, null, 0, right, 0, 0, null),
-)
+export const rootRun: Run = /* @__PURE__ */ new RunRecord('' as ReplicaId, 0, null, 0, right, 0, 0, null)
 
 export function makeRun(id: ReplicaId, start: number, parent: Run, parentOffset: number, side: Side): Run {
   const jump = parent.jump

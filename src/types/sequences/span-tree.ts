@@ -10,7 +10,6 @@
  */
 
 import type { Dot } from '../../clocks/dot'
-import { sharedBy } from '../../core/base/memo'
 import { dotIn } from './dots'
 import { comparePositions, type Run, rootRun } from './run'
 import type { Content, Span } from './span'
@@ -49,10 +48,7 @@ const keptAtEdge = 24
 
 const noChildren: readonly Node<never>[] = []
 const noSpans: readonly Span<never>[] = []
-const blankTree: Node<never> = /* @__PURE__ */ sharedBy(
-  NodeRecord,
-  /* @__PURE__ */ new NodeRecord<never>(null, 0, noChildren, noSpans, 0, rootRun, 0),
-)
+const blankTree: Node<never> = /* @__PURE__ */ new NodeRecord<never>(null, 0, noChildren, noSpans, 0, rootRun, 0)
 
 export function emptyTree<C>(): Node<C> {
   return blankTree

@@ -24,7 +24,6 @@ import {
   type ReplicaMap,
 } from '../../clocks/replica-map'
 import type { VersionVector } from '../../clocks/version-vector'
-import { sharedBy } from '../../core/base/memo'
 import { withShapeKept } from '../../core/base/objects'
 import type { Sorted } from '../../core/collections/sorted'
 import {
@@ -208,15 +207,9 @@ const emptyWriterLog: WriterLog = /* @__PURE__ */ Object.freeze({
   deletes: emptyDeleteLog(),
 })
 const nothing = /* @__PURE__ */ emptyReplicaMap<never>()
-const nothingPending: Pending<never> = /* @__PURE__ */ sharedBy(
-  PendingRecord,
-  /* @__PURE__ */ new PendingRecord<never>(null, [], null, nothing, nothing, []),
-)
+const nothingPending: Pending<never> = /* @__PURE__ */ new PendingRecord<never>(null, [], null, nothing, nothing, [])
 const nothingPlaced: Pending<never> = /* @__PURE__ */ new PendingRecord<never>(null, [], nothing, nothing, nothing, [])
-const bottom: SequenceState<never> = /* @__PURE__ */ sharedBy(
-  StateRecord,
-  /* @__PURE__ */ makeState<never>(emptyTree(), nothing, nothingPending, nothing),
-)
+const bottom: SequenceState<never> = /* @__PURE__ */ makeState<never>(emptyTree(), nothing, nothingPending, nothing)
 
 export function noWriterLog(): WriterLog {
   return emptyWriterLog
