@@ -5,7 +5,7 @@
  */
 
 import { invariant, show } from '../core/base/error'
-import { type StoreField, storeFields } from '../guarantees/eventual/handle'
+import { fieldBehind, type StoreField } from '../guarantees/eventual/handle'
 import { shownOf } from '../node/outbox/context'
 import type { Path } from '../replica/cursors'
 import { type AnyCrdt, type Scope, shownState, shownType } from '../types/contract'
@@ -15,7 +15,7 @@ import { type StructState, scopeOf } from '../types/struct'
 
 /** Returns the field of a handle. `call` names the caller in the error. */
 export function fieldOf(call: string, handle: { readonly subscribe: object }): StoreField {
-  const field = storeFields.get(handle?.subscribe)
+  const field = fieldBehind(handle)
   invariant(field !== undefined, 'argument', () => {
     return `${call}: expected an eventual or causal field, such as store.note, got ${show(handle)}.`
   })

@@ -4,7 +4,7 @@
 
 import { valuesEqual } from '../codec/value'
 import { invariant, named, show } from '../core/base/error'
-import { type StoreField, storeFields } from '../guarantees/eventual/handle'
+import { fieldBehind, type StoreField } from '../guarantees/eventual/handle'
 import { type Direction, noneRestored } from '../replica/restored'
 import { refusePromise } from '../store/context'
 import type { Receipt } from '../store/receipt'
@@ -249,7 +249,7 @@ function fieldNamed(store: object, name: string): StoreField {
   invariant(typeof Object(store).transaction === 'function', 'argument', () => {
     return `undoOf: expected an open store, got ${show(store)}.`
   })
-  const field = storeFields.get(Reflect.get(store, name)?.subscribe)
+  const field = fieldBehind(Reflect.get(store, name))
   invariant(field !== undefined, 'argument', () => `undoOf: the store has no eventual or causal field ${show(name)}.`)
   return field
 }

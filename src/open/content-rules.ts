@@ -5,6 +5,7 @@
 
 import { isPlainObject } from '../codec/value'
 import { InvariantError, invariant, show } from '../core/base/error'
+import { markedAsOurs } from '../core/base/package-copy'
 import { champGet } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import { contentOf, isMap, whyNoRows } from '../node/rows/fields'
@@ -200,7 +201,7 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Sche
       : 'A rule forbids this change.'
   }
   const all = [...byField]
-  return Object.freeze<Rules<User>>({
+  const made = markedAsOurs<Rules<User>>({
     check,
     byField: new Map(all.map(([field, rule]) => [field, typeof rule === 'function' ? rule : Object.entries(rule)])),
     readers: new Map(
@@ -208,6 +209,7 @@ export function rulesOf<S extends object, User = unknown>(schema: S, rules: Sche
     ),
     preview: (context, rejected) => previewOf(check, context, rejected),
   })
+  return Object.freeze(made)
 }
 
 /** A reason must fit into the message that carries it. */

@@ -11,6 +11,7 @@ import type { Field, LocalField, Plan } from '../store/plan'
 import type { AnyCrdt } from '../types/contract'
 import { shownState } from '../types/contract'
 import { openStruct } from '../types/struct'
+import { checkOwnType } from './foreign-types'
 
 /** The store's own properties, and `then`, which would make it look like a promise. */
 const reserved = [
@@ -124,6 +125,7 @@ function checkField(name: string, field: Guaranteed | undefined): void {
   invariant(isType(type), 'argument', () => {
     return `Schema: ${show(name)} needs a data type, such as ${guarantee}(register(0)), got ${showUncalled(type)}.`
   })
+  checkOwnType(`Schema: ${show(name)}`, type)
 }
 
 /** Returns advice on how to turn an invalid field into a guarantee with a data type. */

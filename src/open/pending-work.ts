@@ -3,7 +3,7 @@
 import { invariant, show } from '../core/base/error'
 import { deletionsOf, ownerRecord, storedOwner } from '../store/access/owner'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../store/adapter'
-import { storeContexts } from '../store/context'
+import { contextBehind } from '../store/context'
 import { checkUser } from '../store/options'
 import type { StoreStatus } from '../store/status'
 import type { OpenStore } from './open-store'
@@ -38,7 +38,7 @@ export async function handOverWork(
   user: string,
 ): Promise<void> {
   checkUser(user)
-  const store = storeContexts.get((from as { readonly status: object })?.status) as OpenStore | undefined
+  const store = contextBehind(from) as OpenStore | undefined
   if (store === undefined)
     return rewrite('handOverWork', from as Storage, () => [ownerRecord({ source: 'option', id: user })])
   store.assertOpen()

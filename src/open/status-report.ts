@@ -25,7 +25,7 @@ import { schemaStatus } from '../node/schema/status'
 import { type NodeStatus, status as nodeStatus } from '../node/status'
 import { namesHeld } from '../node/sync/leaf-fields'
 import { byClass } from '../schema/schema'
-import { type StoreContext, storeContexts } from '../store/context'
+import { contextBehind, type StoreContext } from '../store/context'
 import { labelOf, shownFields } from '../store/plan'
 import type { FieldStatus, FirstSync, PeerStatus, RelayStatus, StorageStatus, StoreStatus } from '../store/status'
 import type { StructState } from '../types/struct'
@@ -66,7 +66,7 @@ export interface PendingChange {
  * @see docs/pending-changes.md
  */
 export function pendingChanges(store: { readonly status: () => StoreStatus }): readonly PendingChange[] {
-  const context = storeContexts.get(store?.status)
+  const context = contextBehind(store)
   invariant(context !== undefined, 'argument', () => `pendingChanges: expected an open store, got ${show(store)}.`)
   return pendingIn(context)
 }

@@ -6,6 +6,7 @@ import { invariant, named, show } from '../core/base/error'
 import { memoByIdentity, once } from '../core/base/memo'
 import type { OperationId } from '../core/base/outcome'
 import { failed, type Outcome, ok } from '../core/base/outcome'
+import { markedAsOurs } from '../core/base/package-copy'
 import { weakerReads } from '../development/weaker-reads'
 import { shownIn } from '../guarantees/eventual/handle'
 import type { StoreMembers, StoreMembersValue } from '../guarantees/membership/handle'
@@ -74,7 +75,7 @@ const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
   receipt: context => operation => receiptOfOperation(context, operation),
   status(context) {
     const status = (): StoreStatus => context.status()
-    storeContexts.set(status, context)
+    storeContexts.set(markedAsOurs(status), context)
     return status
   },
   subscribeStatus: context => context.watchers.watch(() => context.status()).subscribe,

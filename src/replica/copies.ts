@@ -12,6 +12,7 @@ import { frozenDate, isDate } from '../codec/value'
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
 import { mapFields } from '../core/base/objects'
+import { checkSameBuild } from '../core/base/package-copy'
 import type { AnyCrdt } from '../types/contract'
 
 /**
@@ -37,6 +38,7 @@ interface Marked {
  */
 export function usable<Version extends Marked & { readonly state: unknown }>(type: AnyCrdt, version: Version): Version {
   if (version.origin === origin) return version
+  checkSameBuild('The type', type)
   const { state } = version
   // A scalar cannot be the key of a cache, and has no identity to lose.
   const cache = Object(state) === state ? cacheOf(type)(state as object) : {}

@@ -8,6 +8,7 @@
 import { type CausalContext, emptyContext, highestOf, subtractContexts } from '../clocks/causal-context'
 import { type ReplicaId, replicaId } from '../clocks/replica-id'
 import { invariant } from '../core/base/error'
+import { checkSameBuild } from '../core/base/package-copy'
 import { type AnyCrdt, namedSeen, type State, shownState } from '../types/contract'
 import { type Chains, emptyChains } from './chain'
 import { origin } from './copies'
@@ -110,6 +111,7 @@ export function emptyDelta<T extends AnyCrdt>(type: T): Delta<T> {
 
 /** Creates a replica under an id that has not written to `from`. */
 export function replica<T extends AnyCrdt>(type: T, id: string, from: Delta<T> = emptyDelta(type)): Replica<T> {
+  checkSameBuild('The type', type)
   const writer = replicaId(id)
   // Throws for invalid initial content.
   shownState(type, type.bottom)

@@ -19,10 +19,9 @@ import type { AnyCrdt, State } from '../types/contract'
 import { type DotFun, latestEntry, liveEntries } from '../types/dot-fun'
 import { namedRecords } from '../types/named-fields'
 import { without } from '../types/sequences/dots'
-import { movesType } from '../types/sequences/tree/tree-moves'
 import { blankOf } from '../types/settle/blank'
 import { rebasing } from '../types/settle/rebase'
-import { cellOf, isDotStore, mapParts, partsOf } from '../types/settle/structure'
+import { blockOf, cellOf, isDotStore, mapParts, partsOf } from '../types/settle/structure'
 import { origin, rebuiltState, usable } from './copies'
 import { type Delta, makeDelta, type Seed, seedingOf } from './replica'
 import { merge } from './verbs'
@@ -105,7 +104,7 @@ function withRestoredLowered(type: AnyCrdt, change: Delta<AnyCrdt>, held: unknow
   const lower = (part: AnyCrdt, state: unknown, [old]: readonly unknown[]): unknown => {
     if (!isDotStore(part)) return mapParts(part, state, [old], lower)
     // A move in a tree keeps its stamp, because it must win over the moves that remain.
-    if (part.tag === movesType.tag) return state
+    if (blockOf(part) === 'moves') return state
     const [entries, before] = [state as DotFun<unknown>, liveEntries(old as DotFun<unknown>)]
     const replaced = latestEntry(without(before, without(before, entries)))
     if (replaced === undefined || !entries.some(isRestored)) return state

@@ -8,6 +8,7 @@ import type { CausalContext } from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'
 import { InvariantError, invariant, show } from '../core/base/error'
 import type { OperationId, Outcome } from '../core/base/outcome'
+import { checkSameBuild } from '../core/base/package-copy'
 import type { Moment } from '../core/base/protocol'
 import type { NodeReply, NodeRequest, ReplicatedRequest } from '../node/node-event'
 import type { DataClass } from '../node/node-message'
@@ -99,6 +100,13 @@ export interface StoreContext extends StoreHost {
 
 /** The context behind each store, keyed by its `status` method, which copies and proxies of the store share. */
 export const storeContexts: WeakMap<object, StoreContext> = /* @__PURE__ */ new WeakMap()
+
+/** Returns the context behind a store. Throws for that of another version of Meldkit. */
+export function contextBehind(store: unknown): StoreContext | undefined {
+  const { status } = Object(store)
+  checkSameBuild('The store', status)
+  return storeContexts.get(status)
+}
 
 /** Waits for a condition within the caller's limits. Throws if the store is closed. Rejects for an invalid deadline. */
 export function waitFor<T>(

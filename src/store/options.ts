@@ -2,6 +2,7 @@
 
 import { isReplicaId } from '../clocks/replica-id'
 import { explained, invariant, show } from '../core/base/error'
+import { checkSameBuild } from '../core/base/package-copy'
 import type { IncomingChange } from '../node/change-filter'
 import type { NodeSyncOptions, StoreLimits } from '../node/node-state'
 import { quorumMembersMax } from '../quorum/systems/quorums'
@@ -218,6 +219,8 @@ export function checkOptions(options: StoreOptions): void {
       return `Store: ${name} must be a function, got ${show(given)}.`
     })
   }
+  checkSameBuild('Store: the option rules', rules)
+  checkSameBuild('Store: the option actions', actions)
   invariant(rules === undefined || typeof rules?.preview === 'function', 'argument', () => {
     return `Store: rules must come from rulesOf(schema, { … }), got ${show(rules)}.`
   })

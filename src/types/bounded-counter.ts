@@ -99,7 +99,7 @@ export interface BoundedCounter extends Crdt<BoundedCounterState, BoundedCounter
 export function boundedCounter(min = 0): BoundedCounter {
   invariant(Number.isSafeInteger(min), 'value', () => `The minimum must be a safe integer, got ${show(min)}.`)
   return {
-    ...latticeParts('boundedCounter', emptyReplicaMap<BoundedCounterRow>()),
+    ...latticeParts('boundedCounter', emptyReplicaMap<BoundedCounterRow>(), 'boundedCounter'),
     join: (a, b) => joinReplicaMaps(a, b, laterRow),
     view: memoByIdentity((state: BoundedCounterState) => valueOfRows(state, min)),
     edit: editOf,

@@ -5,6 +5,7 @@ import { counterMax } from '../clocks/dot'
 import { invariant } from '../core/base/error'
 import type { Champ } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
+import { buildingBlock } from './block'
 import type { Crdt, Scope } from './contract'
 import { toggleSet } from './dot-map'
 
@@ -74,7 +75,7 @@ export const lengths: Crdt<number, boolean, unknown, 'causal'> = {
   // `dotMapParts` requires a causal child. The set itself is a lattice, and is never cleared.
   kind: 'causal',
   children: [],
-  bottom: 0,
+  ...buildingBlock('causalLength', 0),
   join: (a, b) => Math.max(a, b),
   view: isOdd,
   edit: () => undefined,

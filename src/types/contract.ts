@@ -12,7 +12,9 @@ import type { ReplicaId } from '../clocks/replica-id'
 import { copyReplicaMap, countReplicas } from '../clocks/replica-map'
 import type { Reader, Writer } from '../codec/format'
 import { InvariantError, show } from '../core/base/error'
+import { checkSameBuild } from '../core/base/package-copy'
 import type { Scalar } from '../core/collections/key'
+import { type Block, type BlockKind, buildingBlock } from './block'
 import type { Scope } from './scope'
 
 /** The optional members with which a custom type handles rejected changes. */
@@ -81,6 +83,8 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   readonly isRegister?: true
   /** Set for a dot store in which each writer has a register of its own. @internal */
   readonly hasSlots?: true
+  /** The form of the state, see `block.ts`. @internal */
+  readonly block?: Block
   /** For a tuple of types (`productParts`): the type of each part of the state. @internal */
   readonly parts?: readonly AnyCrdt[]
   /** Splits long texts and lists for transfer. @internal */
@@ -428,6 +432,7 @@ export interface Contribution {
  * or element (`isRemoved`) must be causal.
  */
 export function checkType(label: string, type: AnyCrdt, isRemoved = false, isElement = isRemoved): void {
+  checkSameBuild(`${label}: the type`, type)
   if (isElement && type?.seeding)
     throw new InvariantError(
       'argument',
@@ -443,9 +448,18 @@ export function checkType(label: string, type: AnyCrdt, isRemoved = false, isEle
 export function latticeParts<S>(
   tag: string,
   bottom: S,
+  block: BlockKind = 'lattice',
 ): Pick<
   Crdt<S, unknown, unknown, 'lattice'>,
   'tag' | 'version' | 'kind' | 'children' | 'bottom' | 'clear' | 'compact'
 > {
-  return { tag, version: 1, kind: 'lattice', children: [], bottom, clear: () => bottom, compact: state => state }
+  return {
+    tag,
+    version: 1,
+    kind: 'lattice',
+    children: [],
+    ...buildingBlock(block, bottom),
+    clear: () => bottom,
+    compact: state => state,
+  }
 }

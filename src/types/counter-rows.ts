@@ -26,6 +26,7 @@ import type { Reader, Writer } from '../codec/format'
 import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
 import { InvariantError, invariant, show } from '../core/base/error'
 import { isUint } from '../core/base/objects'
+import { buildingBlock } from './block'
 import type { AnyCrdt, Crdt, Gap, Scope } from './contract'
 
 /**
@@ -54,7 +55,7 @@ export function counterType<Edit>(
     version: 1,
     kind: 'causal',
     children: [],
-    bottom: emptyReplicaMap(),
+    ...buildingBlock('counter', emptyReplicaMap<CounterRow>()),
     join: (a, b) => joinReplicaMaps(a, b, joinRows),
     view: countOf,
     edit,

@@ -15,6 +15,7 @@ import type { ReplicaId } from '../clocks/replica-id'
 import { countReplicas } from '../clocks/replica-map'
 import { goneStamp, type Reader, type Writer } from '../codec/format'
 import { countLeading, spliced } from '../core/collections/arrays'
+import { buildingBlock } from './block'
 import {
   type Contribution,
   type Crdt,
@@ -387,7 +388,7 @@ export function dotFunType<Payload, Value, Edit>(
     version: 1,
     kind: 'causal',
     children: [],
-    bottom,
+    ...buildingBlock('dotStore', bottom),
     join: joinDotFuns,
     view: parts.view,
     edit: parts.edit,

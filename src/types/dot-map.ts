@@ -25,6 +25,7 @@ import {
 import { champFrom, eachSorted } from '../core/collections/champ-build'
 import { joinChamps } from '../core/collections/champ-join'
 import type { Scalar } from '../core/collections/key'
+import { buildingBlock } from './block'
 import { setView } from './champ-view'
 import {
   type AnyCausalCrdt,
@@ -137,7 +138,7 @@ export function partsWithoutCodec<Key extends Scalar, Child extends AnyCausalCrd
   }
   return {
     cell: child,
-    bottom,
+    ...buildingBlock('dotMap', bottom),
     join(a, b, seenByA, seenByB, owner, visit) {
       if (b.size === 1 && touchesOnlyNamed(seenByB) && !seenByA.names) {
         // Fast path: a delta with one key updates one path of `a`, in place if `owner` allows it.

@@ -1,6 +1,7 @@
 /** A map from strings to replicated children. A delete removes only the edits that it has seen. */
 
 import { emptyContext } from '../clocks/causal-context'
+import { buildingBlock } from './block'
 import { mapView } from './champ-view'
 import {
   type AnyCausalCrdt,
@@ -136,6 +137,7 @@ function slotType(child: AnyCausalCrdt, rule: ConflictRule): SlotType {
   const parts = productParts([marksType(), child])
   const slot: Partial<SlotType> = {
     ...parts,
+    ...buildingBlock('row', parts.bottom),
     rule,
     alive: row => (isMarked(row) ? isPresent(row) : parts.alive(row)),
     compact: (row, horizon) => parts.compact(isExpired(row, horizon) ? cleared(parts, row, horizon) : row, horizon),

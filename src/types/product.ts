@@ -6,6 +6,7 @@
  */
 
 import type { CausalContext } from '../clocks/causal-context'
+import { buildingBlock } from './block'
 import { type AnyCrdt, type Crdt, keepsShared, type Scope, scopeAt } from './contract'
 
 /** The states of a product's children, in order. If all are empty, it is the product's `bottom` object. */
@@ -37,7 +38,7 @@ export function productParts(children: readonly AnyCrdt[]): ProductParts {
   }
   return {
     parts: children,
-    bottom,
+    ...buildingBlock('product', bottom),
     join(a, b, seenByA, seenByB, owner) {
       if (a === b && keepsShared(seenByA, seenByB)) return a
       // Most deltas touch one part, so copy only at the first difference.

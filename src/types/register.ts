@@ -61,7 +61,7 @@ export function register<T>(initial: T, options?: SchemaOptions<T>): Register<T>
   const rule = valueRule<T>(options?.schema)
   const bottom = emptyDotFun<T>()
   const type: Register<T> = {
-    ...latticeParts('register', bottom),
+    ...latticeParts('register', bottom, 'lastWrite'),
     join: (a, b) => (wins(b, a) ? b : a),
     view: ([write]) => (write !== undefined && rule.shows(write) ? rule.read(write) : first),
     edit: scope => ({ set: value => emitWrite(scope, rule.store(value)) }),

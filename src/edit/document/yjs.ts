@@ -20,7 +20,7 @@ import {
 } from 'yjs'
 import { isPlainObject, type Json } from '../../codec/value'
 import { InvariantError, invariant, named, pathText, show } from '../../core/base/error'
-import { type StoreField, storeFields } from '../../guarantees/eventual/handle'
+import { fieldBehind, type StoreField } from '../../guarantees/eventual/handle'
 import { shownOf } from '../../node/outbox/context'
 import { importHints, reconcileIn } from '../../replica/reconcile'
 import type { Receipt } from '../../store/receipt'
@@ -247,7 +247,7 @@ export function importYjs(
     const label = Object.hasOwn(fields, root) ? fields[root] : root
     const value = label !== false && rootOf(doc, root)
     if (!value) return []
-    const field = storeFields.get(Object(store)[label ?? root]?.subscribe)
+    const field = fieldBehind(Object(store)[label ?? root])
     invariant(field !== undefined, 'argument', () => {
       return `importYjs: the store has no eventual or causal field ${show(label)}. \
 Name one for ${show(root)} in the option fields, or pass false there.`

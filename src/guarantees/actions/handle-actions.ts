@@ -2,6 +2,7 @@
 
 import { isPlainObject } from '../../codec/value'
 import { invariant, show } from '../../core/base/error'
+import { markedAsOurs } from '../../core/base/package-copy'
 import type { Action, Actions } from '../../store/action-types'
 import { lazy } from '../../store/lazy'
 import type { AnyCrdt, Edit, Value } from '../../types/contract'
@@ -141,6 +142,6 @@ export function actionsOf<S extends object, User = unknown>(
     }
     const definitions = new Map(Object.entries(byName))
     const serve: Actions['serve'] = instance => host.get().serve(definitions, instance as never)
-    return Object.freeze({ byName, code: host, serve })
+    return Object.freeze(markedAsOurs({ byName, code: host, serve }))
   }
 }

@@ -5,7 +5,7 @@ import { invariant, named, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId, Outcome } from '../../core/base/outcome'
 import type { Action, Actions, CallOptions, PendingCall } from '../../store/action-types'
-import { type StoreContext, storeContexts } from '../../store/context'
+import { contextBehind, type StoreContext } from '../../store/context'
 import type { ReachedOptions } from '../../store/receipt'
 import type { StoreStatus } from '../../store/status'
 import { notStarted } from '../../store/waiters'
@@ -66,7 +66,7 @@ const callsIn = /* @__PURE__ */ memoByIdentity(newCalls)
  * @see docs/actions.md
  */
 export function callsOf<A extends Actions>(store: { readonly status: () => StoreStatus }): Calls<A> {
-  const context = storeContexts.get(store?.status)
+  const context = contextBehind(store)
   invariant(context !== undefined, 'argument', () => `callsOf: expected an open store, got ${show(store)}.`)
   return callsIn(context) as Calls<A>
 }

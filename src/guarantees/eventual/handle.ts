@@ -2,6 +2,7 @@
 
 import { named } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
+import { checkSameBuild, markedAsOurs } from '../../core/base/package-copy'
 import type { Scalar } from '../../core/collections/key'
 import { weakerReads } from '../../development/weaker-reads'
 import { shownOf } from '../../node/outbox/context'
@@ -112,7 +113,14 @@ export interface StoreField {
  * The field behind each handle, for `meldkit/edit`. The key is its `subscribe`, which copies and proxies of the handle
  * share.
  */
-export const storeFields: WeakMap<object, StoreField> = /* @__PURE__ */ new WeakMap()
+const storeFields = /* @__PURE__ */ new WeakMap<object, StoreField>()
+
+/** Returns the field behind an eventual or causal handle. Throws for that of another version of Meldkit. */
+export function fieldBehind(handle: unknown): StoreField | undefined {
+  const { subscribe } = Object(handle)
+  checkSameBuild('The store', subscribe)
+  return storeFields.get(subscribe)
+}
 
 const handlesOf = /* @__PURE__ */ memoByIdentity(localHandles)
 
@@ -128,7 +136,7 @@ function localHandles<T extends AnyCrdt>(field: LocalField): (context: StoreCont
       change: context => localChange(context, field),
       subscribe(context) {
         const { subscribe } = context.watchers.watch(localReader<T>(context, field))
-        storeFields.set(subscribe, { context, place: field })
+        storeFields.set(markedAsOurs(subscribe), { context, place: field })
         return subscribe
       },
       why:

@@ -2,6 +2,7 @@
 
 import { joinContexts, subtractContexts } from '../../clocks/causal-context'
 import { dotText } from '../../clocks/dot'
+import { buildingBlock } from '../block'
 import type { Crdt, Facets } from '../contract'
 import { compactSequence } from './compact'
 import type { ContentKind, ElementRules } from './content'
@@ -29,7 +30,7 @@ export type SequenceParts<C extends Content> = Omit<
 export function sequenceParts<C extends Content>(content: ContentKind<C>): SequenceParts<C> {
   const { rules } = content
   return {
-    bottom: emptyState<C>(),
+    ...buildingBlock('sequence', emptyState<C>()),
     join: (a, b, seenByA, seenByB, owner) => joinSequences(a, b, seenByA, seenByB, owner, rules),
     clear: state => clearSequence(state, rules),
     alive: state => state.root.visible > 0,

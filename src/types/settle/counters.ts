@@ -8,9 +8,8 @@ import { hasSeen } from '../../clocks/causal-context'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { everyReplica, getOf, mapDifferentReplicas, mapReplicas, setOf } from '../../clocks/replica-map'
 import { type BoundedCounterState, noRow as noBoundedRow, rightsOf, withBacking } from '../bounded-counter'
-import type { AnyCrdt } from '../contract'
 import { type CounterRow, type CounterState, makeRow, noRow } from '../counter-rows'
-import { hasRowsLike, type Rebasing } from './structure'
+import type { Rebasing } from './structure'
 
 /** Shifts sums and baselines. A reset also clears the rows that a rejected reset had cleared. */
 export function rebaseCounter(
@@ -72,11 +71,6 @@ function baseline(
   if (baseAt >= now.at) return [now.at, now.sum]
   if (baseAt <= now.baseAt) return [now.baseAt, now.baseSum]
   return was.sum === now.sum ? [baseAt, baseSum] : undefined
-}
-
-/** Returns true if a delta consists of the rows of a bounded counter. */
-export function isBounded(type: AnyCrdt, delta: unknown): boolean {
-  return hasRowsLike(noBoundedRow, type, delta)
 }
 
 /**

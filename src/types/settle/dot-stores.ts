@@ -14,7 +14,7 @@ import { type DotFun, emptyDotFun, isLive, liveEntries, removeLive } from '../do
 import { looksSame } from '../looks-same'
 import { hasDot, onlyIn, without } from '../sequences/dots'
 import { countsApart } from './counters'
-import { cellOf, isCounter, isDotStore, joinDeltas, somePart } from './structure'
+import { blockOf, cellOf, isCounter, isDotStore, joinDeltas, somePart } from './structure'
 
 type Store = DotFun<unknown>
 
@@ -108,7 +108,8 @@ export function rebasesAlone(type: AnyCrdt, delta: unknown, rejected: unknown): 
 export function refills(type: AnyCrdt, delta: unknown, earlier: unknown): boolean {
   if (delta === type.bottom || earlier === type.bottom) return false
   // This also matches the store that records a row's creations and deletions.
-  if (type.bottom === emptyDotFun()) return (delta as Store).some(isLive) && !(earlier as Store).some(isLive)
+  if (isDotStore(type) || blockOf(type) === 'lastWrite')
+    return (delta as Store).some(isLive) && !(earlier as Store).some(isLive)
   return somePart(type, delta, [earlier], (child, part, [other]) => refills(child, part, other))
 }
 

@@ -4,7 +4,7 @@ import type { CausalContext } from '../../clocks/causal-context'
 import { countReplicas, everyReplica } from '../../clocks/replica-map'
 import type { AnyCrdt } from '../contract'
 import type { CounterState } from '../counter-rows'
-import { type DotFun, emptyDotFun, isLive } from '../dot-fun'
+import { type DotFun, isLive } from '../dot-fun'
 import type { Row } from '../row-marks'
 import { hasDot } from '../sequences/dots'
 import { isEmptyTree } from '../sequences/span-tree'
@@ -12,6 +12,7 @@ import type { SequenceState } from '../sequences/state'
 import { isStruct } from '../shape'
 import { isRow } from './rows'
 import {
+  blockOf,
   cellOf,
   hasParts,
   isCounter,
@@ -26,7 +27,7 @@ import {
 // Tracks the pending writes to registers that keep only their winner, such as `register`. A concurrent write erases a
 // rejected one there without a trace, but the undo history of the next writer still has it.
 
-const keepsOnlyWinner = (type: AnyCrdt): boolean => type.bottom === emptyDotFun() && !isDotStore(type)
+const keepsOnlyWinner = (type: AnyCrdt): boolean => blockOf(type) === 'lastWrite'
 
 function writesIn(type: AnyCrdt, state: unknown): unknown {
   return keepsOnlyWinner(type) ? state : hasParts(type) ? mapParts(type, state, [], writesIn) : type.bottom

@@ -5,14 +5,25 @@
  * replicas that the delta's author had not seen. Those stay concurrent to it.
  */
 
-import { isOdd, lengths } from '../causal-length-set'
+import { isOdd } from '../causal-length-set'
 import type { AnyCrdt, RebaseOf, State } from '../contract'
+import { showsSameWhole } from '../looks-same'
 import type { SequenceState } from '../sequences/state'
-import { isBounded, rebaseBounded, rebaseCounter } from './counters'
+import { rebaseBounded, rebaseCounter } from './counters'
 import { rebaseDotStore, withoutRejected } from './dot-stores'
-import { isMovableList, isRow, isTree, rebaseMovableList, rebaseRow, rebaseTree } from './rows'
+import { isMovableList, isTree, rebaseMovableList, rebaseRow, rebaseTree } from './rows'
 import { rebaseSequence } from './sequences'
-import { hasParts, isCounter, isDotStore, isSequence, itemTypeOf, mapParts, type Rebasing, somePart } from './structure'
+import {
+  blockOf,
+  hasParts,
+  isDotStore,
+  isSequence,
+  itemTypeOf,
+  joinDeltas,
+  mapParts,
+  type Rebasing,
+  somePart,
+} from './structure'
 
 /** Returns the function that rebases the parts of one change. With `isForced` it never fails. */
 export function rebasing(
@@ -40,22 +51,45 @@ export function rebasing(
       return rebased && withoutRejected(rebased, was, now)
     }
     if (type.rebase) return own(type, delta, was, now)
-    if (isCounter(type, delta)) return rebaseCounter(delta, was, now, change)
-    if (isSequence(type)) return rebaseSequence(type, delta, was, now, change)
-    if (isRow(type)) return rebaseRow(type, delta, was, now, change)
     if (isMovableList(type)) return rebaseMovableList(type, delta, was, now, change)
     if (isTree(type)) return rebaseTree(type, delta, was, now, change)
-    if (isBounded(type, delta)) return rebaseBounded(delta, was, now, change)
-    if (type === lengths) return rebaseLength(delta, was, now)
-    return byParts(type, delta, was, now)
+    switch (blockOf(type, delta)) {
+      case 'counter':
+        return rebaseCounter(delta, was, now, change)
+      case 'boundedCounter':
+        return rebaseBounded(delta, was, now, change)
+      case 'causalLength':
+        return rebaseLength(delta, was, now)
+      case 'sequence':
+        return rebaseSequence(type, delta, was, now, change)
+      case 'row':
+      case 'element':
+        return rebaseRow(type, delta, was, now, change)
+      case undefined:
+        return wouldVanish(type, delta, was, now) ? undefined : delta
+      default:
+        return byParts(type, delta, was, now)
+    }
   }
   return rebase
+}
+
+/**
+ * Returns true if a delta changed its author's view, but does nothing without the rejected changes, and leaves another
+ * view. No rule can correct the delta of an unknown type, and accepting it would lose the edit without notice.
+ */
+function wouldVanish(type: AnyCrdt, delta: unknown, was: unknown, now: unknown): boolean {
+  // The parts of a product need not be whole types.
+  if (type.view === undefined || !showsSameWhole(type, now, joinDeltas(type, now, delta))) return false
+  const intended = joinDeltas(type, was, delta)
+  return !showsSameWhole(type, was, intended) && !showsSameWhole(type, now, intended)
 }
 
 /** Returns true if a delta may have running totals, which include the earlier changes of its author. */
 export function hasTotals(type: AnyCrdt, delta: unknown): boolean {
   if (delta === type.bottom || isDotStore(type)) return false
-  if (type.rebase || type === lengths || isCounter(type, delta) || isBounded(type, delta)) return true
+  const block = blockOf(type, delta)
+  if (type.rebase || block === 'counter' || block === 'boundedCounter' || block === 'causalLength') return true
   if (!isSequence(type)) return somePart(type, delta, [], hasTotals)
   const [item, { pending, revivals }] = [itemTypeOf(type), delta as SequenceState]
   return item !== undefined && (revivals.length > 0 || pending.patches.some(patch => hasTotals(item, patch.delta)))

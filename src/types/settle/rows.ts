@@ -19,17 +19,7 @@ import { countReplicas, mapReplicas } from '../../clocks/replica-map'
 import { champEach, champGet } from '../../core/collections/champ'
 import type { AnyCrdt } from '../contract'
 import { type CounterState, makeRow } from '../counter-rows'
-import {
-  type DotFun,
-  dotEntry,
-  emptyDotFun,
-  hasLive,
-  isLive,
-  joinDotFuns,
-  latestEntry,
-  liveEntries,
-  removeLive,
-} from '../dot-fun'
+import { type DotFun, dotEntry, hasLive, isLive, joinDotFuns, latestEntry, liveEntries, removeLive } from '../dot-fun'
 import type { ProductState } from '../product'
 import { isCreated, isMarked, isPresent, type Mark, marksOf, type Row } from '../row-marks'
 import { mapItems } from '../sequences/arrays'
@@ -37,18 +27,12 @@ import { dotOnly, hasDot, onlyIn, without } from '../sequences/dots'
 import { elementsOf, positionOf } from '../sequences/list/movable-state'
 import { isEmptyTree } from '../sequences/span-tree'
 import { makePending, noPending, patchDelta, type SequenceState, stateWith } from '../sequences/state'
-import {
-  countingMoves,
-  isKeepMark,
-  type Moves,
-  movesType,
-  type ParentRef,
-  topFinder,
-} from '../sequences/tree/tree-moves'
+import { countingMoves, isKeepMark, type Moves, type ParentRef, topFinder } from '../sequences/tree/tree-moves'
 import { movesIn, type TreeSlot, type TreeState } from '../sequences/tree/tree-shape'
 import { returnedRows } from './counters'
 import { withoutRejected } from './dot-stores'
 import {
+  blockOf,
   cellOf,
   hasParts,
   isCounter,
@@ -134,11 +118,11 @@ function withoutLost(delta: SequenceState, own: CausalContext): SequenceState {
 
 /** Returns true for the type under a key of an `orMap`, or of an element of a movable list. */
 export function isRow(type: AnyCrdt): boolean {
-  return partsOf(type)?.[0]?.bottom === emptyDotFun() && (isElement(type) || ('rule' in type && type.tag === undefined))
+  return blockOf(type) === 'row' || isElement(type)
 }
 
-function isElement({ alive }: AnyCrdt): boolean {
-  return alive === isPresent
+function isElement(type: AnyCrdt): boolean {
+  return blockOf(type) === 'element'
 }
 
 /** Rebases the delta of one row. Returns undefined if it edits a whole row that only a rejected change created. */
@@ -257,7 +241,8 @@ export function rebaseMovableList(
 /** Returns true for a tree: a map from nodes to their moves. */
 export function isTree(type: AnyCrdt): boolean {
   const slot = cellOf(type)
-  return slot !== undefined && partsOf(slot)?.[0]?.tag === movesType.tag
+  const moves = slot && partsOf(slot)?.[0]
+  return moves !== undefined && blockOf(moves) === 'moves'
 }
 
 /**

@@ -1,23 +1,20 @@
 /**
- * Detects the building blocks of a type, and walks through products (tuples of CRDTs) and dot maps (maps of CRDTs).
+ * Reads the building block of a type, and walks through products (tuples of CRDTs) and dot maps (maps of CRDTs).
  *
- * It checks properties that survive spreading, not tags. So custom types are treated like built-in ones.
+ * Declarations survive spreading, so custom types are treated like built-in ones.
  *
  * A *dot store* keeps each value under its *dot*, the id of the write that made it.
  */
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import type { Dot } from '../../clocks/dot'
-import type { ReplicaId } from '../../clocks/replica-id'
-import { emptyReplicaMap, firstReplica, getOf, type ReplicaMap } from '../../clocks/replica-map'
-import { type AnyChamp, champEntries, champGet, champOf, emptyChamp } from '../../core/collections/champ'
+import { type AnyChamp, champEntries, champGet, champOf } from '../../core/collections/champ'
 import type { Scalar } from '../../core/collections/key'
+import type { BlockKind } from '../block'
 import { type CarriedField, carriedIn, combineCarried, type FieldKey, withCarried } from '../carried'
 import type { AnyCrdt, State } from '../contract'
-import { noRow } from '../counter-rows'
-import { emptyDotFun, joinDotFuns } from '../dot-fun'
 import type { ProductState } from '../product'
-import { emptyState } from '../sequences/state'
+import { inferredBlock } from './undeclared'
 
 /** The change that is being rebased. */
 export interface Rebasing {
@@ -31,20 +28,26 @@ export interface Rebasing {
   rebase<T extends AnyCrdt>(type: T, delta: State<T>, was: State<T>, now: State<T>): State<T> | undefined
 }
 
+/** Returns the building block of a type; undefined for a custom type with a state of its own. */
+export function blockOf(type: AnyCrdt, state?: unknown): BlockKind | undefined {
+  const { block, bottom } = type
+  return block !== undefined && block.bottom === bottom ? block.kind : inferredBlock(type, state)
+}
+
 /** Returns the types of a product's parts; undefined for other types. */
-export function partsOf({ parts, bottom }: AnyCrdt): readonly AnyCrdt[] | undefined {
-  const isProduct = Array.isArray(parts) && Array.isArray(bottom) && parts.length === bottom.length
-  return isProduct && parts.every((part, i) => part?.bottom === bottom[i]) ? parts : undefined
+export function partsOf(type: AnyCrdt): readonly AnyCrdt[] | undefined {
+  const block = blockOf(type)
+  return block === 'product' || block === 'row' || block === 'element' ? type.parts : undefined
 }
 
 /** Returns the type under each key of a dot map; undefined for other types. */
 export function cellOf(type: AnyCrdt & { readonly cell?: AnyCrdt }): AnyCrdt | undefined {
-  return type.bottom === emptyChamp() ? type.cell : undefined
+  return blockOf(type) === 'dotMap' ? type.cell : undefined
 }
 
 /** Returns true for a text, a list, and the slots of a movable list. */
-export function isSequence({ bottom }: AnyCrdt): boolean {
-  return bottom === emptyState()
+export function isSequence(type: AnyCrdt): boolean {
+  return blockOf(type) === 'sequence'
 }
 
 /** Returns the type of a sequence's elements; undefined for text and plain values. */
@@ -53,23 +56,14 @@ export function itemTypeOf({ children }: Partial<AnyCrdt>): AnyCrdt | undefined 
 }
 
 /** Returns true if the state is one dot store whose entries can be removed. */
-export function isDotStore({ bottom, kind, join }: AnyCrdt): boolean {
-  return bottom === emptyDotFun() && (kind === 'causal' || join === joinDotFuns)
+export function isDotStore(type: AnyCrdt): boolean {
+  const block = blockOf(type)
+  return block === 'dotStore' || block === 'moves'
 }
 
 /** Returns true if a state that is not empty consists of counter rows. */
 export function isCounter(type: AnyCrdt, state: unknown): boolean {
-  return hasRowsLike(noRow, type, state)
-}
-
-/** Returns true if a state has one row for each writer, with exactly the members of `sample`. */
-export function hasRowsLike(sample: object, { bottom }: AnyCrdt, state: unknown): boolean {
-  if (bottom !== emptyReplicaMap()) return false
-  const rows = state as ReplicaMap<unknown>
-  const first = firstReplica(rows, '' as ReplicaId)
-  const row: object = Object(first && getOf(rows, first))
-  const keys = Object.keys(sample)
-  return keys.every(key => key in row) && Object.keys(row).length === keys.length
+  return blockOf(type, state) === 'counter'
 }
 
 /** Joins two deltas of one change. */

@@ -15,6 +15,7 @@ import { bTreeBisect } from '../../../core/collections/b-tree-search'
 import { champEach, champGet, champUpdate } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import { unsharedItems } from '../../../core/collections/sorted'
+import { buildingBlock } from '../../block'
 import type { AnyCausalCrdt, Crdt } from '../../contract'
 import { type DotEntry, type DotFun, dotFunType, emptyDotFun, isLive, latestEntry } from '../../dot-fun'
 import { type DotMap, type DotMapParts, dotMapParts, isText } from '../../dot-map'
@@ -52,7 +53,11 @@ export interface MovableParts {
 
 export function movableParts(child: AnyCausalCrdt, rule: ConflictRule): MovableParts {
   const held = productParts([marksType(), positionType, child])
-  const element = { ...held, alive: isPresent } as unknown as MovableParts['element'] & AnyCausalCrdt
+  const element = {
+    ...held,
+    ...buildingBlock('element', held.bottom),
+    alive: isPresent,
+  } as unknown as MovableParts['element'] & AnyCausalCrdt
   const map = dotMapParts<string, typeof element>(element, isText)
   const elements: typeof map = {
     ...map,

@@ -8,6 +8,7 @@ import { isReplicaId, type ReplicaId } from '../../../clocks/replica-id'
 import type { Reader, Writer } from '../../../codec/format'
 import { goneStamp } from '../../../codec/format'
 import type { Scalar } from '../../../core/collections/key'
+import { buildingBlock } from '../../block'
 import type { Crdt } from '../../contract'
 import {
   type DotEntry,
@@ -117,7 +118,7 @@ export const movesType: Crdt<Moves, null, null, 'causal'> = {
   version: 1,
   kind: 'causal',
   children: [],
-  bottom: emptyDotFun(),
+  ...buildingBlock<Moves>('moves', emptyDotFun()),
   join: joinLongDotFuns,
   view: () => null,
   edit: () => null,
