@@ -12,6 +12,18 @@ const listName = '$shared'
 const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
 
 /**
+ * Related modules. The code that two of a group need is published once, in a file that is loaded beside each of them.
+ * That costs a page little, and keeps the sum of all files small, which an offline page must cache.
+ */
+export const relatedModules = {
+  'src/common/types': /\/(rejected-change|sequence-types|basic-types|offer)\.ts$/,
+  'src/common/agreement': /\/((strong|quorum|membership)\/handle|engines)\.ts$/,
+  'src/common/transfers': /\/(ranges|fragments)\.ts$/,
+  'src/common/rows': /\/(store\/rows|handle-rows)\.ts$/,
+  'src/common/serving': /\/(serving|deciding)\.ts$/,
+}
+
+/**
  * Returns each lazy module by its source: its `text`, the names that it takes as `parameters`, and the sources that it
  * `loads` in turn. `published` are the statements that entry points need, and `loaded` those of them that lazy code
  * takes as arguments.
@@ -22,40 +34,58 @@ const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
  * A module that only another lazy module imports also shares that module's code. Its `import()` still stands in the
  * published code and is passed down as a function, because Vite makes each `import()` use a helper in the entry chunk.
  */
-export function lazyModules({ statements, declared, exportsOf, open, published }, loaded) {
+export function lazyModules({ statements, declared, exportsOf, open, published }, loaded, related = {}) {
   const exportedBy = source => [...exportsOf.get(source).values()].map(local => declared.get(local))
   const modules = new Map()
   const ofStore = importsOf(reach([open]))
   const listed = new Set()
 
-  /** `shared` are the statements that the importer has. */
-  function add(source, shared) {
+  const groups = Object.entries(related).map(([source, members]) => {
+    const reached = importsOf(statements).flatMap(each => (members.test(each) ? reach(exportedBy(each)) : []))
+    const own = statements.filter(each => !loaded.has(each) && reached.filter(all => all.has(each)).length > 1)
+    return { source, members, own, listed: new Set() }
+  })
+
+  /** Adds names to a list, and returns the pattern that takes them from its array. */
+  function patternOf(names, list) {
+    for (const name of names) list.add(name)
+    return `[${[...list].map(name => (names.includes(name) ? name : '')).join()}]`
+  }
+
+  /** `given` are the statements that the importer has. */
+  function add(source, given) {
+    const group = groups.find(({ members }) => members.test(source))
+    const shared = new Set([...given, ...(group?.own ?? [])])
     if (modules.has(source)) throw brokenRule(`${source} is loaded by a lazy module, so no other code can load it.`)
     const exported = [...exportsOf.get(source)]
     const needed = reach(exportedBy(source))
     const own = statements.filter(statement => needed.has(statement) && !shared.has(statement))
     const used = new Set([...own.flatMap(({ uses }) => uses), ...exported.map(([, local]) => local)])
-    for (const { from } of [...used].map(name => declared.get(name)))
-      if (from !== undefined) throw brokenRule(`${source} is loaded later, so it cannot import ${from}.`)
+    for (const { uses } of [...own, ...(group?.own ?? [])])
+      for (const { from } of uses.map(name => declared.get(name)))
+        if (from !== undefined) throw brokenRule(`${source} is loaded later, so it cannot import ${from}.`)
     const inner = importsOf(own).map(each => [each, add(each, new Set([...shared, ...own]))])
     const loads = inner.flatMap(([each, { loads }]) => [each, ...loads])
     for (const name of inner.flatMap(([, { parameters }]) => parameters)) used.add(name)
-    const parameters = [...used].filter(name => shared.has(declared.get(name)))
+    const parameters = [...used].filter(name => given.has(declared.get(name)))
+    const common = [...used].filter(name => shared.has(declared.get(name)) && !parameters.includes(name))
     const loaderOf = each => `$load${loads.indexOf(each)}`
     const body = textOfAll(own).replace(lazyImport, (_, each) =>
       linkCall(`${loaderOf(each)}()`, modules.get(each), loaderOf),
     )
     const result = exported.map(([name, local]) => `${name}: ${local}`).join(', ')
     const isListed = ofStore.includes(source)
-    if (isListed) for (const name of parameters) listed.add(name)
-    const pattern = `[${[...listed].map(name => (used.has(name) ? name : '')).join()}]`
-    const head = `function link(${[...(isListed ? [pattern] : parameters), ...loads.map(loaderOf)].join(', ')})`
-    const text = `${head} {${body}\nreturn { ${result} };\n}\nexport { link };\n`
-    modules.set(source, { parameters: isListed ? [listName] : parameters, loads, text })
+    const head = [group ? patternOf(common, group.listed) : [], isListed ? patternOf(parameters, listed) : parameters]
+    const text = moduleText([...head.flat(), ...loads.map(loaderOf)], body, `{ ${result} }`)
+    modules.set(source, { parameters: isListed ? [listName] : parameters, group, loads, text })
     return modules.get(source)
   }
 
   for (const source of importsOf(published).sort()) add(source, loaded)
+  for (const { source, own, listed: names } of groups) {
+    const taken = [...new Set(own.flatMap(({ uses }) => uses))].filter(name => loaded.has(declared.get(name)))
+    modules.set(source, { text: moduleText([patternOf(taken, listed)], textOfAll(own), `[${[...names].join(', ')}]`) })
+  }
   const uses = [...listed]
   const text = `function ${listName}() {\n  return [${uses.join(', ')}];\n}`
   const list = { source: open.source, names: [listName], uses, needs: uses.map(name => declared.get(name)), text }
@@ -63,6 +93,9 @@ export function lazyModules({ statements, declared, exportsOf, open, published }
   declared.set(listName, list)
   return modules
 }
+
+const moduleText = (parameters, body, result) =>
+  `function link(${parameters.join(', ')}) {${body}\nreturn ${result};\n}\nexport { link };\n`
 
 const importsOf = statements => [
   ...new Set([...statements].flatMap(({ text }) => Array.from(text.matchAll(lazyImport), ([, source]) => source))),
@@ -75,11 +108,19 @@ function linkCall(loading, { parameters, loads }, loaderOf) {
 
 /** Makes each `import()` of a published statement call the function of that module. */
 export function linkImports(statement, modules, declared) {
-  const importOf = source => `import("${source}")`
+  function use(names) {
+    statement.uses.push(...names)
+    statement.needs.push(...names.map(name => declared.get(name)))
+  }
+  function importOf(source) {
+    const { group } = modules.get(source)
+    if (group === undefined) return `import("${source}")`
+    use([listName])
+    const both = `Promise.all([import("${source}"), import("${group.source}")])`
+    return `${both}.then(([$, $common]) => ({ link: $.link.bind(null, $common.link(${listName}())) }))`
+  }
   statement.text = statement.text.replace(lazyImport, (_, source) => {
-    const { parameters } = modules.get(source)
-    statement.uses.push(...parameters)
-    statement.needs.push(...parameters.map(name => declared.get(name)))
+    use(modules.get(source).parameters)
     return linkCall(importOf(source), modules.get(source), each => `() => ${importOf(each)}`)
   })
 }

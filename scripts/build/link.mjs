@@ -6,7 +6,7 @@
 import { posix } from 'node:path'
 import { parseAst } from 'rollup/parseAst'
 import { command, distName, entries, nodeName } from '../entries.mjs'
-import { includeInnerImports, lazyModules, linkImports, withLazyPaths } from './lazy-modules.mjs'
+import { includeInnerImports, lazyModules, linkImports, relatedModules, withLazyPaths } from './lazy-modules.mjs'
 import { addShortMessages, hideHelpers, messageModules } from './short-messages.mjs'
 import { addSingleValues } from './single-values.mjs'
 import { checkSourceRules } from './source-rules.mjs'
@@ -53,7 +53,7 @@ const besideStore = /^meldkit\/(document|import)\b/
  */
 function forBundlers(program) {
   const { statements, declared, roots, open, published } = program
-  const later = lazyModules(program, reach([open]))
+  const later = lazyModules(program, reach([open]), relatedModules)
   for (const statement of published) {
     linkImports(statement, later, declared)
     addShortMessages(statement, declared)

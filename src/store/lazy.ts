@@ -57,14 +57,6 @@ export function lazy<Module extends object>(what: string, fetch: () => Promise<M
   }
 }
 
-/** Creates a lazy module for each entry. Errors name it by its key. */
-export function lazyTable<Modules extends Record<keyof Modules, object>>(
-  fetchers: { readonly [Name in keyof Modules]: () => Promise<Modules[Name]> },
-): { readonly [Name in keyof Modules]: Lazy<Modules[Name]> } {
-  const entries = Object.entries<() => Promise<object>>(fetchers)
-  return Object.fromEntries(entries.map(([name, fetch]) => [name, lazy(name, fetch)])) as never
-}
-
 export const loadAll = (all: readonly Loadable[]): Promise<unknown> => Promise.all(all.map(code => code.load()))
 
 export const notLoaded = (all: readonly Loadable[]): readonly Loadable[] => all.filter(code => !code.isLoaded())

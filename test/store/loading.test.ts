@@ -22,7 +22,6 @@ import { memoryStorage } from '../../src/adapters/storage/memory'
 import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { runtimes } from '../../src/guarantees/runtimes'
 import { features } from '../../src/open/features'
-import { sequenceCode } from '../../src/open/sequence-code'
 import type { Store } from '../../src/open/store'
 import { typeCode } from '../../src/open/type-code'
 import type { Schema } from '../../src/schema/schema'
@@ -46,7 +45,7 @@ function unloaded(gate: () => unknown = () => {}): string[] {
   onTestFinished(() => void vi.unstubAllGlobals())
   const { eventual: _, causal: __, ...others } = runtimes
   const all = [
-    ...Object.entries<Lazy<object>>({ ...features, ...typeCode, ...sequenceCode }),
+    ...Object.entries<Lazy<object>>({ ...features, ...typeCode }),
     ...Object.entries(others).map(([name, { code }]) => [name, code] as const),
   ]
   for (const [name, code] of all) {
@@ -246,11 +245,11 @@ test.each(['peer', 'storage', 'import'])(
     const old = await opened(cart(), source === 'storage' ? { storage } : on('bob'))
     if (source === 'import') old.import(now.export())
     await until(() => old.cart.value.has('tea'))
-    expect(loads).toEqual([...(source === 'peer' ? ['serving', 'sending'] : []), 'translator', 'lwwMap'])
+    expect(loads).toEqual([...(source === 'peer' ? ['serving', 'sending'] : []), 'translator', 'basicTypes'])
   },
 )
 
-test('an unknown field loads its containers, and a sequence loads the code that all sequences share', async () => {
+test('an unknown sequence loads the code of all sequences', async () => {
   const now = await opened({ ...cart(), scores: eventual(orMap(pnCounter())), steps: eventual(list<string>()) })
   now.transaction('eventual', edit => [
     edit.cart.add('tea'),
@@ -261,7 +260,7 @@ test('an unknown field loads its containers, and a sequence loads the code that 
   const old = await opened(cart())
   old.import(now.export())
   await until(() => old.cart.value.has('tea'))
-  expect(loads).toEqual(['translator', 'pnCounter', 'orMap', 'text', 'list'])
+  expect(loads).toEqual(['translator', 'basicTypes', 'sequenceTypes'])
 })
 
 test('outside browsers, open loads all types, so an import never waits', async () => {
@@ -283,7 +282,7 @@ test.each(['peer', 'import'])(
     const now = await opened(schema, source === 'peer' ? on('ann') : { clock })
     now.transaction('eventual', edit => [edit.cart.add('tea'), edit.prices.set('tea', 3)])
     let isOnline = false
-    const loads = unloaded(() => isOnline || loads.at(-1) !== 'lwwMap' || offline())
+    const loads = unloaded(() => isOnline || loads.at(-1) !== 'basicTypes' || offline())
     const old = await opened(cart(), { ...on('bob'), storage, onError: error => errors.push(String(error)) })
     if (source === 'import') old.import(now.export())
     await pass(1000)
@@ -345,7 +344,7 @@ test('a storage with a type that cannot be loaded does not open, and keeps its d
   const now = await opened(schema, { storage })
   now.prices.change(prices => prices.set('tea', 3))
   await now.close()
-  const loads = unloaded(() => loads.at(-1) !== 'lwwMap' || offline())
+  const loads = unloaded(() => loads.at(-1) !== 'basicTypes' || offline())
   await expect(open(cart(), { storage })).rejects.toThrow('cannot load the code for lwwMap')
   expect((await opened(schema, { storage })).prices.value.get('tea')).toBe(3)
 })

@@ -1,7 +1,7 @@
 /**
  * Rebuilds built-in types from their *outlines*: type names without record fields, such as `list1(text1)`.
  *
- * It imports none of the types, so a page downloads only those that it encounters.
+ * It imports none of the types, so a page downloads them only when it meets an undeclared one.
  */
 
 import { type Json, valuesEqual } from '../../codec/value'

@@ -5,7 +5,6 @@ import { type Feed, type RoomServer, type RoomsOptions, rooms } from 'meldkit/ro
 import { open, type PageEvent, type Rejection, type Store, type StoreOptions } from 'meldkit/store'
 import { runtimes } from '../../../src/guarantees/runtimes'
 import { features } from '../../../src/open/features'
-import { sequenceCode } from '../../../src/open/sequence-code'
 import { typeCode } from '../../../src/open/type-code'
 import { type Disk, disk } from './disk'
 import { type Address, address, type Channel, channel, type Peer } from './network'
@@ -66,7 +65,7 @@ export interface World extends Time {
 /** An import takes real time, during which virtual time would run ahead. */
 const loadAllCode = (): Promise<unknown> =>
   Promise.all([
-    ...Object.values({ ...features, ...typeCode, ...sequenceCode }).map(({ load }) => load()),
+    ...Object.values({ ...features, ...typeCode }).map(({ load }) => load()),
     ...Object.values(runtimes).map(({ code }) => code.load()),
     import('../../../src/types/facets'),
     import('../../../src/edit/undo-storage'),
