@@ -190,6 +190,25 @@ test.each([0, 4, 12])('the edits of a private row share the rejection of its cre
 )
 
 test(
+  'an imported edit does not create the private row whose creation was rejected',
+  story(true, async w => {
+    const isPolite = ({ after }: AnyEdit) => !String(after?.body).includes('rude')
+    const server = await serve(w, schema, { notes: { read, write: isPolite } })
+    const line = Object.assign(w.at.line(), { latencyMs: 50 })
+    const phone = await join(w, schema, 'ann', line)
+    phone.notes.change((edit: AnyEdit) => void [create(edit), edit.at('n').body.insert(0, 'rude')])
+    // The server has rejected the creation, and its answer is lost.
+    await w.pass(180)
+    line.cut()
+    phone.notes.change((edit: AnyEdit) => void type(edit))
+    const [laptop, bob] = [await join(w, schema, 'ann'), await join(w, schema, 'bob')]
+    laptop.import(phone.export())
+    await w.pass(5000)
+    expect([bodiesOf(bob), bodiesOf(server)]).toEqual([[], []])
+  }),
+)
+
+test(
   'a row keeps its content if its deletion is rejected, and another user has created its key too',
   story(true, async w => {
     const of = { notes: eventual(orMap(note, { onConflict: 'delete' })), locked: eventual(pnCounter()) }

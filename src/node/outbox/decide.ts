@@ -193,7 +193,7 @@ export function decideEach(inbound: Inbound, entries: readonly Entry[], isHeld =
   const hasUndo = entries.some(({ undoes }) => undoes !== undefined && hasDots(undoes))
   const privateMaps = [...(contactOf(context, from).event.readers?.keys() ?? [])]
   const decisions: Decisions = {
-    pass: { ...withLoss(type, startPass(replica, ledger.voids, entries, hasUndo), ledger), privateMaps },
+    pass: withLoss(type, startPass(replica, ledger.voids, entries, privateMaps, hasUndo), ledger),
     ready: [],
     replica,
     parked: [],

@@ -42,7 +42,7 @@ export interface Pass<Version extends Delta<AnyCrdt> = Delta<AnyCrdt>> extends S
   /** The changes of this pass whose undo would restore rejected content. */
   readonly irreversible: CausalContext
   /** The stored names of the maps that may have a read rule. */
-  readonly privateMaps?: readonly string[] | undefined
+  readonly privateMaps: readonly string[]
   /** Set only if the server has lost content: the ledger, and the merged original forms of the rejected changes. */
   readonly loss?: { readonly ledger: Ledger; readonly rejected: Delta<AnyCrdt> } | undefined
 }
@@ -66,10 +66,20 @@ export function startPass<Version extends Delta<AnyCrdt>>(
   base: Version,
   voids: CausalContext,
   entries: readonly Entry[],
+  privateMaps: readonly string[],
   hasUndo = entries.some(({ undoes }) => undoes !== undefined),
 ): Pass<Version> {
   const hasSeveralWriters = new Set(entries.map(({ delta }) => authorOf(delta))).size > 1
-  return { was: base, now: base, trail: undefined, hasSeveralWriters, voids, irreversible: emptyContext(), hasUndo }
+  return {
+    was: base,
+    now: base,
+    trail: undefined,
+    hasSeveralWriters,
+    voids,
+    irreversible: emptyContext(),
+    hasUndo,
+    privateMaps,
+  }
 }
 
 /** Adds the ledger to a pass if it lists lost content. */
@@ -112,7 +122,7 @@ export function rebased(type: AnyCrdt, pass: Pass, entry: Entry): Entry | string
  */
 function createsPrivateRow(
   type: AnyCrdt,
-  { privateMaps = [] }: Pass,
+  { privateMaps }: Pass,
   made: Delta<AnyCrdt>,
   settled: Delta<AnyCrdt>,
 ): boolean {
@@ -224,8 +234,9 @@ export function settleAll(
   base: Delta<AnyCrdt>,
   voids: CausalContext,
   entries: readonly Entry[],
+  privateMaps: readonly string[],
 ): readonly Entry[] {
-  let pass = startPass(base, voids, entries)
+  let pass = startPass(base, voids, entries, privateMaps)
   return entries.map(entry => {
     const isVoided = isIn(voids, entry)
     const form = entry.isVoid ? entry : isVoided ? needsVoid : rebasedOrVetoed(type, pass, entry, base.seen)

@@ -33,7 +33,7 @@ import type { NodeState } from '../node-state'
 import type { StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import { lacksOf } from '../replicated/partial-state'
-import { markedMaps, usersIn } from '../rows/markers'
+import { privateMapsIn } from '../rows/markers'
 import { schemasOf } from '../schema/state'
 import { fieldsAcross, namesHeld } from '../sync/leaf-fields'
 import { hasMissed } from './author-versions'
@@ -95,9 +95,7 @@ export function settleOutbox(
   const isOpen = new Set(open)
   const known = new Map(reasons.map(reason => [keyOf(reason.dots), reason]))
   const found: Reason[] = []
-  // A client cannot distinguish the maps with read rules from those that it loads on demand.
-  const privateMaps = usersIn(lacks, of).length > 0 ? markedMaps(lacks, of) : []
-  let pass: Pass = { ...withLoss(type, startPass(start, ledger.voids, open), baseLedger), privateMaps }
+  let pass: Pass = withLoss(type, startPass(start, ledger.voids, open, privateMapsIn(lacks, of)), baseLedger)
   let outbox = emptyOutbox(endOf(before))
   // The rejected changes in hidden fields. Testing their join first avoids most checks against each one.
   const hidden: Delta<AnyCrdt>[] = []

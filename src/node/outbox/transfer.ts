@@ -28,6 +28,7 @@ import type { StepContext } from '../part'
 import { keepOwn } from '../replicated/class-data'
 import { replaced, rewritten } from '../replicated/disk'
 import { lacksOf } from '../replicated/partial-state'
+import { privateMapsIn } from '../rows/markers'
 import { schemasOf } from '../schema/state'
 import {
   addIrreversible,
@@ -126,7 +127,9 @@ export function settledHere(
 ): readonly Entry[] {
   const { voids } = ledgerIn(context, of)
   const isStale = entries.some(({ delta, isVoid }) => !isVoid && !contextsDisjoint(dotsOf(delta), voids))
-  return isStale ? settings.settling().settleAll(settings[of].type, version, voids, entries) : entries
+  if (!isStale) return entries
+  const privateMaps = privateMapsIn(lacksOf(context, settings[of]), of)
+  return settings.settling().settleAll(settings[of].type, version, voids, entries, privateMaps)
 }
 
 /**

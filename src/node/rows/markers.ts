@@ -53,6 +53,10 @@ export const withoutMarkers = ({ names, isInverse }: FieldSet): FieldSet =>
 /** Returns the marker of the user whose rows a store has, if there is one. */
 export const usersIn = (fields: FieldSet, of: DataClass): string[] => withKind(fields, of, '@')
 
+/** Returns the maps that may have a read rule. A client cannot distinguish them from those that it loads on demand. */
+export const privateMapsIn = (lacks: FieldSet, of: DataClass): string[] =>
+  usersIn(lacks, of).length > 0 ? markedMaps(lacks, of) : []
+
 /** Returns hidden fields that do not depend on the user, so that all users can share a copy. */
 export function withoutUser(fields: FieldSet, of: DataClass): FieldSet {
   const users = usersIn(fields, of)
