@@ -31,6 +31,8 @@ export default {
     'scripts/*.mjs',
     'scripts/check/*.mjs',
     'scripts/runtimes/*.mjs',
+    'scripts/workspace/*.mjs',
+    'test/support/built-setup.ts',
     'scripts/servers/{main,one-of-each}.ts',
     'scripts/site/search-box.js',
     'test/quorum/check-protocols.ts',

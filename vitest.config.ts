@@ -4,6 +4,7 @@ import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { entries } from './scripts/entries.mjs'
 import { firefox } from './scripts/firefox.mjs'
+import { builtEntries, builtProject } from './test/support/built.ts'
 import { claims } from './test/support/claims.ts'
 import { depth, isDeep, isLong } from './test/support/depth.ts'
 import { plainExports } from './test/support/plain-exports.ts'
@@ -35,9 +36,9 @@ class Grouped extends BaseSequencer {
   }
 }
 
-/** Entry points resolve to src/. Longer names come first, since an alias also matches its subpaths. */
+/** Entry points resolve to src/ or dist/. Longer names come first, since an alias also matches its subpaths. */
 export const alias = Object.fromEntries(
-  Object.entries(entries)
+  Object.entries(suite === 'built' ? builtEntries : entries)
     .sort(([a], [b]) => b.length - a.length)
     .map(([name, source]) => [name, here(source)]),
 )
@@ -100,6 +101,7 @@ const costs = {
 
 function projects() {
   if (suite === undefined) return [usual, costs]
+  if (suite === 'built') return [builtProject(usual.test.include)]
   return suite === 'editors' ? editors : [projectOf(suite)]
 }
 
@@ -110,6 +112,7 @@ export default defineConfig({
     tags: [
       { name: 'slow', description: 'Skipped by `npm test`, and run by `npm test -- --slow`.' },
       { name: 'deep', description: 'Run by both, with larger inputs the second time.' },
+      { name: 'internal', description: 'Reaches into src/, so `npm test -- --built` skips it.' },
     ],
     // The default leaves one of two cores idle. More workers than cores cost time, since each loads src/.
     maxWorkers: suite === 'editors' ? 1 : '100%',

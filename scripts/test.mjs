@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { ensureBuilt } from './build/build.mjs'
 import { chromium } from './chromium.mjs'
 import { writeConformance } from './conformance.mjs'
 import { countsLine, readCounts, readRetried, reportOf } from './counts.mjs'
@@ -25,7 +26,7 @@ function exit(code, message) {
   process.exit(code)
 }
 
-const suite = ['servers', 'processes', 'browser', 'editors', 'react18'].find(takeFlag)
+const suite = ['servers', 'processes', 'browser', 'editors', 'react18', 'built'].find(takeFlag)
 const writesConformance = suite === 'servers' && takeFlag('write')
 if (takeFlag('random')) env.MELDKIT_SEED ??= String(randomInt(2 ** 31))
 if (env.MELDKIT_SEED)
@@ -44,6 +45,10 @@ if (suite === 'react18') {
   args.unshift('test/react')
 } else if (suite !== undefined) env.MELDKIT_TESTS = suite
 
+if (suite === 'built') {
+  await ensureBuilt()
+  args.push('--tags-filter=!internal')
+}
 if (suite === 'browser') args.push('--config', 'vitest.browser.config.ts')
 if (suite === 'browser' || suite === 'editors') {
   if (chromium === undefined) exit(0, missingBrowser('Chromium', 'a browser'))

@@ -49,7 +49,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     mayImport: [
       ...toContract,
       ...['dot-fun', 'dot-map', 'lww-register', 'plain', 'product'].map(file => `types/${file}`),
-      ...['facets-shared', 'row-marks'].map(file => `types/${file}`),
+      ...['block', 'facets-shared', 'row-marks'].map(file => `types/${file}`),
       ...['carried', 'shows-same', 'record-fields', 'shape'].map(file => `types/${file}`),
     ],
   },

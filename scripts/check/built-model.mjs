@@ -1,5 +1,4 @@
-// Runs schedules of the outbox model on dist/. Its lazy modules have copies of some constants, which src/ has only
-// once.
+// Runs schedules of the outbox model on dist/. Its lazy modules repeat code that src/ has only once.
 
 import { spawnSync } from 'node:child_process'
 import { readdirSync } from 'node:fs'

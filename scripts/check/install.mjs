@@ -1,6 +1,6 @@
 // Installs the package as users do, outside of the checkout, and runs the programs of README.md there: as an ES module,
 // as CommonJS, and as type-checked TypeScript. It also follows each link in the README's table of primitives, and runs
-// the first example of that guide.
+// the first example of that guide. Then it mixes two copies in a pnpm workspace.
 //
 // The git URL installs the last commit, and the tarballs have the working tree. `--tarballs` skips the git URL, which
 // installs all development packages and builds again.
@@ -56,6 +56,11 @@ async function check() {
     projects.push(project)
   }
   checkTypes(projects, files)
+
+  const { checkWorkspace } = await import('./workspace.mjs')
+  const workspace = join(folder, 'workspace')
+  checkWorkspace(workspace, packed.tarball, pnpm, (...args) => run(args.join(' '), process.execPath, args, workspace))
+  console.log('pnpm workspace: two copies work together, and another version is refused by name.')
 }
 
 /** Returns the programs that a reader of the installed README would save, by file name. */

@@ -9,7 +9,7 @@ import { dirname, join } from 'node:path'
 import { root } from '../ensure-install.mjs'
 import { distName, nodeName, onlyEs } from '../entries.mjs'
 import { importTs } from '../run-ts.mjs'
-import { checkBuiltMessages, checkBuiltTypes } from './built-code.mjs'
+import { checkBuiltMessages } from './built-messages.mjs'
 import { checkBuiltModel } from './built-model.mjs'
 import { typeErrorsOf } from './hover-examples.mjs'
 import { checkNames } from './names.mjs'
@@ -67,7 +67,8 @@ await checkBuiltModel(forBundlers, 30)
 // Its lazy modules copy much less, and the checks of releases and runtimes run it too.
 await checkBuiltModel(forNode, 6)
 console.log('The outbox model passes on dist/.')
-for (const copy of [forBundlers, forNode]) await checkBuiltTypes(copy)
+for (const { fileOf } of [forBundlers, forNode])
+  run('unknown types', [join(root, 'scripts/check/built-types.mjs'), fileOf('meldkit'), fileOf('meldkit/store')])
 await checkBuiltMessages(folder)
 console.log('dist/ forwards all types as unknown fields, and only production bundles have short messages.')
 

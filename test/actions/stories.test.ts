@@ -10,6 +10,7 @@ import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest
 import { z } from 'zod'
 import { callsCode } from '../../src/guarantees/runtimes'
 import { storeContexts } from '../../src/store/context'
+import { internal } from '../support/depth'
 import { A1, actions, callsTo, contentOf, empty, holdMs, oneSale, queue, schema, type World, withShop } from './shop'
 
 const day = 24 * 60 * 60 * 1000
@@ -333,9 +334,18 @@ describe('mistakes', () => {
   )
 })
 
+test(
+  'a client with full access may call every action',
+  withShop(async shop => {
+    await shop.server({ authorize: () => true })
+    expect(await shop.wait(callsTo(await shop.client('ann')).note('1'))).toMatchObject({ kind: 'ok' })
+  }),
+)
+
 describe('without a connection', () => {
   test(
     'to a server of this release, a call fails at once and a queued one waits',
+    internal,
     withShop(async shop => {
       const ann = await shop.client('ann')
       const { inbound } = storeContexts.get(ann.status)!.currentNode().shell
@@ -790,6 +800,7 @@ test(
 
 test(
   'calls fail while their code cannot load, and keep their order while it loads',
+  internal,
   withShop(async shop => {
     const { calls, ann } = await connected(shop)
     const [isLoaded, load] = [vi.spyOn(callsCode, 'isLoaded').mockReturnValue(false), vi.spyOn(callsCode, 'load')]

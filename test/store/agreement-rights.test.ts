@@ -1,10 +1,10 @@
 // Permissions for changing strong data, quorum data and the members.
 
+import { type Outcome, pnCounter, quorum, register, type Schema, strong } from 'meldkit'
+import { open, type Store, type StoreOptions } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, describe, expect, test } from 'vitest'
-import { inProcessHub } from '../../src/adapters/transport/in-process'
-import { type Outcome, pnCounter, quorum, register, type Schema, strong } from '../../src/index'
 import type { IncomingChange } from '../../src/node/change-filter'
-import { open, type Store, type StoreOptions } from '../../src/open/index'
 import { slow } from '../support/depth'
 import { quick } from './support'
 

@@ -1,8 +1,8 @@
 // Bounded fields in real stores, while peers write, are unreachable, or the machine sleeps.
 
+import { bounded, eventual, lwwRegister, pnCounter } from 'meldkit'
+import { type Clock, open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { bounded, eventual, lwwRegister, pnCounter } from '../../src/index'
-import { type Clock, open } from '../../src/open/index'
 import { ownTime, storeGroup, until } from './support'
 
 const schema = {

@@ -1,9 +1,9 @@
 // Deadlines of operations that first wait for something else.
 
+import { quorum, register } from 'meldkit'
+import { open } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
-import { inProcessHub } from '../../src/adapters/transport/in-process'
-import { quorum, register } from '../../src/index'
-import { open } from '../../src/open/index'
 import { ownTime, quick, shopGroup } from './support'
 
 test('a deadline counts from the call, also while the store does not know the members yet', async () => {

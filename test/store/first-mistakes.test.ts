@@ -1,7 +1,5 @@
 // Typical beginner mistakes fail immediately, with a suggested fix.
 
-import { afterEach, expect, test, vi } from 'vitest'
-import { memoryStorage } from '../../src/adapters/storage/memory'
 import {
   addWinsSet,
   bounded,
@@ -20,8 +18,10 @@ import {
   text,
   tree,
   weak,
-} from '../../src/index'
-import { open } from '../../src/open/index'
+} from 'meldkit'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { open } from 'meldkit/store'
+import { afterEach, expect, test, vi } from 'vitest'
 
 afterEach(() => void vi.restoreAllMocks())
 

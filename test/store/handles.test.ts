@@ -1,8 +1,8 @@
 // Handles, listeners and transactions of one store, without a network.
 
+import { eventual, InvariantError, lwwRegister, pnCounter, register, strong, text } from 'meldkit'
+import { open, type StoreOptions } from 'meldkit/store'
 import { describe, expect, test, vi } from 'vitest'
-import { eventual, InvariantError, lwwRegister, pnCounter, register, strong, text } from '../../src/index'
-import { open, type StoreOptions } from '../../src/open/index'
 import { closedAfterEach, pause, Shop, type ShopStore, settled } from './support'
 
 const opened = closedAfterEach()

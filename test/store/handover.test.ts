@@ -1,11 +1,11 @@
 // A store that closes cleanly and reopens can keep its writer ids.
 
+import { addWinsSet, boundedCounter, causal, eventual } from 'meldkit'
+import { indexedDbStorage } from 'meldkit/storage/indexed-db'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { open, type Storage, type Store, type StoreOptions } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, expect, test, vi } from 'vitest'
-import { indexedDbStorage } from '../../src/adapters/storage/indexed-db'
-import { memoryStorage } from '../../src/adapters/storage/memory'
-import { inProcessHub } from '../../src/adapters/transport/in-process'
-import { addWinsSet, boundedCounter, causal, eventual } from '../../src/index'
-import { open, type Storage, type Store, type StoreOptions } from '../../src/open/index'
 import { systemClock } from '../../src/store/platform'
 import { fakeLocks } from '../support/locks'
 import { uncopied } from '../support/uncopied'

@@ -289,7 +289,7 @@ test.each(['peer', 'import'])(
     const receipt = old.cart.change(cart => cart.add('jam'))
     await pass(8000)
     expect([receipt.state().isSaved, [...old.cart.value]]).toEqual([true, ['jam']])
-    expect(errors).toEqual([expect.stringContaining('cannot load the code for lwwMap')])
+    expect(errors).toEqual([expect.stringContaining('cannot load the code for basicTypes')])
     isOnline = true
     await pass(30_000)
     expect([...old.cart.value].sort()).toEqual(['jam', 'tea'])
@@ -345,7 +345,7 @@ test('a storage with a type that cannot be loaded does not open, and keeps its d
   now.prices.change(prices => prices.set('tea', 3))
   await now.close()
   const loads = unloaded(() => loads.at(-1) !== 'basicTypes' || offline())
-  await expect(open(cart(), { storage })).rejects.toThrow('cannot load the code for lwwMap')
+  await expect(open(cart(), { storage })).rejects.toThrow('cannot load the code for basicTypes')
   expect((await opened(schema, { storage })).prices.value.get('tea')).toBe(3)
 })
 

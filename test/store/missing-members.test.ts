@@ -1,10 +1,10 @@
 // Strong data waits for members. When they do not answer, the outcome names those that are not connected.
 // @module-tag slow
 
+import { register, strong } from 'meldkit'
+import { open } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
-import { inProcessHub } from '../../src/adapters/transport/in-process'
-import { register, strong } from '../../src/index'
-import { open } from '../../src/open/index'
 
 const schema = { stock: strong(register(10)) }
 const members = ['server', 'till-1', 'till-2']

@@ -1,8 +1,8 @@
 // Combinations of a guarantee and a type that would silently lose writes are refused, with an alternative.
 
+import { boundedCounter, lwwMap, orMap, presence, quorum, register, strong, struct } from 'meldkit'
+import { open } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { boundedCounter, lwwMap, orMap, presence, quorum, register, strong, struct } from '../../src/index'
-import { open } from '../../src/open/index'
 
 test.each([
   ['strong presence', strong(presence<string>()), 'Use weak(presence()), or strong(lwwMap())'],

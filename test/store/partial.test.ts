@@ -2,10 +2,10 @@
 // permissions that change.
 
 import { addWinsSet, bounded, causal, eventual, lwwRegister, quorum, register, session, strong, weak } from 'meldkit'
+import { memoryStorage } from 'meldkit/storage/memory'
 import type { Permissions, Store, StoreOptions, Transport } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test } from 'vitest'
-import { memoryStorage } from '../../src/adapters/storage/memory'
-import { inProcessHub } from '../../src/adapters/transport/in-process'
 import { slow } from '../support/depth'
 import { storeGroup, until } from './support'
 

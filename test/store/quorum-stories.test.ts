@@ -1,19 +1,10 @@
 // Quorum data across several stores, and queued operations.
 
+import { addWinsSet, type Outcome, operationId, pnCounter, quorum, register, type Schema, strong } from 'meldkit'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { open, type Store, type StoreOptions } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
 import { afterEach, describe, expect, test } from 'vitest'
-import { memoryStorage } from '../../src/adapters/storage/memory'
-import { inProcessHub } from '../../src/adapters/transport/in-process'
-import {
-  addWinsSet,
-  type Outcome,
-  operationId,
-  pnCounter,
-  quorum,
-  register,
-  type Schema,
-  strong,
-} from '../../src/index'
-import { open, type Store, type StoreOptions } from '../../src/open/index'
 import { slow } from '../support/depth'
 import { pause, quick, until } from './support'
 

@@ -1,8 +1,8 @@
 // The error for an invalid value names the field and the path within the value.
 
+import { eventual, lwwMap, presence, quorum, register, session, strong, weak } from 'meldkit'
+import { open } from 'meldkit/store'
 import { expect, test } from 'vitest'
-import { eventual, lwwMap, presence, quorum, register, session, strong, weak } from '../../src/index'
-import { open } from '../../src/open/index'
 import { closedAfterEach } from './support'
 
 const schema = {

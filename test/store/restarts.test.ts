@@ -1,9 +1,9 @@
 // Data survives restarts, crashes, locked storages and failing disks, and can be exported and backed up.
 
+import { DecodeError, type OperationId } from 'meldkit'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { memoryStorage } from '../../src/adapters/storage/memory'
-import { DecodeError, type OperationId } from '../../src/index'
-import { open } from '../../src/open/index'
 import { systemClock } from '../../src/store/platform'
 import { slow } from '../support/depth'
 import { pause, Shop, shopGroup, until } from './support'

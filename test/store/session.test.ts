@@ -1,6 +1,5 @@
 // Sessions in real stores: a client that takes its token from server to server.
 
-import { describe, expect, test } from 'vitest'
 import {
   addWinsSet,
   DecodeError,
@@ -11,7 +10,8 @@ import {
   session,
   sessionToken,
   text,
-} from '../../src/index'
+} from 'meldkit'
+import { describe, expect, test } from 'vitest'
 import { slow } from '../support/depth'
 import { pause, storeGroup } from './support'
 

@@ -1,10 +1,10 @@
 // Stories of several stores over in-process transports: what an application sees of sync, receipts, strong data and
 // status.
 
+import { addWinsSet, causal, eventual, InvariantError, lwwRegister, pnCounter } from 'meldkit'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { open, type Rejection } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
-import { memoryStorage } from '../../src/adapters/storage/memory'
-import { addWinsSet, causal, eventual, InvariantError, lwwRegister, pnCounter } from '../../src/index'
-import { open, type Rejection } from '../../src/open/index'
 import { slow } from '../support/depth'
 import { quick, settled, shopGroup, until } from './support'
 

@@ -1,8 +1,6 @@
 // The warning of a strong change whose function reads a weaker value: for which reads it is logged, how often, and when
 // it is not.
 
-import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { memoryEngine } from '../../src/adapters/engine/memory'
 import {
   assume,
   bounded,
@@ -15,8 +13,10 @@ import {
   register,
   strong,
   weak,
-} from '../../src/index'
-import { open, type StoreObserver } from '../../src/open/index'
+} from 'meldkit'
+import { memoryEngine } from 'meldkit/engine/memory'
+import { open, type StoreObserver } from 'meldkit/store'
+import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 
 const schema = {
   signal: weak(lwwRegister(1)),

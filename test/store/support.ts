@@ -1,8 +1,5 @@
 // Shared by the tests of stores: a schema, groups of stores in real time, and helpers for waiting.
 
-import { afterEach, onTestFinished } from 'vitest'
-import { type MemoryStorage, memoryStorage } from '../../src/adapters/storage/memory'
-import { inProcessHub } from '../../src/adapters/transport/in-process'
 import {
   addWinsSet,
   bounded,
@@ -15,8 +12,11 @@ import {
   strong,
   text,
   weak,
-} from '../../src/index'
-import { type Clock, open, type PageEvent, type PageEvents, type Store, type StoreOptions } from '../../src/open/index'
+} from 'meldkit'
+import { type MemoryStorage, memoryStorage } from 'meldkit/storage/memory'
+import { type Clock, open, type PageEvent, type PageEvents, type Store, type StoreOptions } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
+import { afterEach, onTestFinished } from 'vitest'
 
 export const Shop = {
   cart: eventual(addWinsSet<string>()),

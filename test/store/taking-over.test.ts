@@ -1,11 +1,11 @@
 // A storage that becomes free, or fails, in the middle of something else.
 
+import { addWinsSet, causal, eventual, presence, weak } from 'meldkit'
+import { memoryStorage } from 'meldkit/storage/memory'
+import type { Storage, StorageSession, StoreOptions, Transport } from 'meldkit/store'
+import { open } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
 import { expect, test } from 'vitest'
-import { memoryStorage } from '../../src/adapters/storage/memory'
-import { inProcessHub } from '../../src/adapters/transport/in-process'
-import { addWinsSet, causal, eventual, presence, weak } from '../../src/index'
-import type { Storage, StorageSession, StoreOptions, Transport } from '../../src/open/index'
-import { open } from '../../src/open/index'
 import { systemClock } from '../../src/store/platform'
 import { inVirtualTime } from '../support/virtual-time'
 import { fakePage, pause, quick, until } from './support'

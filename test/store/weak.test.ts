@@ -1,10 +1,10 @@
 // Weak fields in open stores: presence and registers, notifications, closing and storage takeovers.
 
+import { eventual, type InvariantError, lwwRegister, pnCounter, presence, register, weak } from 'meldkit'
+import { memoryStorage } from 'meldkit/storage/memory'
+import { open, type Store, type StoreOptions } from 'meldkit/store'
+import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test, vi } from 'vitest'
-import { memoryStorage } from '../../src/adapters/storage/memory'
-import { inProcessHub } from '../../src/adapters/transport/in-process'
-import { eventual, type InvariantError, lwwRegister, pnCounter, presence, register, weak } from '../../src/index'
-import { open, type Store, type StoreOptions } from '../../src/open/index'
 import { closedAfterEach, ownTime, pause, settled, until } from './support'
 
 type Point = {

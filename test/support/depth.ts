@@ -20,3 +20,6 @@ export const scaledMin = (min: number, schedules: number): number =>
 
 /** The options of a test or a `describe` that `npm test` leaves to `npm test -- --slow`. */
 export const slow = { tags: ['slow'] }
+
+/** Marks a test that reaches into src/, in a file whose other tests also run against dist/. */
+export const internal = { tags: ['internal'] }

@@ -1,8 +1,8 @@
 // The timing of clients' acknowledgements.
 
 import { pnCounter, versionOf, view } from 'meldkit'
+import { countDots } from 'meldkit/clocks'
 import { expect, test } from 'vitest'
-import { countDots } from '../../src/clocks/causal-context'
 import type { SyncState } from '../../src/node/sync/sync-state'
 import { type Envelope, network } from './support/by-hand'
 

@@ -1,0 +1,41 @@
+// Configures `npm test -- --built`, which runs tests of the public API against the bundlers' copy of dist/.
+
+import { readFileSync } from 'node:fs'
+import { fileURLToPath } from 'node:url'
+import { distName, entries } from '../../scripts/entries.mjs'
+
+const inRoot = (path: string) => fileURLToPath(new URL(`../../${path}`, import.meta.url))
+
+const folders = /^test\/(sync|rows|actions|store|guards)\//
+
+/** An import of code from src/, except for the system's clock and the names of records. */
+const internalImport = /^import (?!type)[^']*'[./]*\/src\/(?!store\/platform|core\/base\/protocol)/m
+
+/** True if a file uses only the public API, or marks its other tests as `internal`. */
+function isPublic(path: string): boolean {
+  const code = readFileSync(inRoot(path), 'utf8')
+  return !internalImport.test(code) || /^ *internal,$/m.test(code)
+}
+
+/** A test that opened a store of src/ would pass without testing dist/. */
+const withoutSourceStores = {
+  name: 'without-source-stores',
+  load(id: string) {
+    if (id.endsWith('/src/open/open.ts')) throw new Error("Import `open` from 'meldkit/store', not from src/.")
+  },
+}
+
+/** The file of each entry point in dist/. */
+export const builtEntries = Object.fromEntries(Object.keys(entries).map(name => [name, `dist/${distName(name)}.js`]))
+
+export const builtProject = (files: readonly string[]) => ({
+  extends: true as const,
+  plugins: [withoutSourceStores],
+  test: {
+    name: 'built',
+    include: files.filter(path => folders.test(path) && isPublic(path)),
+    setupFiles: ['test/support/built-setup.ts'],
+    // Node loads the files as they are published.
+    server: { deps: { external: [/\/dist\//] } },
+  },
+})
