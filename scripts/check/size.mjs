@@ -15,10 +15,13 @@ import { ensureBuilt } from '../build/build.mjs'
 import { chromium, launchOptions } from '../chromium.mjs'
 import { root } from '../ensure-install.mjs'
 
-/** Each application has one eventual field. Its budget is a fixed ceiling for the bytes of its first load. */
+/**
+ * Each application has one eventual field. `budget` is a fixed ceiling for the bytes of its first load. `cacheBudget`
+ * is for all chunks, which an offline page must cache: their measured size plus 5 %.
+ */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budget: 105_000 },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budget: 130_000 },
+  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budget: 105_000, cacheBudget: 405_000 },
+  { type: 'text', add: (text, letter) => text.insert(0, letter), budget: 130_000, cacheBudget: 432_000 },
 ]
 
 const sourceOf = ({ type, add }) => `
@@ -90,21 +93,28 @@ try {
     const input = join(folder, 'app.js')
     writeFileSync(input, sourceOf(application))
     for (const [bundler, bundle] of Object.entries(bundlers)) {
-      const loaded = await firstLoad(application, new Map(await bundle(input, true)))
+      const chunks = new Map(await bundle(input, true))
+      const loaded = await firstLoad(application, chunks)
       const row = `${application.type}, ${bundler}`
       const [bytes, budget] = [sizeOf(loaded), application.budget]
-      table[row] = { 'first load': bytes, budget, files: loaded.size, unsplit: sizeOf(await bundle(input, false)) }
+      const [all, unsplit] = [sizeOf(chunks), sizeOf(await bundle(input, false))]
+      table[row] = { 'first load': bytes, budget, files: loaded.size, 'all chunks': all, unsplit }
       if (process.argv.includes('--files'))
         for (const file of loaded) console.log(`${row}: ${file[0]} ${sizeOf([file])}`)
-      if (bytes <= budget) continue
-      console.error(`check:size: ${row} loads ${bytes} bytes, and may load ${budget}. \`-- --files\` lists the files.`)
-      process.exitCode = 1
+      if (bytes > budget) fail(`${row} loads ${bytes} bytes, and may load ${budget}. \`-- --files\` lists the files.`)
+      if (all > application.cacheBudget)
+        fail(`${row} has ${all} bytes in all, and may have ${application.cacheBudget}.`)
     }
   }
 } finally {
   await browser.close()
 }
 console.table(table)
+
+function fail(problem) {
+  console.error(`check:size: ${problem}`)
+  process.exitCode = 1
+}
 
 /** Returns the files that a new visitor requests until the page and the server have each other's change. */
 async function firstLoad({ type, add }, files) {

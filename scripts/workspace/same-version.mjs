@@ -39,9 +39,12 @@ async function guardsHold(a, b) {
   const schema = { seats: a.strong(a.lwwMap()), orders: a.eventual(a.lwwMap()) }
   const rules = a.rulesOf(schema, { orders: { read: ({ user, row }) => row.by === user } })
   const actions = a.actionsOf(schema)({ hold: b.action(word, ({ edit, user }, seat) => edit.seats.set(seat, user)) })
-  const authorize = token => ({ user: token, write: ['orders'], call: true })
+  const authorize = ({ credentials }) => ({ user: credentials, write: ['orders'], actions: true })
   const app = await b.testRooms(schema, { rules, actions, authorize })
-  const [ann, bob] = [await app.client('room', { token: 'ann' }), await app.client('room', { token: 'bob' })]
+  const [ann, bob] = [
+    await app.client('room', { credentials: 'ann' }),
+    await app.client('room', { credentials: 'bob' }),
+  ]
   ann.orders.change(orders => orders.set('tea', { by: 'ann' }))
   const calls = [a.callsOf(ann).hold('A1'), a.callsOf(bob).hold(1)]
   await app.settle()

@@ -33,7 +33,8 @@ export interface Rejectable<State> {
    * Returns the delta of a change as if it had been made on `now` instead of `was`, or undefined to reject it too.
    *
    * `was` includes earlier rejected changes, and `now` does not. Return `delta` itself if it needs no correction.
-   * Default: `delta`, or the rule of the building blocks that the type is made of.
+   * Default: the rule of the building blocks that the type is made of. Without any, it is `delta`, or undefined if the
+   * edit would no longer show.
    *
    * @param rebaseOf Rebases a child's delta.
    * @see docs/write-a-type.md#rejected-changes
