@@ -37,7 +37,11 @@ const toOpen = [...toGuarantees, 'store', 'guarantees/handles', 'open']
 const toLab = [...toOpen, 'lab/check', 'lab/simulate']
 
 export const folders: Readonly<Record<string, Folder>> = {
-  'core/base': { holds: 'brands, errors, outcomes, exact arithmetic, memo', mayImport: [], classes: ['attached'] },
+  'core/base': {
+    holds: 'brands, errors, outcomes, exact arithmetic, memo',
+    mayImport: [],
+    classes: ['attached', 'facade'],
+  },
   'core/collections': { holds: 'persistent map, measured tree, shared log', mayImport: ['core/base'] },
   clocks: { holds: 'replica ids, dots, version vectors, causal contexts', mayImport: toClock },
   codec: { holds: 'bytes, canonical JSON, limits, the envelope', mayImport: toClock },

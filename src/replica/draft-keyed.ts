@@ -4,7 +4,9 @@
  * A set is a map from each element to itself. Keys iterate in the order of the view, followed by those that were added.
  */
 
+import { imitate, withPlaceholder } from '../core/base/facade'
 import { memoByIdentity } from '../core/base/memo'
+import { setMethods } from '../core/base/set-methods'
 import type { Scalar } from '../core/collections/key'
 import {
   checkOpen,
@@ -40,7 +42,7 @@ interface KeyedPart extends Part<KeyedView>, Overlay {}
 export function keyedPart(view: KeyedView, { session, parent, key }: Origin, overlay?: Overlay): Part {
   const { cells = new Map(), removed = new Set(), added = new Set() } = overlay ?? {}
   const part = { session, view, parent, key, draft: {}, isModified: false, cells, removed, added, finish, changed }
-  part.draft = new (classOf(view.get ? Map : Set))(part)
+  part.draft = withPlaceholder(new (classOf(view.get ? Map : Set))(part))
   return part
 }
 
@@ -152,31 +154,24 @@ const classOf = /* @__PURE__ */ memoByIdentity((Base: new () => object): (new (p
     }
   }
 
-  if (isMap)
-    return class extends Draft {
-      get(key: unknown): unknown {
-        return get(this[partKey], key)
-      }
-      set(key: unknown, value: unknown): this {
-        set(this[partKey], key, value)
-        return this
-      }
-      getOrInsert(key: unknown, value: unknown): unknown {
-        return this.getOrInsertComputed(key, () => value)
-      }
-      getOrInsertComputed(key: unknown, make: (key: unknown) => unknown): unknown {
-        if (!this.has(key)) this.set(key, make(key))
-        return this.get(key)
-      }
+  class MapDraft extends Draft {
+    get(key: unknown): unknown {
+      return get(this[partKey], key)
     }
+    set(key: unknown, value: unknown): this {
+      set(this[partKey], key, value)
+      return this
+    }
+    getOrInsert(key: unknown, value: unknown): unknown {
+      return this.getOrInsertComputed(key, () => value)
+    }
+    getOrInsertComputed(key: unknown, make: (key: unknown) => unknown): unknown {
+      if (!this.has(key)) this.set(key, make(key))
+      return this.get(key)
+    }
+  }
 
-  // The other methods of newer engines, such as `union`, read internal storage, so they run on a native copy.
-  for (const name of Object.getOwnPropertyNames(Set.prototype))
-    if (!Object.hasOwn(Draft.prototype, name))
-      Reflect.set(Draft.prototype, name, function (this: Set<unknown>, other: Set<unknown>): unknown {
-        return (new Set(this) as unknown as Record<string, (other: unknown) => unknown>)[name]?.(other)
-      })
-  return class extends Draft {
+  class SetDraft extends Draft {
     add(element: unknown): this {
       const key = keyOf(this[partKey], element)
       // Like a native Set, it stores -0 as 0.
@@ -184,4 +179,8 @@ const classOf = /* @__PURE__ */ memoByIdentity((Base: new () => object): (new (p
       return this
     }
   }
+
+  const Made = isMap ? MapDraft : SetDraft
+  imitate(Base, Made.prototype, isMap ? {} : setMethods)
+  return Made
 })

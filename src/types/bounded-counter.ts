@@ -26,6 +26,7 @@ import type { Reader } from '../codec/format'
 import { readReplicaMap, writeReplicaMap } from '../codec/replica-map'
 import { recordFrom } from '../codec/value'
 import { invariant, show } from '../core/base/error'
+import { inspectable } from '../core/base/inspect'
 import { memoByIdentity, once } from '../core/base/memo'
 import { type Crdt, latticeParts, type Scope } from './contract'
 import { checkStep, checkTotal } from './counter-rows'
@@ -133,7 +134,7 @@ function valueOfRows(state: BoundedCounterState, min: number): BoundedCounterVal
   // Beyond safe integers, the order of addition matters, and it must be the same on every replica.
   if (!isLargeMap(state) || Math.abs(min) + granted + used > Number.MAX_SAFE_INTEGER) return wholeValue(state, min)
   const whole = once(() => wholeValue(state, min))
-  return Object.freeze({
+  return inspectable({
     value: min + granted - used,
     get rights() {
       return whole().rights

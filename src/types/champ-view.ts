@@ -8,6 +8,7 @@
 import { recordFrom } from '../codec/value'
 import { type Facade, facadeMaker, source } from '../core/base/facade'
 import { memoByIdentity } from '../core/base/memo'
+import { setMethods } from '../core/base/set-methods'
 import { type Champ, champEach, champEntries, champGet, dataLength } from '../core/collections/champ'
 import type { Scalar } from '../core/collections/key'
 
@@ -102,8 +103,7 @@ const shared: ThisType<AnyFacade> = {
   },
 }
 
-const mapFacade = /* @__PURE__ */ facadeMaker<AnyFacade[typeof source]>({
-  __proto__: shared,
+const mapFacade = /* @__PURE__ */ facadeMaker<AnyFacade[typeof source]>(Map, shared, {
   get(key: Scalar) {
     const { map, show } = this[source]
     const store = champGet(map, key)
@@ -118,13 +118,9 @@ const mapFacade = /* @__PURE__ */ facadeMaker<AnyFacade[typeof source]>({
   toJSON() {
     return recordFrom(this)
   },
-  toContent() {
-    return new Map(this)
-  },
 } as Methods<ReadonlyMap<Scalar, unknown>>)
 
-const setFacade = /* @__PURE__ */ facadeMaker<AnyFacade[typeof source]>({
-  __proto__: shared,
+const setFacade = /* @__PURE__ */ facadeMaker<AnyFacade[typeof source]>(Set, shared, setMethods, {
   values() {
     return this.keys()
   },
@@ -134,12 +130,9 @@ const setFacade = /* @__PURE__ */ facadeMaker<AnyFacade[typeof source]>({
   toJSON() {
     return [...this.keys()]
   },
-  toContent() {
-    return new Set(this)
-  },
 } as Methods<ReadonlySet<Scalar>>)
 
-type Methods<View> = { toContent(): unknown } & ThisType<AnyFacade & View>
+type Methods<View> = ThisType<AnyFacade & View>
 
 function counter<Key extends Scalar, Store>(show: Show<Store, unknown>): (map: Champ<Key, Store>) => number {
   const count: (map: Champ<Key, Store>) => number = memoByIdentity((map: Champ<Key, Store>) => {

@@ -6,7 +6,9 @@
  */
 
 import { invariant } from '../core/base/error'
-import { type Facade, facadeMaker, source } from '../core/base/facade'
+import { type Facade, source } from '../core/base/facade'
+import { inspectKey } from '../core/base/inspect'
+import { withPrototype } from '../core/base/objects'
 import { type BTree, bTree, bTreeEditor, bTreeGet } from '../core/collections/b-tree'
 import { bTreeBisect, bTreeItems } from '../core/collections/b-tree-search'
 import { type AnyChamp, type Champ, champEach, champGet, emptyChamp } from '../core/collections/champ'
@@ -134,34 +136,54 @@ function positionOf(tree: Parameters<typeof bTreeGet<Item>>[0], item: Item, orde
   return index
 }
 
-/** Wraps a tree as a read-only list of its entries. */
-const sortedView = /* @__PURE__ */ facadeMaker<Kept>({
-  get length() {
-    return this[source].tree.root.count
+/** A copy made by a tool such as `cloneDeep` has the prototype and the `entries`, but no tree. */
+type ViewOrCopy = Sorted<Scalar, unknown> & Partial<Facade<Kept>> & { readonly entries: readonly Item['entry'][] }
+
+const methods: Sorted<Scalar, unknown> & ThisType<ViewOrCopy> = {
+  get length(): number {
+    return this[source]?.tree.root.count ?? this.entries.length
   },
-  at(index: number) {
-    return bTreeGet(this[source].tree, absolute(index, this.length))?.entry
+  at(index) {
+    const kept = this[source]
+    return kept ? bTreeGet(kept.tree, absolute(index, this.length))?.entry : this.entries.at(index)
   },
-  slice(from = 0, to?: number) {
+  slice(from = 0, to) {
+    const kept = this[source]
+    if (kept === undefined) return this.entries.slice(from, to)
     const { length } = this
     const start = clamp(from, length)
-    return [...entriesOf(this[source], start, Math.max(start, clamp(to ?? length, length)))]
+    return [...entriesOf(kept, start, Math.max(start, clamp(to ?? length, length)))]
   },
-  indexOf(key: Scalar) {
-    const { items, tree, order } = this[source]
-    const item = champGet(items, key)
-    return item === undefined ? -1 : positionOf(tree, item, order)
+  indexOf(key) {
+    const kept = this[source]
+    if (kept === undefined) return this.entries.findIndex(entry => entry[0] === key)
+    const item = champGet(kept.items, key)
+    return item === undefined ? -1 : positionOf(kept.tree, item, kept.order)
   },
-  toJSON() {
-    return this.slice()
-  },
-  toContent() {
-    return this.slice()
-  },
+  toJSON: allEntries,
   [Symbol.iterator]() {
-    return entriesOf(this[source])
+    const kept = this[source]
+    return kept ? entriesOf(kept) : this.entries.values()
   },
-} as { toContent(): unknown } & ThisType<SortedView>) as (of: Kept) => SortedView
+}
+
+function allEntries(this: ViewOrCopy): readonly Item['entry'][] {
+  return this.slice()
+}
+
+const SortedList = /* @__PURE__ */ withPrototype(
+  class Sorted {
+    // An own function makes `structuredClone` throw, instead of returning an object without methods.
+    constructor(readonly toJSON: unknown) {}
+  },
+  /* @__PURE__ */ Object.defineProperty(methods, inspectKey, { value: allEntries }),
+)
+
+/** Wraps a tree as a read-only list of its entries. */
+function sortedView(kept: Kept): SortedView {
+  const view: object = Object.defineProperty(new SortedList(allEntries), source, { value: kept })
+  return Object.freeze(Object.defineProperty(view, 'entries', { enumerable: true, get: allEntries })) as SortedView
+}
 
 function* entriesOf({ tree }: Kept, from = 0, to = tree.root.count) {
   for (const { entry } of bTreeItems(tree, from, to)) yield entry

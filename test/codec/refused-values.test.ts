@@ -56,7 +56,7 @@ test.each<[what: string, value: unknown, message: string]>([
   ['a symbol', { n: Symbol('x') }, 'a symbol in `n`. Use a string.'],
   ['a function', { save: () => 1 }, 'a function in `save`. Leave it out.'],
   ['an instance of a class', { price: new Money() }, 'a Money in `price`. Use a plain object.'],
-  ['a view', { tags: view(Any, empty) }, 'a View in `tags`. Use JSON.parse(JSON.stringify(view)).'],
+  ['a view', { tags: view(Any, empty) }, 'a Map in `tags`. Use a plain object, such as Object.fromEntries(map).'],
   ['an error', { why: new Error('no') }, 'an Error in `why`. Use a plain object.'],
   ['an ArrayBuffer', { icon: new ArrayBuffer(3) }, 'an ArrayBuffer in `icon`. Use new Uint8Array(buffer).'],
   ['a Blob', { icon: new Blob([]) }, 'a Blob in `icon`. Use new Uint8Array(await blob.arrayBuffer()).'],

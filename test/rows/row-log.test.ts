@@ -66,7 +66,7 @@ test.each<[string, (map: Map<unknown, number>) => unknown, unknown[], boolean]>(
   ['reads invalid keys', map => ['\ud800', Number.NaN, {}, undefined].map(key => map.has(key)), [], false],
   ['reads the size', map => map.size, [], true],
   ['tests a property', map => 'size' in map, [], true],
-  ['lists the properties', map => Object.keys(map), [], true],
+  ['lists the properties, which no row adds to,', map => Object.keys(map), [], false],
   ['tests the class', map => map instanceof Map, [], true],
 ])('a callback that %s records the rows that it depends on', (_, run, keys, isWhole) => {
   const [used, map] = [noKeysUsed(), new Map<unknown, number>([['a', 1]])]

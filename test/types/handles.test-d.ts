@@ -6,6 +6,7 @@ import {
   bounded,
   causal,
   eventual,
+  type LwwMap,
   lwwMap,
   lwwRegister,
   type Outcome,
@@ -27,6 +28,7 @@ import type {
   Fresh,
   LiveValue,
   LocalHandle,
+  LocalRows,
   QuorumHandle,
   QuorumRegisterHandle,
   Receipt,
@@ -213,4 +215,14 @@ describe('strong', () => {
     // @ts-expect-error: three outcomes, and only one has a value
     void shop.stock.read().then(read => read.value)
   })
+})
+
+test('the handle of a map has rows, and a LocalHandle needs none', () => {
+  const fields = { prices: eventual(lwwMap<number>()) }
+  const { prices } = {} as Store<typeof fields>
+  type Prices = LwwMap<number>
+  prices.rows({ prefix: 'a' })
+  expectTypeOf<Omit<typeof prices, 'rows'>>().toExtend<LocalHandle<Prices>>()
+  expectTypeOf(prices).toExtend<LocalHandle<Prices>>()
+  expectTypeOf<LocalHandle<Prices> & LocalRows<Prices>>().toExtend<typeof prices>()
 })

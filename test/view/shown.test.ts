@@ -5,6 +5,7 @@ import { inspect } from 'node:util'
 import {
   addWinsSet,
   change,
+  draft,
   list,
   lwwMap,
   lwwRegister,
@@ -15,12 +16,16 @@ import {
   replica,
   richText,
   sortBy,
+  strong,
   struct,
   text,
+  toPlain,
   tree,
   view,
 } from 'meldkit'
+import { open } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
+import { clone, cloneDeep, isEqual, merge } from '../support/lodash'
 
 /** The view of a new replica after an edit. */
 function shown<T extends Parameters<typeof change>[0]>(type: T, recipe: (edit: never) => unknown) {
@@ -83,6 +88,86 @@ test('equal content is equal, whichever edits led to it', () => {
   )
 })
 
+test.each(cases)('lodash copies and compares %s', (_, make, other) => {
+  const copies = [cloneDeep(make()), clone(make()), cloneDeep({ at: make() }).at, merge({}, { at: make() }).at]
+  for (const copy of copies) deepStrictEqual(toPlain(copy), toPlain(make()))
+  expect([isEqual(make(), make()), isEqual(make(), cloneDeep(make())), isEqual(make(), other)]).toEqual([
+    true,
+    true,
+    false,
+  ])
+  expect(make()).not.toEqual(other)
+})
+
+test('lodash copies a draft, and the value in a strong change', async () => {
+  const Prices = lwwMap<number>()
+  draft(Prices, replica(Prices, 'alice'), prices => {
+    deepStrictEqual(cloneDeep(prices.set('tea', 3)), new Map([['tea', 3]]))
+    expect(() => structuredClone(prices)).toThrow('toPlain(value)')
+  })
+  const store = await open({ prices: strong(Prices) })
+  await store.prices.change(prices => prices.set('tea', 3))
+  const read = await store.prices.change((_, now) => [cloneDeep(now), toPlain(now)].map(copy => copy.get('tea') ?? 0))
+  expect(read).toMatchObject({ value: [3, 3] })
+  await store.close()
+})
+
+test('the copy of a sorted map has its methods', () => {
+  const copy = cloneDeep(sortBy((n: number) => n)(map(2)))
+  expect([copy.length, copy.at(-1), copy.slice(1), copy.indexOf('tea')]).toEqual([1, ['tea', 2], [], 0])
+})
+
+test.each([map(1), bag('tea')] as Set<unknown>[])(
+  '%o shows no properties, refuses edits and works behind a proxy',
+  one => {
+    const names: PropertyKey[] = Reflect.ownKeys({ ...one })
+    for (const name in one) names.push(name)
+    expect(names).toEqual([])
+    for (const name of [one instanceof Map ? 'set' : 'add', 'delete', 'clear'])
+      expect(() => Reflect.get(one, name).call(one, 'tea')).toThrow('read-only')
+    const proxy = new Proxy(one, {})
+    expect([proxy.size, proxy.has('tea'), [...proxy]]).toEqual([1, true, [...one]])
+    // An inherited method would read the native storage.
+    expect(Object.getOwnPropertyNames(Object.getPrototypeOf(one))).toEqual(
+      expect.arrayContaining(Object.getOwnPropertyNames(one.constructor.prototype)),
+    )
+  },
+)
+
+test('iterators inherit the helpers of the engine', () => {
+  const helpers = Object.getPrototypeOf(Object.getPrototypeOf([].values()))
+  for (const one of [map(1), bag('tea'), items(...Array(40).keys())] as Set<unknown>[])
+    for (const iterator of [one.keys(), one.values(), one.entries(), one[Symbol.iterator]()])
+      expect(Object.prototype.isPrototypeOf.call(helpers, iterator)).toBe(true)
+})
+
+test('views and drafts of sets have the set methods', () => {
+  const Tags = addWinsSet<string>()
+  const samples = ['', 'a', 'c', 'ab', 'bc', 'abc'].map(letters => [...letters])
+  const check = (one: object, a: string[], b: string[]) => {
+    const both = a.filter(letter => b.includes(letter))
+    const results = {
+      union: new Set([...a, ...b]),
+      intersection: new Set(both),
+      difference: new Set(a.filter(letter => !both.includes(letter))),
+      symmetricDifference: new Set([...a, ...b].filter(letter => !both.includes(letter))),
+      isSubsetOf: both.length === a.length,
+      isSupersetOf: both.length === b.length,
+      isDisjointFrom: both.length === 0,
+    }
+    const others = [bag(...b), new Set(b), new Map(b.map(letter => [letter, 0]))]
+    for (const [name, result] of Object.entries(results)) {
+      for (const other of others) deepStrictEqual(Reflect.get(one, name).call(one, other), result)
+      throws(() => Reflect.get(one, name).call(one, b), TypeError)
+    }
+  }
+  for (const a of samples)
+    draft(Tags, replica(Tags, 'alice'), tags => {
+      for (const letter of a) tags.add(letter)
+      for (const b of samples) for (const one of [tags, bag(...a) as object]) check(one, a, b)
+    })
+})
+
 describe('cloning', () => {
   test.each(cases.filter(([what]) => what !== 'presence' && what !== 'a list'))(
     '%s is refused with a hint',
@@ -93,8 +178,8 @@ describe('cloning', () => {
   )
 
   test('works after following the hint', () => {
-    expect(() => structuredClone(bag('tea'))).toThrow(/JSON\.parse\(JSON\.stringify\(view\)\)/)
-    expect(structuredClone(JSON.parse(JSON.stringify(bag('tea'))))).toEqual(['tea'])
+    expect(() => structuredClone(bag('tea'))).toThrow('toPlain(value)')
+    expect(structuredClone(toPlain(bag('tea')))).toEqual(new Set(['tea']))
     expect(() => structuredClone(items(1))).toThrow(expect.objectContaining({ name: 'DataCloneError' }))
   })
 

@@ -1,11 +1,13 @@
 /**
- * Facades: frozen objects that present a persistent structure as a collection.
+ * Facades: frozen instances of `Map` or `Set` whose methods read a persistent structure.
  *
- * `structuredClone` (and so `postMessage` and IndexedDB), `deepEqual` and Node's console only read own properties, and
- * would see `{}`. So each facade has a `content` getter. Cloning cannot be customized, so it fails with a hint.
+ * They are real instances, because tools that copy or compare objects would otherwise look at own properties, and find
+ * none. docs/internals/view.md lists what each kind of tool relies on.
  */
 
-/** The hidden property that holds the underlying structure. */
+import { inspectKey } from './inspect'
+
+/** The hidden property that holds the underlying structure. Unlike a private field, it works through a proxy. */
 export const source: unique symbol = /* @__PURE__ */ Symbol('source')
 
 /** The `this` of a facade's methods. */
@@ -13,28 +15,66 @@ export interface Facade<Of> {
   readonly [source]: Of
 }
 
-interface Shown {
-  /** Returns the whole content as a native Map, Set or array. */
-  toContent(): unknown
+/** `Map` or `Set`. */
+type Native = new (items?: never) => object
+
+/** Returns a factory for facades with these methods, which must replace all reading methods of `Base`. */
+export function facadeMaker<Of>(Base: Native, ...methods: readonly object[]): (of: Of) => object {
+  class View extends Base {
+    // biome-ignore lint/complexity/noUselessConstructor: the default one spreads its arguments, which is slower
+    constructor() {
+      super()
+    }
+  }
+  const mutators = Base === Map ? ['set', 'getOrInsert', 'getOrInsertComputed'] : ['add']
+  const refusals = Object.fromEntries([...mutators, 'delete', 'clear'].map(name => [name, refuseEdit]))
+  imitate(Base, View.prototype, refusals, ...methods)
+  return of => Object.freeze(Object.defineProperty(withPlaceholder(new View()), source, { value: of }))
 }
 
-/** Functions cannot be cloned. Each facade holds this one, so the DataCloneError quotes its text. */
-const hint = (): string => 'A view cannot be cloned. Use JSON.parse(JSON.stringify(view)) instead.'
-
-/** Returns a factory for facades with these methods. */
-export function facadeMaker<Of>(methods: Shown & ThisType<unknown>): (of: Of) => object {
-  // A literal with a prototype and a getter would take ten times as long, and five times the memory.
-  class View {
-    constructor(readonly hint: unknown) {}
-  }
-  Object.setPrototypeOf(View.prototype, methods)
-  Object.defineProperty(View.prototype, Symbol.for('nodejs.util.inspect.custom'), {
-    value: methods.toContent,
-  })
-  const content: PropertyDescriptor = { enumerable: true, get: methods.toContent }
-  return of => {
-    const view = new View(hint)
-    Object.defineProperty(view, source, { value: of })
-    return Object.freeze(Object.defineProperty(view, 'content', content))
-  }
+function refuseEdit(): never {
+  throw new TypeError('This map or set is read-only. Edit it inside change(), or copy it with toPlain(value).')
 }
+
+/** Adds methods to a subclass, and makes it look like `Base`. A copy made through its `constructor` is native. */
+export function imitate(Base: Native, prototype: object, ...methods: readonly object[]): void {
+  const looks = {
+    constructor: Base,
+    [inspectKey]() {
+      return nativeCopy(this)
+    },
+  }
+  for (const group of [looks, ...methods])
+    for (const name of Reflect.ownKeys(group))
+      Object.defineProperty(prototype, name, { ...Object.getOwnPropertyDescriptor(group, name), enumerable: false })
+}
+
+/**
+ * Puts one entry into the unused native storage of a map or set. Native code reads that storage, and would find it
+ * empty. Now `structuredClone` fails with a hint, and debuggers and native comparisons find the `content`.
+ */
+export function withPlaceholder<View extends object>(view: View): View {
+  const entry = Object.defineProperty(new Placeholder(hint, view), 'content', content)
+  if (view instanceof Map) Map.prototype.set.call(view, 'view', entry)
+  else Set.prototype.add.call(view, entry)
+  return view
+}
+
+class Placeholder {
+  constructor(
+    readonly hint: unknown,
+    readonly view: object,
+  ) {}
+}
+
+/** Functions cannot be cloned, and the DataCloneError quotes this one's text. */
+const hint = (): string => 'A view cannot be cloned. Use toPlain(value) from meldkit.'
+
+const content: PropertyDescriptor = {
+  enumerable: true,
+  get(this: { readonly view: object }) {
+    return nativeCopy(this.view)
+  },
+}
+
+const nativeCopy = (view: object): object => new (view.constructor as Native)(view as never)

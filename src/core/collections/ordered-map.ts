@@ -77,8 +77,8 @@ const methods: OrderedMap<unknown> & ThisType<OrderedMap<unknown> & Fields> = {
   [Symbol.iterator]() {
     return this.entries()
   },
-  forEach(visit) {
-    for (const name of this.names) visit(this.get(name), name, this)
+  forEach(visit, self) {
+    for (const name of this.names) visit.call(self, this.get(name), name, this)
   },
 }
 

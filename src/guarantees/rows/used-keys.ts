@@ -6,6 +6,7 @@
  * it threw.
  */
 
+import { withPlaceholder } from '../../core/base/facade'
 import type { Scalar } from '../../core/collections/key'
 import type { AnyCrdt } from '../../types/contract'
 
@@ -38,7 +39,7 @@ export function recording<Target extends object>(target: Target, used: UsedKeys)
     return result
   }
   // The target is empty, because a proxy must report the properties of a frozen target unchanged.
-  return new Proxy({} as Target, {
+  const proxy = new Proxy({} as Target, {
     get(_, name) {
       const member: unknown = Reflect.get(target, name)
       if (typeof name !== 'string' || !rowMethods.test(name)) return whole(member)
@@ -52,6 +53,9 @@ export function recording<Target extends object>(target: Target, used: UsedKeys)
     ownKeys: () => whole([]),
     getPrototypeOf: () => whole(Reflect.getPrototypeOf(target)),
   })
+  if (!(target instanceof Map || target instanceof Set)) return proxy
+  // Tools such as `cloneDeep` skip the entries of a proxy. So a view stays a real instance, which inherits from it.
+  return Object.setPrototypeOf(withPlaceholder(target instanceof Map ? new Map() : new Set()), proxy)
 }
 
 /** Other values can be ignored: they are never the key of a row, and cannot be encoded. */

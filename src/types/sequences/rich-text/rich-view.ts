@@ -3,6 +3,7 @@
  */
 
 import { type Json, valuesEqual } from '../../../codec/value'
+import { inspectable } from '../../../core/base/inspect'
 import { type BTree, type BTreeNode, bTree, bTreeGet, type Measure, treeOf } from '../../../core/collections/b-tree'
 import { rootOf, spliceNode } from '../../../core/collections/b-tree-node'
 import { bTreeSearch, type Found } from '../../../core/collections/b-tree-search'
@@ -178,12 +179,7 @@ export function viewRich(state: RichTextState): RichValue {
       return spansOf(state)
     },
   }
-  // Otherwise `console.log` in Node prints "[Getter]".
-  return Object.freeze(Object.defineProperty(value, Symbol.for('nodejs.util.inspect.custom'), { value: plainCopy }))
-}
-
-function plainCopy(this: RichValue): RichValue {
-  return { ...this }
+  return inspectable(value)
 }
 
 /** One step of Quill's delta format. */
