@@ -9,6 +9,7 @@
 import { isWellFormed } from '../clocks/replica-id'
 import { InvariantError, kindOf, pathText, show } from '../core/base/error'
 import { copyBytes, isBytes } from './byte-values'
+import { fromCaller } from './caller-stack'
 import { frozenDate, isDate, isPlainObject, isScalar, recordOf, valueDepthMax, valueSizeMax } from './value'
 
 /**
@@ -27,7 +28,11 @@ import { frozenDate, isDate, isPlainObject, isScalar, recordOf, valueDepthMax, v
  * ```
  */
 export function checkValue<T>(value: T, depthMax: number = valueDepthMax): T {
-  return copy(value, depthMax, { value, depthMax, left: valueSizeMax }) as T
+  try {
+    return copy(value, depthMax, { value, depthMax, left: valueSizeMax }) as T
+  } catch (error) {
+    throw fromCaller(error, checkValue)
+  }
 }
 
 /** The root value, for the error message, and the remaining budget of arrays and objects. */
@@ -66,7 +71,7 @@ const remedies: Readonly<Record<string, string>> = {
   'a Set': 'Use an array, such as [...set]',
   'an invalid Date': 'Use a valid Date or null',
   'a Promise': 'Await it first',
-  'a View': 'Use JSON.parse(JSON.stringify(view))',
+  'a Sorted': 'Use an array, such as [...sorted]',
 }
 
 function defaultRemedy(what: string): string {

@@ -2,7 +2,9 @@
  * The editing features of a handle. They are added on request, so that other applications do not ship them.
  */
 
+import { traced } from '../codec/caller-stack'
 import { invariant, named, show } from '../core/base/error'
+import { inspectable } from '../core/base/inspect'
 import { memoByIdentity } from '../core/base/memo'
 import type { LocalHandle } from '../guarantees/eventual/handle'
 import { shownOf } from '../node/outbox/context'
@@ -238,7 +240,7 @@ const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>):
     )
   }
 
-  return Object.freeze<EditingHandle<AnyCrdt>>({
+  return inspectable<EditingHandle<AnyCrdt>>({
     ...handle,
     get value() {
       return handle.value
@@ -248,7 +250,7 @@ const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>):
         last = fieldVersion(field, shownOf(context.state(), place.of))
       return last
     },
-    loadVersion: bytes => loadVersion(field, bytes),
+    loadVersion: traced(bytes => loadVersion(field, bytes)),
     changesSince(version, options) {
       stateOfVersion(field, version)
       return changesSince({ ...options, version })
@@ -257,7 +259,7 @@ const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>):
       stateOfVersion(field, version)
       return differences(version.value, handle.value)
     },
-    edit(steps, options = {}) {
+    edit: traced((steps, options = {}) => {
       const { path = [] } = options
       checkChanges(place.label, steps, sequenceIn(options, true).root.visible)
       const changes = transformed(steps, changesSince(options), true)
@@ -279,16 +281,16 @@ const editingOf = /* @__PURE__ */ memoByIdentity((handle: LocalHandle<AnyCrdt>):
           () => `${place.label}: this text cannot hold the marks ${show(names)}. Check them, or use a richDocument.`,
         )
       })
-    },
+    }),
     cursorAt: (index, options = {}) => checkedCursor(sequenceIn(options), index, options.side ?? 'after'),
     indexOfCursor: (cursor, options = {}) => indexOf(sequenceIn(options), cursor),
-    draft(recipe) {
+    draft: traced(recipe => {
       checkFunction(`${place.label}.draft`, recipe)
       const receipt = draftView(handle.value, recipe, (next, hints) =>
         change(edit => reconcileField(edit, next, hints)),
       )
       return receipt ?? change(() => {})
-    },
-    reconcile: (next, options = {}) => change(edit => reconcileField(edit, next, importHints(options))),
+    }),
+    reconcile: traced((next, options = {}) => change(edit => reconcileField(edit, next, importHints(options)))),
   })
 })

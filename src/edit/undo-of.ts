@@ -4,6 +4,7 @@
 
 import { valuesEqual } from '../codec/value'
 import { invariant, named, show } from '../core/base/error'
+import { inspectable } from '../core/base/inspect'
 import { fieldBehind, type StoreField } from '../guarantees/eventual/handle'
 import { type Direction, noneRestored } from '../replica/restored'
 import { refusePromise } from '../store/context'
@@ -290,7 +291,7 @@ function newHandle(recorder: Recorder, stack: UndoStack, tracks: readonly Track[
   function endStep(): void {
     if (!stack.options.joins) stack.lastMs = undefined
   }
-  return Object.freeze({
+  return inspectable({
     get value() {
       return read()
     },

@@ -4,6 +4,7 @@
  * `open-store.ts` holds its parts, and `verbs.ts` implements the methods of the open store.
  */
 
+import { callSite, withCaller } from '../codec/caller-stack'
 import { runtimeOf, runtimes } from '../guarantees/runtimes'
 import type { Schema } from '../schema/schema'
 import { type Loadable, loadAll, notLoaded } from '../store/lazy'
@@ -52,7 +53,12 @@ export async function open<const S>(
   schema: CheckedSchema<S>,
   options: StoreOptions<ChangedValues<NoInfer<S>>> = {},
 ): Promise<Store<S>> {
-  return (await openWithParts(schema as Schema, options as StoreOptions)).store as Store<S>
+  const site = callSite(open)
+  try {
+    return (await openWithParts(schema as Schema, options as StoreOptions)).store as Store<S>
+  } catch (error) {
+    throw withCaller(error, site)
+  }
 }
 
 /** An open store with its internals, for a room server. */

@@ -1,8 +1,10 @@
 /** Creates the store object that an application holds: one handle per field, and the methods that cover all fields. */
 
 import { type CausalContext, contextLeq, contextsDisjoint } from '../clocks/causal-context'
+import { traced, tracedAsync } from '../codec/caller-stack'
 import { duration } from '../core/base/duration'
 import { invariant, named, show } from '../core/base/error'
+import { inspectable } from '../core/base/inspect'
 import { memoByIdentity, once } from '../core/base/memo'
 import type { OperationId } from '../core/base/outcome'
 import { failed, type Outcome, ok } from '../core/base/outcome'
@@ -44,7 +46,7 @@ function handlesOf({ fields }: Plan): { readonly [name: string]: (context: OpenS
   return Object.fromEntries(
     shownFields(fields).map(field => {
       const runtime = runtimeOf(field.datum.guarantee)
-      return [field.label, context => Object.freeze(runtime.handle(context, field))]
+      return [field.label, context => inspectable(runtime.handle(context, field))]
     }),
   )
 }
@@ -62,16 +64,20 @@ function shownBy(context: OpenStore): StoreVerbs<Schema>['value'] {
 /** Each method is created on first access. */
 const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
   subscribe: context => context.watchers.watch(readerOf(context)).subscribe,
-  transaction: context => (of, recipe) => {
-    invariant(of === 'eventual' || of === 'causal', 'argument', () => {
-      return `Transaction: expected "eventual" or "causal", got ${show(of)}. For strong fields, use store.update().`
-    })
-    return receiptFor(context, changeAll(context, of, recipe as (edit: object) => unknown))
-  },
-  update: context => (names, f, options) =>
-    withCode(() => strongCode.get().updateGroup(context, names as readonly string[], f as never, options)) as Promise<
-      Outcome<never>
-    >,
+  transaction: context =>
+    traced((of, recipe) => {
+      invariant(of === 'eventual' || of === 'causal', 'argument', () => {
+        return `Transaction: expected "eventual" or "causal", got ${show(of)}. For strong fields, use store.update().`
+      })
+      return receiptFor(context, changeAll(context, of, recipe as (edit: object) => unknown))
+    }),
+  update: context =>
+    tracedAsync(
+      (names, f, options) =>
+        withCode(() =>
+          strongCode.get().updateGroup(context, names as readonly string[], f as never, options),
+        ) as Promise<Outcome<never>>,
+    ),
   receipt: context => operation => receiptOfOperation(context, operation),
   status(context) {
     const status = (): StoreStatus => context.status()
@@ -79,11 +85,11 @@ const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
     return status
   },
   subscribeStatus: context => context.watchers.watch(() => context.status()).subscribe,
-  synced: context => options => synced(context, options),
+  synced: context => tracedAsync(options => synced(context, options)),
   members: membersOf,
   export: context => (options?: ExportOptions) => exported(context, options),
-  import: context => bytes => importWithCode(context, bytes, 'join'),
-  offer: context => bytes => importWithCode(context, bytes, 'offer'),
+  import: context => traced(bytes => importWithCode(context, bytes, 'join')),
+  offer: context => traced(bytes => importWithCode(context, bytes, 'offer')),
   backup: context => async into => {
     context.assertOpen()
     // The store may be changed or closed while the code loads.
@@ -93,18 +99,19 @@ const verbs: Makers<OpenStore, StoreVerbs<Schema>> = {
     if (owner?.id !== undefined) more.push(ownerRecord(owner))
     return withCode(() => features.backup.get().backup(context.plan, state, parts, into, more))
   },
-  permit: context => (peer, permissions) => {
-    context.assertOpen()
-    const { access, links } = context.currentNode().peers
-    invariant(
-      access?.gate !== undefined,
-      'argument',
-      () =>
-        'permit: this store has no authorize, so a peer would regain full access by reconnecting. ' +
-        'Open the store with authorize.',
-    )
-    access.permit(links, peer, permissions)
-  },
+  permit: context =>
+    traced((peer, permissions) => {
+      context.assertOpen()
+      const { access, links } = context.currentNode().peers
+      invariant(
+        access?.gate !== undefined,
+        'argument',
+        () =>
+          'permit: this store has no authorize, so a peer would regain full access by reconnecting. ' +
+          'Open the store with authorize.',
+      )
+      access.permit(links, peer, permissions)
+    }),
   close: context => () => context.close(),
 }
 
@@ -250,8 +257,8 @@ function membersOf(context: StoreContext): StoreMembers {
     catchUp: () => recover('catchUp'),
     acceptLoss: () => recover('acceptLoss'),
     list: options => ask([], [], options),
-    add: (names, options) => ask(names, [], options),
-    remove: (names, options) => ask([], names, options),
+    add: tracedAsync((names, options) => ask(names, [], options)),
+    remove: tracedAsync((names, options) => ask([], names, options)),
   } satisfies StoreMembers)
 }
 

@@ -7,6 +7,7 @@
  */
 
 import { copyBytes, isBytes } from '../codec/byte-values'
+import { fromCaller } from '../codec/caller-stack'
 import type { DotWithStamp, Reader, Writer } from '../codec/format'
 import { frozenDate, isDate } from '../codec/value'
 import { InvariantError } from '../core/base/error'
@@ -70,10 +71,11 @@ export function rebuiltState(type: AnyCrdt, state: unknown, holder: Marked): unk
   const skip = (): true => true
   const call = <Result>(run: () => Result): Result => run()
   const refuse = (): never => {
-    throw new InvariantError(
+    const error = new InvariantError(
       'argument',
       'This replica or delta is a damaged copy. Copy it with encode and decode, or with toJson and fromJson.',
     )
+    throw fromCaller(error, rebuiltState)
   }
   // Stored values are frozen, and stored bytes have a `toJSON`.
   const stored = (value: unknown): unknown => {

@@ -8,6 +8,7 @@
  */
 
 import { enableMapSet, Immer, isDraft, isDraftable, nothing } from 'immer'
+import { callSite, withCaller } from '../codec/caller-stack'
 import type { Json } from '../codec/value'
 import { InvariantError } from '../core/base/error'
 import { memoByIdentity, once } from '../core/base/memo'
@@ -111,10 +112,14 @@ export function draft<T extends AnyCrdt>(
   recipe: (draft: Draftable<Value<T>>) => DraftResult<Value<T>>,
   options: ChangeOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
-  const done = draftView(type.view(shownState(type, usable(type, replica).state)), recipe, (next, hints) =>
-    changeInScope(type, replica, scope => reconcileIn(type, scope, next, hints), options),
-  )
-  return done ?? [replica, emptyDelta(type)]
+  try {
+    const done = draftView(type.view(shownState(type, usable(type, replica).state)), recipe, (next, hints) =>
+      changeInScope(type, replica, scope => reconcileIn(type, scope, next, hints), options),
+    )
+    return done ?? [replica, emptyDelta(type)]
+  } catch (error) {
+    throw withCaller(error, callSite(draft))
+  }
 }
 
 /** Runs a recipe on a draft of a view. If that changes anything, returns what `write` makes of the result. */

@@ -9,6 +9,7 @@ import { type CausalContext, subtractContexts } from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'
 import { mapReplicas, type ReplicaMap } from '../clocks/replica-map'
 import { type ByteWriter, byteWriter, quickWriter } from '../codec/byte-writer'
+import { fromCaller } from '../codec/caller-stack'
 import { seal, unseal } from '../codec/envelope'
 import { type Ahead, checkStamp, type Limits, type Reader, type Writer } from '../codec/format'
 import { readReplicaMap, readRuns, writeReplicaMap, writeRuns } from '../codec/replica-map'
@@ -53,17 +54,21 @@ function encodeWith<T extends AnyCrdt>(newWriter: () => ByteWriter, type: T, del
  * @see docs/verbs.md#save-and-restore
  */
 export function decode<T extends AnyCrdt>(type: T, bytes: Uint8Array, limits: Limits = {}): Delta<T> {
-  return unseal(
-    bytes,
-    fingerprintOf(type),
-    shapeOf(type),
-    limits,
-    reader => readDelta(type, reader),
-    fingerprint => {
-      const other = (limits.schemas as Schemas | undefined)?.().typeReader(type, fingerprint)
-      return other && (reader => readDelta(other as T, reader))
-    },
-  )
+  try {
+    return unseal(
+      bytes,
+      fingerprintOf(type),
+      shapeOf(type),
+      limits,
+      reader => readDelta(type, reader),
+      fingerprint => {
+        const other = (limits.schemas as Schemas | undefined)?.().typeReader(type, fingerprint)
+        return other && (reader => readDelta(other as T, reader))
+      },
+    )
+  } catch (error) {
+    throw fromCaller(error, decode)
+  }
 }
 
 interface WriterHistory {

@@ -1,5 +1,6 @@
 /** Encodes replicas and deltas as canonical JSON, a readable form of their bytes (`encode.ts`). */
 
+import { fromCaller } from '../codec/caller-stack'
 import type { Limits } from '../codec/format'
 import { DecodeError } from '../codec/format'
 import { jsonReader, jsonWriter } from '../codec/json'
@@ -87,7 +88,7 @@ export function fromJson<T extends AnyCrdt>(type: T, json: unknown, limits: Limi
   } catch (error) {
     // Other errors come from input that is not JSON, such as an object whose getters throw, or from null.
     throw error instanceof DecodeError
-      ? error
+      ? fromCaller(error, fromJson)
       : new DecodeError('malformed', '$', 'plain JSON from toJson', String(error))
   }
 }

@@ -1,6 +1,7 @@
 /** Turns a plain next value into the edits that produce it. */
 
 import { fromBase64Url } from '../codec/byte-values'
+import { fromCaller } from '../codec/caller-stack'
 import { bytesLookalikes, isPlainObject, valueDepthMax, valueSizeMax } from '../codec/value'
 import { named, pathText } from '../core/base/error'
 import { copyFields } from '../core/base/objects'
@@ -89,7 +90,11 @@ export function reconcile<T extends AnyCrdt>(
   next: unknown,
   options: ReconcileOptions = {},
 ): readonly [Replica<T>, Delta<T>] {
-  return changeInScope(type, replica, scope => reconcileIn(type, scope, next, importHints(options)), options)
+  try {
+    return changeInScope(type, replica, scope => reconcileIn(type, scope, next, importHints(options)), options)
+  } catch (error) {
+    throw fromCaller(error, reconcile)
+  }
 }
 
 /** Optional knowledge about how the next value relates to the current one. */

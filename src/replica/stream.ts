@@ -9,6 +9,7 @@ import type { ReplicaId } from '../clocks/replica-id'
 import { countReplicas, emptyReplicaMap, getOf, type ReplicaMap, setOf } from '../clocks/replica-map'
 import { type ByteReader, readerLender } from '../codec/byte-reader'
 import { byteWriter } from '../codec/byte-writer'
+import { fromCaller } from '../codec/caller-stack'
 import { checkInput } from '../codec/envelope'
 import type { Limits } from '../codec/format'
 import type { AnyCrdt, State } from '../types/contract'
@@ -171,9 +172,13 @@ export function decodeNext<T extends AnyCrdt>(
   bytes: Uint8Array,
   limits: Limits = noLimits,
 ): readonly [delta: Delta<T>, next: DeltaStream] {
-  checkInput(bytes, limits)
-  const edit = nextEdit(type, stream, bytes, limits)
-  return edit ? [edit, after(stream, stream.ids, edit, undefined)] : decodeAny(type, stream, bytes, limits)
+  try {
+    checkInput(bytes, limits)
+    const edit = nextEdit(type, stream, bytes, limits)
+    return edit ? [edit, after(stream, stream.ids, edit, undefined)] : decodeAny(type, stream, bytes, limits)
+  } catch (error) {
+    throw fromCaller(error, decodeNext)
+  }
 }
 
 /** Fast path for one edit of a text, by one of the first 127 writers of the stream. */

@@ -8,6 +8,7 @@ import { contextLeq, contextOf, emptyContext, joinContexts, subtractContexts } f
 import { authoredDots } from '../clocks/initial-writer'
 import type { ReplicaId } from '../clocks/replica-id'
 import type { VersionVector } from '../clocks/version-vector'
+import { callSite, fromCaller, withCaller } from '../codec/caller-stack'
 import type { Storable } from '../codec/value'
 import { InvariantError, invariant } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
@@ -170,7 +171,11 @@ const notOlder = /* @__PURE__ */ memoByIdentity((state: PresenceState<unknown>) 
  * @see docs/verbs.md
  */
 export function replica<T extends AnyCrdt>(type: T, id: string, from?: Delta<T>): Replica<T> {
-  return replicaFromOriginal(type, id, from && usable(type, from))
+  try {
+    return replicaFromOriginal(type, id, from && usable(type, from))
+  } catch (error) {
+    throw fromCaller(error, replica)
+  }
 }
 
 /**
@@ -223,9 +228,13 @@ export function change<T extends AnyCrdt>(
   recipe: (edit: Edit<T>) => unknown,
   options?: ChangeOptions,
 ): readonly [Replica<T>, Delta<T>] {
-  return replica.origin === origin
-    ? changeOriginal(type, replica, recipe, options)
-    : changeInScope(type, replica, inScope(type, recipe), options)
+  try {
+    return replica.origin === origin
+      ? changeOriginal(type, replica, recipe, options)
+      : changeInScope(type, replica, inScope(type, recipe), options)
+  } catch (error) {
+    throw withCaller(error, callSite(change))
+  }
 }
 
 /** Like `change`, but the callback receives the scope instead of the mutators. */
@@ -262,9 +271,13 @@ export function changeInScope<T extends AnyCrdt>(
 export function merge<T extends AnyCrdt>(type: T, target: Replica<T>, source: Delta<T>): Replica<T>
 export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delta<T>): Delta<T>
 export function merge<T extends AnyCrdt>(type: T, target: Delta<T>, source: Delta<T>): Delta<T> {
-  const base = usable(type, target)
-  const merged = mergeOriginals(type, base, usable(type, source))
-  return merged === base ? target : merged
+  try {
+    const base = usable(type, target)
+    const merged = mergeOriginals(type, base, usable(type, source))
+    return merged === base ? target : merged
+  } catch (error) {
+    throw fromCaller(error, merge)
+  }
 }
 
 /**

@@ -4,6 +4,8 @@
  * Objects of one kind share their getters, and therefore their hidden class in V8.
  */
 
+import { inspectable, inspectKey, inspectMethod } from '../core/base/inspect'
+
 interface Parts<Of> {
   readonly of: Of
   made: unknown[] | undefined
@@ -47,7 +49,7 @@ export function madeWhenRead<Of, T extends { readonly value: unknown }>(
   })
   return of => {
     const parts: Parts<Of> = { of, made: undefined }
-    return Object.freeze(Object.defineProperties(Object.defineProperty({}, record, { value: parts }), properties)) as T
+    return inspectable(Object.defineProperties(Object.defineProperty({}, record, { value: parts }), properties)) as T
   }
 }
 
@@ -58,7 +60,7 @@ export function propertiesOf(target: object): { readonly [name: string]: Propert
     const get = () => Reflect.get(target, name)
     return [name, { enumerable: true, ...(name === 'value' ? { get } : { value: get() }) }]
   })
-  return Object.fromEntries(entries)
+  return { ...Object.fromEntries(entries), [inspectKey]: inspectMethod }
 }
 
 /** Returns a proxy that calls `listener` before each read of a property. */

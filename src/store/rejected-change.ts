@@ -3,6 +3,7 @@
  * `onRejected`.
  */
 
+import { inspectable } from '../core/base/inspect'
 import { once } from '../core/base/memo'
 import type { NodeEffect } from '../node/node-event'
 import type { DataClass } from '../node/node-message'
@@ -27,7 +28,7 @@ function withChange(rejection: Rejection, plan: Plan, of: DataClass, change: Cha
     const getters = fields.map(({ label, at }) => {
       return [label, { enumerable: true, get: () => fieldView(type, version().state as StructState, at) }] as const
     })
-    return Object.defineProperties({}, Object.fromEntries(getters))
+    return inspectable(Object.defineProperties({}, Object.fromEntries(getters)))
   }
   const value: RejectedChange = {
     operation,

@@ -3,6 +3,7 @@
  */
 
 import { invariant, show } from '../core/base/error'
+import { inspectable } from '../core/base/inspect'
 import { memoByIdentity } from '../core/base/memo'
 import type { NodeOptions } from '../node/node-state'
 import { confirmedOf } from '../node/outbox/context'
@@ -80,7 +81,7 @@ export function sharedRows<Shown>(
   const made = make(filter)
   const kept: Kept = {
     count: 0,
-    handle: Object.freeze<RowsHandle<Shown> & WithFilter>({
+    handle: inspectable<RowsHandle<Shown> & WithFilter>({
       get filter() {
         const { keys, prefix, where } = filter
         return { ...(keys && { keys: [...keys] }), prefix, where: Object.fromEntries(where) }

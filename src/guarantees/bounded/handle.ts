@@ -5,6 +5,7 @@
  * measured on each access. `age.ts` proves it.
  */
 
+import { inspectable } from '../../core/base/inspect'
 import type { Outcome } from '../../core/base/outcome'
 import { failed, ok } from '../../core/base/outcome'
 import { weakerReads } from '../../development/weaker-reads'
@@ -213,7 +214,7 @@ function shownOf(content: Omit<Shown['read'], keyof Age>, measured: Measured, no
       return shown.measured.missing
     },
   }
-  const shown: Shown = { read: Object.freeze(read), measured }
+  const shown: Shown = { read: inspectable(read), measured }
   return shown
 }
 

@@ -1,6 +1,8 @@
 /** The handle of an eventual or causal field. */
 
+import { traced } from '../../codec/caller-stack'
 import { named } from '../../core/base/error'
+import { inspectable } from '../../core/base/inspect'
 import { memoByIdentity } from '../../core/base/memo'
 import { checkSameBuild, markedAsOurs } from '../../core/base/package-copy'
 import type { Scalar } from '../../core/collections/key'
@@ -170,12 +172,12 @@ const rowsIn = (context: StoreContext, field: LocalField) => (filter: unknown) =
     .then(real)
     .then(() => context.settled())
     .catch(context.onError)
-  return {
+  return inspectable({
     get value() {
       return read()
     },
     ...context.watchers.watch(read),
-  }
+  })
 }
 
 /** Creates the `change` method of a field. */
@@ -184,12 +186,12 @@ export function localChange<T extends AnyCrdt>(
   { label: name, of }: LocalField,
 ): LocalHandle<T>['change'] {
   const [call, fieldName] = [`${name}.change`, () => name]
-  return recipe => {
+  return traced(recipe => {
     checkFunction(call, recipe)
     const editField = (edit: { readonly [name: string]: Edit<T> }) => recipe(edit[name] as Edit<T>)
     const changed = named(fieldName, () => context.change(of, editField as (edit: never) => unknown))
     return receiptFor(context, changed)
-  }
+  })
 }
 
 /** Returns a function that reads the current value of a field. */

@@ -1,5 +1,6 @@
 /** The live value of a strong or quorum field. It is read again after each sign that it may be outdated. */
 
+import { traced, tracedAsync } from '../../codec/caller-stack'
 import { DecodeError } from '../../codec/format'
 import { InvariantError } from '../../core/base/error'
 import { failed, mapOutcome, type Outcome } from '../../core/base/outcome'
@@ -224,7 +225,7 @@ export function withLive<V>(
   }
   const watched = context.watchers.watch(value)
   return {
-    ...methods,
+    ...tracedMethods(methods),
     get value() {
       return value()
     },
@@ -315,4 +316,11 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
       return { kind: readAt === mark() ? 'current' : 'stale', value: last.value } as LiveValue<V>
     },
   }
+}
+
+/** The methods that write run their function later, inside a step of the node. */
+function tracedMethods(methods: object): object {
+  const wrapperOf = (name: string): typeof tracedAsync =>
+    ['change', 'update', 'write'].includes(name) ? tracedAsync : traced
+  return Object.fromEntries(Object.entries(methods).map(([name, method]) => [name, wrapperOf(name)(method)]))
 }

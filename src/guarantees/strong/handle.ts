@@ -4,6 +4,7 @@ import { checkValue } from '../../codec/check-value'
 import type { Json, Storable } from '../../codec/value'
 import { duration } from '../../core/base/duration'
 import { InvariantError, invariant, named, show } from '../../core/base/error'
+import { inspectable } from '../../core/base/inspect'
 import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/outcome'
 import { failed, mapOutcome, type Outcome, unknown } from '../../core/base/outcome'
@@ -249,7 +250,7 @@ function rowsIn(context: StoreContext, source: RowSource<StrongField>, filter: u
       }
     },
   }
-  return real() || late
+  return real() || inspectable(late)
 }
 
 export function registerHandle<V>(context: StoreContext, field: StrongField): Methods<StrongRegisterHandle<V>> {

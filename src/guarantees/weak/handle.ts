@@ -1,5 +1,6 @@
 /** The handle of a weak field. */
 
+import { traced } from '../../codec/caller-stack'
 import { checkValue } from '../../codec/check-value'
 import type { Json } from '../../codec/value'
 import { frozenMap, valuesEqual } from '../../codec/value'
@@ -132,7 +133,7 @@ function weakHandle<T extends WeakType>(context: StoreContext, field: WeakField)
       weakerReads.read?.(field.label, 'weak')
       return read()
     },
-    change(recipe) {
+    change: traced(recipe => {
       context.assertOpen()
       context.rights.check([field.label])
       checkFunction(`${field.label}.change`, recipe)
@@ -145,7 +146,7 @@ function weakHandle<T extends WeakType>(context: StoreContext, field: WeakField)
       withdrawIfDenied()
       context.watchers.notifySync()
       return applied
-    },
+    }),
     subscribe: watched.subscribe,
   }
 }

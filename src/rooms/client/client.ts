@@ -2,6 +2,7 @@
 
 import { forgetTabId } from '../../adapters/storage/tab-id'
 import { messageOf, show } from '../../core/base/error'
+import { inspectable } from '../../core/base/inspect'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
 import type { Schema } from '../../schema/schema'
 import { soon } from '../../store/platform'
@@ -204,12 +205,13 @@ function pathOf(pool: Pool, path: string): RoomPath<Schema> {
       release()
       throw state.error
     },
-    watch: room => ({
-      get value() {
-        return pool.read(at(room), 'user')
-      },
-      subscribe: listener => pool.hold(at(room), 'user', listener),
-    }),
+    watch: room =>
+      inspectable({
+        get value() {
+          return pool.read(at(room), 'user')
+        },
+        subscribe: listener => pool.hold(at(room), 'user', listener),
+      }),
     discard: room => pool.discard(at(room)),
   } satisfies RoomPath<Schema>)
 }

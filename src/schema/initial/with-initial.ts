@@ -2,6 +2,7 @@
  * Declares the content that a field starts with.
  */
 
+import { fromCaller } from '../../codec/caller-stack'
 import { invariant, named } from '../../core/base/error'
 import { type AnyCrdt, checkType, type Value } from '../../types/contract'
 import type { OrMap } from '../../types/or-map'
@@ -67,14 +68,18 @@ interface InitialNode<Content> {
  * @see docs/initial-content.md
  */
 export function withInitial<T extends AnyCrdt>(type: T, content: InitialContent<T>): T {
-  checkType('withInitial', type)
-  invariant(!/^(register|lwwRegister)$/.test(type.tag), 'argument', () => {
-    return `withInitial: a register has its own initial value. Write ${type.tag}(value).`
-  })
-  invariant(!type.isUpcast && !isMigrated(type), 'argument', () => {
-    return 'withInitial: got the result of evolve or upcast. Call withInitial on the type that you pass to them.'
-  })
-  return withTemplate(type, content) as T
+  try {
+    checkType('withInitial', type)
+    invariant(!/^(register|lwwRegister)$/.test(type.tag), 'argument', () => {
+      return `withInitial: a register has its own initial value. Write ${type.tag}(value).`
+    })
+    invariant(!type.isUpcast && !isMigrated(type), 'argument', () => {
+      return 'withInitial: got the result of evolve or upcast. Call withInitial on the type that you pass to them.'
+    })
+    return withTemplate(type, content) as T
+  } catch (error) {
+    throw fromCaller(error, withInitial)
+  }
 }
 
 function isMigrated({ lens, children }: AnyCrdt): boolean {

@@ -5,6 +5,7 @@
  * spread and combined.
  */
 
+import { fromCaller } from '../../codec/caller-stack'
 import { isPlainObject } from '../../codec/value'
 import { messageOf, show } from '../../core/base/error'
 import type { AnyCrdt } from '../../types/contract'
@@ -45,7 +46,11 @@ export function evolve<Previous extends Schema | AnyCrdt, const S extends Steps<
   previous: Previous,
   steps: S,
 ): Evolved<Previous, S> {
-  return nextVersion(previous, steps) as never
+  try {
+    return nextVersion(previous, steps) as never
+  } catch (error) {
+    throw fromCaller(error, evolve)
+  }
 }
 
 function nextVersion(previous: Schema | AnyCrdt, steps: unknown): unknown {
