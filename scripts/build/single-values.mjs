@@ -1,7 +1,7 @@
 // Gives each declaration one value, however many copies of its code run.
 //
 // Lazy modules repeat declarations, and a program may load the package twice. Code compares empty states, classes and
-// functions, and keeps WeakMaps. So the first copy that runs registers its value, and all others take that one. The
+// functions, and keeps WeakMaps. So the first copy that runs registers its value, and later copies take that one. The
 // registry is global, under a key that only the same build has.
 
 import { createHash } from 'node:crypto'
@@ -19,7 +19,7 @@ const registryOf = build => `var $single = ${pure} (() => {
   return (index, make) => values[index] ??= make();
 })();`
 
-/** Wraps each declaration whose copies a program could tell apart in `$single`. `code` is that of all statements. */
+/** Wraps each declaration whose copies a program could distinguish in `$single`. `code` is that of all statements. */
 export function addSingleValues({ statements, declared }, code) {
   const text = registryOf(createHash('sha256').update(code).digest('hex').slice(0, 12))
   const registry = { source: 'scripts/build/single-values.mjs', names: ['$single'], uses: [], needs: [], text }
@@ -28,7 +28,8 @@ export function addSingleValues({ statements, declared }, code) {
   const singles = statements.filter(each => each.source !== command && !local.has(each) && hasIdentity(each, values))
   singles.forEach((statement, index) => {
     const { id } = statement.node.declarations?.[0] ?? statement.node
-    statement.text = `var ${code.slice(id.start, id.end)} = ${pure} $single(${index}, () => ${bodyOf(statement, code)});`
+    const value = `$single(${index}, () => ${bodyOf(statement, code)})`
+    statement.text = `var ${code.slice(id.start, id.end)} = ${pure} ${value};`
     statement.uses.push('$single')
     statement.needs.push(registry)
   })

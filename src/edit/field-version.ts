@@ -3,6 +3,7 @@
  */
 
 import { invariant } from '../core/base/error'
+import { inspectable } from '../core/base/inspect'
 import type { StoreField } from '../guarantees/eventual/handle'
 import { versionsOf } from '../open/versions'
 import { decode } from '../replica/encode'
@@ -48,7 +49,7 @@ export function fieldVersion(
   { seen, ahead, chains, stamp, state }: Delta<AnyCrdt>,
 ): FieldVersion {
   const type = context.plan[place.of]
-  const version: FieldVersion = Object.freeze({
+  const version: FieldVersion = inspectable({
     get value() {
       return fieldView(type, state, place.at)
     },

@@ -6,6 +6,7 @@
  */
 
 import { invariant } from '../core/base/error'
+import { checkSameBuild } from '../core/base/package-copy'
 import {
   type AnyChamp,
   type Champ,
@@ -56,6 +57,7 @@ export function perSeries<Result>(
 /** Returns the trie behind the value of a map or set. */
 export function inputOf(input: object): Behind<Scalar, unknown, unknown> {
   const behind = input ? behindView(input) : undefined
+  if (behind === undefined) checkSameBuild('The input of a lazy view', input)
   invariant(behind !== undefined, 'argument', () => {
     const kind = Object.prototype.toString.call(input).slice(8, -1)
     const needs = 'the value of a replicated map or set, or a map that another view returned'

@@ -109,7 +109,7 @@ test.each([{}, { observer: {} }])('the console shows values instead of getters, 
   const rows = shop.prices.rows({ prefix: 't' })
   for (const shown of [shop, shop.prices, shop.value, rows, editing(shop.prices)])
     expect(inspect(shown)).toContain("'tea' => 3")
-  const all = [shop, shop.status(), rows, shop.seats.rows({ prefix: 't' }), undo, receipt]
+  const all = [shop, shop.status(), rows, shop.seats.rows({ prefix: 't' }), undo, receipt, editing(shop.prices)]
   expect(inspect(all, { depth: null })).not.toContain('Getter')
   await shop.close()
   expect(inspect(shop)).toContain("'tea' => 3")

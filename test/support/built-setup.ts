@@ -1,4 +1,4 @@
-// Reads the lazy modules of dist/ before the tests, because virtual time does not wait for files. Stores still link them.
+// Reads the lazy modules of dist/ before the tests, because virtual time does not wait for files.
 
 import { readdirSync } from 'node:fs'
 

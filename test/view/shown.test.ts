@@ -2,6 +2,7 @@
 
 import { deepEqual, deepStrictEqual, throws } from 'node:assert'
 import { inspect } from 'node:util'
+import { isDraftable, produce } from 'immer'
 import {
   addWinsSet,
   change,
@@ -117,22 +118,22 @@ test('the copy of a sorted map has its methods', () => {
   expect([copy.length, copy.at(-1), copy.slice(1), copy.indexOf('tea')]).toEqual([1, ['tea', 2], [], 0])
 })
 
-test.each([map(1), bag('tea')] as Set<unknown>[])(
-  '%o shows no properties, refuses edits and works behind a proxy',
-  one => {
-    const names: PropertyKey[] = Reflect.ownKeys({ ...one })
-    for (const name in one) names.push(name)
-    expect(names).toEqual([])
-    for (const name of [one instanceof Map ? 'set' : 'add', 'delete', 'clear'])
-      expect(() => Reflect.get(one, name).call(one, 'tea')).toThrow('read-only')
-    const proxy = new Proxy(one, {})
-    expect([proxy.size, proxy.has('tea'), [...proxy]]).toEqual([1, true, [...one]])
-    // An inherited method would read the native storage.
-    expect(Object.getOwnPropertyNames(Object.getPrototypeOf(one))).toEqual(
-      expect.arrayContaining(Object.getOwnPropertyNames(one.constructor.prototype)),
-    )
-  },
-)
+test.each([map(1), bag('tea')] as Set<unknown>[])('%o shows no properties, and works behind a proxy', one => {
+  const names: PropertyKey[] = Reflect.ownKeys({ ...one })
+  for (const name in one) names.push(name)
+  expect(names).toEqual([])
+  const proxy = new Proxy(one, {})
+  expect([proxy.size, proxy.has('tea'), [...proxy]]).toEqual([1, true, [...one]])
+})
+
+test.each([map(1), bag('tea')])('Immer keeps %o as it is, so a reducer needs no plugin to read it', one => {
+  expect(isDraftable(one)).toBe(false)
+  produce({ one }, state => void expect(state.one).toBe(one))
+})
+
+test('a copy that took only the prototype names the remedy', () => {
+  expect(() => Object.create(Object.getPrototypeOf(map(1))).get('tea')).toThrow('toPlain(value)')
+})
 
 test('iterators inherit the helpers of the engine', () => {
   const helpers = Object.getPrototypeOf(Object.getPrototypeOf([].values()))

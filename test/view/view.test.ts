@@ -125,11 +125,11 @@ describe('the view of a set', () => {
     )
   })
 
-  test('cannot be changed', () => {
+  test('cannot be changed, and has no methods that pretend to', () => {
     const [tags] = change(Tags, replica(Tags, 'a'), tags => tags.add('x'))
     const set = view(Tags, tags)
     expect(Object.isFrozen(set)).toBe(true)
-    for (const name of ['add', 'delete', 'clear']) expect(() => Reflect.get(set, name).call(set)).toThrow(TypeError)
+    expect('add' in set || 'delete' in set || 'clear' in set).toBe(false)
   })
 
   test('lists equal content in one order, whatever the edits that led to it', () => {
@@ -217,7 +217,7 @@ describe('the view of a map', () => {
 
   test('cannot be changed', () => {
     expect(Object.isFrozen(map)).toBe(true)
-    for (const name of ['set', 'delete', 'clear']) expect(() => Reflect.get(map, name).call(map)).toThrow(TypeError)
+    expect('set' in map || 'delete' in map || 'clear' in map).toBe(false)
   })
 
   test('has the right size when a removal arrives before its target', () => {

@@ -1,11 +1,12 @@
 /**
- * Facades: frozen instances of `Map` or `Set` whose methods read a persistent structure.
+ * Facades: frozen maps and sets whose methods read a persistent structure.
  *
- * They are real instances, because tools that copy or compare objects would otherwise look at own properties, and find
- * none. docs/internals/view.md lists what each kind of tool relies on.
+ * Tools that copy or compare objects recognize them as native. But they do not inherit from `Map` or `Set`, or Immer
+ * would take them for mutable and demand a plugin. docs/internals/view.md lists what each kind of tool relies on.
  */
 
 import { inspectKey } from './inspect'
+import { markedAsOurs } from './package-copy'
 
 /** The hidden property that holds the underlying structure. Unlike a private field, it works through a proxy. */
 export const source: unique symbol = /* @__PURE__ */ Symbol('source')
@@ -18,7 +19,7 @@ export interface Facade<Of> {
 /** `Map` or `Set`. */
 type Native = new (items?: never) => object
 
-/** Returns a factory for facades with these methods, which must replace all reading methods of `Base`. */
+/** Returns a factory for facades with these methods. */
 export function facadeMaker<Of>(Base: Native, ...methods: readonly object[]): (of: Of) => object {
   class View extends Base {
     // biome-ignore lint/complexity/noUselessConstructor: the default one spreads its arguments, which is slower
@@ -26,14 +27,19 @@ export function facadeMaker<Of>(Base: Native, ...methods: readonly object[]): (o
       super()
     }
   }
-  const mutators = Base === Map ? ['set', 'getOrInsert', 'getOrInsertComputed'] : ['add']
-  const refusals = Object.fromEntries([...mutators, 'delete', 'clear'].map(name => [name, refuseEdit]))
-  imitate(Base, View.prototype, refusals, ...methods)
+  const identity = markedAsOurs({
+    [Symbol.toStringTag]: Base.name,
+    // A comparison that relies on `instanceof` finds no properties. It uses this instead of calling all views equal.
+    valueOf() {
+      return this
+    },
+    // Each facade has its own. A copy that only took the prototype finds this one.
+    get [source](): never {
+      throw new TypeError('This copy of a map or set has lost its content. Copy with toPlain(value) from meldkit.')
+    },
+  })
+  imitate(Base, Object.setPrototypeOf(View.prototype, Object.prototype), identity, ...methods)
   return of => Object.freeze(Object.defineProperty(withPlaceholder(new View()), source, { value: of }))
-}
-
-function refuseEdit(): never {
-  throw new TypeError('This map or set is read-only. Edit it inside change(), or copy it with toPlain(value).')
 }
 
 /** Adds methods to a subclass, and makes it look like `Base`. A copy made through its `constructor` is native. */
@@ -55,7 +61,7 @@ export function imitate(Base: Native, prototype: object, ...methods: readonly ob
  */
 export function withPlaceholder<View extends object>(view: View): View {
   const entry = Object.defineProperty(new Placeholder(hint, view), 'content', content)
-  if (view instanceof Map) Map.prototype.set.call(view, 'view', entry)
+  if (view.constructor === Map) Map.prototype.set.call(view, 'view', entry)
   else Set.prototype.add.call(view, entry)
   return view
 }

@@ -1,8 +1,8 @@
 /**
  * Recognizes what another version of Meldkit has made, when a program has loaded two.
  *
- * Copies of one build share all top-level values (`scripts/build/single-values.mjs`), so they count as one. Other builds
- * have their own classes and empty states, and would silently misread each other's objects.
+ * Copies of one build share all top-level values (`scripts/build/single-values.mjs`), so they count as one. Other
+ * builds have their own classes and empty states, and would silently misread each other's objects.
  */
 
 import { explained, InvariantError } from './error'

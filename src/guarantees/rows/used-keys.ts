@@ -53,9 +53,10 @@ export function recording<Target extends object>(target: Target, used: UsedKeys)
     ownKeys: () => whole([]),
     getPrototypeOf: () => whole(Reflect.getPrototypeOf(target)),
   })
-  if (!(target instanceof Map || target instanceof Set)) return proxy
+  const native: unknown = target.constructor
+  if (native !== Map && native !== Set) return proxy
   // Tools such as `cloneDeep` skip the entries of a proxy. So a view stays a real instance, which inherits from it.
-  return Object.setPrototypeOf(withPlaceholder(target instanceof Map ? new Map() : new Set()), proxy)
+  return Object.setPrototypeOf(withPlaceholder(native === Map ? new Map() : new Set()), proxy)
 }
 
 /** Other values can be ignored: they are never the key of a row, and cannot be encoded. */

@@ -199,7 +199,8 @@ export function fieldValue(context: StoreContext, field: Field, content: Content
 /** The view of a map or a set. */
 type Keyed = ReadonlySet<Scalar> & Partial<Pick<ReadonlyMap<Scalar, unknown>, 'get'>>
 
-const isKeyed = (view: unknown): view is Keyed => view instanceof Map || view instanceof Set
+const isKeyed = (view: unknown): view is Keyed =>
+  view instanceof Map || view instanceof Set || (typeof view === 'object' && view !== null && !!behindView(view))
 
 /** A field that is not a map or set counts as one row, with this key. */
 const wholeKey = ''
