@@ -9,7 +9,7 @@ const files = new Map<string, SqlJs>()
 
 export async function openDatabaseAsync(name: string): Promise<ReturnType<typeof asExpo>> {
   if (!files.has(name)) files.set(name, (await loadSqlJs())())
-  return asExpo(files.get(name)!)
+  return Object.assign(asExpo(files.get(name)!), { databasePath: name })
 }
 
 export const getRandomValues = <Numbers extends Uint8Array | Uint32Array>(into: Numbers): Numbers =>

@@ -5,7 +5,7 @@ import { type SqliteDatabase, sqliteNames, sqliteStorage } from 'meldkit/storage
 import { open, type StorageSession } from 'meldkit/store'
 import { describe, expect, test } from 'vitest'
 import { slow } from '../support/depth'
-import { asDurable, drivers, loadSqlJs } from '../support/sqlite'
+import { asDurable, asExpo, drivers, loadSqlJs } from '../support/sqlite'
 
 const newSqlJs = await loadSqlJs()
 const sessionOf = async (db: SqliteDatabase, name?: string) => (await sqliteStorage(db, name).open()) as StorageSession
@@ -77,6 +77,41 @@ describe.each(Object.entries(drivers))('as %s', (_, driver) => {
     expect([damaged, records.get('shrunk')]).toEqual([['number', 'torn'], Uint8Array.of(1)])
     expect(Buffer.compare(records.get('whole')!, value)).toBe(0)
   })
+})
+
+describe.each(['databasePath', 'databaseName'])('objects of expo-sqlite with the same %s', property => {
+  function opener(file: string) {
+    const run = newSqlJs()
+    return (options = {}) => ({ ...asExpo(run), [property]: `${property}/${file}`, options })
+  }
+
+  test('share the lock, unless one has its own connection', async () => {
+    const openDatabase = opener('lock.db')
+    const first = openDatabase()
+    const session = await sessionOf(first)
+    await expect(sessionOf(openDatabase())).rejects.toMatchObject({ code: 'locked' })
+    await sessionOf(openDatabase({ useNewConnection: true }))
+    await sessionOf(opener('other.db')())
+    await session.close()
+    first.execAsync = () => Promise.reject(new Error('closed'))
+    await sessionOf(openDatabase())
+  })
+
+  test('take turns with their transactions', async () => {
+    const openDatabase = opener('turns.db')
+    const sessions = await Promise.all(['a', 'b'].map(name => sessionOf(openDatabase(), name)))
+    await Promise.all(sessions.map(session => session.write([put('k', 1)])))
+    expect(await sqliteNames(openDatabase())).toEqual(['a', 'b'])
+  })
+})
+
+test('a driver that is too old is refused with the version that is needed', () => {
+  class DatabaseSync {
+    exec() {}
+    prepare() {}
+  }
+  expect(() => sqliteStorage(new DatabaseSync() as never)).toThrow('node:sqlite is too old. Use Node 22.16')
+  expect(() => sqliteStorage({ transactionAsync() {} } as never)).toThrow('expo-sqlite 14 or later')
 })
 
 test('a write to a Durable Object waits until it is durable', async () => {

@@ -33,6 +33,13 @@ type SyncDatabase = ({ readonly inTransaction: boolean } | { readonly isTransact
   query?(sql: string): SyncStatement
 }
 
+/** What `expo-sqlite` finds an open connection by. Before version 15, the path is called `databaseName`. */
+interface ExpoIdentity {
+  readonly databasePath?: string
+  readonly databaseName?: string
+  readonly options?: { readonly useNewConnection?: boolean }
+}
+
 interface ExpoDatabase {
   execAsync(sql: string): Promise<unknown>
   getAllAsync(sql: string, values: Value[]): Promise<unknown[]>
@@ -191,25 +198,32 @@ function* writeRecords(name: string, revision: number, operations: LevelOperatio
   }
 }
 
+/** The releases whose `node:sqlite` has `isTransaction`. */
+const nodeVersions = '22.16 or a later 22, or 24 or later'
+
 const connections = /* @__PURE__ */ new WeakMap<SqliteDatabase, Connection>()
 
 function connectionOf(database: SqliteDatabase, caller: string): Connection {
-  const connection = connections.get(database) ?? { transact: driverOf(database, caller), held: new Set() }
+  const connection = connections.get(database) ?? newConnection(database, caller)
   connections.set(database, connection)
   return connection
 }
 
-function driverOf(database: SqliteDatabase, caller: string): Transact {
+function newConnection(database: SqliteDatabase, caller: string): Connection {
   if (typeof database === 'object' && database !== null) {
-    if ('getAllAsync' in database) return expoDriver(database)
-    if ('transactionSync' in database && 'sql' in database) return durableDriver(database)
+    if ('getAllAsync' in database) return expoConnection(database)
+    if ('transactionSync' in database && 'sql' in database)
+      return { transact: durableDriver(database), held: new Set() }
     if ('prepare' in database && ('inTransaction' in database || 'isTransaction' in database))
-      return syncDriver(database)
+      return { transact: syncDriver(database), held: new Set() }
+    invariant(kindOf(database) !== 'a DatabaseSync', 'argument', () => {
+      return `${caller}: this node:sqlite is too old. Use Node ${nodeVersions}, or better-sqlite3.`
+    })
   }
   throw new InvariantError(
     'argument',
     `${caller}: cannot use ${kindOf(database)}. ` +
-      'Pass a database of better-sqlite3, bun:sqlite, node:sqlite or expo-sqlite, ' +
+      'Pass a database of better-sqlite3, bun:sqlite, node:sqlite or expo-sqlite 14 or later, ' +
       'or the ctx.storage of a Durable Object.',
   )
 }
@@ -258,7 +272,24 @@ function durableDriver(storage: DurableStorage): Transact {
   }
 }
 
-function expoDriver(database: ExpoDatabase): Transact {
+/** The open sessions and the latest transaction of one native connection. */
+interface ExpoTurns {
+  readonly held: Set<string>
+  last: Promise<unknown>
+}
+
+const turnsByPath = /* @__PURE__ */ new Map<string, ExpoTurns>()
+
+/** Each `openDatabaseAsync` returns a new object, but those of one path share a native connection. */
+function turnsOf({ databaseName, databasePath = databaseName, options }: ExpoIdentity): ExpoTurns {
+  const own: ExpoTurns = { held: new Set(), last: Promise.resolve() }
+  if (databasePath === undefined || options?.useNewConnection) return own
+  const turns = turnsByPath.get(databasePath) ?? own
+  turnsByPath.set(databasePath, turns)
+  return turns
+}
+
+function expoConnection(database: ExpoDatabase): Connection {
   // Not `withTransactionAsync`: if its BEGIN fails, it rolls back the transaction that was open.
   async function run<T>(transaction: Transaction<T>): Promise<T> {
     await database.execAsync('BEGIN IMMEDIATE')
@@ -276,10 +307,11 @@ function expoDriver(database: ExpoDatabase): Transact {
       throw error
     }
   }
-  let last: Promise<unknown> = Promise.resolve()
-  return transaction => {
-    const result = last.then(() => run(transaction))
-    last = result.catch(() => {})
+  const turns = turnsOf(database as ExpoIdentity)
+  const transact: Transact = transaction => {
+    const result = turns.last.then(() => run(transaction))
+    turns.last = result.catch(() => {})
     return result
   }
+  return { transact, held: turns.held }
 }
