@@ -32,6 +32,7 @@ const copy = (from, to) => cpSync(join(root, from), join(folder, to), { recursiv
 for (const path of ['dist', 'package.json']) copy(path, `node_modules/meldkit/${path}`)
 for (const path of ['node_modules/immer', 'node_modules/ws', 'examples/durable-object', 'scripts/runtimes'])
   copy(path, path)
+symlinkSync(join(root, 'node_modules/zod'), join(folder, 'node_modules/zod'))
 symlinkSync(join(modules, 'better-sqlite3'), join(folder, 'node_modules/better-sqlite3'))
 
 function bundle(source, target, options = { packages: 'external' }) {
@@ -42,7 +43,7 @@ function bundle(source, target, options = { packages: 'external' }) {
 const load = file => import(pathToFileURL(file).href)
 const program = bundle('scripts/runtimes/program.mjs', 'program.mjs')
 const { schema } = await load(bundle('examples/durable-object/schema.ts', 'schema.mjs'))
-const { issueToken, open } = await load(join(folder, 'node_modules/meldkit/dist/store.node.js'))
+const { callsOf, issueToken, open } = await load(join(folder, 'node_modules/meldkit/dist/store.node.js'))
 const { webSocket } = await load(join(folder, 'node_modules/meldkit/dist/transport/websocket.node.js'))
 
 const SECRET = 'a secret of 32 random characters'
@@ -71,14 +72,16 @@ function start(name, [file, ...args]) {
   children.add(child)
   const ended = once(child, 'exit').finally(() => children.delete(child))
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
+  async function nextLine() {
+    const { value } = await lines.next()
+    assert.ok(value, `The server on ${name} has ended.`)
+    return JSON.parse(value)
+  }
   return {
     ended,
     kill: () => child.kill('SIGKILL') && ended,
-    async nextUrl() {
-      const { value } = await lines.next()
-      assert.ok(value, `The server on ${name} has ended.`)
-      return `ws://127.0.0.1:${JSON.parse(value).port}`
-    },
+    nextLine,
+    nextUrl: async () => `ws://127.0.0.1:${(await nextLine()).port}`,
   }
 }
 
@@ -187,6 +190,33 @@ async function checkRuntime(name, runner, driver) {
   await checkKills([{ after: 10 }, { commits: 80 }], ({ commits }) => run('server', ...(commits ? [commits] : [])))
 }
 
+/** Kills the server while two follow-ups wait. The next server must run both without a visitor. */
+async function checkAlarms(startServer) {
+  const first = startServer()
+  const store = await connect(await first.nextUrl(), 'alarms')
+  const holds = await Promise.all([3000, 2000].map(ms => callsOf(store).hold({ ms }, patience)))
+  await first.kill()
+  for (const { kind } of holds) assert.equal(kind, 'ok')
+  await store.close()
+
+  const second = startServer()
+  const url = await second.nextUrl()
+  let alarm = await second.nextLine()
+  while (alarm.left > 0) alarm = await second.nextLine()
+  assert.deepEqual(alarm, { left: 0, visitors: 0 })
+  assert.equal((await stateAt(url, 'alarms')).stock, 1000)
+  await second.kill()
+}
+
+/** The server rejects a change that exceeds the limits of the example. */
+async function checkLimits(url) {
+  const store = await connect(url, 'limits', { onRejected() {} })
+  const outcome = await store.cart.change(cart => cart.add('x'.repeat(5_000_000))).reached('accepted', patience)
+  assert.equal(outcome.kind, 'failed')
+  assert.match(outcome.reason, /BytesMax/)
+  await store.close()
+}
+
 async function checkWorkerd() {
   const serve = [binary('@cloudflare', 'bin/workerd'), 'serve', 'workerd.capnp', '--socket-addr=http=127.0.0.1:0']
   const run = () => start('workerd', [...serve, '--control-fd=1'])
@@ -200,9 +230,14 @@ async function checkWorkerd() {
 
   bundleWorker('examples/durable-object/worker.ts')
   const server = run()
-  await checkSync(await server.nextUrl())
+  const url = await server.nextUrl()
+  await checkSync(url)
+  await checkLimits(url)
   await server.kill()
   await checkKills([{ after: 10 }, { after: 3 }], run)
+
+  bundleWorker('scripts/runtimes/alarms.mjs')
+  await checkAlarms(run)
 }
 
 const denoFlags = ['--no-prompt', '--cached-only', '--node-modules-dir=manual', '-RWE', '--allow-net=127.0.0.1']

@@ -18,6 +18,7 @@ export {
   actionsOf,
   type FollowUp,
 } from '../guarantees/actions/handle-actions'
+export { type FollowUpSchedule, followUpsOf } from '../guarantees/actions/handle-follow-ups'
 export type { Age, BoundedHandle, BoundedRead, Fresh, TooStale } from '../guarantees/bounded/handle'
 export type { LocalHandle, LocalRows, RowOf } from '../guarantees/eventual/handle'
 export type { LiveHandle, LiveValue } from '../guarantees/live/handle'
