@@ -23,7 +23,7 @@ import type { StoreOptions } from '../store/options'
 import { labelOf, type Plan } from '../store/plan'
 import { type Clock, type PageEvents, pageEvents, soon, systemClock, systemRandom } from '../store/platform'
 import type { FirstSync, StoreStatus } from '../store/status'
-import { Waiters } from '../store/waiters'
+import { faultReason, Waiters } from '../store/waiters'
 import { Watchers } from '../store/watchers'
 import type { StoreEngines } from './engines'
 import { features } from './features'
@@ -78,7 +78,7 @@ export class OpenStore implements StoreContext, ReportSource {
     this.observer = options.observer
     this.isWaitedFor = Boolean(options.peers?.length)
     this.watchers = new Watchers(onError)
-    this.waiters = new Waiters(this.clock)
+    this.waiters = new Waiters(this.clock, onError)
     const isClient = (user ?? options.user) !== undefined || !topologyOf(options).decides
     this.ownership = isClient ? new Ownership(this, user) : undefined
     this.supervisor = new Supervisor(this)
@@ -140,11 +140,20 @@ export class OpenStore implements StoreContext, ReportSource {
   }
 
   settled(): void {
-    this.engines?.look()
-    this.firstSync()
-    this.#report?.settle()
+    try {
+      this.engines?.look()
+      this.firstSync()
+      this.#report?.settle()
+    } catch (error) {
+      this.fault(error)
+    }
     this.waiters.settle()
     this.watchers.notify()
+  }
+
+  fault(error: unknown): void {
+    this.waiters.limit(faultReason(error))
+    this.onError(error)
   }
 
   rejected({ peer, of, data, reason, change }: Parameters<StoreContext['rejected']>[0]): void {
@@ -180,7 +189,14 @@ export class OpenStore implements StoreContext, ReportSource {
       })
     this.isClosed = true
     const done = ok(undefined)
-    const check = () => (this.#isDrained() ? done : undefined)
+    const check = () => {
+      try {
+        return this.#isDrained() ? done : undefined
+      } catch (error) {
+        this.onError(error)
+        return done
+      }
+    }
     const end = () => Promise.all([supervisor.end(), this.relay?.end()])
     const closeEngines = () => engines?.close()
     // A connected server gets the time to decide about the pending changes and calls.

@@ -6,11 +6,12 @@
  * share one. Each new instance merges the previous instance's state with the stored data.
  */
 
-import { invariant, messageOf } from '../core/base/error'
+import { type CausalContext, emptyContext } from '../clocks/causal-context'
+import { InvariantError, invariant, messageOf } from '../core/base/error'
 import type { NodeRequest } from '../node/node-event'
 import { classes } from '../node/node-message'
 import { heldElsewhere } from '../node/outbox/queries'
-import type { StorageSession, WaitingForLock } from '../store/adapter'
+import { StorageError, type StorageSession, type WaitingForLock } from '../store/adapter'
 import type { NodeInstance } from '../store/context'
 import type { StoreHost } from '../store/host'
 import { withCode } from '../store/lazy'
@@ -29,8 +30,9 @@ import {
   storedRoom,
 } from '../store/persistence/identity'
 import type { PageEvent } from '../store/platform'
-import { afterTurn, soon } from '../store/platform'
+import { afterTurn, quietly, soon } from '../store/platform'
 import type { StorageStatus } from '../store/status'
+import { faultReason } from '../store/waiters'
 import { features } from './features'
 import { saved, startInstance, unsavedError } from './node-instance'
 import type { Ownership } from './ownership'
@@ -110,8 +112,12 @@ export class Supervisor implements OwnRoom {
     if (shell.suspended !== undefined) await this.#atMost(shell.suspended.settled())
     // Yields first, because some transports drop unsent frames when they close.
     await new Promise<void>(afterTurn)
-    const elsewhere = classes.map(of => heldElsewhere(shell.state, plan, of))
-    await peers.stop('closed')
+    // No exception may keep the rest from being saved and released.
+    const elsewhere: CausalContext[] = [emptyContext(), emptyContext()]
+    quietly(() => {
+      for (const [i, of] of classes.entries()) elsewhere[i] = heldElsewhere(shell.state, plan, of)
+    }, onError)()
+    await peers.stop('closed').catch(onError)
     await this.#atMost(saved(this.instance))
     if (this.storage().kind === 'failing' || this.#waiting !== undefined) {
       await this.#atMost(this.#lastTry().catch(nothing))
@@ -120,8 +126,10 @@ export class Supervisor implements OwnRoom {
     this.#isOver = true
     const last = this.instance
     last.shell.stop()
-    const unsaved = unsavedError(plan, last, this.storage(), elsewhere)
-    if (unsaved !== undefined) onError(unsaved)
+    quietly(() => {
+      const unsaved = unsavedError(plan, last, this.storage(), elsewhere)
+      if (unsaved !== undefined) onError(unsaved)
+    }, onError)()
     await this.#atMost(closeQuietly(last.disk))
   }
 
@@ -135,7 +143,8 @@ export class Supervisor implements OwnRoom {
   }
 
   /** Called when a write has failed. The instance continues in memory until the storage works again. */
-  failed(): void {
+  failed(exception?: unknown): void {
+    if (exception !== undefined) this.#host.fault(exception)
     this.#host.settled()
     if (this.#isResting()) return
     this.#cancelRetry()
@@ -157,7 +166,7 @@ export class Supervisor implements OwnRoom {
   }
 
   #enqueue(run: () => Promise<void>): void {
-    this.#changing = this.#changing.then(run).catch(this.#host.onError)
+    this.#changing = this.#changing.then(run).catch(error => this.#host.fault(error))
   }
 
   /**
@@ -277,7 +286,7 @@ export class Supervisor implements OwnRoom {
     const known = shell.parts().flatMap(part => part.handOver?.(shell.state, nowMs) ?? [])
     shell.stop()
     this.instance = next
-    for (const request of [...known, ...withdrawn]) next.shell.request(request)
+    for (const [i, request] of [...known, ...withdrawn].entries()) next.shell.insist(`handover ${i}`, request)
     this.#host.questions?.ended('The store restarted. Retry with the same operation id.')
   }
 
@@ -290,6 +299,8 @@ export class Supervisor implements OwnRoom {
         this.#start(session)
       })
     } catch (error) {
+      if (!(error instanceof InvariantError || error instanceof StorageError))
+        this.#host.waiters.limit(faultReason(error))
       await closeQuietly(session)
       throw error
     }

@@ -13,7 +13,6 @@ import type { Unreachable } from '../schema/facts'
 import { FewMap } from './collections'
 import type { StoreContext } from './context'
 import type { ReplyListener } from './host'
-import { soon } from './platform'
 import type { AskOptions } from './receipt'
 import { alarm } from './timers'
 import { checkDeadline, notStarted, type Wait } from './waiters'
@@ -174,15 +173,20 @@ function questions(store: StoreContext): Questions {
     const isQueued = otherwise === 'queue'
     const { deadline: given, signal } = options
     const startMs = clock.monotonicMs()
+    const faultBefore = waiters.lastFault
     const leftMs = () =>
       given === undefined ? undefined : Math.max(0, duration(given) - (clock.monotonicMs() - startMs))
     const first = watch ? needed : (question.neededFirst ?? needed)
     // The node keeps queued operations in their order, so they wait here only for the list of members.
     const absent = () => (isQueued && store.state().members.epoch > 0 ? undefined : unreached(store, first))
     const reason =
-      (await awaited(absent, { deadline: leftMs(), signal }, watch)) ??
-      (await awaited(() => question.missing?.(), { deadline: leftMs() ?? (isQueued ? undefined : membersMs), signal }))
-    if (reason !== undefined) return notBegun(reason)
+      (await awaited(absent, { deadline: leftMs(), signal, isQueued }, watch)) ??
+      (await awaited(() => question.missing?.(), {
+        deadline: leftMs() ?? (isQueued ? undefined : membersMs),
+        signal,
+        isQueued,
+      }))
+    if (reason !== undefined) return notBegun(waiters.withFaultSince(faultBefore, reason))
     store.assertOpen()
     const deadline = leftMs()
     const { name, shell } = store.currentNode()
@@ -202,27 +206,32 @@ function questions(store: StoreContext): Questions {
       return slot.outcome ?? (isRead || ended?.kind === 'failed' ? failed(reason) : unknown(operation, reason))
     }
     const check = () => slot.outcome ?? (watch?.isOver() ? over('The connection was lost.') : undefined)
+    const effect = isRead ? undefined : operation
+    const outcome = await waiters.wait({ check, over, deadline, signal, isQueued, operation: effect })
+    if (outcome.kind === 'unknown') unknowns++
+    slot.again = undefined
     try {
-      const outcome = await waiters.wait({ check, over, deadline, signal })
-      if (outcome.kind === 'unknown') unknowns++
-      return outcome.kind === 'ok' ? outcome : { ...outcome, reason: withCause(store, needed, outcome.reason) }
-    } finally {
       const left = slots.get(operation)?.filter(other => other !== slot) ?? []
       if (left.length === 0) slots.delete(operation)
       else slots.set(operation, left)
+      if (outcome.kind === 'ok') return outcome
+      return { ...outcome, reason: withCause(store, needed, waiters.withFaultSince(faultBefore, outcome.reason)) }
+    } catch (error) {
+      // A rejection would claim that the operation had no effect.
+      store.onError(error)
+      return outcome
     }
   }
 
   /** Cancels the retries of an operation. If the node replies `failed`, the operation has had no effect. */
   function end(operation: OperationId): Outcome<NodeReply> | undefined {
     const request = { kind: 'end', of: operation } as const
-    const cancel = () => store.currentNode().shell.request(request)
+    const { shell } = store.currentNode()
     try {
-      return cancel()
+      return shell.request(request)
     } catch {
-      // The signal was aborted inside a change callback, while the node is busy. So the operation is cancelled
-      // afterwards.
-      soon(cancel)
+      // The step has thrown, or the signal was aborted inside a change callback, while the node is busy.
+      shell.insist(operation, request)
       return undefined
     }
   }
@@ -230,7 +239,7 @@ function questions(store: StoreContext): Questions {
   /** Waits for a precondition. Resolves to undefined once it holds, or to the reason for giving up. */
   async function awaited(
     missing: () => string | undefined,
-    limits: Pick<Wait<unknown>, 'deadline' | 'signal'>,
+    limits: Pick<Wait<unknown>, 'deadline' | 'signal' | 'isQueued'>,
     watch?: ConnectionWatch,
   ): Promise<string | undefined> {
     if (missing() === undefined) return undefined
@@ -273,5 +282,5 @@ interface Slot {
   outcome: Outcome<NodeReply> | undefined
   readonly isRead: boolean
   /** Resubmits a queued operation after the node has restarted. */
-  readonly again: (() => void) | undefined
+  again: (() => void) | undefined
 }

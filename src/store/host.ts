@@ -10,6 +10,7 @@ import type { StoreObserver } from './observer'
 import type { StoreOptions } from './options'
 import type { Plan } from './plan'
 import type { Clock, PageEvents } from './platform'
+import type { Waiters } from './waiters'
 
 export interface StoreHost {
   readonly plan: Plan
@@ -24,6 +25,9 @@ export interface StoreHost {
   /** Undefined in a server. */
   readonly ownership: OwnerGuard | undefined
   readonly onError: (error: unknown) => void
+  readonly waiters: Waiters
+  /** Reports an unexpected exception, and limits the calls that may wait for the work that threw it. */
+  readonly fault: (error: unknown) => void
   /** Set by the first request that is answered later (`ask-members.ts`). */
   questions: ReplyListener | undefined
   /** Called after a batch of events, once all their effects have started. */

@@ -95,7 +95,12 @@ export interface Suspended {
   readonly stop: () => void
 }
 
-export function suspended(clock: Clock, onError: (error: unknown) => void): Suspended {
+/** @param onStuck is called whenever a retry has failed too. */
+export function suspended(
+  clock: Clock,
+  onError: (error: unknown) => void,
+  onStuck?: (error: unknown) => void,
+): Suspended {
   const retries = new Set<() => void>()
   let last: Promise<unknown> = Promise.resolve()
   let isStopped = false
@@ -110,6 +115,7 @@ export function suspended(clock: Clock, onError: (error: unknown) => void): Susp
       }
       const cancel = clock.after(retryMs, retry, false)
       retries.add(cancel)
+      if (retryMs > retryMsMin) onStuck?.(error)
     }
     loads++
     const loading = missing.load().finally(() => loads--)

@@ -3,7 +3,7 @@
 import { type CausalContext, hasSeen, rangeContext } from '../clocks/causal-context'
 import type { Dot } from '../clocks/dot'
 import { isReplicaId, type ReplicaId, replicaIdParts } from '../clocks/replica-id'
-import { invariant, show } from '../core/base/error'
+import { InvariantError, invariant, show } from '../core/base/error'
 import {
   failed,
   type OperationId,
@@ -21,7 +21,7 @@ import { classOfOperation, receiptIn } from '../node/status'
 import type { StoreContext } from './context'
 import { soon } from './platform'
 import type { ReachedOptions, Receipt } from './receipt'
-import { checkDeadline } from './waiters'
+import { checkDeadline, faultReason, notStarted } from './waiters'
 
 /** Without an operation nothing has changed, and the receipt has reached every level. */
 export function receiptFor(context: StoreContext, operation: OperationId | undefined): Receipt {
@@ -72,10 +72,16 @@ async function reached(
   invariant(level !== 'engine' || context.relay !== undefined, 'argument', () => {
     return 'Receipt: this store has no relay engine. Open it with engine: { relay: … }.'
   })
-  // Throws for an invalid level before waiting.
-  if (level !== 'accepted') isReached(receiptState(context, operation), level)
-  if (operation === undefined) return ok(receiptState(context, operation))
-  if (level !== 'accepted' && level !== 'saved') askWhoSaved(context, operation)
+  try {
+    // Throws for an invalid level before waiting.
+    if (level !== 'accepted') isReached(receiptState(context, operation), level)
+    if (operation === undefined) return ok(receiptState(context, operation))
+    if (level !== 'accepted' && level !== 'saved') askWhoSaved(context, operation)
+  } catch (error) {
+    if (error instanceof InvariantError) throw error
+    context.onError(error)
+    return notStarted(operation, faultReason(error))
+  }
   const check = (): Outcome<ReceiptState> | undefined => {
     const fate = fateOf(context, operation)
     if (fate?.kind === 'dropped' || (fate?.kind === 'doubtful' && level !== 'saved'))
@@ -94,7 +100,7 @@ async function reached(
     const members = membersCount === 0 ? ' No members are known.' : ''
     return unknown(operation, `The change was applied locally.${members} ${reason}`, { got: by.length, by })
   }
-  return context.waiters.wait({ check, over, deadline, signal })
+  return context.waiters.wait({ check, over, deadline, signal, operation })
 }
 
 /** An operation id is the writer and the last counter (the dot) of its change. */

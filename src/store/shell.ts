@@ -4,6 +4,9 @@
  *
  * Steps never nest. The effects of local changes run together in a microtask. Events from connections are queued, and
  * processed one at a time.
+ *
+ * A step that throws has changed nothing. Its event is repeated, here or by the peer on its next connection
+ * (docs/internals/store.md#exceptions).
  */
 
 import { InvariantError } from '../core/base/error'
@@ -15,105 +18,14 @@ import type { NodeMessage } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import type { Mutable, Part } from '../node/part'
 import type { PeerEvent } from '../node/peer-event'
-import { Queue } from './collections'
 import type { StoreHost } from './host'
+import { InboundQueue } from './inbound-queue'
 import { NotLoadedError, type Suspended, suspended } from './lazy'
 import type { Disk } from './persistence/disk'
-import { afterTurn, type Clock, logWarning, soon } from './platform'
+import { logWarning, soon } from './platform'
+import { Retries } from './retries'
 import { Timers } from './timers'
-
-/**
- * The time after which the queue yields to the event loop. Even if the last event doubles it, a slice takes only half a
- * frame at 60 Hz.
- */
-const sliceMs = 4
-
-/**
- * Processes events in arrival order, in time slices that keep the page responsive. It needs no size limit, because
- * connections stop reading before it grows too long (`connections/link.ts`).
- */
-export class InboundQueue<Event> {
-  readonly #events = new Queue<Event>()
-  #whenIdle: (() => void)[] | undefined
-  #isScheduled = false
-  #isPaused = false
-  #isStopped = false
-  readonly #clock: Clock
-  readonly #take: (event: Event) => void
-  readonly #rest: () => void
-
-  /**
-   * @param take is called with each event; it must not throw.
-   * @param rest is called after each slice.
-   */
-  constructor(clock: Clock, take: (event: Event) => void, rest: () => void) {
-    this.#clock = clock
-    this.#take = take
-    this.#rest = rest
-  }
-
-  push(event: Event): void {
-    if (this.#isStopped) return
-    this.#events.push(event)
-    this.#schedule()
-  }
-
-  isEmpty(): boolean {
-    return this.#events.first() === undefined
-  }
-
-  /** Calls `run` once nothing waits. */
-  idle(run: () => void): void {
-    if (this.isEmpty()) run()
-    else this.#whenIdle = [...(this.#whenIdle ?? []), run]
-  }
-
-  /** Called within `take`: keeps this event first in the queue, and takes none until `resume`. */
-  pause(): void {
-    this.#isPaused = true
-  }
-
-  resume(): void {
-    this.#isPaused = false
-    this.#schedule()
-  }
-
-  stop(): void {
-    this.#isStopped = true
-    this.#events.clear()
-    this.#schedule()
-  }
-
-  #slice(): void {
-    const clock = this.#clock
-    const events = this.#events
-    this.#isScheduled = false
-    const endMs = clock.monotonicMs() + sliceMs
-    for (let event = events.first(); event !== undefined && !this.#isPaused; event = events.first()) {
-      try {
-        this.#take(event)
-      } finally {
-        // The event is removed even if one of its effects has thrown, so that it never runs twice.
-        if (!this.#isPaused) events.shift()
-      }
-      if (clock.monotonicMs() >= endMs) break
-    }
-    this.#rest()
-    this.#schedule()
-  }
-
-  /** Plans the next slice, or calls those that wait for the queue to be empty. */
-  #schedule(): void {
-    if (this.isEmpty()) {
-      const due = this.#whenIdle
-      this.#whenIdle = undefined
-      if (due) for (const run of due) run()
-    } else if (!this.#isScheduled && !this.#isPaused) {
-      this.#isScheduled = true
-      ;(this.#clock.afterTurn ?? afterTurn)(() => this.#slice())
-    }
-  }
-}
+import { faultReason, notStarted } from './waiters'
 
 /** Runs the effects that concern peers. */
 export interface ShellPeers {
@@ -122,6 +34,10 @@ export interface ShellPeers {
   readonly disconnect: (peer: string, reason: string) => void
   /** The node has processed a new connection to this peer. */
   readonly met: (peer: string) => void
+  /** Reports an exception that has lost a message from or to these peers, and makes them reconnect. */
+  readonly reset: (peers: readonly string[], error: unknown) => void
+  /** Closes the connections of the peers that may wait for this node, so that their calls end. */
+  readonly resetDependents: () => void
   /** A peer rejected a change that was made here. */
   readonly rejected: (rejection: Extract<NodeEffect, { kind: 'rejected' }>) => void
 }
@@ -153,6 +69,10 @@ type UntimedEvent = NodeEvent extends infer Event
 /** The placeholder id of synchronous requests. It is never sent to peers. */
 const atOnce = /* @__PURE__ */ operationId('local', 1)
 
+/** The keys of retries, besides the names of timers. */
+const savedKey = '#saved'
+const ownMessageKey = '#own'
+
 /** A running node. Nothing happens before `start`. */
 export class Shell {
   state!: NodeState
@@ -163,6 +83,9 @@ export class Shell {
   #peers!: ShellPeers
   #disk!: Disk
   #waiting: NodeEffect[] = []
+  #retries: Retries | undefined
+  /** The peers whose queued messages are skipped, because an earlier event of their connection has thrown. */
+  #skipped: Set<string> | undefined
   #isStepping = false
   #isSettling = false
   #isStopped = false
@@ -171,7 +94,7 @@ export class Shell {
 
   constructor(host: StoreHost) {
     this.#host = host
-    this.#timers = new Timers(host.clock, (timer, detail) => this.#dispatch({ kind: 'timer', timer, detail }))
+    this.#timers = new Timers(host.clock, (timer, detail) => this.#dispatch({ kind: 'timer', timer, detail }, timer))
     this.inbound = new InboundQueue<Inbound>(
       host.clock,
       event => this.#take(event),
@@ -205,11 +128,22 @@ export class Shell {
 
   /** Makes a request that is answered later, through the store's `questions`. */
   ask(operation: OperationId, request: NodeRequest, isRetry: boolean): void {
-    this.#dispatch({ kind: 'request', operation, request, isRetry })
+    this.#attempt({ kind: 'request', operation, request, isRetry }, error => {
+      this.#host.fault(error)
+      const outcome = notStarted(isRetry ? operation : undefined, faultReason(error))
+      this.#waiting.push({ kind: 'reply', operation, outcome })
+    })
+  }
+
+  /** Makes a request that has no answer, and repeats it until its step succeeds. `key` identifies it. */
+  insist(key: string, request: NodeRequest): void {
+    if (this.#isStepping) soon(() => this.insist(key, request))
+    else this.#dispatch({ kind: 'request', operation: atOnce, request }, `#request ${key}`)
   }
 
   /** Makes the node write its pending data before it stops. */
   write(): void {
+    this.#retries?.run(savedKey)
     this.#command('save', 'leave')
   }
 
@@ -225,7 +159,7 @@ export class Shell {
 
   /** Reports that all writes up to the sequence number `token` are durable. */
   saved(token: number): void {
-    this.#dispatch({ kind: 'persisted', token })
+    this.#dispatch({ kind: 'persisted', token }, savedKey)
   }
 
   /** Runs the remaining effects, and stops. */
@@ -235,6 +169,7 @@ export class Shell {
     this.#timers.stop()
     this.inbound.stop()
     this.suspended?.stop()
+    this.#retries?.stop()
     this.#waiting = []
   }
 
@@ -267,42 +202,93 @@ export class Shell {
     }
   }
 
+  /** The node is about to stop, so a command that throws gets its only retry at once. */
   #command(...kinds: readonly string[]): void {
-    for (const kind of kinds) this.#dispatch({ kind: 'request', operation: atOnce, request: { kind } })
+    for (const kind of kinds) {
+      const event = { kind: 'request', operation: atOnce, request: { kind } } as const
+      this.#attempt(event, error => {
+        this.#host.fault(error)
+        this.#attempt(event, () => {})
+      })
+    }
     this.#drain()
   }
 
+  /** Repeats an event until its step succeeds, or a later event with the same key replaces it. */
+  #dispatch(untimed: UntimedEvent, key: string): void {
+    this.#retries?.delete(key)
+    this.#attempt(untimed, error => this.#retry(error, key, () => this.#dispatch(untimed, key)))
+  }
+
   /** An event that needs lazy code is replayed once that has loaded. Other events do not wait for it. */
-  #dispatch(untimed: UntimedEvent): void {
+  #attempt(untimed: UntimedEvent, threw: (error: unknown) => void): void {
     if (this.#isStopped) return
     try {
       this.#stepNow(untimed)
     } catch (error) {
-      if (error instanceof NotLoadedError) this.#suspend(error, () => this.#dispatch(untimed))
-      else this.#host.onError(error)
+      if (error instanceof NotLoadedError) this.#suspend(error, () => this.#attempt(untimed, threw))
+      else threw(error)
     }
     this.#schedule()
   }
 
-  /** Events of connections keep their order, so all of them wait while one lacks code. */
   #take(inbound: Inbound): void {
+    let event: OutsideEvent | undefined
     try {
-      const event = typeof inbound === 'function' ? inbound() : inbound
-      if (event !== undefined) this.#stepNow(event)
+      event = typeof inbound === 'function' ? inbound() : inbound
+      if (event !== undefined && !this.#isSkipped(event)) this.#stepNow(event)
     } catch (error) {
-      if (error instanceof NotLoadedError) {
-        this.inbound.pause()
-        this.#suspend(error, () => this.inbound.resume())
+      if (error instanceof NotLoadedError || event?.kind === 'disconnected' || event === undefined) {
+        this.#pause(error)
         return
       }
-      this.#host.onError(error)
+      this.#setAside(event, error)
     }
-    if (typeof inbound !== 'function' && inbound.kind === 'connected') this.#peers.met(inbound.peer)
+    if (event?.kind === 'connected') this.#peers.met(event.peer)
+    if (event?.kind === 'disconnected' && !event.isRenewed) this.#skipped?.delete(event.peer)
     this.#drain()
   }
 
+  /** The node's messages to itself are all alike. A failing step may send the next one, which must not run at once. */
+  #isSkipped(event: OutsideEvent): boolean | undefined {
+    if (event.kind !== 'message') return false
+    return event.from === this.state.self ? this.#retries?.has(ownMessageKey) : this.#skipped?.has(event.from)
+  }
+
+  /** Events of connections keep their order, so all of them wait for one that cannot be skipped. */
+  #pause(error: unknown): void {
+    const resume = (): void => this.inbound.resume()
+    this.inbound.pause()
+    if (error instanceof NotLoadedError) this.#suspend(error, resume)
+    else this.#retry(error, '#inbound', resume)
+  }
+
+  #setAside(event: OutsideEvent, error: unknown): void {
+    const peer = event.kind === 'message' ? event.from : event.peer
+    if (peer === this.state.self) this.#retry(error, ownMessageKey, () => this.inbound.push(event))
+    else this.reset(peer, error)
+  }
+
+  /** Gives up a peer's connection and its queued messages, after one of its events has thrown. */
+  reset(peer: string, error: unknown): void {
+    this.#skipped ??= new Set()
+    this.#skipped.add(peer)
+    this.#peers.reset([peer], error)
+  }
+
+  #retry(error: unknown, key: string, work: () => void): void {
+    this.#retries ??= new Retries(this.#host.clock)
+    this.#retries.add(key, work)
+    this.#host.fault(error)
+    if (this.#retries.isRepeated()) this.#peers.resetDependents()
+  }
+
   #suspend(missing: NotLoadedError, resume: () => void): void {
-    this.suspended ??= suspended(this.#host.clock, this.#host.onError)
+    const { clock, onError, waiters } = this.#host
+    this.suspended ??= suspended(clock, onError, error => {
+      waiters.limit(faultReason(error))
+      this.#peers.resetDependents()
+    })
     this.suspended.add(missing, resume)
   }
 
@@ -324,9 +310,22 @@ export class Shell {
     while (this.#waiting.length > 0) {
       const now = this.#waiting
       this.#waiting = []
-      for (const effect of now) this.#run(effect)
+      for (const effect of now) this.#tryEffect(effect)
     }
     this.#disk.flush()
+  }
+
+  /** An effect that throws must not drop the later ones. */
+  #tryEffect(effect: NodeEffect): void {
+    try {
+      this.#run(effect)
+    } catch (error) {
+      if (effect.kind === 'send') this.#peers.reset([effect.to], error)
+      else if (effect.kind === 'broadcast') this.#peers.reset(effect.to, error)
+      else if (effect.kind === 'timer') this.#retry(error, effect.timer, () => this.#tryEffect(effect))
+      else if (effect.kind === 'persist') this.#disk.abort(error)
+      else this.#host.fault(error)
+    }
   }
 
   #run(effect: NodeEffect): void {
@@ -340,9 +339,11 @@ export class Shell {
         peers.broadcast(effect)
         break
       case 'timer':
+        this.#retries?.delete(effect.timer)
         this.#timers.set(effect.timer, effect.afterMs, effect.detail)
         break
       case 'cancel':
+        this.#retries?.delete(effect.timer)
         this.#timers.cancel(effect.timer)
         break
       case 'persist':

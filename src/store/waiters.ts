@@ -4,12 +4,13 @@
  */
 
 import { type Duration, duration } from '../core/base/duration'
+import { messageOf } from '../core/base/error'
 import type { OperationId } from '../core/base/outcome'
 import { failed, type Outcome, unknown } from '../core/base/outcome'
 import { sharedListener } from '../core/base/shared-listener'
 import type { AbortSignalLike } from '../quorum/protocols/run-operation'
 import { FewMap, FewSet } from './collections'
-import type { Clock } from './platform'
+import { type Clock, reportError } from './platform'
 
 export interface Wait<T> {
   /** The outcome, once there is one. */
@@ -20,6 +21,10 @@ export interface Wait<T> {
   readonly signal?: AbortSignalLike | undefined
   /** A separate limit, for waits that remote clients can cause. */
   readonly bound?: Bound
+  /** The operation, if it may have an effect. Should `over` throw, the outcome is then `unknown`, and else `failed`. */
+  readonly operation?: OperationId | undefined
+  /** True if it may rightly wait for days, so that a single exception does not limit it. */
+  readonly isQueued?: boolean
 }
 
 /**
@@ -36,7 +41,14 @@ const usualBound: Bound = { what: 'calls', most: 100_000 }
 interface Waiting {
   readonly settle: () => void
   readonly end: (reason: string) => void
+  readonly limit: (cause: string) => void
 }
+
+/** How long a call still waits after an exception. A retry or a new connection may yet complete it. */
+const graceMs = 5000
+
+/** Describes an unexpected exception, for the reason of an outcome. */
+export const faultReason = (error: unknown): string => `This store had an internal error (${messageOf(error)}).`
 
 /** All waits on one signal share a listener, across all stores. */
 const onAbort = /* @__PURE__ */ sharedListener((signal: AbortSignalLike, notify) => {
@@ -49,16 +61,39 @@ const holdMs = 0x3fffffff
 
 /** Keeps the process alive while any promise is pending. */
 export class Waiters {
+  /** The latest argument of `limit`, in a new object for each call. */
+  lastFault: { readonly cause: string } | undefined
   readonly #all = new FewSet<Waiting>()
   #byBound: FewMap<Bound, FewSet<Waiting>> | undefined
   #release: (() => void) | undefined
   readonly #clock: Clock
+  readonly #onError: (error: unknown) => void
 
-  constructor(clock: Clock) {
+  /** @param onError receives what `check` and `over` throw. */
+  constructor(clock: Clock, onError: (error: unknown) => void = reportError) {
     this.#clock = clock
+    this.#onError = onError
   }
 
-  wait<T>({ check, over, deadline, signal, bound = usualBound }: Wait<T>): Promise<Outcome<T>> {
+  wait<T>(wait: Wait<T>): Promise<Outcome<T>> {
+    const { deadline, signal, bound = usualBound } = wait
+    const faultBefore = this.lastFault
+    const over = (reason: string): Outcome<T> => {
+      try {
+        return wait.over(this.withFaultSince(faultBefore, reason))
+      } catch (error) {
+        this.#onError(error)
+        return notStarted(wait.operation, faultReason(error))
+      }
+    }
+    const check = (): Outcome<T> | undefined => {
+      try {
+        return wait.check()
+      } catch (error) {
+        this.#onError(error)
+        return over(faultReason(error))
+      }
+    }
     return new Promise(resolve => {
       const all = this.#all
       this.#byBound ??= new FewMap()
@@ -66,14 +101,24 @@ export class Waiters {
       this.#byBound.set(bound, alike)
       const done = (outcome: Outcome<T> | undefined): void => {
         if (outcome === undefined) return
+        resolve(outcome)
         cancel?.()
+        cancelGrace?.()
         unsubscribe?.()
         all.delete(waiting)
         alike.delete(waiting)
         if (all.size === 0) this.#hold()
-        resolve(outcome)
       }
-      const waiting: Waiting = { settle: () => done(check()), end: reason => done(over(reason)) }
+      let cancelGrace: (() => void) | undefined
+      let isSpared = wait.isQueued
+      const waiting: Waiting = {
+        settle: () => done(check()),
+        end: reason => done(over(reason)),
+        limit: cause => {
+          if (isSpared) isSpared = false
+          else cancelGrace ??= this.#clock.after(graceMs, () => done(check() ?? over(cause)), true)
+        },
+      }
       const aborted = () => waiting.end('The signal was aborted.')
       const ms = deadline === undefined ? undefined : duration(deadline)
       const late = () => done(check() ?? over(`Timed out after ${ms} ms.`))
@@ -95,6 +140,18 @@ export class Waiters {
   /** Checks all waits again. */
   settle(): void {
     if (this.#all.size > 0) for (const waiting of [...this.#all]) waiting.settle()
+  }
+
+  /** Gives all current waits a short deadline, because an exception may have stopped the work that they wait for. */
+  limit(cause: string): void {
+    this.lastFault = { cause }
+    for (const waiting of this.#all) waiting.limit(cause)
+  }
+
+  /** Adds the latest exception to a reason, if there was one since `lastFault` was `before`. */
+  withFaultSince(before: Waiters['lastFault'], reason: string): string {
+    const fault = this.lastFault
+    return fault === undefined || fault === before || reason.includes(fault.cause) ? reason : `${reason} ${fault.cause}`
   }
 
   /** Ends all waits. */

@@ -46,7 +46,7 @@ export class Watchers {
   #hasHadSync = false
   readonly #onError: (error: unknown) => void
 
-  /** @param onError receives what a listener throws. The other listeners are still called. */
+  /** @param onError receives what a listener or reading its value throws. The other listeners are still called. */
   constructor(onError: (error: unknown) => void) {
     this.#onError = onError
   }
@@ -87,12 +87,17 @@ export class Watchers {
     const due: { readonly value: unknown; readonly listening: readonly Listening[] }[] = []
     for (const group of this.#groups) {
       if (isSync && group.didSync) continue
-      const listening = isSync ? group.listening.filter(each => each.isSync) : group.listening
-      if (listening.length === 0) continue
-      const value = group.read()
-      const isNew = listening.some(({ last }) => !Object.is(last, value))
-      group.didSync = isSync && isNew
-      if (isNew) due.push({ value, listening })
+      try {
+        const listening = isSync ? group.listening.filter(each => each.isSync) : group.listening
+        if (listening.length === 0) continue
+        const value = group.read()
+        const isNew = listening.some(({ last }) => !Object.is(last, value))
+        group.didSync = isSync && isNew
+        if (isNew) due.push({ value, listening })
+      } catch (error) {
+        // The change that led here has been made, so its caller must not get this error.
+        this.#onError(error)
+      }
     }
     for (const { value, listening } of due)
       for (const each of listening) {

@@ -7,9 +7,10 @@ import { failed, type Outcome, ok, versionVector } from '../../src/index'
 import { FirstSyncWatch } from '../../src/open/status-report'
 import type { StorageSession } from '../../src/store/adapter'
 import { FewMap, Queue, setNewest } from '../../src/store/collections'
+import { InboundQueue } from '../../src/store/inbound-queue'
 import { lazy, NotLoadedError, suspended } from '../../src/store/lazy'
 import { Disk } from '../../src/store/persistence/disk'
-import { InboundQueue, Shell } from '../../src/store/shell'
+import { Shell } from '../../src/store/shell'
 import { repeating, Timers } from '../../src/store/timers'
 import { Waiters } from '../../src/store/waiters'
 import type { NodeState } from '../node/support/full-node'
@@ -294,7 +295,13 @@ describe('a shell', () => {
     const [clock, onError] = [fakeClock(), vi.fn()]
     const step = vi.fn((): object => ({ effects: [] }))
     const afterTurn = (run: () => void) => clock.after(0, run, false)
-    const shell = new Shell({ clock: { ...clock, afterTurn }, onError, random: () => 0, settled() {} } as never)
+    const shell = new Shell({
+      clock: { ...clock, afterTurn },
+      onError,
+      fault: onError,
+      random: () => 0,
+      settled() {},
+    } as never)
     shell.start({ step } as never, {} as never, { flush() {} } as never, {} as never)
     step.mockClear()
     function sendEvents() {

@@ -4,7 +4,7 @@
  */
 
 import type { Json } from '../../codec/value'
-import { invariant, show } from '../../core/base/error'
+import { InvariantError, invariant, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { failed, type OperationId, type Outcome, operationId, unknown } from '../../core/base/outcome'
 import type { NodeOptions } from '../../node/node-state'
@@ -13,10 +13,9 @@ import type { CallOptions, PendingCall } from '../../store/action-types'
 import { patienceMs } from '../../store/ask-members'
 import type { StoreContext } from '../../store/context'
 import { newName } from '../../store/persistence/identity'
-import { soon } from '../../store/platform'
 import type { ReachedOptions } from '../../store/receipt'
 import { alarm } from '../../store/timers'
-import { checkDeadline, notStarted } from '../../store/waiters'
+import { checkDeadline, faultReason, notStarted } from '../../store/waiters'
 import { type Calls, type Entry, entriesFrom, entryOf, routeOf, type WithCalls } from './calls'
 import { absentPart, type CallsRequest, callsPart } from './calls-part'
 import { bytesIn, type CallRequest, callerMs, callerOf, isCallId, outcomeOf, valueBytesMax } from './messages'
@@ -81,7 +80,13 @@ function newCaller(context: StoreContext): Caller {
   function start(ask: CallRequest, isRetry: boolean, options: ReachedOptions): Promise<Outcome<unknown>> {
     const isWaitingTab = context.options.storage !== undefined && context.currentNode().disk.found === undefined
     const isShared = isRetry || (ask.isQueued && isWaitingTab)
-    request({ kind: 'call', call: { ask, timeMs: clock.wallMs(), isShared, isSent: isRetry, result: undefined } })
+    try {
+      request({ kind: 'call', call: { ask, timeMs: clock.wallMs(), isShared, isSent: isRetry, result: undefined } })
+    } catch (error) {
+      if (error instanceof InvariantError) throw error
+      context.onError(error)
+      return Promise.resolve(notStarted(isRetry ? ask.operation : undefined, faultReason(error)))
+    }
     return wait(ask, options)
   }
 
@@ -93,12 +98,12 @@ function newCaller(context: StoreContext): Caller {
     if (entry?.result !== undefined) return outcomeOf(operation, entry.result)
     if (mode === 'look') return unknown(operation, reason)
     if (isQueued || entry?.ask.isQueued) return unknown(operation, `${reason} The call stays queued.`)
-    const withdraw = (): void => request({ kind: 'withdraw', operation, reason })
+    const withdraw = { kind: 'withdraw', to: 'calls', operation, reason } as const
     try {
-      withdraw()
+      request(withdraw)
     } catch {
-      // The signal was aborted inside a change callback, while the node is busy. So the call is withdrawn afterwards.
-      soon(withdraw)
+      // The step has thrown, or the signal was aborted inside a change callback, while the node is busy.
+      context.currentNode().shell.insist(operation, withdraw)
       return unknown(operation, reason)
     }
     return entry?.isSent === false ? failed(reason) : unknown(operation, reason)
@@ -110,6 +115,7 @@ function newCaller(context: StoreContext): Caller {
   }
 
   function wait(ask: CallRequest, { deadline, signal }: ReachedOptions): Promise<Outcome<unknown>> {
+    const faultBefore = waiters.lastFault
     let awayMs: number | undefined
     function check(): Outcome<unknown> | undefined {
       const entry = entryNow(ask.operation)
@@ -119,11 +125,13 @@ function newCaller(context: StoreContext): Caller {
       awayMs = route.server === undefined ? (awayMs ?? clock.monotonicMs()) : undefined
       if (route.server !== undefined || (deadline !== undefined && !route.isFinal)) return undefined
       const waitedMs = clock.monotonicMs() - (awayMs as number)
-      if (route.isFinal || waitedMs >= limitMs(context, entry?.isSent === true)) return giveUp(ask, '')
+      if (route.isFinal || waitedMs >= limitMs(context, entry?.isSent === true))
+        return giveUp(ask, waiters.withFaultSince(faultBefore, '').trim())
       recheck.set(pollMs)
       return undefined
     }
-    return waiters.wait({ check, over: why => giveUp(ask, why), deadline, signal })
+    const { operation, isQueued } = ask
+    return waiters.wait({ check, over: why => giveUp(ask, why), deadline, signal, operation, isQueued })
   }
 
   return {

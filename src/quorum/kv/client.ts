@@ -185,15 +185,17 @@ export function kvClient<Value>(
       misses: 0,
       errors: new Map(),
       settle(verdict, by) {
-        call.final = withErrors(outcomeOf(call, verdict, by), call.errors)
+        call.final = described(outcomeOf(call, verdict, by), outcome => withErrors(outcome, call.errors))
         queues.get(key)?.remove(call)
         call.running?.end(call.final)
       },
       giveUp(cause) {
-        const errors = [...call.errors].map(([server, error]) => ` ${server}: ${messageOf(error)}`)
-        const reason = escapeControls(cause + errors.join(';'))
         const isInDoubt = queues.get(key)?.remove(call) === true
-        call.running?.end(withErrors(isInDoubt ? unknown(call.id, reason) : failed(reason), call.errors))
+        const outcome = described(isInDoubt ? unknown(call.id, cause) : failed(cause), bare => {
+          const errors = [...call.errors].map(([server, error]) => ` ${server}: ${messageOf(error)}`)
+          return withErrors({ ...bare, reason: escapeControls(cause + errors.join(';')) }, call.errors)
+        })
+        call.running?.end(outcome)
       },
     }
     return call
@@ -328,6 +330,18 @@ export function kvClient<Value>(
         ask: (server, request) => askOne(server, request, deadlineMs, signal),
       })
     },
+  }
+}
+
+/** Adds the errors of the servers to an outcome. Should that throw, the call still ends with its true outcome. */
+function described<Bare extends RunOutcome<unknown>>(
+  outcome: Bare,
+  describe: (outcome: Bare) => RunOutcome<unknown>,
+): RunOutcome<unknown> {
+  try {
+    return describe(outcome)
+  } catch {
+    return outcome
   }
 }
 

@@ -154,8 +154,8 @@ export function keyQueue(
       },
     }
     while (waiting.size > 0) {
-      attempt = startAttempt(cluster, markers, key, firstTimeoutMs << Math.min(setbacks.timeout, 8), listener)
       try {
+        attempt = startAttempt(cluster, markers, key, firstTimeoutMs << Math.min(setbacks.timeout, 8), listener)
         const setback = await tryOnce(attempt)
         if (setback === undefined || attempt.isCancelled()) startAfresh()
         else await backOff(attempt, setback)
@@ -277,9 +277,14 @@ export function keyQueue(
     },
     expire(call, deadlineMs) {
       const isContended = setbacks.conflict > setbacks.timeout + setbacks.unreachable
-      if (!isContended && attempt !== undefined) blameSilent(attempt, [call])
       const cause = isContended ? 'Other clients kept changing the key' : `No agreement of ${quorumText}`
-      call.giveUp(`${cause} within the deadline of ${deadlineMs} ms.`)
+      let reason = `${cause} within the deadline of ${deadlineMs} ms.`
+      try {
+        if (!isContended && attempt !== undefined) blameSilent(attempt, [call])
+      } catch (error) {
+        reason += ` ${error}`
+      }
+      call.giveUp(reason)
     },
     forget(call) {
       if (inDoubt.delete(call) && inDoubt.size === 0 && attempt === undefined) onIdle()

@@ -52,7 +52,9 @@ export function decodeRecord(key: string, text: string | undefined): KvRecord {
   if (text === undefined) return acceptor<Register>().initial
   try {
     return parseRecord(text)
-  } catch {
+  } catch (error) {
+    // No input causes these, and a bug must not lead to the advice to remove good data.
+    if (error instanceof TypeError || error instanceof ReferenceError) throw error
     throw foreignDataError(key, 'Use another key, prefix or table, or remove it.')
   }
 }

@@ -49,6 +49,17 @@ export const linkLimits: LinksLimits = {
   turnBytesMax: 1024 * 1024,
 }
 
+/** The reason with which a connection is closed after an exception. It reveals nothing about that to the peer. */
+export const internalError = 'an internal error'
+
+/** A connection, and the name of its peer once that is known. */
+export interface NamedConnection {
+  readonly name: string | undefined
+  readonly connection: Connection
+  /** Undefined unless the handshake was completed. */
+  readonly roundTripMs: number | undefined
+}
+
 /** Callbacks for peer events. Peer names are the names that peers claimed and `authorize` accepted. */
 export interface LinkEvents {
   readonly connected: (peer: LinkedPeer) => void
@@ -62,6 +73,8 @@ export interface LinkEvents {
   readonly permitted?: (peer: LinkedPeer) => void
   /** Called with local errors, such as those from `authorize`. Without it, errors from other sources are thrown. */
   readonly failed?: (error: unknown) => void
+  /** Called when an exception has closed a connection. Without `error`, it was the peer's. @internal */
+  readonly broke?: (link: NamedConnection, error?: unknown) => void
   /** Called when a connection ends during its handshake, or for a reason worth reporting. */
   readonly refused?: (label: string, reason: string) => void
   /** Called for each connection that opens. `ended` is called when it closes. */

@@ -29,7 +29,7 @@ import {
   helloBytesMax,
   roomLengthMax,
 } from './handshake'
-import type { LinkEnd, LinkEvents, LinkedPeer, LinksLimits } from './link-options'
+import { internalError, type LinkEnd, type LinkEvents, type LinkedPeer, type LinksLimits } from './link-options'
 import { type Later, OutboundQueue, slowBytes } from './outbound-queue'
 import type { PendingPeer } from './pending-peers'
 
@@ -91,9 +91,7 @@ const handshakeBytesMax = 40_000
 const frameOverheadBytes = 64
 /** The accepting peer uses a longer interval. Both timers often start together, and otherwise both peers would ping. */
 const incomingSlowdown = 1.1
-/**
- * The time between pings after a network change, in addition to the round trip. Two unanswered pings close the link.
- */
+/** The time between pings after a network change, plus the round trip. Two unanswered pings close the link. */
 const doubtMs = 300
 
 /** Memory: at most `inboundBytesMax` of queued frames, and twice `messageBytesMax` for an incomplete message. */
@@ -216,9 +214,10 @@ export class Link {
         if (error instanceof DecodeError) this.#refuse(error.message)
         else {
           const { events } = this.setup
-          this.#end('an internal error', 'ended', true)
+          this.#end(internalError, 'ended', true)
           if (events.failed === undefined) throw error
           events.failed(error)
+          events.broke?.(this, error)
         }
       }
     }

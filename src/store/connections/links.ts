@@ -9,7 +9,7 @@
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
 import { FewMap, FewSet } from '../collections'
 import { Link, type LinkOwner, type LinkSetup } from './link'
-import type { LinkEnd, LinkedPeer } from './link-options'
+import { internalError, type LinkEnd, type LinkedPeer } from './link-options'
 import { PendingPeers } from './pending-peers'
 
 /** Processes the input of links round robin. Together they get `bytesMax` per turn of the event loop. */
@@ -184,14 +184,20 @@ export class NodeLinks implements LinkOwner {
     const { reason } = end
     this.all.delete(link)
     this.inputs.queue.delete(link)
+    if (end.isTheirs && reason === internalError) events.broke?.(link)
     events.ended?.(connection, this.#isRefusing ? { ...end, isFault: true } : end)
     if (!end.wasOpen) {
       events.refused?.(connection.label, reason)
       return
     }
     if (end.isFault) events.refused?.(name, reason)
-    const wasActive = this.to(name) === link
-    const left = this.open.get(name)?.filter(other => other !== link) ?? []
+    // This also cleans up after an exception, so it relies on as little other code as it can.
+    const left: Link[] = []
+    let wasActive = false
+    for (const other of this.open.get(name) ?? []) {
+      wasActive = other === link
+      if (!wasActive) left.push(other)
+    }
     if (left.length > 0) this.open.set(name, left)
     else this.open.delete(name)
     if (!wasActive) return

@@ -17,10 +17,12 @@ import { FewMap, FewSet, setNewest } from '../collections'
 import type { StoreHost } from '../host'
 import { NotLoadedError } from '../lazy'
 import type { StoreLimits } from '../options'
+import { quietly } from '../platform'
 import type { OutsideEvent, Shell, ShellPeers } from '../shell'
+import { faultReason } from '../waiters'
 import { includes } from './handshake'
 import type { Link } from './link'
-import type { LinkEnd, LinkEvents, LinkedPeer } from './link-options'
+import { internalError, type LinkEnd, type LinkEvents, type LinkedPeer, type NamedConnection } from './link-options'
 import type { NodeLinks } from './links'
 
 /** The end of the last connection to a peer. */
@@ -107,7 +109,7 @@ export class Peers implements LinkEvents, ShellPeers {
 
   /** Closes all connections for good. Resolves when all transports have stopped. */
   stop(reason: string): Promise<void> {
-    this.links.close(reason)
+    quietly(() => this.links.close(reason), this.#host.onError)()
     return this.pause()
   }
 
@@ -175,7 +177,41 @@ export class Peers implements LinkEvents, ShellPeers {
     if (!this.known.get(rejection.peer)?.isClient) this.#host.rejected(rejection)
   }
 
+  reset(peers: readonly string[], error: unknown): void {
+    this.failed(error)
+    for (const peer of peers)
+      for (const link of this.links.open.get(peer) ?? []) {
+        this.#closeBroken(link)
+        this.broke(link, error)
+      }
+  }
+
+  resetDependents(): void {
+    const isMember = this.#isMember(this.#shell.state.self)
+    for (const link of [...this.links.all])
+      if (link.stage === 'open' && (isMember || link.connection.isIncoming !== false)) this.#closeBroken(link)
+  }
+
+  #closeBroken(link: Link): void {
+    quietly(() => link.close(internalError), this.#host.onError)()
+  }
+
+  #isMember(name: string | undefined): boolean {
+    for (const member of this.members()) if (member === name) return true
+    return false
+  }
+
   // The events of the links
+
+  /** No call waits for a client or a stranger, so they cannot end any. */
+  broke({ name, connection, roundTripMs }: NamedConnection, error?: unknown): void {
+    const { isIncoming } = connection
+    const wasOpen = roundTripMs !== undefined
+    const isEqual = isIncoming === undefined && !this.#isMember(this.#shell.state.self)
+    if (isIncoming !== false && !(wasOpen && (isEqual || this.#isMember(name)))) return
+    const theirs = `${wasOpen ? `The peer ${name}` : 'The server'} had an internal error, which its onError has received.`
+    this.#host.waiters.limit(error === undefined ? theirs : faultReason(error))
+  }
 
   failed(error: unknown): void {
     this.#host.onError(error)
@@ -261,8 +297,9 @@ export class Peers implements LinkEvents, ShellPeers {
       const message = read()
       return message && intake?.admitNow(message, from) !== false ? { kind: 'message', from, message } : undefined
     } catch (error) {
-      if (!(error instanceof DecodeError)) throw error
-      this.disconnect(from, `input was refused: ${error.message}`)
+      if (error instanceof NotLoadedError) throw error
+      if (error instanceof DecodeError) this.disconnect(from, `input was refused: ${error.message}`)
+      else this.#shell.reset(from, error)
       return undefined
     }
   }
@@ -288,12 +325,13 @@ export class Peers implements LinkEvents, ShellPeers {
       if (last?.view === view) return
       inbound.push({ kind: 'disconnected', peer: name, isRenewed: true })
     }
-    const unmet = (last?.unmet ?? 0) + 1
-    this.known.set(name, { isClient: role === 'client', unmet, view, ended: undefined })
-    this.#reached = undefined
     const writable = plan.written.filter(field => includes(received?.write ?? true, field.name)).length
     const roundTripMs = this.links.to(name)?.roundTripMs
     const isTab = peer.label.startsWith('broadcast-channel ')
+    // Nothing may throw between counting this connection and queuing it, or the peer would stay unmet.
+    const unmet = (last?.unmet ?? 0) + 1
+    this.known.set(name, { isClient: role === 'client', unmet, view, ended: undefined })
+    this.#reached = undefined
     inbound.push({
       kind: 'connected',
       peer: name,

@@ -20,8 +20,8 @@ export interface UndoRecords {
 
 /** Receives the failure of a disk. */
 export interface DiskHost {
-  /** Called once, when a write has failed. */
-  readonly failed: () => void
+  /** Called when a write has failed, or with the exception of the library that has prevented one. */
+  readonly failed: (exception?: unknown) => void
 }
 
 type Changes = Map<string, Uint8Array | undefined>
@@ -86,13 +86,33 @@ export class Disk {
 
   /** Starts writing the pending records, unless a write is in flight. */
   flush(): void {
+    try {
+      this.#flush()
+    } catch (error) {
+      this.abort(error)
+    }
+  }
+
+  /** Ends the session after an exception that may have lost a record, as a failed write does. */
+  abort(error: unknown): void {
+    this.#fail(error)
+    this.#host.failed(error)
+  }
+
+  #fail(error: unknown): void {
+    this.failure = messageOf(error)
+    this.#isOver = true
+    this.#changes = this.#token = undefined
+  }
+
+  #flush(): void {
     const { found } = this
     const token = this.#token
     const last = this.#last
     if (token === undefined) return
     this.collect?.(this.#gathered(), token)
     if (found !== undefined && last === undefined) {
-      this.writing ??= this.#writeUpTo(found, token)
+      this.writing ??= this.#writeUpTo(found, token, changesOf(this.#gathered()))
       return
     }
     // The final write is assumed to succeed. A restored page rewrites whatever the disk lacks.
@@ -143,15 +163,13 @@ export class Disk {
     return this.#changes
   }
 
-  async #writeUpTo(session: StorageSession, upTo: number): Promise<void> {
+  async #writeUpTo(session: StorageSession, upTo: number, changes: readonly RecordChange[]): Promise<void> {
     this.#inFlight = { changes: this.#gathered(), upTo }
     this.#changes = this.#token = undefined
     try {
-      await session.write(changesOf(this.#inFlight.changes))
+      await rejecting(() => session.write(changes))
     } catch (error) {
-      this.failure = messageOf(error)
-      this.#isOver = true
-      this.#changes = this.#token = undefined
+      this.#fail(error)
     }
     this.writing = this.#inFlight = undefined
     if (this.failure !== undefined) {
@@ -160,6 +178,15 @@ export class Disk {
     }
     this.#node.saved(upTo)
     this.flush()
+  }
+}
+
+/** A write that throws at once must still end after `writing` is set, or that would stay set forever. */
+function rejecting(write: () => Promise<void>): Promise<void> {
+  try {
+    return write()
+  } catch (error) {
+    return Promise.reject(error)
   }
 }
 
