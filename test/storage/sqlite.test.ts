@@ -105,12 +105,12 @@ describe.each(['databasePath', 'databaseName'])('objects of expo-sqlite with the
   })
 })
 
-test('a driver that is too old is refused with the version that is needed', () => {
+test('an outdated driver is refused with the version that is needed', () => {
   class DatabaseSync {
     exec() {}
     prepare() {}
   }
-  expect(() => sqliteStorage(new DatabaseSync() as never)).toThrow('node:sqlite is too old. Use Node 22.16')
+  expect(() => sqliteStorage(new DatabaseSync() as never)).toThrow('node:sqlite is outdated. Use Node 22.16')
   expect(() => sqliteStorage({ transactionAsync() {} } as never)).toThrow('expo-sqlite 14 or later')
 })
 

@@ -1,4 +1,4 @@
-// Single cases of exceptions inside a store. exceptions.test.ts searches for others.
+// Single cases of exceptions inside a store. exceptions.test.ts searches for more.
 
 import type { StorageSession } from 'meldkit/store'
 import { expect, test, vi } from 'vitest'

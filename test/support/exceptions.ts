@@ -6,7 +6,7 @@ const methods: readonly (readonly [object, string])[] = [
   [Array, 'from'],
 ]
 
-/** The time and place of an exception. */
+/** Selects the calls that throw. */
 export interface Fault {
   /** A call in src/, from `Injector.sites`. */
   readonly site: string

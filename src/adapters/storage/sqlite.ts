@@ -33,7 +33,7 @@ type SyncDatabase = ({ readonly inTransaction: boolean } | { readonly isTransact
   query?(sql: string): SyncStatement
 }
 
-/** What `expo-sqlite` finds an open connection by. Before version 15, the path is called `databaseName`. */
+/** The key of a connection in `expo-sqlite`. Before version 15, the path is called `databaseName`. */
 interface ExpoIdentity {
   readonly databasePath?: string
   readonly databaseName?: string
@@ -217,7 +217,7 @@ function newConnection(database: SqliteDatabase, caller: string): Connection {
     if ('prepare' in database && ('inTransaction' in database || 'isTransaction' in database))
       return { transact: syncDriver(database), held: new Set() }
     invariant(kindOf(database) !== 'a DatabaseSync', 'argument', () => {
-      return `${caller}: this node:sqlite is too old. Use Node ${nodeVersions}, or better-sqlite3.`
+      return `${caller}: this node:sqlite is outdated. Use Node ${nodeVersions}, or better-sqlite3.`
     })
   }
   throw new InvariantError(

@@ -209,7 +209,7 @@ export class Peers implements LinkEvents, ShellPeers {
     const wasOpen = roundTripMs !== undefined
     const isEqual = isIncoming === undefined && !this.#isMember(this.#shell.state.self)
     if (isIncoming !== false && !(wasOpen && (isEqual || this.#isMember(name)))) return
-    const theirs = `${wasOpen ? `The peer ${name}` : 'The server'} had an internal error, which its onError has received.`
+    const theirs = `${wasOpen ? `The peer ${name}` : 'The server'} had an internal error. See its onError.`
     this.#host.waiters.limit(error === undefined ? theirs : faultReason(error))
   }
 
