@@ -119,7 +119,7 @@ export const folders: Readonly<Record<string, Folder>> = {
     impure: true,
     classes: [
       ...['access', 'collections', 'disk', 'frame', 'link', 'links', 'outbound-queue', 'peers', 'pending-peers'],
-      ...['refusals', 'shell', 'timers', 'waiters', 'watchers'],
+      ...['inbound-queue', 'refusals', 'retries', 'shell', 'timers', 'waiters', 'watchers'],
     ],
   },
   guarantees: { holds: 'the other parts of a node', mayImport: toGuarantees, classes: ['row-log'] },

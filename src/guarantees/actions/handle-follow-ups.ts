@@ -2,7 +2,7 @@
 
 import { invariant, show } from '../../core/base/error'
 import { failed, type Outcome, ok } from '../../core/base/outcome'
-import { type StoreContext, storeContexts, waitFor } from '../../store/context'
+import { contextBehind, type StoreContext, waitFor } from '../../store/context'
 import type { ReachedOptions } from '../../store/receipt'
 import type { StoreStatus } from '../../store/status'
 import type { Subscribe } from '../../store/watchers'
@@ -38,7 +38,7 @@ export interface FollowUpSchedule {
  * @see docs/runtimes.md#durable-objects
  */
 export function followUpsOf(store: { readonly status: () => StoreStatus }): FollowUpSchedule {
-  const context = storeContexts.get(store?.status)
+  const context = contextBehind(store)
   invariant(context !== undefined, 'argument', () => `followUpsOf: expected an open store, got ${show(store)}.`)
   invariant(context.options.actions !== undefined, 'argument', () => {
     return 'followUpsOf: this store runs no actions. Pass the store of the server, opened with actions.'
