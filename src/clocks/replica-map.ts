@@ -8,6 +8,7 @@
  */
 import { heapPart } from '../core/base/heap-size'
 import { memoByIdentity } from '../core/base/memo'
+import { spliced } from '../core/collections/arrays'
 import { findReplica, type ReplicaId } from './replica-id'
 import {
   type Branch,
@@ -212,7 +213,7 @@ export function setOf<Value>(map: ReplicaMap<Value>, id: ReplicaId, value: Value
     return before === undefined ? withChanges(map, [id], [value]) : mapOf(replaceIn(root, id, value))
   }
   const at = map.ids[0] === id ? 0 : findReplica(map.ids, id)
-  if (at < 0) return sortedReplicaMap(map.ids.toSpliced(~at, 0, id), map.values.toSpliced(~at, 0, value))
+  if (at < 0) return sortedReplicaMap(spliced(map.ids, ~at, ~at, [id]), spliced(map.values, ~at, ~at, [value]))
   if (map.values[at] === value) return map
   if (map.ids.length === 1) return mapOfOne(map.ids, value)
   const values = map.values.slice()

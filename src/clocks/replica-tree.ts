@@ -5,6 +5,8 @@
  * skip those and per-node caches stay valid. Removals may leave a node nearly empty, but never empty. Equal content may
  * have different shapes.
  */
+
+import { withItem } from '../core/collections/arrays'
 import { findReplica, type ReplicaId } from './replica-id'
 
 /** Entries ascending by id; `values[i]` belongs to `ids[i]`. */
@@ -110,9 +112,10 @@ function splitEvenly<Made>(length: number, make: (from: number, to: number) => M
 
 /** Replaces the value of an id that is already in the tree. O(log w). */
 export function replaceIn<Value>(node: Node<Value>, id: ReplicaId, value: Value): Node<Value> {
-  if (node.nodes === undefined) return { ids: node.ids, values: node.values.with(findReplica(node.ids, id), value) }
+  if (node.nodes === undefined)
+    return { ids: node.ids, values: withItem(node.values, findReplica(node.ids, id), value) }
   const i = childIndex(node, id)
-  const children = node.nodes.with(i, replaceIn(node.nodes[i] as Node<Value>, id, value))
+  const children = withItem(node.nodes, i, replaceIn(node.nodes[i] as Node<Value>, id, value))
   return new BranchRecord(node.height, node.size, node.starts, children)
 }
 

@@ -7,6 +7,7 @@
  */
 
 import { isPlainObject, type Json, valuesEqual } from '../codec/value'
+import { findLast } from '../core/collections/arrays'
 import {
   type Block,
   compact,
@@ -184,7 +185,7 @@ function typedMarks(marks: Values, stored: Line | undefined, shown: Line | undef
 
 /** Takes several formattings of one text, and visits each range in which none of them changes. */
 function eachStretch(lists: readonly (readonly Span[])[], visit: (length: number, marks: Values[]) => void): void {
-  for (const stacks = lists.map(spans => spans.toReversed()); stacks[0]?.length; ) {
+  for (const stacks = lists.map(spans => [...spans].reverse()); stacks[0]?.length; ) {
     const tops = stacks.map(stack => stack.pop() as Span)
     const length = Math.min(...tops.map(({ text }) => text.length))
     visit(
@@ -241,7 +242,7 @@ function keepLineFeeds(
   const lengthOf = (i: number): number => (stored[i] as Line).text.length
   const isLineFeed = ([i, from]: Piece): boolean => from === lengthOf(i)
   pieces.forEach((own, j) => {
-    const [i, from = 0, , length = 0] = own.findLast(piece => !isLineFeed(piece)) ?? []
+    const [i, from = 0, , length = 0] = findLast(own, piece => !isLineFeed(piece)) ?? []
     if (i === undefined || from + length > lengthOf(i)) return
     let next = j + 1
     while (pieces[next]?.length === 0) next++

@@ -4,6 +4,7 @@
 
 import { invariant } from '../core/base/error'
 import { inspectable } from '../core/base/inspect'
+import { withItem } from '../core/collections/arrays'
 import type { StoreField } from '../guarantees/eventual/handle'
 import { versionsOf } from '../open/versions'
 import { decode } from '../replica/encode'
@@ -54,7 +55,7 @@ export function fieldVersion(
       return fieldView(type, state, place.at)
     },
     save() {
-      const alone = type.bottom.with(place.at, state[place.at])
+      const alone = withItem(type.bottom, place.at, state[place.at])
       return encode(namedForm(type), makeDelta(false, seen, ahead, chains, stamp, alone))
     },
   })

@@ -8,6 +8,7 @@
 
 import type { Dot } from '../clocks/dot'
 import { invariant, show } from '../core/base/error'
+import { findLastIndex } from '../core/collections/arrays'
 import type { StoreField } from '../guarantees/eventual/handle'
 import type { Path } from '../replica/cursors'
 import { type Cursor, cursorOf, indexBeside } from '../types/sequences/cursor'
@@ -174,7 +175,7 @@ function inverted(repairs: Changes): Changes {
 /** Leaves out empty steps, and retains at the end that change nothing. */
 export function trimmed(changes: Changes): Changes {
   const steps = changes.filter(step => oldLength(step) + newLength(step) > 0)
-  return steps.slice(0, steps.findLastIndex(step => !('retain' in step) || step.marks) + 1)
+  return steps.slice(0, findLastIndex(steps, step => !('retain' in step) || step.marks) + 1)
 }
 
 /** Returns the changes that correct the line endings of an edit in the editor. */

@@ -6,6 +6,7 @@
 import { contextsDisjoint, emptyContext, joinContexts } from '../clocks/causal-context'
 import type { Json } from '../codec/value'
 import { memoByIdentity } from '../core/base/memo'
+import { findLast, withItem } from '../core/collections/arrays'
 import type { StoreField } from '../guarantees/eventual/handle'
 import { classes, type DataClass } from '../node/node-message'
 import { shownOf } from '../node/outbox/context'
@@ -84,7 +85,7 @@ export function addTrack(recorder: Recorder, place: LocalField): Track {
 
 /** Returns the newest step whose changes the store still has, unless one of its fields cannot be changed now. */
 export function nextStep(context: StoreContext, steps: readonly Step[]): Step | undefined {
-  const step = steps.findLast(step =>
+  const step = findLast(steps, step =>
     [...step.edits].some(([{ place }, edits]) => edits.some(edit => isRevertible(context, place.of, edit))),
   )
   for (const [{ place, facets }] of step?.edits ?? []) if (!facets || context.rights.problemOf(place.label)) return
@@ -207,8 +208,8 @@ function revert(
     const { of, at } = track.place
     const type = context.plan[of]
     const scope = partScope(classScope(mutators), type.bottom, at)
-    const shown = ({ state }: Snapshot) => shownState(type, type.bottom.with(at, state))[at]
-    for (const edit of edits.get(track)?.toReversed() ?? [])
+    const shown = ({ state }: Snapshot) => shownState(type, withItem(type.bottom, at, state))[at]
+    for (const edit of [...(edits.get(track) ?? [])].reverse())
       if (isRevertible(context, of, edit))
         track.facets?.inverse(scope, shown(edit.before), shown(edit.after), {
           find: dot => restoredAs(dots, dot),

@@ -19,6 +19,7 @@ import type { ReplicaId } from '../clocks/replica-id'
 import { countReplicas, eachReplica, getOf, mapReplicas, type ReplicaMap } from '../clocks/replica-map'
 import { aheadIn, hashChange } from '../codec/hash-writer'
 import { invariant, show } from '../core/base/error'
+import { findLast } from '../core/collections/arrays'
 import { type Champ, champEach } from '../core/collections/champ'
 import type { AnyCrdt, State } from '../types/contract'
 import { deletionsOf } from '../types/sequences/delete-log'
@@ -238,7 +239,7 @@ function dotsToSend(
 }
 
 function lastMark(marks: readonly Mark[], fits: (mark: Mark) => boolean): Mark {
-  return marks.findLast(fits) ?? noMark
+  return findLast(marks, fits) ?? noMark
 }
 
 /**

@@ -164,7 +164,9 @@ const Link = /* @__PURE__ */ (() => {
       super(view)
       this.#source = source
     }
-    static readonly read = (view: object): ViewSource | undefined => (#source in view ? view.#source : undefined)
+    static read(view: object): ViewSource | undefined {
+      return #source in view ? view.#source : undefined
+    }
   }
 })()
 

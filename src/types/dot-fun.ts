@@ -291,7 +291,7 @@ export function replacing<Value>(store: DotFun<Value>, fresh: DotEntry<Value>): 
     return only.id > fresh.id ? [fresh, goneEntry(only)] : [goneEntry(only), fresh]
   const removals = removeLive(store)
   const at = removals.findIndex(entry => entry.id > fresh.id)
-  return removals.toSpliced(at < 0 ? removals.length : at, 0, fresh)
+  return at < 0 ? removals.concat([fresh]) : spliced(removals, at, at, [fresh])
 }
 
 function goneEntry<Value>({ id, counter }: Dot): DotEntry<Value> {

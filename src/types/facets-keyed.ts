@@ -4,6 +4,7 @@ import type { Dot } from '../clocks/dot'
 import type { ReplicaId } from '../clocks/replica-id'
 import { isPlainObject, type Json, valuesEqual } from '../codec/value'
 import { invariant, show } from '../core/base/error'
+import { withItem } from '../core/collections/arrays'
 import { champEntries } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import type { Scalar } from '../core/collections/key'
@@ -89,7 +90,7 @@ function undoContent({ child, facetsOf, restored, slot, scope, next }: KeyUndo, 
 function undoEdits(undo: KeyUndo): void {
   const { slot, scope, old, next } = undo
   const restored = keepingNames(undo.restored)
-  const creations = childScope(scope, marksOf, delta => slot.bottom.with(0, delta))
+  const creations = childScope(scope, marksOf, delta => withItem(slot.bottom, 0, delta))
   const [before, after] = [marksOf(old), marksOf(next)]
   // Alias the replaced creation marks to their replacement. Writing a new mark would override deletions.
   if (before[0] && after[0]) {
@@ -108,7 +109,7 @@ function restoreRow(undo: KeyUndo): void {
   } else if (wasHidden && isCreated(now)) emitClear(scope, slot)
   if (!isPresent(scope.peek())) {
     const first = dotEntry(scope.writer, scope.take(), 0, undefined)
-    scope.emit(slot.bottom.with(0, [first, dotEntry(scope.writer, scope.take(), 0, undefined)]))
+    scope.emit(withItem(slot.bottom, 0, [first, dotEntry(scope.writer, scope.take(), 0, undefined)]))
     for (const mark of marksOf(old)) keepingNames(restored).note(mark, first)
   }
   if (wasHidden) copyState(contentOf(scope, slot.bottom, undefined), child, next[1], facetsOf, restored)
@@ -129,14 +130,14 @@ function undoCreation(undo: KeyUndo): void {
   if (isRecord || slot.rule !== undefined || isMarked(now)) {
     if (isOnlyOwn && !isBuiltOn(undo, contentOf(scope, slot.bottom, undefined), next[1])) {
       if (slot.rule === undefined) emitClear(scope, slot)
-      else scope.emit(slot.bottom.with(0, deletionMarks(scope, now, slot.rule)))
+      else scope.emit(withItem(slot.bottom, 0, deletionMarks(scope, now, slot.rule)))
       return
     }
     // A replica that created the same key concurrently does not depend on this content.
     if (isRevocation(old, next) || (isRecord && (isOnlyOwn || own.length === 0))) return
   }
   undoContent(undo, isMarked(old) ? child.bottom : old[1])
-  if (own.length > 0 && !(isOnlyOwn && isMarked(scope.peek()))) scope.emit(slot.bottom.with(0, removeLive(own)))
+  if (own.length > 0 && !(isOnlyOwn && isMarked(scope.peek()))) scope.emit(withItem(slot.bottom, 0, removeLive(own)))
 }
 
 /**

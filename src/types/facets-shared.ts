@@ -4,6 +4,7 @@ import { emptyContext } from '../clocks/causal-context'
 import { compareDots, counterMax, type Dot, dotText } from '../clocks/dot'
 import type { ReplicaId } from '../clocks/replica-id'
 import { valuesEqual } from '../codec/value'
+import { withItem } from '../core/collections/arrays'
 import { eachDifference } from '../core/collections/champ-diff'
 import type { Scalar } from '../core/collections/key'
 import type { AnyCausalCrdt, AnyCrdt, Crdt, Facets, FacetsOf, Restored, Scope, State } from './contract'
@@ -233,7 +234,7 @@ export function revokeDeletion(scope: Scope<Row>, bottom: Row, old: Row, next: R
   const remaining = addedDeletions(old, next).filter(mark => holds(marksOf(now, 'deleted'), mark))
   if (remaining.length === 0) return false
   if (isCreated(next) && !marksOf(now).some(mark => holds(marksOf(next), mark))) return false
-  scope.emit(bottom.with(0, removeLive(remaining)))
+  scope.emit(withItem(bottom, 0, removeLive(remaining)))
   return true
 }
 

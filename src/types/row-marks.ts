@@ -9,6 +9,7 @@ import { hasSeen } from '../clocks/causal-context'
 import { compareDots, type Dot, isCounter } from '../clocks/dot'
 import { checkStamp, type Reader, type Writer } from '../codec/format'
 import { invariant, show } from '../core/base/error'
+import { withItem } from '../core/collections/arrays'
 import type { AnyCausalCrdt, AnyCrdt, Horizon, Scope } from './contract'
 import { type DotEntry, dotEntry, isLive, liveEntries, replacing } from './dot-fun'
 import { enableWinsFlag } from './enable-wins-flag'
@@ -141,7 +142,7 @@ export function editing(scope: Scope<Row>, rule: ConflictRule): Scope<Row> {
     // A row that this edit creates needs no edit mark. Without a creation mark, an edit mark would hide the row.
     if (!isCreated(row)) return delta
     const kind = rule === 'keep' && isPresent(row) ? 'kept' : 'edited'
-    return delta.with(0, replacing(marksOf(row, kind), dotEntry(scope.writer, counter, 0, kind)))
+    return withItem(delta, 0, replacing(marksOf(row, kind), dotEntry(scope.writer, counter, 0, kind)))
   })
 }
 

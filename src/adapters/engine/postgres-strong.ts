@@ -301,7 +301,7 @@ async function swapAll(query: Query, writes: readonly (EngineWrite & { readonly 
 
 /** Writes all keys or none. Sorting them avoids deadlocks between transactions. */
 async function swap({ query, transact }: Session, writes: readonly EngineWrite[]): Promise<EngineSwap> {
-  const sorted = writes.toSorted((a, b) => (a.key < b.key ? -1 : 1))
+  const sorted = [...writes].sort((a, b) => (a.key < b.key ? -1 : 1))
   const writing = writes.length === 1 ? swapAll(query, writes) : transact(inside => swapAll(inside, sorted))
   return (await isSwapped(writing)) ? swapped(writes.map(entryAfter)) : conflict()
 }

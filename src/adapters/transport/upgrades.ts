@@ -7,6 +7,7 @@ import type { EventEmitter } from 'node:events'
 import { type IncomingMessage, STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
+import { findLast } from '../../core/collections/arrays'
 import { subprotocol } from './websocket'
 
 /** A handler for upgrade requests. */
@@ -74,9 +75,9 @@ function handlerOf(
       .filter(handler => handler.isPrefix && path.startsWith(`${handler.path}/`))
       .sort((a, b) => String(a.path).length - String(b.path).length)
   return (
-    handlers.findLast(handler => handler.path === path) ??
+    findLast(handlers, handler => handler.path === path) ??
     above().at(-1) ??
-    handlers.findLast(handler => handler.path === undefined && mayTakeRest)
+    findLast(handlers, handler => handler.path === undefined && mayTakeRest)
   )
 }
 

@@ -1,4 +1,4 @@
-/** Searches plain arrays, and derives edited copies of them. */
+/** Searches plain arrays, and derives edited copies of them. The array methods of ES2023 may be missing. */
 
 /** Returns how many leading items pass a test that no later item passes. O(log n). */
 export function countLeading<Item>(items: readonly Item[], passes: (item: Item) => boolean): number {
@@ -14,9 +14,37 @@ export function countLeading<Item>(items: readonly Item[], passes: (item: Item) 
 /** Returns a copy with `put` in place of the items from `start` up to before `end`. */
 export function spliced<Item>(items: readonly Item[], start: number, end: number, put: readonly Item[]): Item[] {
   // `toSpliced` copies once instead of twice, but takes a limited number of arguments.
-  return put.length < 100
-    ? items.toSpliced(start, end - start, ...put)
-    : items.slice(0, start).concat(put, items.slice(end))
+  const copy = put.length < 100 ? (items as Spliceable<Item>).toSpliced?.(start, end - start, ...put) : undefined
+  return copy ?? items.slice(0, start).concat(put, items.slice(end))
+}
+
+interface Spliceable<Item> {
+  toSpliced?(start: number, count: number, ...put: Item[]): Item[]
+}
+
+/** Returns a copy with `item` at `index`, which must exist. */
+export function withItem<Item>(items: readonly Item[], index: number, item: NoInfer<Item>): Item[] {
+  const copy = [...items]
+  copy[index] = item
+  return copy
+}
+
+/** Returns the index of the last item that passes a test, or -1. */
+export function findLastIndex<Item>(items: readonly Item[], passes: (item: Item) => unknown): number {
+  let index = items.length - 1
+  while (index >= 0 && !passes(items[index] as Item)) index--
+  return index
+}
+
+/** Returns the last item that passes a test. */
+export function findLast<Item, Found extends Item>(
+  items: readonly Item[],
+  passes: (item: Item) => item is Found,
+): Found | undefined
+export function findLast<Item>(items: readonly Item[], passes: (item: Item) => unknown): Item | undefined
+export function findLast<Item>(items: readonly Item[], passes: (item: Item) => unknown): Item | undefined {
+  const index = findLastIndex(items, passes)
+  return index < 0 ? undefined : items[index]
 }
 
 /** Returns the first index below `length` for which `holds` is true, or `length`. It must hold for all later ones. */

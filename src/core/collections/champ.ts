@@ -11,6 +11,8 @@
  * 2015), section 3. Unlike the paper, we rehash below a collision, keep sub-nodes in ascending order after the entries,
  * and count the entries in every node.
  */
+
+import { spliced } from './arrays'
 import { compareKeys, hashKey, type Scalar } from './key'
 
 // `slots` holds `key, value` pairs by `dataMap`, then sub-nodes by `nodeMap`.
@@ -326,7 +328,7 @@ function updateNode(
     if (next === child && others + next.size === size) return node
     if (next.size > 1) return withSlot(node, childAt, next, others + next.size, owner)
     // Canonical form: a sub-node with a single entry is inlined.
-    const inlined = slots.toSpliced(childAt, 1).toSpliced(at, 0, ...next.slots)
+    const inlined = spliced(spliced(slots, childAt, childAt + 1, []), at, at, next.slots)
     return remade(node, dataMap | bit, nodeMap ^ bit, inlined, size - 1, owner)
   }
   const isThere = (dataMap & bit) !== 0 && slots[at] === key
@@ -334,11 +336,12 @@ function updateNode(
   const next = change(value)
   if (next === value) return node
   if (next === undefined)
-    return size === 1 ? empty : remade(node, dataMap ^ bit, nodeMap, slots.toSpliced(at, 2), size - 1, owner)
+    return size === 1 ? empty : remade(node, dataMap ^ bit, nodeMap, spliced(slots, at, at + 2, []), size - 1, owner)
   if (isThere) return withSlot(node, at + 1, next, size, owner)
-  if (!(dataMap & bit)) return remade(node, dataMap | bit, nodeMap, slots.toSpliced(at, 0, key, next), size + 1, owner)
+  if (!(dataMap & bit))
+    return remade(node, dataMap | bit, nodeMap, spliced(slots, at, at, [key, next]), size + 1, owner)
   // Two keys collide, so both move into a new sub-node, which follows the remaining entries.
-  const moved = slots.toSpliced(at, 1)
+  const moved = spliced(slots, at, at + 1, [])
   const to = nodeIndex(node, bit) - 2
   for (let i = at; i < to; i++) moved[i] = moved[i + 1]
   moved[to] = pairNode(slots[at] as Scalar, slots[at + 1], key, next, level + 1, owner)

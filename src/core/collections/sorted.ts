@@ -5,7 +5,7 @@
  * its first edit splits it. No node but the root is empty, and an inner root has at least two children. So `length` is
  * 0 or 1 exactly if the list has that many items. Nodes split but never join. Items must not be arrays.
  */
-import { countLeading, spliced } from './arrays'
+import { countLeading, spliced, withItem } from './arrays'
 
 /** The items of a leaf, or the children of an inner node. All leaves have the same depth. */
 export type Sorted<Item> = readonly Item[] | readonly Sorted<Item>[]
@@ -61,9 +61,9 @@ export function replaceItems<Item>(list: Sorted<Item>, select: Selector<Item>, i
 /** Returns the list with an item appended, or undefined if its last leaf is full. Much quicker than `replaceItems`. */
 export function pushItem<Item>(list: Sorted<Item>, item: Item): Sorted<Item> | undefined {
   const { length } = list
-  if (!isInner(list)) return length < slotsMax ? list.toSpliced(length, 0, item) : undefined
+  if (!isInner(list)) return length < slotsMax ? spliced(list, length, length, [item]) : undefined
   const child = pushItem(list[length - 1] as Sorted<Item>, item)
-  return child && list.with(length - 1, child)
+  return child && withItem(list, length - 1, child)
 }
 
 /** Returns the nodes that replace one node. */

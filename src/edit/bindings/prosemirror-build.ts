@@ -51,7 +51,7 @@ export function built(
       return !!missing
     }
     const putBack = (trees: readonly Tree[]): void => {
-      for (const tree of trees.toReversed()) stack.push(tree)
+      for (const tree of [...trees].reverse()) stack.push(tree)
     }
     const wrap = (node: Node, tree: Tree, canWrap: boolean): boolean => {
       const wrapper = canWrap && match.findWrapping(node.type)?.[0]
@@ -59,7 +59,7 @@ export function built(
       return !!wrapper
     }
     const enter = (node: Node, children: readonly Tree[]): void => {
-      const inner = (schema.shapeOf(node).type === 'table' ? squared(children) : children).toReversed()
+      const inner = [...(schema.shapeOf(node).type === 'table' ? squared(children) : children)].reverse()
       add(node.copy(Fragment.from(fill(inner, node.type, node.type.contentMatch, true)[0])))
       putBack(inner.reverse())
     }

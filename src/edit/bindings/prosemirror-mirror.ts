@@ -7,6 +7,7 @@
 
 import { type ContentMatch, Fragment, type Node } from 'prosemirror-model'
 import type { EditorState, Transaction } from 'prosemirror-state'
+import { findLastIndex } from '../../core/collections/arrays'
 import { paragraph } from '../blocks'
 import { changedLines, filler, type Line, lineAt, lineStart, withoutFillers } from '../blocks-lines'
 import { editLines, splice, type ValidEnds, withoutRange } from '../blocks-mirror'
@@ -227,7 +228,7 @@ function rewrapped(older: ShownLine[], newer: ShownLine[]): readonly [Range, Ran
   const isMoved = ({ block }: ShownLine, i: number): boolean =>
     block.parents?.length !== newer[i]?.block.parents?.length
   const first = older.findIndex(isMoved)
-  const last = older.findLastIndex(isMoved)
+  const last = findLastIndex(older, isMoved)
   const rangeIn = (lines: ShownLine[]): Range => {
     const line = lines[last] as ShownLine
     return [(lines[first] as ShownLine).at - 1, endOf(line) + Number(!line.node.isLeaf)]

@@ -5,6 +5,7 @@
 import type Quill from 'quill'
 import type { Op, Parchment } from 'quill'
 import type { Json } from '../../codec/value'
+import { findLast } from '../../core/collections/arrays'
 import {
   type Block,
   compact,
@@ -92,7 +93,7 @@ export function quillFormats(quill: Quill): QuillFormats {
     const lists = parents.filter(isList)
     const list = lists.at(-1)
     const isIn = (container: string): boolean => parents.some(parent => parent.type === container)
-    const check = parents.findLast(parent => parent.type === 'taskItem')?.attrs?.checked ? 'checked' : 'unchecked'
+    const check = findLast(parents, parent => parent.type === 'taskItem')?.attrs?.checked ? 'checked' : 'unchecked'
     // A line has one kind in Quill: the first that applies.
     const kinds: [string, Json | undefined][] = [
       ['table', isIn('tableRow') && row],

@@ -1,6 +1,7 @@
 /** Turns two versions of a document in an external format, such as HTML, into changes of the stored text. */
 
 import { valuesEqual } from '../../codec/value'
+import { findLast } from '../../core/collections/arrays'
 import { sharedDepth } from '../blocks'
 import { editOf } from '../blocks-edit'
 import { type Line, lineOf, lineStart, sliced } from '../blocks-lines'
@@ -154,11 +155,11 @@ function restoreHidden(
   }
   // Backwards, so that an insertion moves no later one.
   let [oldStart, newStart, j] = [joined(was).length, joined(now).length, now.length]
-  for (const line of was.toReversed()) {
+  for (const line of [...was].reverse()) {
     oldStart -= line.text.length + 1
-    for (const [offset, span] of line.hidden?.toReversed() ?? []) {
+    for (const [offset, span] of [...(line.hidden ?? [])].reverse()) {
       insert(line, offset, span)
-      const run = runs.findLast(([at]) => at <= oldStart + offset)
+      const run = findLast(runs, ([at]) => at <= oldStart + offset)
       const into = run ? oldStart + offset - run[0] : 0
       if (!run || (!keepsAll && (into > run[2] || run[2] === 0))) continue
       const position = run[1] + Math.min(into, run[2])

@@ -3,6 +3,7 @@
  */
 
 import type { MarkdownIt } from 'markdown-it'
+import { spliced } from '../../core/collections/arrays'
 import { objectUnit, readShape, type Values } from '../blocks'
 import type { Line, Span } from '../blocks-lines'
 import type { Tree } from '../blocks-tree'
@@ -90,7 +91,7 @@ export function markdownOf(trees: readonly Tree[], parser: MarkdownIt): string {
     if (cells.some(row => row.length === 0 || row.includes(undefined))) return undefined
     const rule = ({ attrs }: Tree): string =>
       ({ left: ':---', center: ':---:', right: '---:' })[`${attrs?.align}`] ?? '---'
-    const all = cells.toSpliced(1, 0, rows[0]?.children?.map(rule) ?? [])
+    const all = spliced(cells, 1, 1, [rows[0]?.children?.map(rule) ?? []])
     return all.map(row => `| ${row.join(' | ')} |`).join('\n')
   }
 

@@ -5,6 +5,7 @@
  * matched afterwards.
  */
 
+import { findLastIndex } from '../../core/collections/arrays'
 import type { Line, Span } from '../blocks-lines'
 import { commonItems } from '../blocks-match'
 import { isCell } from '../blocks-tables'
@@ -134,7 +135,7 @@ function matchSiblings(older: readonly Tree[], all: readonly Tree[]): Tree[] {
     const [a, b] = [older[i], newer[j]]
     // Hidden blocks stay before the next old block. Between replaced ones, they keep their index.
     const gap = older.slice(from, i)
-    const last = gap.findLastIndex(tree => !isHidden(tree))
+    const last = findLastIndex(gap, tree => !isHidden(tree))
     for (const tree of gap.slice(0, last + 1))
       if (isHidden(tree)) result.push(tree)
       else if (to < j) result.push(newer[to++] as Tree)

@@ -3,6 +3,7 @@
  */
 
 import { isPlainObject, valuesEqual } from '../../codec/value'
+import { findLast } from '../../core/collections/arrays'
 import { type Block, paragraph, readBlock, sharedDepth } from '../blocks'
 import { changedLines, type Line } from '../blocks-lines'
 import { type Changes, newLength, oldLength, resized, transformed } from '../changes'
@@ -82,7 +83,7 @@ function withBlock(step: Step, block: Block, was: Block): Step {
 
 /** Cuts changes into one edit for each line, and one for what they insert after the last. */
 function byLine(changes: Changes, lines: readonly Line[]): LineEdit[] {
-  const left = changes.toReversed()
+  const left = [...changes].reverse()
   let isLineStart = true
   return [...lines, undefined].map(line => {
     const steps: Step[] = []
@@ -99,10 +100,10 @@ function byLine(changes: Changes, lines: readonly Line[]): LineEdit[] {
     const kept = steps.findIndex(step => 'retain' in step)
     const end =
       kept < 0 ? undefined : steps.slice(kept).find(step => isNewLine(step) || (step === last && 'retain' in step))
-    const inserted = steps.findLast(step => 'insert' in step)
+    const inserted = findLast(steps, step => 'insert' in step)
     const isTyped = !!inserted && !isNewLine(inserted)
     const isDeleted = isLineStart && kept < 0 && !isTyped
-    const written = steps.findLast(step => newLength(step) > 0)
+    const written = findLast(steps, step => newLength(step) > 0)
     if (written) isLineStart = written === last || isNewLine(written)
     return { steps, was, end, block: end ? blockOf(end, was) : was, isDeleted, isTyped }
   })
@@ -136,7 +137,7 @@ function inSameList(block: Block, previous: LineEdit | undefined, next: LineEdit
 function afterLines(changes: Changes, later: Changes): Changes {
   const [first, typing]: [Changes[number][], Changes[number][]] = [[], []]
   let isInLine = false
-  for (const step of later.toReversed()) {
+  for (const step of [...later].reverse()) {
     if ('insert' in step) {
       const end: number = isInLine ? step.insert.length : step.insert.lastIndexOf('\n') + 1
       isInLine ||= end > 0

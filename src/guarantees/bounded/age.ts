@@ -11,6 +11,7 @@ import {
   subtractContexts,
 } from '../../clocks/causal-context'
 import type { Moment } from '../../core/base/protocol'
+import { findLast } from '../../core/collections/arrays'
 import { votersOf } from '../../node/members'
 import type { DataClass } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
@@ -96,7 +97,7 @@ function withMember(age: AgeState, name: string, member: MemberAge): AgeState {
 
 /** The newest complete answer supersedes all earlier ones, even those that wait for changes lost in a crash. */
 function settled(member: MemberAge, seen: CausalContext): MemberAge {
-  const newest = member.open.findLast(({ lacking }) => contextLeq(lacking, seen))
+  const newest = findLast(member.open, ({ lacking }) => contextLeq(lacking, seen))
   if (newest === undefined) return member
   return { proven: newest.at, open: member.open.filter(({ at }) => at.number > newest.at.number) }
 }

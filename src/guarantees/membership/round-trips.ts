@@ -94,7 +94,7 @@ export function isReached(node: Node, peer: string): boolean {
 /** Returns the time that a peer usually takes to answer: the median of its samples, or 0 without any. */
 export function roundTripMs(node: Node, peer: string): number {
   const { samplesMs } = timingOf(node, peer)
-  return samplesMs.toSorted((a, b) => a - b)[(samplesMs.length - 1) >> 1] ?? 0
+  return [...samplesMs].sort((a, b) => a - b)[(samplesMs.length - 1) >> 1] ?? 0
 }
 
 /** Returns the time that a majority of the members usually takes to answer. */

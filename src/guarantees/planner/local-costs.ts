@@ -134,6 +134,6 @@ export function localLosses(deployment: Deployment, sampling: Sampling): CrashLo
 }
 
 function newest(windowsMs: readonly number[], gapMs: number): Loss {
-  const withinMs = quantilesOf(windowsMs.toSorted((a, b) => a - b)).p99
+  const withinMs = quantilesOf([...windowsMs].sort((a, b) => a - b)).p99
   return withinMs === 0 ? { kind: 'nothing' } : { kind: 'newest', withinMs, writes: meanOf(windowsMs) / gapMs }
 }

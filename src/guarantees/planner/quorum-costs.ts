@@ -133,7 +133,7 @@ function costOf(
 function chanceOf({ members, upOf }: Deployment, caller: string, needed: number): number {
   // `least[k]` is the probability that at least k of the members so far are up.
   const least = [1, ...members.map(() => 0)]
-  for (const member of members.toReversed()) {
+  for (const member of [...members].reverse()) {
     const chance = member === caller ? 1 : upOf(member)
     for (let up = needed; up > 0; up--)
       least[up] = chance * (least[up - 1] as number) + (1 - chance) * (least[up] as number)

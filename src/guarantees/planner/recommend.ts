@@ -156,7 +156,7 @@ function missing(guarantee: Guarantee, answers: FieldAnswers): readonly Need[] {
 
 function recommendation(guarantee: Guarantee, answers: FieldAnswers): Recommendation {
   const at = order.indexOf(guarantee)
-  const [weaker] = alternatives(order.slice(0, at).toReversed(), answers)
+  const [weaker] = alternatives(order.slice(0, at).reverse(), answers)
   const above = alternatives(order.slice(at + 1), answers)
   return {
     kind: 'use',

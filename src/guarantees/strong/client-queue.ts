@@ -7,6 +7,7 @@
  * `clients.ts` checks the requests.
  */
 
+import { findLast } from '../../core/collections/arrays'
 import { note, send, setTimer } from '../../node/effects'
 import { type Members, membersKey } from '../../node/members'
 import type { AskName } from '../../node/node-message'
@@ -73,7 +74,7 @@ const clientsMax = 1000
 
 /** Returns the register's running or waiting round for clients. */
 function pendingRound(context: StrongContext, key: string): RoundWork | undefined {
-  return workOn(context, key).findLast(work => work.kind === 'round')
+  return findLast(workOn(context, key), work => work.kind === 'round')
 }
 
 const hasOwnChange = (context: StrongContext, key: string): boolean => workOn(context, key).some(isOwnChange)

@@ -94,7 +94,7 @@ function engineTiming(clock: Clock): EngineTiming {
   /** The times of the last answers, the newest last. */
   let samplesMs: readonly number[] = []
   let doubledMs = 0
-  const usualMs = (): number => samplesMs.toSorted((a, b) => a - b)[samplesMs.length >> 1] ?? 0
+  const usualMs = (): number => [...samplesMs].sort((a, b) => a - b)[samplesMs.length >> 1] ?? 0
   const waitMs = (): number => Math.max(answerMsMin, doubledMs, 2 * usualMs())
   return {
     async call(run, endMs = Infinity) {

@@ -53,7 +53,7 @@ export function withinBytes(
   mustKeep?: (row: CasRow) => boolean,
 ): readonly CasRow[] {
   let left = bytesMax
-  const kept = rows.toReversed().map(row => {
+  const kept = [...rows].reverse().map(row => {
     if (isDigest(row.result) || sizeOfValue(row.result) <= smallBytes) return row
     const bytes = bytesOf(row.result)
     if (bytes.length > left) return mustKeep?.(row) ? row : { ...row, result: digestOf(row.result, bytes) }

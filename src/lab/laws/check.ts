@@ -10,6 +10,7 @@ import * as fc from 'fast-check'
 import { InvariantError } from '../../core/base/error'
 import { once } from '../../core/base/memo'
 import { checkPeerVersion } from '../../core/base/peer-version'
+import { spliced } from '../../core/collections/arrays'
 import type { AnyCrdt } from '../../types/contract'
 import { defined } from '../check/collections'
 import type { History, Step } from './history'
@@ -233,7 +234,7 @@ function issueOf(subject: AnySubject, law: Law, options: CheckOptions, seed: num
   // fast-check keeps the steps after the failure. So try to remove each step, last first, and restart after a success.
   if (shrink)
     for (let at = history.steps.length - 1; at >= 0; at--)
-      if (breaks({ ...history, steps: history.steps.toSpliced(at, 1) })) at = history.steps.length
+      if (breaks({ ...history, steps: spliced(history.steps, at, at + 1, []) })) at = history.steps.length
   return {
     law: law.name,
     says: law.says,

@@ -1,5 +1,6 @@
 /** The laws of the codec: bytes and JSON are lossless and canonical, and decoders reject every other form. */
 
+import { spliced, withItem } from '../../core/collections/arrays'
 import { emptyDelta } from '../../replica/replica'
 import { isObject, times, tryDecode } from '../check/collections'
 import { opsOf, type World } from './interpret'
@@ -94,10 +95,10 @@ function* damaged(trial: Trial, text: string): Iterable<string> {
     const item = list[at]
     const altered = typeof item === 'number' ? item + 1 : typeof item === 'string' ? `${item}0` : [item]
     for (const defect of [
-      list.toSpliced(at, 0, item),
-      list.toSpliced(at, 1),
-      list.toReversed(),
-      list.with(at, altered),
+      spliced(list, at, at, [item]),
+      spliced(list, at, at + 1, []),
+      [...list].reverse(),
+      withItem(list, at, altered),
     ])
       yield JSON.stringify(json, (_, part: unknown) => (part === list ? defect : part))
   }

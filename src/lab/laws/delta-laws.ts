@@ -51,7 +51,7 @@ export const deltaLaws: readonly Law[] = [
     function* (trial, world) {
       for (const { label, value, knows } of trial.replicas) {
         const deltas = trial.changes.filter(change => knows.has(change.number)).map(deltaPoint)
-        for (const order of [deltas, deltas.toReversed(), trial.shuffled([...deltas, ...deltas], 2)]) {
+        for (const order of [deltas, [...deltas].reverse(), trial.shuffled([...deltas, ...deltas], 2)]) {
           const what = `${order.map(delta => delta.label).join(', ')} one after another, and ${label}`
           yield sameBytes(trial, mergeAll(world, fresh(world), ...valuesIn(order)), value, what)
         }

@@ -99,7 +99,7 @@ export const relayLaws: readonly EngineLaw<RelayEngine>[] = [
           return at
         })
         demand(
-          sameLists(indexes, indexes.toSorted(compare)),
+          sameLists(indexes, [...indexes].sort(compare)),
           `messages of one writer are at the positions ${indexes.join(', ')}`,
         )
       }

@@ -61,7 +61,7 @@ async function countTogether(world: EngineWorld<StrongEngine>, plan?: FaultPlan)
   }
   await underFaults(world, plan, isFaulty => stores.map(each => count(each, isFaulty)))
   const total = answerOf(await (stores[0] as (typeof stores)[number]).sum.read(), 'a read of a store')
-  const sorted = results.toSorted((a, b) => a - b)
+  const sorted = [...results].sort((a, b) => a - b)
   demand(
     total === results.length && sorted.every((result, at) => result === at + 1),
     `${results.length} increments returned ${sorted.join(' ')}, and the sum is ${total}`,

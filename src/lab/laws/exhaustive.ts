@@ -6,6 +6,7 @@
  * The *oracle* is a simple reference implementation that computes the expected value.
  */
 
+import { spliced } from '../../core/collections/arrays'
 import type { AnyCrdt } from '../../types/contract'
 import type { History, Step } from './history'
 import { interpret, timeline, type World } from './interpret'
@@ -126,6 +127,6 @@ function subsets<Item>(items: readonly Item[]): readonly (readonly Item[])[] {
 function* permutations<Item>(items: readonly Item[]): IterableIterator<readonly Item[]> {
   if (items.length === 0) yield []
   for (const [at, item] of items.entries()) {
-    for (const rest of permutations(items.toSpliced(at, 1))) yield [item, ...rest]
+    for (const rest of permutations(spliced(items, at, at + 1, []))) yield [item, ...rest]
   }
 }

@@ -4,6 +4,7 @@
  * A *world* is the state of all replicas after some steps.
  */
 
+import { spliced } from '../../core/collections/arrays'
 import { canGenerate, type Leaf, leavesOf, mapLeaves, type Samples } from './invariant-inputs'
 import type { Model } from './invariant-model'
 import { type Limits, search } from './invariant-search'
@@ -65,7 +66,7 @@ export function shrink(found: World): World {
     for (const replica of found.names.keys()) improves(steps.filter(step => isRun(step) || step.replica !== replica))
     // 2. Remove ever smaller ranges of steps.
     for (let size = Math.ceil(steps.length / 2); size >= 1; size = Math.floor(size / 2))
-      for (let at = 0; at < steps.length; ) if (!improves(steps.toSpliced(at, size))) at += size
+      for (let at = 0; at < steps.length; ) if (!improves(spliced(steps, at, at + size, []))) at += size
     // 3. Let fewer replicas do the work, without waiting.
     for (const to of found.names.keys())
       for (const from of found.names.keys())

@@ -8,6 +8,7 @@
  * presence.
  */
 
+import { withItem } from '../../core/collections/arrays'
 import { times } from '../check/collections'
 import {
   type Breach,
@@ -227,7 +228,7 @@ function stage(world: World, running: Running): readonly [World, readonly Write[
   const agreed = writes.filter(write => fieldOf(write).lane === awaited.lane)
   const sites = world.sites.map(site => ({
     ...site,
-    copies: agreed.reduce((all, { at, after }) => all.with(at, after), site.copies),
+    copies: agreed.reduce((all, { at, after }) => withItem(all, at, after), site.copies),
   }))
   return [proceed({ ...world, sites }, { step, copies, writes, lanesDone: done }), agreed]
 }
@@ -242,7 +243,7 @@ function send(world: World, running: Running, lane: Field): readonly [World, Cha
     if (i !== replica) return { ...site, inbox: [...site.inbox, change] }
     const isCurrent = writes.every(({ at }) => site.copies[at] === running.copies[at])
     const copies = isCurrent
-      ? writes.reduce((all, { at, after }) => all.with(at, after), site.copies)
+      ? writes.reduce((all, { at, after }) => withItem(all, at, after), site.copies)
       : merged(model, site.copies, change)
     return { ...site, copies }
   })
@@ -272,7 +273,7 @@ function expire(world: World, step: Extract<Step, { kind: 'expire' }>): World {
   if (!expiries(world).some(isSame)) return world
   const slots = site.copies[field] as readonly Slot[]
   const slot = slots.find(held => held.writer === writer) as Slot
-  const copies = site.copies.with(field, slots.with(slots.indexOf(slot), { ...slot, content: undefined }))
+  const copies = withItem(site.copies, field, withItem(slots, slots.indexOf(slot), { ...slot, content: undefined }))
   const { declared } = world.model.fields[field] as Field
   const isRepeated = declared.guarantee === 'weak' && declared.isRepeated
   const resent = site.weak.find(change => isRepeated && change.writes[0]?.delta === slot)
@@ -291,14 +292,14 @@ function withChange(model: Model, site: Site, change: Change): Site {
 
 function merged({ fields }: Model, copies: readonly Copy[], { writes }: Change): readonly Copy[] {
   return writes.reduce(
-    (all, write) => all.with(write.at, withWrite(fields[write.at] as Field, all[write.at] as Copy, write)),
+    (all, write) => withItem(all, write.at, withWrite(fields[write.at] as Field, all[write.at] as Copy, write)),
     copies,
   )
 }
 
 function logged(world: World, replica: number, site: Site, step: Step): World {
   const last = { step, written: [], isWaiting: false, previous: world.last }
-  return checked({ ...world, sites: world.sites.with(replica, site), last }, world, replica)
+  return checked({ ...world, sites: withItem(world.sites, replica, site), last }, world, replica)
 }
 
 /** Checks the invariant on each replica whose copies have changed, beginning with `first`. */
@@ -322,5 +323,5 @@ export function siteOf(world: World, replica: number): Site {
 }
 
 function withSite(world: World, replica: number, part: Partial<Site>): World {
-  return { ...world, sites: world.sites.with(replica, { ...siteOf(world, replica), ...part }) }
+  return { ...world, sites: withItem(world.sites, replica, { ...siteOf(world, replica), ...part }) }
 }

@@ -215,7 +215,7 @@ const renaming = law(
   'renaming',
   'Renaming replica ids, with their order preserved, changes only the ids in views and states.',
   function* (trial, world) {
-    const order = world.names.toSorted()
+    const order = [...world.names].sort()
     const names = world.names.map(name => otherNames[order.indexOf(name)] as string)
     const twins = valuesIn(interpret(world.subject, world.history, { names }).versions)
     const renamed = (text: string) =>

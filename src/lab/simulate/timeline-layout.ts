@@ -6,6 +6,7 @@
  */
 
 import { getOrAdd } from '../../core/base/objects'
+import { findLast } from '../../core/collections/arrays'
 import { compare, times } from '../check/collections'
 import type { Run, TraceEntry } from './run'
 import { plainWords } from './trace-text'
@@ -182,7 +183,7 @@ function cropped({ trace }: Run): readonly TraceEntry[] {
 function problemRow({ problem }: Run, rows: readonly Row[]): Row | undefined {
   return (
     rows.find(row => hasEntry(row, 'problem')) ??
-    (problem && rows.findLast(({ entries }) => entries.some(({ step }) => step <= problem.step)))
+    (problem && findLast(rows, ({ entries }) => entries.some(({ step }) => step <= problem.step)))
   )
 }
 

@@ -12,6 +12,7 @@ import { hlcTick, perMs, type Stamp } from '../../clocks/hlc'
 import { type ReplicaId, replicaIdParts } from '../../clocks/replica-id'
 import { getOf, mapReplicas } from '../../clocks/replica-map'
 import { aheadIn } from '../../codec/hash-writer'
+import { findLast } from '../../core/collections/arrays'
 import { latestStamp, type Mark, replacementStamp } from '../../replica/chain'
 import { merge } from '../../replica/merge'
 import { type Delta, makeDelta, type Replica } from '../../replica/replica'
@@ -175,7 +176,7 @@ export function withValidStamps(inbound: Inbound, version: Delta<AnyCrdt>, delta
   // A second after the newest timestamp is always allowed, or writers that have seen it would be locked out.
   const limit = Math.max((fromMs + settings.clockAheadMs) * perMs, version.stamp + 1000 * perMs)
   const known = (id: ReplicaId, { counter }: Mark): Mark | undefined =>
-    getOf(version.chains, id)?.findLast(mark => mark.counter === counter)
+    findLast(getOf(version.chains, id) ?? [], mark => mark.counter === counter)
   const isAhead = Math.max(delta.stamp, latestStampIn(type, delta.state)) > limit
   const isAligned = delta.chains.ids.every((id, i) => {
     const first = delta.chains.values[i]?.[0] as Mark

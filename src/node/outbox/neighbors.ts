@@ -19,6 +19,7 @@ import {
 } from '../../clocks/causal-context'
 import { replicaIdParts } from '../../clocks/replica-id'
 import { getOf } from '../../clocks/replica-map'
+import { findLast } from '../../core/collections/arrays'
 import { merge } from '../../replica/merge'
 import { authorOf } from '../../replica/settle'
 import { covers, noFields, sameFields, unite } from '../field-set'
@@ -148,7 +149,7 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
 function whyDropped(context: StepContext, of: DataClass, dots: CausalContext): Reason | undefined {
   if (contextsDisjoint(dots, followerOf(context, of).doubtful)) return undefined
   const { ledger, reasons } = context.outbox[of]
-  const known = reasons.findLast(each => contextLeq(dots, each.dots))
+  const known = findLast(reasons, each => contextLeq(dots, each.dots))
   const isRefused = known !== undefined && contextsDisjoint(dots, ledger.voids)
   if (!isRefused && !contextLeq(dots, confirmedOf(context, of).seen)) return undefined
   return { dots, reason: known?.reason ?? 'The server refused the change.', data: known?.data ?? [] }

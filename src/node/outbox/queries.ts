@@ -15,6 +15,7 @@ import {
   subtractContexts,
 } from '../../clocks/causal-context'
 import type { Dot } from '../../clocks/dot'
+import { findLast } from '../../core/collections/arrays'
 import { classes, type DataClass } from '../node-message'
 import type { NodeOptions, NodeState } from '../node-state'
 import type { OfNode } from './context'
@@ -84,7 +85,7 @@ export function fateIn(state: NodeState, types: Types, of: DataClass, { id, coun
   const isVoid = has(ledger.voids) && !has(unsavedVoids)
   const isShown = has(shownOf(state, of).seen)
   const isDoubtful = follower && has(follower.doubtful)
-  const reason = isVoid || isDoubtful || !isShown ? reasons.findLast(({ dots }) => has(dots))?.reason : undefined
+  const reason = isVoid || isDoubtful || !isShown ? findLast(reasons, ({ dots }) => has(dots))?.reason : undefined
   if (isVoid) return { kind: 'rejected', reason: reason ?? unknownReason }
   // The server recorded no rejection, so another store that holds the change can still get it accepted.
   if (reason !== undefined)

@@ -7,6 +7,7 @@ import { isWhole } from '../../codec/envelope'
 import type { Limits } from '../../codec/format'
 import { DecodeError } from '../../codec/format'
 import { invariant, show } from '../../core/base/error'
+import { findLast } from '../../core/collections/arrays'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import { type Delta, emptyDelta } from '../../replica/replica'
@@ -52,7 +53,7 @@ export function load<T extends AnyCrdt>(
   const all = [...numbersOf(recordKey(of, ''), keys), ...wholes].sort((a, b) => a - b)
   const keyOf = (number: number): string => recordKey(of, number, wholes.includes(number))
   // Start at the latest snapshot that is not damaged. A valid checksum is enough here, to avoid decoding it twice.
-  const start = wholes.findLast(number => {
+  const start = findLast(wholes, number => {
     const bytes = records.get(keyOf(number))
     return bytes !== undefined && (isWhole(bytes) || read(type, keyOf(number), bytes) !== 'damaged')
   })

@@ -23,6 +23,7 @@ import { type Dot, dotText } from '../../clocks/dot'
 import { getOf, mapReplicas } from '../../clocks/replica-map'
 import { isPlainObject } from '../../codec/value'
 import { memoByIdentity } from '../../core/base/memo'
+import { withItem } from '../../core/collections/arrays'
 import { marksWithin } from '../../replica/chain'
 import { diff } from '../../replica/diff'
 import { merge } from '../../replica/merge'
@@ -247,7 +248,7 @@ function withSkippedDots(
   const seen = mapReplicas(part.seen, (runs, id) => {
     const skipped = subtractRuns(getOf(all, id) ?? [], getOf(later, id) ?? [])
     const from = skipped[runReaching(skipped, runs[0] as number)] ?? Infinity
-    return from < (runs[0] as number) ? runs.with(0, from) : runs
+    return from < (runs[0] as number) ? withItem(runs, 0, from) : runs
   })
   const ahead = subtractContexts(part.ahead, subtractContexts(all, later))
   if (sameContexts(seen, part.seen) && ahead === part.ahead) return part

@@ -9,6 +9,7 @@
 import { contextLeq, emptyContext, subtractContexts } from '../../clocks/causal-context'
 import { getOf, mapReplicas } from '../../clocks/replica-map'
 import { DecodeError } from '../../codec/format'
+import { findLast } from '../../core/collections/arrays'
 import { type Chains, joinChains, latestStamp, marksWithin } from '../../replica/chain'
 import { decode, encodeQuickly } from '../../replica/encode'
 import { type Delta, makeDelta } from '../../replica/replica'
@@ -43,7 +44,7 @@ export function receivePart(context: RowsContext, settings: RowsSettings, from: 
   try {
     const [version, edits] = [decode(type, rows, limits), end?.edits && decode(type, end.edits, limits)]
     const { patches } = context.rows
-    const begun = patches.findLast(each => each.from === from && each.of === of && each.round === round && !each.end)
+    const begun = findLast(patches, each => each.from === from && each.of === of && each.round === round && !each.end)
     const patch = { from, of, round, parts: [...(begun?.parts ?? []), version], edits, end }
     setRows(context, { patches: [...patches.filter(each => each !== begun), patch] })
   } catch (error) {

@@ -10,6 +10,7 @@ import { getOf } from '../../clocks/replica-map'
 import { type ByteReader, readerLender } from '../../codec/byte-reader'
 import { byteWriter } from '../../codec/byte-writer'
 import type { Limits } from '../../codec/format'
+import { findLast } from '../../core/collections/arrays'
 import { type Mark, replacementStamp } from '../../replica/chain'
 import { nextChangeOf, readNextChange, writeNextChange } from '../../replica/next-change'
 import type { Delta } from '../../replica/replica'
@@ -60,7 +61,7 @@ export function deltaOfBrief<T extends AnyCrdt>(
       // A replica never has only a part of a change.
       return hasSeen(seen, writer, upTo) ? { seen: { ids: [writer], values: [[counter + 1, upTo]] } } : undefined
     }
-    const before = getOf(chains, writer)?.findLast(mark => mark.counter === counter)
+    const before = findLast(getOf(chains, writer) ?? [], mark => mark.counter === counter)
     if (before === undefined || checkOf(before) !== check || mayBeReplaced(before)) return undefined
     const delta = readNextChange(type, reader, writer, before)
     expectEnd(reader, bytes)

@@ -10,6 +10,7 @@
 import { contextLeq, emptyContext, joinContexts } from '../../clocks/causal-context'
 import { countReplicas } from '../../clocks/replica-map'
 import { memoByIdentity } from '../../core/base/memo'
+import { findLast, findLastIndex } from '../../core/collections/arrays'
 import type { AnyCrdt } from '../../types/contract'
 import { type Brief, briefOf } from './brief'
 import { isFarBehind } from './catch-up'
@@ -218,7 +219,7 @@ export function waitingSince({ base, next, flights, sinceMs }: OutStream, shared
   if (flights.length > 0) return sinceMs
   const from = Math.max(base, next)
   // Search from the end, because most peers have acknowledged all but the last few.
-  const sentMs = shared.flights[shared.flights.findLastIndex(({ upTo }) => upTo <= from) + 1]?.sentMs
+  const sentMs = shared.flights[findLastIndex(shared.flights, ({ upTo }) => upTo <= from) + 1]?.sentMs
   return Math.max(sentMs ?? Infinity, sinceMs)
 }
 
@@ -230,7 +231,7 @@ export function receiveSharedAck(step: Step, known: Peer, ack: MessageOf<'ack'>)
   if (ack.session !== session || ack.by !== out?.life || countReplicas(ack.saved) > 0) return false
   if (transfer !== undefined || snapshot?.last === name) return false
   // Each broadcast covers all changes before it, so only the last acknowledged one matters. It may have been dropped.
-  const flight = shared.flights.findLast(each => each.upTo <= upTo)
+  const flight = findLast(shared.flights, each => each.upTo <= upTo)
   if (flight === undefined || upTo > shared.next) return false
   const peer = activePeer(step, name, known) as Receiver
   peer.seen = seenWith(joinContexts(flight.after, peer.seen), peer.out, upTo)

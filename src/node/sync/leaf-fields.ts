@@ -5,7 +5,7 @@
  */
 
 import { memoByIdentity } from '../../core/base/memo'
-import { countLeading } from '../../core/collections/arrays'
+import { countLeading, withItem } from '../../core/collections/arrays'
 import type { CarriedField, FieldKey } from '../../types/carried'
 import { carriedIn, combineCarried, compareFields, withCarried } from '../../types/carried'
 import { carriedField } from '../../types/carried-field'
@@ -136,7 +136,7 @@ export function withLeafField(state: unknown, { within }: LeafField, part: unkno
   const before = at >= 0 ? whole[at] : carriedState(carried, key)
   const next = withLeafField(before, inner, part)
   if (next === before) return whole
-  if (at >= 0) return withCarried(record, whole.with(at, next), carried)
+  if (at >= 0) return withCarried(record, withItem(whole, at, next), carried)
   const pick = (field: FieldKey, old: unknown): unknown => (compareFields(field, key) === 0 ? next : old)
   return withCarried(record, whole, combineCarried(carried, [carriedField(key, next)], pick))
 }

@@ -14,6 +14,7 @@ import {
   joinContexts,
 } from '../../clocks/causal-context'
 import { authoredDots } from '../../clocks/initial-writer'
+import { findLastIndex } from '../../core/collections/arrays'
 import type { AnyCrdt } from '../../types/contract'
 import { accepts } from './change-filter'
 import type { Receiver, ReceivingExtension, Sender, Step } from './extensions'
@@ -112,7 +113,7 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
 function entriesWith(outbox: Outbox<AnyCrdt>, base: number, dots: CausalContext): [OutboxEntry<AnyCrdt>[], number] {
   const entries = [...entriesFrom(outbox, base)]
   const matches = ({ delta }: OutboxEntry<AnyCrdt>): boolean => !contextsDisjoint(delta.seen, dots)
-  return [entries.filter(matches), outboxEnd(outbox) - entries.length + entries.findLastIndex(matches) + 1]
+  return [entries.filter(matches), outboxEnd(outbox) - entries.length + findLastIndex(entries, matches) + 1]
 }
 
 function changedFields(type: AnyCrdt, entries: readonly OutboxEntry<AnyCrdt>[]): string[] {

@@ -10,6 +10,7 @@
  */
 
 import type { Json } from '../../codec/value'
+import { findLast } from '../../core/collections/arrays'
 import type { Scalar } from '../../core/collections/key'
 import { ifReadable } from '../../guarantees/quorum/copy'
 import { numbersOf } from '../../node/replicated/load'
@@ -83,7 +84,7 @@ export function openJournal(
   let entries = isUsable ? numbers.map((number, i) => entryOf(number, [lists[i] ?? []])) : []
   let obsolete = isUsable ? [] : [...numbers]
 
-  const positionOf = (number: number): string => `${number}.${head.lives.findLast(([first]) => first <= number)?.[1]}`
+  const positionOf = (number: number): string => `${number}.${findLast(head.lives, ([first]) => first <= number)?.[1]}`
 
   /**
    * Merges the newest old entry into those before it while they are about as large, so each key is rewritten O(log n)

@@ -15,6 +15,7 @@ import { hashWriter } from '../../codec/hash-writer'
 import { valuesEqual } from '../../codec/value'
 import { invariant, named, pathText } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
+import { withItem } from '../../core/collections/arrays'
 import { champSingle } from '../../core/collections/champ'
 import { type LeafField, leafFieldsOf, withLeafField } from '../../node/sync/leaf-fields'
 import { merge } from '../../replica/merge'
@@ -91,7 +92,7 @@ function markerOf({ kind, tag, bottom, cell }: AnyCrdt & { readonly cell?: AnyCr
   const removal = [dotEntry(dot.id, dot.counter, goneStamp, undefined)]
   const marked = (empty: unknown): unknown => {
     if (empty === emptyDotFun()) return removal
-    return Array.isArray(empty) && empty[0] === emptyDotFun() ? empty.with(0, removal) : undefined
+    return Array.isArray(empty) && empty[0] === emptyDotFun() ? withItem(empty, 0, removal) : undefined
   }
   if (cell === undefined) return marked(bottom)
   const entry = marked(cell.bottom)

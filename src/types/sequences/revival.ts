@@ -11,7 +11,7 @@ import { compareDots, type Dot } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { getOf } from '../../clocks/replica-map'
 import type { VersionVector } from '../../clocks/version-vector'
-import { countLeading, spliced } from '../../core/collections/arrays'
+import { countLeading, findLast, spliced } from '../../core/collections/arrays'
 import { sameItems } from './arrays'
 import { type Content, concatenated } from './span'
 
@@ -53,7 +53,7 @@ export type JoinChild<C> = (a: C, b: C) => C
  * Returns true if a deletion is revoked. A writer deletes an element again only after its earlier deletion was revoked.
  */
 export function isRevoked({ revocations }: Revival<unknown>, { id, counter }: Dot): boolean {
-  return revocations.findLast(({ by, last }) => by === id && counter <= last) !== undefined
+  return findLast(revocations, ({ by, last }) => by === id && counter <= last) !== undefined
 }
 
 /** Returns true if a revoked deletion is in no log. Such deletions are indistinguishable, so all count as revoked. */
@@ -234,5 +234,5 @@ export function sameRevocation<C>(a: Revocation<C>, b: Revocation<C>): boolean {
 
 /** Finds a revocation by its dot. */
 export function revocationIn<C>(revival: Revival<C> | undefined, dot: Dot): Revocation<C> | undefined {
-  return revival?.revocations.findLast(each => compareDots(each, dot) === 0)
+  return findLast(revival?.revocations ?? [], each => compareDots(each, dot) === 0)
 }

@@ -7,7 +7,7 @@
  *
  * A *run* is a series of elements that one writer inserted one after another.
  */
-import { countLeading } from '../../core/collections/arrays'
+import { countLeading, spliced } from '../../core/collections/arrays'
 import type { Run } from './run'
 
 /** Runs by ascending start. */
@@ -72,7 +72,7 @@ export function addRun(index: RunIndex, run: Run): RunIndex {
     // A short chunk is copied, since `push` reserves room for 16 more. So is one that another version has extended or
     // frozen.
     if (length < copiedMax || tail.length > length || Object.isFrozen(tail))
-      return { full, tail: tail.toSpliced(length, Infinity, run), length: length + 1 }
+      return { full, tail: spliced(tail, length, Infinity, [run]), length: length + 1 }
     return { full, tail, length: (tail as Run[]).push(run) }
   }
   if ((tail[0] as Run).start <= run.start || full.length === 0) {
@@ -86,11 +86,12 @@ export function addRun(index: RunIndex, run: Run): RunIndex {
   const runs = inserted(full[at] as readonly Run[], run)
   const half = runs.length >> 1
   const parts = runs.length <= 2 * chunkSize ? [runs] : [runs.slice(0, half), runs.slice(half)]
-  return { full: full.toSpliced(at, 1, ...parts), tail, length }
+  return { full: spliced(full, at, at + 1, parts), tail, length }
 }
 
 function inserted(runs: readonly Run[], run: Run): Run[] {
-  return runs.toSpliced(countUpTo(runs, runs.length, run.start), 0, run)
+  const at = countUpTo(runs, runs.length, run.start)
+  return spliced(runs, at, at, [run])
 }
 
 /** Builds an index from sorted runs. */

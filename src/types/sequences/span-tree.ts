@@ -10,6 +10,7 @@
  */
 
 import type { Dot } from '../../clocks/dot'
+import { spliced } from '../../core/collections/arrays'
 import { dotIn } from './dots'
 import { comparePositions, type Run, rootRun } from './run'
 import type { Content, Span } from './span'
@@ -153,10 +154,10 @@ export function splice<C>(
   const { spans } = old
   let slots: Slots<C> =
     b === null
-      ? spans.toSpliced(from, drop, a)
+      ? spliced(spans, from, from + drop, [a])
       : c === null
-        ? spans.toSpliced(from, drop, a, b)
-        : spans.toSpliced(from, drop, a, b, c)
+        ? spliced(spans, from, from + drop, [a, b])
+        : spliced(spans, from, from + drop, [a, b, c])
   let isAtEdge = from + drop >= spans.length
   for (;;) {
     const { height } = old
@@ -176,7 +177,7 @@ export function splice<C>(
     old = nodes[level] as Node<C>
     const i = path.at[level] as number
     const children = old.kids
-    if (split !== undefined) slots = children.toSpliced(i, 1, node, split)
+    if (split !== undefined) slots = spliced(children, i, i + 1, [node, split])
     else slots = owner !== null && old.owner === owner ? (children as Node<C>[]) : children.slice()
     slots[i] = node
     isAtEdge = i + 1 === children.length

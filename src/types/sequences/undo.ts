@@ -20,6 +20,7 @@ import {
 import { compareDots, type Dot, dotText } from '../../clocks/dot'
 import type { ReplicaId } from '../../clocks/replica-id'
 import { everyDifferentReplica } from '../../clocks/replica-map'
+import { findLast } from '../../core/collections/arrays'
 import type { Restored, Scope } from '../contract'
 import { collectDeleted, type Deletion, deletionOf, lastDot, missingDeletions } from './delete-log'
 import { collectSpan, dotIn, splitBy } from './dots'
@@ -289,7 +290,7 @@ function revivedBetween<C extends Content>(before: SequenceState<C>, after: Sequ
   let found: CollectedDots
   for (const revival of unsharedRevivals(after.revivals, before.revivals))
     splitByRevivals(before.revivals, revival.id, revival.counter, lastOf(revival), (old, from, to) => {
-      if (revival.revocations.findLast(dot => !revocationIn(old, dot))) found = collectDot(found, revival.id, from, to)
+      if (findLast(revival.revocations, dot => !revocationIn(old, dot))) found = collectDot(found, revival.id, from, to)
     })
   return contextOfDots(found)
 }

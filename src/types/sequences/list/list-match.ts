@@ -280,7 +280,7 @@ type NameOf = (entry: Entry) => unknown
 function pairBy([old, wanted]: Sides, ofOld: NameOf, ofWanted = ofOld): void {
   if (old.length === 0 || wanted.length === 0) return
   const named = new Map<unknown, Entry[]>()
-  for (const entry of old.toReversed()) {
+  for (const entry of [...old].reverse()) {
     const name = ofOld(entry)
     if (!entry.match) pushTo(named, name, entry)
   }

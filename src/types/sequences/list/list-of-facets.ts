@@ -51,7 +51,7 @@ function reconcileChildren(
 
   // Backwards, so that earlier indices stay valid.
   let end = entries.length
-  for (const { at, old, wanted } of ranges.toReversed()) {
+  for (const { at, old, wanted } of [...ranges].reverse()) {
     const start = end - wanted.length
     let oldEnd = at + old.length
     for (let i = end - 1; i >= start - 1; i--) {

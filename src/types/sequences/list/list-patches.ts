@@ -13,7 +13,7 @@ import { compareDots, type Dot } from '../../../clocks/dot'
 import type { ReplicaId } from '../../../clocks/replica-id'
 import { countReplicas } from '../../../clocks/replica-map'
 import type { VersionVector } from '../../../clocks/version-vector'
-import { countLeading, spliced } from '../../../core/collections/arrays'
+import { countLeading, spliced, withItem } from '../../../core/collections/arrays'
 import type { AnyCrdt, Gap, Seen } from '../../contract'
 import { mapItems } from '../arrays'
 import { type ElementRules, mayLose, type PatchCollector } from '../content'
@@ -198,7 +198,7 @@ function patchPlaced(rules: ChildRules, editor: Editor<Items>, patch: Patch, see
   if (!isLive) return true
   const old = (content as Items)[path.within]
   const next = rules.join(old, patch.delta, seenByA, seenByB)
-  if (next !== old) putContent(path, (content as Items).with(path.within, next))
+  if (next !== old) putContent(path, withItem(content as Items, path.within, next))
   return true
 }
 

@@ -98,7 +98,7 @@ function reconcileValues(scope: Scope<ListState>, next: unknown, keyOf: KeyOf): 
     }),
   )
   // Backwards, so that earlier indices stay valid.
-  for (const { at, removed, values } of edits.toReversed()) {
+  for (const { at, removed, values } of [...edits].reverse()) {
     deleteItems(scope, at, removed)
     if (values.length > 0) insertItems(scope, at, values)
   }

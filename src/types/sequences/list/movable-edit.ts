@@ -7,6 +7,7 @@
  */
 
 import { compareDots, type Dot, dotText } from '../../../clocks/dot'
+import { withItem } from '../../../core/collections/arrays'
 import { champGet, champOf, champSingle } from '../../../core/collections/champ'
 import { type Scope, scopeAt } from '../../contract'
 import { type DotFun, type DotSet, dotEntry, isLive, liveEntries, replacing } from '../../dot-fun'
@@ -88,7 +89,7 @@ export function reposition(of: MovableScope, key: string, left: Left, stamp: num
   const { scope, parts } = of
   const { writer } = scope
   const counter = scope.take()
-  const moved = parts.element.bottom.with(1, replacing(old, dotEntry(writer, counter, stamp, undefined)))
+  const moved = withItem(parts.element.bottom, 1, replacing(old, dotEntry(writer, counter, stamp, undefined)))
   scope.emit([slotsDelta(scope, left, counter, [key]), champSingle(key, moved)])
   if (old.length > 0) {
     scope.emit([deleteDelta(writer, deletionsOf(scope, old)), parts.elements.bottom])
@@ -106,7 +107,7 @@ export function deleteKeys(of: MovableScope, keys: readonly string[]): void {
   }
   const hidden = keys.map(key => {
     const marks = deletionMarks(scope, rowScope(of, key).peek(), parts.rule)
-    return [key, parts.element.bottom.with(0, marks)] as const
+    return [key, withItem(parts.element.bottom, 0, marks)] as const
   })
   scope.emit([parts.slots.bottom, champOf(hidden)])
 }

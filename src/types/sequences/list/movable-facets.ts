@@ -7,6 +7,7 @@
 
 import type { Dot } from '../../../clocks/dot'
 import { valuesEqual } from '../../../codec/value'
+import { withItem } from '../../../core/collections/arrays'
 import { champEach, champGet } from '../../../core/collections/champ'
 import { eachDifference } from '../../../core/collections/champ-diff'
 import type { Contribution, Explanation, Facets, FacetsOf, KeyOf, Restored } from '../../contract'
@@ -135,7 +136,7 @@ function undoMovable(
     // Reverting a rejected change must not reveal an element that was waiting for its neighbour.
     if (restored.author && !pathTo(slotsOf(before), slot)) return
     if (isCreated(row.peek())) clearKeys(list, [key])
-    row.emit(bottom.with(0, [dotEntry(scope.writer, scope.take(), 0, undefined)]))
+    row.emit(withItem(bottom, 0, [dotEntry(scope.writer, scope.take(), 0, undefined)]))
     restorePosition(key, slot, [])
     if (isCreated(next)) copyState(elementContentScope(list, key), child, next[2], facetsOf, restored)
     undoContent(key, old, next)
@@ -253,6 +254,6 @@ function reconcileMovable(
 function revealed(of: MovableScope, key: string | undefined): string | undefined {
   const row = key === undefined ? undefined : rowScope(of, key)
   if (!row || !isCreated(row.peek()) || isPresent(row.peek())) return undefined
-  row.emit(of.parts.element.bottom.with(0, removeLive(marksOf(row.peek(), 'deleted'))))
+  row.emit(withItem(of.parts.element.bottom, 0, removeLive(marksOf(row.peek(), 'deleted'))))
   return key
 }

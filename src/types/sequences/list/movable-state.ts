@@ -10,6 +10,7 @@
 
 import { addRange, type CausalContext, emptyContext } from '../../../clocks/causal-context'
 import { compareDots, type Dot, dotText } from '../../../clocks/dot'
+import { withItem } from '../../../core/collections/arrays'
 import { type BTree, bTree, bTreeGet, bTreeInsert, bTreeRemove, bTreeSize } from '../../../core/collections/b-tree'
 import { bTreeBisect } from '../../../core/collections/b-tree-search'
 import { champEach, champGet, champUpdate } from '../../../core/collections/champ'
@@ -136,7 +137,7 @@ function withoutLosers(
     for (const { id, counter } of losers) dots = addRange(dots, id, counter, counter)
     const kept = position.filter(entry => !losers.includes(entry))
     const rest = isOver ? element.join(part, element.clear(part), horizon, emptyContext(), null) : part
-    const next = rest.with(1, kept.length === 0 ? emptyDotFun() : kept)
+    const next = withItem(rest, 1, kept.length === 0 ? emptyDotFun() : kept)
     const isNothing = sameItems(next, element.bottom)
     elements = champUpdate(elements, key, () => (isNothing ? undefined : next))
   })

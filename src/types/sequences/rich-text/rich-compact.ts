@@ -67,7 +67,7 @@ function obsoleteOps(
   const idle = new Set<MarkEntry>()
   // The stable ones that no later one covers.
   const tops: Ranges = []
-  for (const op of ops.toReversed()) {
+  for (const op of [...ops].reverse()) {
     const [from, to] = extentOf(op)
     if (!isStable(op) || Number.isNaN(from + to)) continue
     if (reach(tops, from) >= to) idle.add(op)

@@ -4,6 +4,7 @@
 
 import { dotText } from '../../../clocks/dot'
 import { InvariantError, show } from '../../../core/base/error'
+import { withItem } from '../../../core/collections/arrays'
 import { bTreeGet, bTreeSize } from '../../../core/collections/b-tree'
 import { champGet, champSingle, champUpdate, emptyChamp } from '../../../core/collections/champ'
 import { type AnyCausalCrdt, type Crdt, emitClear, type Scope } from '../../contract'
@@ -145,7 +146,7 @@ export function deleteNode(kind: TreeKind, scope: TreeScope, node: NodeId): void
 
 /** Removes some live moves of a node. */
 export function removeMoves({ slot }: TreeKind, scope: TreeScope, node: NodeId, moves: Moves): void {
-  scope.emit(champSingle(node, slot.bottom.with(0, removeLive(moves))))
+  scope.emit(champSingle(node, withItem(slot.bottom, 0, removeLive(moves))))
 }
 
 export function contentScope(kind: TreeKind, scope: TreeScope, node: NodeId): Scope<unknown> {
@@ -161,7 +162,7 @@ function keeping({ shapes, slot }: TreeKind, scope: TreeScope, node: NodeId): Tr
     let marked = delta
     for (let at: ParentRef = isVisible(shape, node) && node; typeof at === 'string'; at = parentIn(shape.placed, at)) {
       const marks = replacing(movesIn(champGet(shape.state, at)).filter(isKeepMark), mark)
-      marked = champUpdate(marked, at, (part = slot.bottom) => part.with(0, marks))
+      marked = champUpdate(marked, at, (part = slot.bottom) => withItem(part, 0, marks))
     }
     return marked
   })

@@ -6,6 +6,7 @@
  */
 
 import { compareDots } from '../../../clocks/dot'
+import { findLast } from '../../../core/collections/arrays'
 import { bTreeGet } from '../../../core/collections/b-tree'
 import { bTreeBisect } from '../../../core/collections/b-tree-search'
 import { champGet } from '../../../core/collections/champ'
@@ -117,7 +118,7 @@ export function undoTree(
     )
     const fits = ({ parent }: Op): boolean =>
       !isWithin(now.placed, parent, old.node) && (isVisible(now, parent) || !isVisible(was, old.parent))
-    const target = [old, ...rivals.sort(compareOps)].findLast(fits)
+    const target = findLast([old, ...rivals.sort(compareOps)], fits)
     if (target) restorePosition(target)
   }
 
