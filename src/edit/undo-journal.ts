@@ -9,6 +9,7 @@ import type { Dot } from '../clocks/dot'
 import type { ReplicaId } from '../clocks/replica-id'
 import { hashOfState } from '../codec/hash-writer'
 import { type Json, valuesEqual } from '../codec/value'
+import { withItem } from '../core/collections/arrays'
 import { type Champ, champDelete, champGet, champOf, champSet } from '../core/collections/champ'
 import { eachDifference } from '../core/collections/champ-diff'
 import { editionOf } from '../node/old-storage/edition'
@@ -176,7 +177,7 @@ function readStep(from: BlobReader, known: FieldStep | undefined, snapshot: () =
 function writeSnapshot(journal: Journal, to: BlobWriter, snapshot: Snapshot): void {
   const { type, at, last } = journal
   const { seen, state } = snapshot
-  const version = { ...snapshot, state: state === type.bottom[at] ? type.bottom : type.bottom.with(at, state) }
+  const version = { ...snapshot, state: state === type.bottom[at] ? type.bottom : withItem(type.bottom, at, state) }
   // After a rejected change or a compaction, the snapshot does not extend the previous one.
   const follows =
     !!last &&

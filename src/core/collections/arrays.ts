@@ -30,9 +30,9 @@ export function withItem<Item>(items: readonly Item[], index: number, item: NoIn
 }
 
 /** Returns the index of the last item that passes a test, or -1. */
-export function findLastIndex<Item>(items: readonly Item[], passes: (item: Item) => unknown): number {
+export function findLastIndex<Item>(items: readonly Item[], passes: (item: Item, index: number) => unknown): number {
   let index = items.length - 1
-  while (index >= 0 && !passes(items[index] as Item)) index--
+  while (index >= 0 && !passes(items[index] as Item, index)) index--
   return index
 }
 
