@@ -1,5 +1,5 @@
 // src/ is compiled without the types of browsers and of Node. UTF-8 is the one thing of both that the library uses: it
-// is in every engine, and has no state, clock or input and output.
+// has no state, clock or input and output. Some hosts lack these classes, so only codec/utf8.ts uses them.
 
 declare class TextDecoder {
   constructor(label: 'utf-8', options: { readonly fatal: true; readonly ignoreBOM: true })

@@ -33,8 +33,15 @@ function load(file, fs, path) {
     if (id === '#messages') return load(path.join(__dirname, 'messages-full.js'), fs, path)
     return id.startsWith('.') ? load(path.join(path.dirname(file), id), fs, path) : here.require(id)
   }
-  const code = `${asCommonJs(fs.readFileSync(file, 'utf8'))}\n//# sourceURL=${file}`
-  new Function('exports', 'require', code)(exported, requireFrom)
+  // ES modules are strict. Otherwise a write to a frozen value would fail silently.
+  const code = `'use strict';${asCommonJs(fs.readFileSync(file, 'utf8'))}\n//# sourceURL=${file}`
+  try {
+    new Function('exports', 'require', code)(exported, requireFrom)
+  } catch (error) {
+    // The next `require` must fail too, instead of returning no exports.
+    loaded.delete(file)
+    throw error
+  }
   return exported
 }
 
@@ -45,13 +52,13 @@ function asCommonJs(code) {
       /^import (\{[^}]*\}) from (".*");$/gm,
       (_, names, id) => `const ${names.replaceAll(' as ', ': ')} = require(${id});`,
     )
-    .replace(/^import \* as (\w+) from (".*");$/gm, 'const $1 = require($2);')
-    .replace(/^import (\w+) from ("node:.*");$/gm, 'const $1 = require($2);')
-    .replace(/^import (\w+) from (".*");$/gm, 'const { default: $1 } = require($2);')
+    .replace(/^import \* as ([\w$]+) from (".*");$/gm, 'const $1 = require($2);')
+    .replace(/^import ([\w$]+) from ("node:.*");$/gm, 'const $1 = require($2);')
+    .replace(/^import ([\w$]+) from (".*");$/gm, 'const { default: $1 } = require($2);')
     .replace(/\bimport\(("\.[^"]*")\)/g, 'Promise.resolve($1).then(require)')
     .replace(/^import (".*");$/gm, 'require($1);')
     .replace(
       /^export (\{[^}]*\});$/gm,
-      (_, names) => `Object.assign(exports, ${names.replace(/(\S+) as (\w+)/g, '$2: $1')});`,
+      (_, names) => `Object.assign(exports, ${names.replace(/(\S+) as ([\w$]+)/g, '$2: $1')});`,
     )
 }

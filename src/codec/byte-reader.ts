@@ -34,6 +34,7 @@ import {
   type Reader,
   sizeMaxDefault,
 } from './format'
+import { decodeUtf8 } from './utf8'
 import { frozenDate, valueDepthMax } from './value'
 import { numberSize, type PartSource, readNumbers, readText, type ValueReader, valueReader } from './value-reader'
 
@@ -51,8 +52,6 @@ export interface ByteReader extends Reader, Ahead {
   /** Sets the `seen` and `names` of the `Delta` being decoded. The dots in its state are checked against them. */
   expect(seen: CausalContext, names: boolean): void
 }
-
-const utf8 = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 /**
  * With this many writers, `seen` is indexed in a Map. That visits every writer, so it only pays if the rest of the
@@ -169,7 +168,7 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     // Three bytes of UTF-8 may take only two in memory.
     limits.memory?.take(size >> 1)
     try {
-      const decoded = utf8.decode(bytes.subarray(at, at + size))
+      const decoded = decodeUtf8(bytes.subarray(at, at + size))
       at += size
       return decoded
     } catch {

@@ -5,12 +5,13 @@
  * must not modify it.
  */
 
+import { decodeUtf8 } from './utf8'
+
 // Base64url without padding (RFC 4648, section 5), which is safe in cookies, headers and links.
 //
 // Decoding rejects stray bits in the last character, so each byte sequence has exactly one text. No built-in function
 // for this exists on all platforms.
 
-const ascii = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 
 export function toBase64Url(bytes: Uint8Array): string {
@@ -22,7 +23,7 @@ export function toBase64Url(bytes: Uint8Array): string {
     for (let shift = 18; shift >= 0 && at < text.length; shift -= 6)
       text[at++] = alphabet.charCodeAt((bits >> shift) & 63)
   }
-  return ascii.decode(text)
+  return decodeUtf8(text)
 }
 
 /** Returns undefined if the text is not canonical base64url. */

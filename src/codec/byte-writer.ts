@@ -26,12 +26,12 @@ import { isWellFormed, type ReplicaId } from '../clocks/replica-id'
 import { withPrototype } from '../core/base/objects'
 import { extended, noDots, noValue, packMin, zigzag } from './byte-format'
 import { type Ahead, goneStamp, type Packer, type Writer } from './format'
+import { utf8Length } from './utf8'
 import {
   type ByteOutput,
   byte,
   reserve,
   uint,
-  utf8Length,
   varintLength,
   writeBytes,
   writeKey,

@@ -4,6 +4,7 @@
  * The checksum detects corruption, not attacks. The body is read only after the header has been validated.
  */
 import { type ByteReader, readerLender } from './byte-reader'
+import { isBytes } from './byte-values'
 import { checksum, putUint32, uint32At } from './checksum'
 import { DecodeError, type Limits, sizeMaxDefault } from './format'
 
@@ -67,7 +68,7 @@ const lend = /* @__PURE__ */ readerLender()
 
 /** Throws a `DecodeError` unless the input of a decoder is bytes within the size limit. */
 export function checkInput(bytes: Uint8Array, limits: Limits): void {
-  if (!(bytes instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
+  if (!isBytes(bytes)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
   const sizeMax = limits.sizeMax ?? sizeMaxDefault
   if (bytes.length > sizeMax) throw new DecodeError('limit', 0, `at most ${sizeMax} bytes`, bytes.length)
 }

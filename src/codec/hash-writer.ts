@@ -8,6 +8,7 @@
 import { type CausalContext, type CollectedDots, collectDot, contextOfDots } from '../clocks/causal-context'
 import { withPrototype } from '../core/base/objects'
 import { mix } from '../core/collections/key'
+import { isBytes } from './byte-values'
 import { type Ahead, goneStamp, type Writer } from './format'
 
 export interface HashWriter extends Writer, Ahead {
@@ -79,7 +80,7 @@ const methods: HashWriter & ThisType<HashWriter & Lanes> = {
       word(this, -3)
       word(this, of as number)
       word(this, Math.floor((of as number) / 0x100000000))
-    } else if (of instanceof Uint8Array) {
+    } else if (isBytes(of)) {
       word(this, -5)
       word(this, of.length)
       for (let i = 0; i < of.length; i++) word(this, of[i] as number)

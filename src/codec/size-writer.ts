@@ -7,8 +7,9 @@
 
 import type { ReplicaId } from '../clocks/replica-id'
 import { withPrototype } from '../core/base/objects'
+import { isBytes } from './byte-values'
 import type { Writer } from './format'
-import { utf8Length } from './value-writer'
+import { utf8Length } from './utf8'
 
 export interface SizeWriter extends Writer {
   /** Returns the size so far, accurate to a few bytes per part. */
@@ -79,7 +80,7 @@ export function sizeOfValue(of: unknown): number {
   if (typeof of === 'string') return 1 + utf8Length(of)
   if (typeof of !== 'object' || of === null) return 1
   if (Array.isArray(of)) return of.reduce((sum: number, item) => sum + sizeOfValue(item), 1)
-  if (of instanceof Uint8Array) return 1 + of.length
+  if (isBytes(of)) return 1 + of.length
   return Object.entries(of).reduce((sum, [name, item]) => sum + sizeOfValue(name) + sizeOfValue(item), 1)
 }
 

@@ -2,6 +2,8 @@
  * Writes plain values, keys and text as bytes into a buffer that grows.
  */
 import { longMin, mediumMin, sharedPrefix, shortMin, zigzag } from './byte-format'
+import { isBytes } from './byte-values'
+import { byHandMax, encodeUtf8, putUtf8, utf8Length } from './utf8'
 import type { Json } from './value'
 import { isDate } from './value'
 
@@ -38,38 +40,14 @@ export function uint(of: ByteOutput, n: number): void {
   byte(of, rest)
 }
 
-/** Longer text uses `TextEncoder`, which is three times as fast but has a fixed cost per call. */
-const byHandMax = 4096
-const encoder = /* @__PURE__ */ new TextEncoder()
-
 /** Writes well-formed text without its length. `size` is an upper bound on its bytes. */
 export function writeUtf8(of: ByteOutput, text: string, size = 3 * text.length): void {
   if (text.length > byHandMax) {
-    writeBytes(of, encoder.encode(text))
+    writeBytes(of, encodeUtf8(text))
     return
   }
   reserve(of, size)
-  const { bytes } = of
-  let { length } = of
-  for (let i = 0; i < text.length; i++) {
-    let code = text.charCodeAt(i)
-    if (code < 0x80) {
-      bytes[length++] = code
-      continue
-    }
-    if ((code & 0xfc00) === 0xd800) code = 0x10000 + ((code & 0x3ff) << 10) + (text.charCodeAt(++i) & 0x3ff)
-    if (code < 0x800) bytes[length++] = 0xc0 | (code >> 6)
-    else {
-      if (code < 0x10000) bytes[length++] = 0xe0 | (code >> 12)
-      else {
-        bytes[length++] = 0xf0 | (code >> 18)
-        bytes[length++] = 0x80 | ((code >> 12) & 0x3f)
-      }
-      bytes[length++] = 0x80 | ((code >> 6) & 0x3f)
-    }
-    bytes[length++] = 0x80 | (code & 0x3f)
-  }
-  of.length = length
+  of.length = putUtf8(of.bytes, of.length, text)
 }
 
 export function writeBytes(of: ByteOutput, bytes: Uint8Array): void {
@@ -84,31 +62,6 @@ export function varintLength(n: number): number {
   return length
 }
 
-/** The text must be well-formed. */
-export function utf8Length(text: string): number {
-  if (text.length > byHandMax) return longLength(text)
-  let size = text.length
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i)
-    // A surrogate pair is two units and four bytes; any other unit from U+0800 on is three bytes.
-    if (unit >= 0x80) size += unit < 0x800 || (unit & 0xf800) === 0xd800 ? 1 : 2
-  }
-  return size
-}
-
-/** Measures long text in chunks, to avoid allocating its whole encoding. */
-function longLength(text: string): number {
-  const part = new Uint8Array(3 * byHandMax)
-  let size = 0
-  for (let at = 0; at < text.length; ) {
-    // Do not split a surrogate pair.
-    const end = at + byHandMax - ((text.charCodeAt(at + byHandMax - 1) & 0xfc00) === 0xd800 ? 1 : 0)
-    size += encoder.encodeInto(text.slice(at, end), part).written
-    at = end
-  }
-  return size
-}
-
 /**
  * Tags: 0 null, 1 false, 2 true, 3 integer, 4 negative integer, 5 float, 6 text, 7 array, 8 object, 9 integer in 2
  * bytes, 10 in 3 bytes, 11 absent, 12 bytes, 13 date, 16 + n small integer, 128 + n short text.
@@ -118,7 +71,7 @@ export function writeValue(to: ByteOutput, of: unknown): void {
   else if (typeof of === 'boolean') byte(to, of ? 2 : 1)
   else if (typeof of === 'number') writeNumber(to, of)
   else if (typeof of === 'string' && of.length > byHandMax) {
-    const bytes = encoder.encode(of)
+    const bytes = encodeUtf8(of)
     byte(to, 6)
     uint(to, bytes.length)
     writeBytes(to, bytes)
@@ -134,7 +87,7 @@ export function writeValue(to: ByteOutput, of: unknown): void {
     byte(to, 7)
     uint(to, of.length)
     for (const item of of as Json[]) writeValue(to, item)
-  } else if (of instanceof Uint8Array) {
+  } else if (isBytes(of)) {
     if (to.bytesAt < 0) to.bytesAt = to.length
     byte(to, 12)
     uint(to, of.length)

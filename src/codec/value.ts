@@ -65,7 +65,7 @@ export function valuesEqual(known: unknown, other: unknown): boolean {
     return (
       Array.isArray(other) && known.length === other.length && known.every((item, i) => valuesEqual(item, other[i]))
     )
-  if (known instanceof Uint8Array) return isBytes(other) && sameBytes(known, other)
+  if (isBytes(known)) return isBytes(other) && sameBytes(known, other)
   const keys = Object.keys(known)
   // A date has no keys, so most records skip the slower check.
   if (keys.length === 0 && isDate(known)) return isDate(other) && +known === +other

@@ -4,6 +4,7 @@
 
 import type { Json } from '../codec/value'
 import { invariant, show } from '../core/base/error'
+import { soon } from '../store/platform'
 import { looksSame } from '../types/looks-same'
 import { wellFormed } from '../types/sequences/text/unicode'
 import type { EditorAdapter, EditorCore, EditorOptions, TextHandle } from './adapter'
@@ -131,7 +132,7 @@ export function editable(
   function schedule(): void {
     if (isScheduled) return
     isScheduled = true
-    queueMicrotask(() => {
+    soon(() => {
       isScheduled = false
       pull()
     })

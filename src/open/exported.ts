@@ -16,6 +16,7 @@
 import { joinContexts, subtractContexts } from '../clocks/causal-context'
 import { isInitialWriter } from '../clocks/initial-writer'
 import { countReplicas } from '../clocks/replica-map'
+import { isBytes } from '../codec/byte-values'
 import { DecodeError } from '../codec/format'
 import { readContext, writeContext } from '../codec/replica-map'
 import { invariant } from '../core/base/error'
@@ -104,7 +105,7 @@ function joined(version: number, parts: readonly Uint8Array[]): Uint8Array {
 
 /** Reads what `joined` wrote. */
 function split(bytes: Uint8Array, versionMax: number): readonly [Uint8Array, Uint8Array, Uint8Array?] {
-  if (!(bytes instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
+  if (!isBytes(bytes)) throw new DecodeError('malformed', 0, 'a Uint8Array', bytes)
   const version = bytes[header.length] as number
   const count = version === 2 ? 2 : 1
   let at = lengthsAt + 4 * count

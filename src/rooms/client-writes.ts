@@ -1,5 +1,6 @@
 /** Finds the messages of clients that write, and the encoded data in them. */
 
+import { isBytes } from '../codec/byte-values'
 import { DecodeError, type FreeHeap } from '../codec/format'
 import { InvariantError } from '../core/base/error'
 import type { ActionsMessage } from '../guarantees/actions/messages'
@@ -63,7 +64,7 @@ export function encodedIn(given: NodeMessage): readonly Encoded[] {
     const patchesOf = ({ patches }: LogTail): Encoded[] => patches.map(bytes => ({ name, form: 'patch', bytes }))
     if (entry instanceof RowLog) return [{ name, form: 'entry', bytes: entry.snapshot }, ...patchesOf(ownTail(entry))]
     if (entry instanceof LogTail) return patchesOf(entry)
-    return entry instanceof Uint8Array ? [{ name, form: 'entry', bytes: entry }] : []
+    return isBytes(entry) ? [{ name, form: 'entry', bytes: entry }] : []
   })
 }
 

@@ -7,7 +7,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http'
 import { DecodeError } from '../codec/format'
-import { isPlainObject, valuesEqual } from '../codec/value'
+import { isDate, isPlainObject, valuesEqual } from '../codec/value'
 import { invariant, show } from '../core/base/error'
 import { checkedGrant, checkedRefusal } from '../open/guards/permissions'
 import type { Actions } from '../store/action-types'
@@ -64,7 +64,7 @@ export async function admit(
   const { until, ...permissions }: RoomPermissions = answer
   const { user, members } = checkedGrant(permissions, 'authorize returned', plan, actions)
   invariant(!members, 'argument', () => 'Permissions: the server is the only member of a room. Omit members.')
-  const untilMs = until instanceof Date ? until.getTime() : until
+  const untilMs = isDate(until) ? until.getTime() : until
   invariant(untilMs === undefined || (typeof untilMs === 'number' && untilMs >= year2001), 'argument', () => {
     return `Permissions: until must be a date or milliseconds since 1970, got ${show(until)}. Multiply seconds by 1000.`
   })

@@ -10,6 +10,7 @@ import { InvariantError, invariant, show } from '../core/base/error'
 import type { OperationId, Outcome } from '../core/base/outcome'
 import { checkSameBuild } from '../core/base/package-copy'
 import type { Moment } from '../core/base/protocol'
+import { isNativePromise } from '../core/base/realms'
 import type { NodeReply, NodeRequest, ReplicatedRequest } from '../node/node-event'
 import type { DataClass } from '../node/node-message'
 import type { NodeOptions, NodeState } from '../node/node-state'
@@ -138,7 +139,7 @@ export function guard(recipe: (edit: never, value: never) => unknown) {
  * Silences the rejection of a promise, which would end the process. The caller reports that promises are not allowed.
  */
 export function silenced<T>(given: T): T {
-  if (given instanceof Promise) given.catch(() => {})
+  if (isNativePromise(given)) given.catch(() => {})
   return given
 }
 

@@ -11,6 +11,8 @@
  * - It serves one store, which closes it. A client that the application passed in stays open.
  * - After `close`, which may be called twice, every call is `failed` and no listener is called.
  */
+
+import { encodeUtf8 } from '../codec/utf8'
 import { invariant, show } from '../core/base/error'
 import type { Failed, Ok } from '../core/base/outcome'
 
@@ -284,7 +286,7 @@ export interface Engines {
 export function engineName(store: string, part: 'strong' | 'stream' | 'weak', name = ''): string {
   const key = name === '' ? `${store}/${part}` : `${store}/${part}/${name}`
   invariant(
-    new TextEncoder().encode(key).length <= engineKeyBytesMax,
+    encodeUtf8(key).length <= engineKeyBytesMax,
     'argument',
     () =>
       `Engine: the store name and the field name can have at most ${engineKeyBytesMax - 10} bytes together, ` +

@@ -98,14 +98,15 @@ export interface Clock {
   readonly afterTurn?: (run: () => void) => void
 }
 
+interface Channel {
+  readonly port1: { onmessage: (() => void) | null; readonly close: () => void }
+  readonly port2: { readonly postMessage: (message: null) => void }
+}
+
 /** Globals that only some platforms have. They are read on each use, so that fakes and polyfills take effect. */
 interface Globals {
-  /** The fake timers of Vitest, Jest and Sinon add `clock`. */
-  readonly setImmediate?: { (run: () => void): void; readonly clock?: unknown }
-  readonly MessageChannel?: new () => {
-    readonly port1: { onmessage: (() => void) | null; readonly close: () => void }
-    readonly port2: { readonly postMessage: (message: null) => void }
-  }
+  readonly setImmediate?: (run: () => void) => void
+  readonly MessageChannel?: new () => Channel
   readonly reportError?: (error: unknown) => void
   readonly console?: { readonly error: (error: unknown) => void; readonly warn: (text: unknown) => void }
 }
@@ -144,7 +145,7 @@ export const systemRandom: () => () => number = /* @__PURE__ */ once(() => {
 
 /** Calls `run` in a microtask. */
 export function soon(run: () => void): void {
-  // In Node, `queueMicrotask` takes several times as long.
+  // In Node, `queueMicrotask` takes several times as long. Jest's fake timers also hold it back.
   void resolved.then(run)
 }
 
@@ -152,18 +153,33 @@ const resolved = /* @__PURE__ */ Promise.resolve()
 
 /** Calls `run` after the event loop has had a turn: input, painting and timers come first. */
 export function afterTurn(run: () => void): void {
-  // A fake `setImmediate` would wait until the test advances its timers.
-  if (here.setImmediate?.clock) soon(run)
-  else if (here.setImmediate) here.setImmediate(run)
-  else if (here.MessageChannel) {
-    // Unlike a timer of 0 ms, a message is not held back when many follow each other.
-    const { port1, port2 } = new here.MessageChannel()
-    port1.onmessage = () => {
-      port1.close()
-      run()
+  // A fake timer would wait until the test advances it.
+  if (hasFakeTimers()) soon(run)
+  else {
+    try {
+      if (here.setImmediate) here.setImmediate(run)
+      else if (here.MessageChannel) afterMessage(new here.MessageChannel(), run)
+      else setTimeout(run, 0)
+    } catch {
+      // The Edge runtime of Next.js defines both as functions that throw.
+      setTimeout(run, 0)
     }
-    port2.postMessage(null)
-  } else setTimeout(run, 0)
+  }
+}
+
+/** Unlike a timer of 0 ms, a message is not held back when many follow each other. */
+function afterMessage({ port1, port2 }: Channel, run: () => void): void {
+  port1.onmessage = () => {
+    port1.close()
+    run()
+  }
+  port2.postMessage(null)
+}
+
+/** The fake timers of Vitest, Jest and Sinon have a `clock`. Jest's legacy timers, and spies on fakes, are mocks. */
+function hasFakeTimers(): boolean {
+  const timer = here.setImmediate ?? setTimeout
+  return 'clock' in timer || '_isMockFunction' in timer
 }
 
 /** Reports an error that has no caller to catch it. */
@@ -192,7 +208,7 @@ export function quietly<Args extends unknown[]>(
 
 /** Returns true in pages and their workers, where code comes over the network. Fake timers reveal a simulated page. */
 export function isDownloaded(): boolean {
-  return ('document' in here || 'importScripts' in here) && !here.setImmediate?.clock
+  return ('document' in here || 'importScripts' in here) && !hasFakeTimers()
 }
 
 /** Reads both clocks. */

@@ -3,13 +3,9 @@
 
 declare function setTimeout(run: () => void, afterMs: number): unknown
 declare function clearTimeout(timer: unknown): void
-declare function queueMicrotask(run: () => void): void
 
 declare const performance: { now(): number }
 declare const crypto: { getRandomValues<Numbers extends Uint8Array | Uint32Array>(into: Numbers): Numbers }
-declare class TextEncoder {
-  encode(text: string): Uint8Array
-}
 
 interface AbortSignal {
   readonly aborted: boolean

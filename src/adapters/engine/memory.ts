@@ -146,7 +146,7 @@ function cacheClient(slots: Map<string, Slot>, listeners: Set<CacheListener>, ne
     get: (key, deadline) => read(() => copyAt(key), deadline).then(valueIfOk),
     async update(key, change, expireMs, deadline) {
       await write(() => {
-        const value = change(copyAt(key)).slice()
+        const value = new Uint8Array(change(copyAt(key)))
         if (value.length > cachedBytesMax) return
         slots.set(key, { value, untilMs: performance.now() + expireMs })
         callAll(listeners, key, value)
@@ -156,7 +156,7 @@ function cacheClient(slots: Map<string, Slot>, listeners: Set<CacheListener>, ne
       const { isUp, end } = subscribe(
         [listeners],
         (key, value) => {
-          if (isUp()) changed(key, value.slice())
+          if (isUp()) changed(key, new Uint8Array(value))
         },
         key => keys.includes(key),
       )
@@ -212,7 +212,7 @@ function strongClient(server: StrongServer, net: Net): StrongEngine {
 
 /** Copies the value, so that callers cannot modify the server's bytes. */
 function copyOf({ key, value, revision }: EngineEntry): EngineEntry {
-  return { key, value: value?.slice(), revision }
+  return { key, value: value && new Uint8Array(value), revision }
 }
 
 /** One stream. Positions are numbers from 1. */
@@ -244,7 +244,7 @@ function relayClient(server: RelayServer, net: Net): RelayEngine {
     label: 'memory',
     messageBytesMax,
     async publish(name, message, deadline) {
-      const sent = message.slice()
+      const sent = new Uint8Array(message)
       return oversizedMessage(sent, messageBytesMax) ?? write(() => append(streamOf(name), sent), deadline)
     },
     async follow(name, after, listener) {
@@ -263,7 +263,7 @@ function relayClient(server: RelayServer, net: Net): RelayEngine {
           if (isLost || !message) {
             end()
             listener.gap()
-          } else await listener.message(message.slice(), `${++last}`)
+          } else await listener.message(new Uint8Array(message), `${++last}`)
         }
         isDelivering = false
       })
@@ -294,7 +294,7 @@ function relayClient(server: RelayServer, net: Net): RelayEngine {
 
 const lengthOf = (stream: Stream): number => stream.dropped + stream.messages.length
 
-const copyOfSnapshot = ({ bytes, upTo }: RelaySnapshot): RelaySnapshot => ({ bytes: bytes.slice(), upTo })
+const copyOfSnapshot = ({ bytes, upTo }: RelaySnapshot): RelaySnapshot => ({ bytes: new Uint8Array(bytes), upTo })
 
 function append(stream: Stream, message: Uint8Array): string {
   stream.messages.push(message)

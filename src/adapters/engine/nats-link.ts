@@ -14,6 +14,7 @@ import {
 import { type ConnectionOptions, connect, headers, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node'
 import { invariant, messageOf } from '../../core/base/error'
 import { type Failed, failed, type Ok, ok } from '../../core/base/outcome'
+import { isError } from '../../core/base/realms'
 import type { EngineDeadline, EngineOutcome } from '../../store/engine-adapter'
 import {
   asRead,
@@ -247,7 +248,7 @@ function isRefusal(error: unknown): boolean {
   if (error instanceof JetStreamApiError)
     return error.status < 500 || /^maximum (bytes|messages).* exceeded|message too? large/.test(error.message)
   return (
-    error instanceof Error &&
+    isError(error) &&
     (error.name === 'InvalidArgumentError' || /^Permissions Violation for Publish/.test(error.message))
   )
 }
@@ -256,7 +257,7 @@ function isRefusal(error: unknown): boolean {
 const isFull = (error: unknown): boolean => error instanceof JetStreamApiError && [10023, 10002].includes(error.code)
 
 /** Returns true if the request had no responder, as during a leader election. */
-const hasNoResponder = (error: unknown): boolean => error instanceof Error && error.name === 'JetStreamNotEnabled'
+const hasNoResponder = (error: unknown): boolean => isError(error) && error.name === 'JetStreamNotEnabled'
 
 /** A stream that is created on demand. */
 export interface LazyStream {

@@ -1,5 +1,6 @@
 /** The relay engine on NATS JetStream. */
 
+import { encodeUtf8 } from '../../codec/utf8'
 import { getOrAdd } from '../../core/base/objects'
 import { failed, ok } from '../../core/base/outcome'
 import type {
@@ -123,7 +124,7 @@ function snapshotsOver(
       const { first, parts } = stored.value
       const before = head && { upTo: head.upTo, parts: head.parts, id: head.id, first: head.first }
       const next: Head = { upTo, id, parts, first, before }
-      const write = { key: stream, revision, value: new TextEncoder().encode(JSON.stringify(next)) }
+      const write = { key: stream, revision, value: encodeUtf8(JSON.stringify(next)) }
       const written = await heads.compareAndSet([write], left())
       if (written.kind !== 'ok') return written
       if (written.value.kind === 'changed') continue
@@ -186,7 +187,7 @@ export function relayOver(link: NatsLink, label: string): RelayEngine {
     },
     async publish(name, message, deadline) {
       const { lazy, subject, news } = addressOf(name)
-      const sent = message.slice()
+      const sent = new Uint8Array(message)
       const left = timeLeft(deadline)
       const stream = await lazy.ensure(left())
       if (stream.kind !== 'ok') return stream

@@ -232,7 +232,7 @@ export function strongOver(link: NatsLink, label: string, kind: 'key' | 'snapsho
         `NATS changes one key at a time, got ${writes.length}. Put the fields in one group, or use etcd or PostgreSQL.`,
       )
     const { key, revision, value: given } = writes[0] as EngineWrite
-    const value = given?.slice()
+    const value = given && new Uint8Array(given)
     const left = timeLeft(deadline)
     const prepared = await prepare(left())
     if (prepared.kind !== 'ok') return prepared

@@ -4,6 +4,8 @@
  * An append locks its stream's row until the commit, so positions become visible in order and without gaps. A sequence
  * would not do, since it advances before the commit.
  */
+
+import { decodeUtf8 } from '../../codec/utf8'
 import { failed, ok } from '../../core/base/outcome'
 import type { RelayEngine, RelayInspector, RelayListener } from '../../store/engine-adapter'
 import { bytesOfName, channel, hexOfName, plainBytes, standbyError } from './postgres-schema'
@@ -83,9 +85,7 @@ function inspectorOf({ read, check }: Executor, ignored: readonly string[]): Rel
     streams: (prefix, deadline) =>
       read(async ({ query }) => {
         const rows = await query(names, [bytesOfName(prefix)])
-        return rows.map(({ name }) =>
-          new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(plainBytes(name)),
-        )
+        return rows.map(({ name }) => decodeUtf8(plainBytes(name)))
       }, deadline),
     end: (stream, deadline) =>
       read(async ({ query }) => (await query(end, [bytesOfName(stream)]))[0]?.last as string | undefined, deadline),

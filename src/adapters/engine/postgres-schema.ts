@@ -1,12 +1,11 @@
 /** The engine's tables, which the first client creates, and the encoding of their columns. */
 
+import { encodeUtf8 } from '../../codec/utf8'
 import type { Session, Statement } from './postgres-session'
-
-const encoder = new TextEncoder()
 
 /** Names are stored as `bytea`, since `text` cannot hold every character. */
 export function bytesOfName(name: string): Uint8Array {
-  return encoder.encode(name)
+  return encodeUtf8(name)
 }
 
 /** Encodes a name for a NOTIFY payload, which must be text without NUL. */

@@ -240,7 +240,7 @@ export function redisRegisters(links: ReadonlyMap<string, RedisLink>, system: Qu
       let writer = self
       for (let at = 1; writing.get(key)?.has(writer); at++) writer = `${self}.${at}`
       addTo(writing, key, writer)
-      const sent = value?.slice()
+      const sent = value && new Uint8Array(value)
       const change: CasChange<Uint8Array, boolean> = (before, version) =>
         version === Number(revision) ? { value: sent, result: true } : { value: before, result: false }
       const outcome = await run(key, writer, (id, options) => casChange(id, change, options), deadline)

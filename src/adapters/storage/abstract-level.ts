@@ -5,6 +5,7 @@
  * Locking is up to the database or the caller: see `classic-level.ts` and `indexed-db.ts`.
  */
 import { checksum } from '../../codec/checksum'
+import { isError } from '../../core/base/realms'
 import { type RecordChange, type Storage, StorageError, type StorageSession } from '../../store/adapter'
 
 /** The part of `AbstractLevel` that the storage uses. */
@@ -205,6 +206,6 @@ export function keySeed(key: string): number {
  * ```
  */
 export function textOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error)
-  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message
+  if (!isError(error)) return String(error)
+  return isError(error.cause) ? `${error.message}: ${error.cause.message}` : error.message
 }

@@ -2,6 +2,7 @@
 import { mkdtemp, readdir, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
+import { isError } from '../../core/base/realms'
 import { type Storage, StorageError, type StorageSession, type WaitingForLock } from '../../store/adapter'
 import { type LevelLike, openLevel, textOf } from './abstract-level'
 import { audited, checkTables, databaseFile, markLost } from './classic-level-damage'
@@ -119,7 +120,7 @@ const isDamaged = (error: unknown): boolean =>
   /Corruption:|(MANIFEST|\.ldb|\.sst)[^/]*: (No such file|Invalid argument)/.test(textOf(error))
 
 const isLocked = (error: unknown): boolean =>
-  error instanceof Error && (error.cause as { readonly code?: unknown } | undefined)?.code === 'LEVEL_LOCKED'
+  isError(error) && (error.cause as { readonly code?: unknown } | undefined)?.code === 'LEVEL_LOCKED'
 
 function retryUntilFree(
   attempt: () => Promise<StorageSession | 'locked'>,

@@ -95,7 +95,7 @@ export function memoryStorage(label = 'memory'): MemoryStorage {
   function apply({ key, value }: RecordChange): void {
     damaged.delete(key)
     if (value === undefined) records.delete(key)
-    else records.set(key, value.slice())
+    else records.set(key, new Uint8Array(value))
   }
 
   function flush(): void {

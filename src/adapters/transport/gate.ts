@@ -5,6 +5,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { InvariantError, show } from '../../core/base/error'
 import { escapeControls } from '../../core/base/log-text'
+import { isNativePromise } from '../../core/base/realms'
 import { sharedListener } from '../../core/base/shared-listener'
 import { logWarning } from '../../store/platform'
 
@@ -177,7 +178,7 @@ export function gate(allowedOrigins: readonly string[] | undefined, isOriginAllo
         if (typeof answer === 'boolean') return answer
         // An unhandled rejection would crash the process.
         Promise.resolve(answer).catch(onError)
-        const got = answer instanceof Promise ? 'a promise' : show(answer)
+        const got = isNativePromise(answer) ? 'a promise' : show(answer)
         const problem = `webSocketServer: isOriginAllowed must return true or false, got ${got}.`
         const message = `${problem} The request was refused.`
         once('answer', () => onError(new InvariantError('argument', message)))

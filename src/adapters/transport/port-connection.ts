@@ -5,8 +5,11 @@
  * number, so those of an earlier connection are ignored. Received bytes are acknowledged, for backpressure. After a
  * disconnect, each end ignores `open` during its backoff, so the one with the longer delay reconnects.
  */
+
+import { isBytes } from '../../codec/byte-values'
 import { escapeControls } from '../../core/base/log-text'
 import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../../store/adapter'
+import { soon } from '../../store/platform'
 import { type Backoff, backoffMs, stableMsDefault } from './backoff'
 
 /** The wire format: plain objects that every platform can clone. */
@@ -82,7 +85,7 @@ export function portLink(
     },
     bufferedBytes: () => (own === mine ? sentBytes : 0),
     // Deferred, because the caller may be inside `connected` and have no handlers yet.
-    close: (reason, code) => queueMicrotask(() => own === mine && close(reason, code)),
+    close: (reason, code) => soon(() => own === mine && close(reason, code)),
   })
 
   function frame(bytes: unknown): void {
@@ -95,7 +98,7 @@ export function portLink(
       post({ meldkit: 'taken', to: theirs, bytes: takenBytes })
       takenBytes = 0
     }
-    handlers?.frame(bytes instanceof Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length))
+    handlers?.frame(bytes)
   }
 
   function end(reason: string, code: CloseCode | undefined): void {
@@ -151,7 +154,3 @@ export function portLink(
 }
 
 const isNumber = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) > 0
-
-/** `instanceof` would reject arrays from another realm, such as an iframe. */
-const isBytes = (value: unknown): value is { buffer: ArrayBuffer; byteOffset: number; length: number } =>
-  ArrayBuffer.isView(value) && Object.prototype.toString.call(value) === '[object Uint8Array]'

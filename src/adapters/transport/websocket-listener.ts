@@ -11,7 +11,7 @@ import { createServer, type IncomingMessage, type Server, type ServerOptions, ty
 import { InvariantError } from '../../core/base/error'
 import { escapeControls } from '../../core/base/log-text'
 import type { ConnectionHandlers, Transport, TransportHost } from '../../store/adapter'
-import { reportError } from '../../store/platform'
+import { reportError, soon } from '../../store/platform'
 import type { OriginCheck } from './gate'
 import { type Client, gate, limitHandshake, makeRoom } from './gate'
 import { handleUpgrades, refuse } from './upgrades'
@@ -225,11 +225,10 @@ function acceptClient(
       if (isOver) return
       if (frame.length <= shortBytes && socket.readyState === socket.OPEN && !isBun) tcp.write(binaryMessage(frame))
       else socket.send(frame)
-      if (socket.bufferedAmount > bufferedBytesMax)
-        queueMicrotask(() => end(`more than ${bufferedBytesMax} bytes wait`))
+      if (socket.bufferedAmount > bufferedBytesMax) soon(() => end(`more than ${bufferedBytesMax} bytes wait`))
     },
     bufferedBytes: () => socket.bufferedAmount,
-    close: (reason, code = 'ended') => queueMicrotask(() => end(reason, closeNumbers[code])),
+    close: (reason, code = 'ended') => soon(() => end(reason, closeNumbers[code])),
     cork() {
       tcp.cork()
       return () => tcp.uncork()

@@ -6,6 +6,7 @@
  */
 import { InvariantError, show } from '../../core/base/error'
 import { escapeControls, publicAddress } from '../../core/base/log-text'
+import { isArrayBuffer } from '../../core/base/realms'
 import type {
   CloseCode,
   Connection,
@@ -14,6 +15,7 @@ import type {
   Transport,
   TransportHost,
 } from '../../store/adapter'
+import { soon } from '../../store/platform'
 import { type Backoff, backoffMs, later, stableMsDefault } from './backoff'
 
 export type { Backoff } from './backoff'
@@ -265,7 +267,7 @@ function followSocket(
   }
   socket.onmessage = ({ data }: { readonly data: unknown }) => {
     if (isOver) return
-    if (data instanceof ArrayBuffer && data.byteLength <= host.frameBytesMax) handlers?.frame(new Uint8Array(data))
+    if (isArrayBuffer(data) && data.byteLength <= host.frameBytesMax) handlers?.frame(new Uint8Array(data))
     else end(`expected binary messages of at most ${host.frameBytesMax} bytes, got ${sizeOf(data)}`)
   }
   socket.onclose = ({ reason, code }: { readonly reason: string; readonly code: number }) =>
@@ -306,7 +308,7 @@ function connectionOf(
       return () => tcp?.uncork?.()
     },
     // Deferred, because the caller may be inside `connected` and have no handlers yet.
-    close: (reason, code = 'ended') => queueMicrotask(() => end(reason, closeNumbers[code])),
+    close: (reason, code = 'ended') => soon(() => end(reason, closeNumbers[code])),
   }
 }
 
@@ -358,4 +360,4 @@ export function closeReason(reason: string): string {
 }
 
 const sizeOf = (data: unknown): string =>
-  data instanceof ArrayBuffer ? `${data.byteLength} bytes` : show(typeof data === 'string' ? data : typeof data)
+  isArrayBuffer(data) ? `${data.byteLength} bytes` : show(typeof data === 'string' ? data : typeof data)

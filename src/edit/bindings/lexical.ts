@@ -20,6 +20,7 @@ import {
 } from 'lexical'
 import { invariant } from '../../core/base/error'
 import { checkPeerVersion, sortable } from '../../core/base/peer-version'
+import { soon } from '../../store/platform'
 import type { EditorAdapter, EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import type { ShownCaret, TextSelection } from '../carets'
 import { editable } from '../editable'
@@ -262,7 +263,7 @@ export function bindLexical(
     overlay.draw(shownCarets)
     if (isLocked) root.contentEditable = 'false'
     // Lexical moves the focus while it commits, before the edit is reported.
-    const reportSoon = (): void => queueMicrotask(() => stops.length > 0 && reportSelection())
+    const reportSoon = (): void => soon(() => stops.length > 0 && reportSelection())
     const detach = [overlay.destroy, forwardEvents(root, core), listen(root, { focus: reportSoon, blur: reportSoon })]
     return () => {
       for (const stop of detach) stop()
@@ -290,7 +291,7 @@ export function bindLexical(
           // The commands of a nested editor also reach its parents.
           if (source !== editor) return false
           // Commands run inside an update, which may hold edits that are not reported yet.
-          queueMicrotask(core[direction])
+          soon(core[direction])
           return true
         },
         COMMAND_PRIORITY_CRITICAL,

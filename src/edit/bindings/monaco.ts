@@ -6,6 +6,7 @@
 
 import type { IDisposable, IRange, editor as monaco } from 'monaco-editor'
 import { invariant } from '../../core/base/error'
+import { soon } from '../../store/platform'
 import type { Editable, EditorBinding, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import type { CaretRenderer, ShownCaret } from '../carets'
 import { applied, type Changes } from '../changes'
@@ -245,7 +246,7 @@ export function bindMonaco(handle: TextHandle, editor: monaco.ICodeEditor, optio
     core.select({ anchor: 0, head: 0 }, false)
     select()
     // The binding of the previous model unlocks the editor first.
-    if (isShown()) queueMicrotask(decorate)
+    if (isShown()) soon(decorate)
     else decorate()
   }
 

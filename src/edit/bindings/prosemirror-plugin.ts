@@ -5,6 +5,7 @@
 import type { Node, ResolvedPos } from 'prosemirror-model'
 import { type EditorState, Plugin, Selection, TextSelection, type Transaction } from 'prosemirror-state'
 import { Decoration, DecorationSet, type EditorView } from 'prosemirror-view'
+import { soon } from '../../store/platform'
 import { looksSame } from '../../types/looks-same'
 import type { BindingControls, BindingOptions, Editable, EditorOptions, EditorUpdate, TextHandle } from '../adapter'
 import type { TextSelection as StoredRange } from '../carets'
@@ -77,7 +78,7 @@ function session(
     options.names,
     document.implementation.createHTMLDocument(),
     (kind, name) => {
-      if (!reported.has(kind + name)) queueMicrotask(() => options.onUnknown?.({ kind, name }))
+      if (!reported.has(kind + name)) soon(() => options.onUnknown?.({ kind, name }))
       reported.add(kind + name)
       hasStandIns ||= kind === 'block'
     },

@@ -4,6 +4,7 @@
 
 import { useCallback, useEffect, useMemo, useRef, useState } from 'react'
 import type { Outcome } from '../../core/base/outcome'
+import { soon } from '../../store/platform'
 import type { ReachedOptions } from '../../store/receipt'
 import { combined, follow, kept, type Live, listOf, type Sources, type ValuesOf } from '../live'
 import { useSyncExternalStore } from './external-store'
@@ -216,7 +217,7 @@ function useLive<R>({ subscribe }: Live<unknown>, read: () => R, readServer: () 
   )
   const result = useSyncExternalStore(listen, read, readServer)
   // biome-ignore lint/correctness/useExhaustiveDependencies: for each result.
-  useEffect(() => queueMicrotask(() => recheck.current()), [result])
+  useEffect(() => soon(() => recheck.current()), [result])
   return result
 }
 

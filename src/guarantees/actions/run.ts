@@ -4,6 +4,7 @@ import { checkValue } from '../../codec/check-value'
 import { isPlainObject, type Json } from '../../codec/value'
 import { InvariantError, invariant, named, show } from '../../core/base/error'
 import { heapSize } from '../../core/base/heap-size'
+import { isError, isNativePromise, isProgramError } from '../../core/base/realms'
 import { classes, type DataClass } from '../../node/node-message'
 import type { NodeState } from '../../node/node-state'
 import { writerIn } from '../../node/replicated/class-data'
@@ -218,7 +219,7 @@ export function runAction(
     if (problem !== undefined) throw new Error(problem)
     return { result: { kind: 'ok', value }, planned, hasEdits: keepEdits(settings, draft, edits) }
   } catch (error) {
-    if (error instanceof TypeError || error instanceof ReferenceError)
+    if (isProgramError(error))
       context.effects.push({ kind: 'error', text: `Actions: ${action} has a bug. ${error.stack ?? error.message}` })
     return { result: failure(reasonOf(error)), planned: [], hasEdits: false }
   } finally {
@@ -227,13 +228,13 @@ export function runAction(
 }
 
 function reasonOf(error: unknown): string {
-  const reason = error instanceof Error ? String(error.message) : typeof error === 'string' ? error : show(error)
+  const reason = isError(error) ? String(error.message) : typeof error === 'string' ? error : show(error)
   return reason.slice(0, reasonLengthMax).replace(/\p{Surrogate}/gu, '\ufffd')
 }
 
 /** Returns true for a promise, whose rejection it silences. */
 function isPromise(given: unknown): given is Promise<unknown> {
-  if (given instanceof Promise) given.catch(() => {})
+  if (isNativePromise(given)) given.catch(() => {})
   return typeof (given as { readonly then?: unknown } | null | undefined)?.then === 'function'
 }
 

@@ -2,7 +2,7 @@
  * The state of a register as bytes: the same in messages (`message-codec.ts`), in records and in engines.
  */
 
-import { copyBytes } from '../../codec/byte-values'
+import { copyBytes, isBytes } from '../../codec/byte-values'
 import { recordOf } from '../../codec/value'
 import { type BlobReader, type BlobWriter, checked, opened, readFlag, readText, writeText } from '../../node/wire/blobs'
 import { type Ballot, ballotOf } from '../../quorum/protocols/acceptor'
@@ -94,8 +94,8 @@ export function writeEntries(to: BlobWriter, value: Entries): void {
   to.head.list(Object.keys(value).sort(), name => {
     const entry = value[name] as Entries[string]
     writeText(to, name)
-    to.head.uint(entry instanceof Uint8Array ? 1 : entry instanceof RowLog ? 2 : entry instanceof LogTail ? 3 : 0)
-    if (entry instanceof Uint8Array) to.blob(entry)
+    to.head.uint(isBytes(entry) ? 1 : entry instanceof RowLog ? 2 : entry instanceof LogTail ? 3 : 0)
+    if (isBytes(entry)) to.blob(entry)
     else if (entry instanceof LogTail) writeTail(entry)
     else if (entry instanceof RowLog) {
       to.blob(entry.snapshot)

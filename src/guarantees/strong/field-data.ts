@@ -6,6 +6,7 @@
  * that is one more field of the group.
  */
 
+import { isBytes } from '../../codec/byte-values'
 import { uint32At } from '../../codec/checksum'
 import { isWhole } from '../../codec/envelope'
 import { DecodeError } from '../../codec/format'
@@ -99,7 +100,7 @@ function recordedLayout(data: RegisterValue, name: string): Layout | undefined {
 const isSealed = /* @__PURE__ */ memoByIdentity(isWhole)
 
 const looksEncoded = (content: RegisterEntry): boolean =>
-  content instanceof RowLog || (content instanceof Uint8Array && isSealed(content))
+  content instanceof RowLog || (isBytes(content) && isSealed(content))
 
 /** Returns the entry of a field. Throws if it was written as another kind of type. */
 function checkedEntry(field: TypedField, data: RegisterValue): RegisterEntry | undefined {

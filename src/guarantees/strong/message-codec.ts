@@ -3,6 +3,7 @@
  * them.
  */
 
+import { isBytes } from '../../codec/byte-values'
 import { holdsBytes, holdsDate } from '../../codec/json-bytes'
 import type { AskName } from '../../node/node-message'
 import type { MessageCodec } from '../../node/part'
@@ -46,7 +47,7 @@ export const strongCodec: MessageCodec<StrongMessage> = {
  */
 function plainValuesIn(message: StrongMessage): unknown {
   const state = stateIn(message)
-  return state && [Object.values(state.value ?? {}).filter(field => !(field instanceof Uint8Array)), state.rows]
+  return state && [Object.values(state.value ?? {}).filter(field => !isBytes(field)), state.rows]
 }
 
 function writeStrong(to: BlobWriter, message: StrongMessage): void {

@@ -4,7 +4,7 @@
  */
 
 import { replicaId } from '../../clocks/replica-id'
-import { sameBytes } from '../../codec/byte-values'
+import { isBytes, sameBytes } from '../../codec/byte-values'
 import { checkValue } from '../../codec/check-value'
 import { sizeOfValue } from '../../codec/size-writer'
 import { type Json, recordOf, valuesEqual } from '../../codec/value'
@@ -83,8 +83,7 @@ export function checkSize(before: RegisterValue, after: RegisterValue): void {
 /** Returns an operation's result in the form that a register stores. */
 export const checkResult = (result: unknown): unknown => (isBytesOrLog(result) ? result : checkValue(result ?? null))
 
-export const isBytesOrLog = (entry: unknown): entry is Uint8Array | RowLog =>
-  entry instanceof Uint8Array || entry instanceof RowLog
+export const isBytesOrLog = (entry: unknown): entry is Uint8Array | RowLog => isBytes(entry) || entry instanceof RowLog
 
 /**
  * Compares two entries. A map or set is stored as a log of patches, and two logs are equal if they have the same
@@ -94,13 +93,13 @@ export function isSameEntry(a: RegisterEntry | undefined, b: RegisterEntry | und
   if (a === b) return true
   if (a instanceof RowLog || b instanceof RowLog)
     return isBytesOrLog(a) && isBytesOrLog(b) && logOf(a).last.id === logOf(b).last.id
-  return a instanceof Uint8Array ? b instanceof Uint8Array && sameBytes(a, b) : valuesEqual(a, b)
+  return isBytes(a) ? isBytes(b) && sameBytes(a, b) : valuesEqual(a, b)
 }
 
 /** Returns the size of an entry in a message. */
 function bytesOf(entry: RegisterEntry): number {
   if (entry instanceof RowLog) return entry.snapshot.length + entry.patchBytes + 4 * entry.count
-  return entry instanceof Uint8Array ? entry.length : sizeOfValue(entry)
+  return isBytes(entry) ? entry.length : sizeOfValue(entry)
 }
 
 export function bytesOfAll(value: RegisterValue = {}): number {

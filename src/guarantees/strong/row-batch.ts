@@ -5,6 +5,7 @@
  * rows that it used.
  */
 
+import { isBytes } from '../../codec/byte-values'
 import { DecodeError } from '../../codec/format'
 import { InvariantError } from '../../core/base/error'
 import { applyOnce, type CasRow, type CasState } from '../../quorum/protocols/cas-state'
@@ -211,7 +212,7 @@ export function dataFor(served: Served, uses: readonly FieldUse[], data: Registe
       entries.set(name, encodeQuickly(field.type, someRows(rows, keys))).set(layoutEntry(name), layoutText(field.type))
       partial.push(name)
     } else if (content !== undefined) {
-      const isKnown = keys === undefined && content instanceof Uint8Array && digest === digestOfWhole(content)
+      const isKnown = keys === undefined && isBytes(content) && digest === digestOfWhole(content)
       const entry = isKnown
         ? new LogTail(digest, [])
         : shortened(content, keys === undefined && digest > 0 ? [digest] : [])

@@ -6,7 +6,7 @@
  * patches that it is missing. Peers of earlier releases receive whole states without logs.
  */
 
-import { sameBytes } from '../../codec/byte-values'
+import { isBytes, sameBytes } from '../../codec/byte-values'
 import { note, send } from '../../node/effects'
 import type { NodeEffect } from '../../node/node-event'
 import type { NodeState } from '../../node/node-state'
@@ -223,7 +223,7 @@ function withKnownLogs(
       entry instanceof RowLog
         ? own instanceof RowLog && own.last.id === entry.last.id
         : field !== undefined &&
-          entry instanceof Uint8Array &&
+          isBytes(entry) &&
           isReadable(field, stored, versionsKnownTo(context)) &&
           sameBytes(entry, encodedField(field, stored, versionsKnownTo(context)))
     if (isSame) known = withEntry(known, name, own as RowLog, stored[layoutEntry(name)])

@@ -9,6 +9,7 @@ import type { Json } from '../../codec/value'
 import { frozenMap } from '../../codec/value'
 import { InvariantError, show } from '../../core/base/error'
 import { escapeControls } from '../../core/base/log-text'
+import { isError, isProgramError } from '../../core/base/realms'
 import type { Delta, Replica } from '../../replica/replica'
 import { seedingOf } from '../../replica/replica'
 import { changeInScope, merge, replica } from '../../replica/verbs'
@@ -130,7 +131,7 @@ export function execute(
   try {
     openFrom(0)
   } catch (error) {
-    if (!(error instanceof TypeError || error instanceof ReferenceError)) return { writes: [], refusal: { error } }
+    if (!isProgramError(error)) return { writes: [], refusal: { error } }
     const what = `the operation ${show(operation.name)} threw ${error.name} for the input ${show(input)}`
     throw mistake(`${what}. Fix it, or throw a plain Error to refuse.`, error)
   }
@@ -187,5 +188,5 @@ export function mistake(message: string, cause: unknown): InvariantError {
 
 /** Returns a thrown value as text. */
 export function errorText(error: unknown): string {
-  return error instanceof Error ? `${error.name}: ${error.message}` : show(error)
+  return isError(error) ? `${error.name}: ${error.message}` : show(error)
 }

@@ -1,6 +1,7 @@
 /** A simulated node: feeds events to its state machine, executes the effects, and keeps its clocks. */
 
 import type { Moment, ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
+import { isError } from '../../core/base/realms'
 import { answer } from './client'
 import { write } from './disk'
 import { randomBits } from './keyed-random'
@@ -106,7 +107,7 @@ export function stepNode(world: World, node: SimNode, event: Event): void {
     node.state = next.state
     effects = next.effects
   } catch (error) {
-    const why = error instanceof Error ? `${error.name}: ${error.message}` : String(error)
+    const why = isError(error) ? `${error.name}: ${error.message}` : String(error)
     fail(world, 'throw', `The machine of ${node.id} threw on an event of kind ${event.kind}: ${why}`)
     return
   }

@@ -1,5 +1,7 @@
 /** The text of trace entries, their short labels in timelines, and the hash of a trace. */
 
+import { isBytes } from '../../codec/byte-values'
+import { isMapOrSet } from '../../core/base/realms'
 import { mix } from '../../core/collections/key'
 import { durationText, numberText } from '../check/report-text'
 import type { TraceEntry } from './run'
@@ -66,8 +68,8 @@ export function traceText(value: unknown): string {
 function safeJson(value: unknown): string {
   try {
     return JSON.stringify(value, (_, part: unknown) => {
-      if (part instanceof Uint8Array) return `${part.length} bytes ${shortHash(part)}`
-      if (part instanceof Map || part instanceof Set) return [...part]
+      if (isBytes(part)) return `${part.length} bytes ${shortHash(part)}`
+      if (isMapOrSet(part)) return [...part]
       return typeof part === 'bigint' ? `${part}n` : part
     })
   } catch {

@@ -117,7 +117,7 @@ function receiveJoin(inbound: Inbound, bytes: Uint8Array): void {
   const [limits, isTranslated] = limitsTrackingSchema(inbound)
   const delta = decode(typeOf(inbound), bytes, limits)
   // The transport may reuse its buffer.
-  decideJoin(inbound, delta, isTranslated() ? undefined : bytes.slice())
+  decideJoin(inbound, delta, isTranslated() ? undefined : new Uint8Array(bytes))
 }
 
 const shortBytes = 1000

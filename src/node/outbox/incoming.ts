@@ -48,7 +48,7 @@ export function receiveChunk(
   // The first chunks were sent before this store reconnected.
   if (!isFirst && before.length === 0) return undefined
   // The transport may reuse its buffer.
-  const chunks = [...before, bytes.slice()]
+  const chunks = [...before, new Uint8Array(bytes)]
   const size = chunks.reduce((sum, { length }) => sum + length + chunkOverhead, 0)
   const sizeMax = Math.max(...classes.map(of => limitsFor({ context, settings, from, of }).sizeMax ?? 0))
   if (size > sizeMax) throw new DecodeError('limit', 0, `a change of at most ${sizeMax} bytes (limits)`, 'more')

@@ -2,9 +2,10 @@
 
 import { checkValue } from '../../codec/check-value'
 import { holdsDate } from '../../codec/json-bytes'
+import { utf8Length } from '../../codec/utf8'
 import { isPlainObject } from '../../codec/value'
-import { utf8Length } from '../../codec/value-writer'
 import { invariant, named, show } from '../../core/base/error'
+import { isError } from '../../core/base/realms'
 import type { Actions } from '../../store/action-types'
 import { type Grant, grantOf, includes, type Permissions, type Refusal } from '../../store/connections/handshake'
 import { fieldByLabel, type Plan } from '../../store/plan'
@@ -41,7 +42,7 @@ export function checkedGrant(given: unknown, from: string, plan: Plan, declared?
   checkPermissions(
     isPlainObject(given),
     () =>
-      `${from} ${given instanceof Error ? `the error ${given.name}` : show(given)}. ` +
+      `${from} ${isError(given) ? `the error ${given.name}` : show(given)}. ` +
       'Return true, permissions such as { write: ["notes"] }, false, or a reason for the refusal.',
   )
   for (const key of Object.keys(given as object))

@@ -74,9 +74,19 @@ export interface Host {
   readonly storage: (name: string) => Storage
 }
 
+/** Returns the global `BroadcastChannel` if it works. In the Edge runtime of Next.js, it exists and throws. */
+function platformChannel(): Host['Channel'] {
+  const Channel = (globalThis as BroadcastChannelOptions).BroadcastChannel
+  try {
+    if (Channel) new Channel('meldkit').close()
+    return Channel
+  } catch {
+    return undefined
+  }
+}
+
 export function hostOf(options: AnyOptions): Host {
   const storages = new Map<string, Storage>()
-  const platform = globalThis as BroadcastChannelOptions
   return {
     options,
     user: encodeURIComponent(options.user ?? ''),
@@ -84,7 +94,7 @@ export function hostOf(options: AnyOptions): Host {
     page: leavingWhenFrozen(options.page ?? pageEvents()),
     locks: options.tabs?.locks ?? platformLocks(),
     onError: quietly(options.onError ?? reportError),
-    Channel: options.tabs?.BroadcastChannel ?? platform.BroadcastChannel,
+    Channel: options.tabs?.BroadcastChannel ?? platformChannel(),
     storage(name) {
       if (!storages.has(name)) storages.set(name, options.storage(name))
       return storages.get(name) as Storage

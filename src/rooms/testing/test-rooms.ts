@@ -22,6 +22,10 @@ import { hookCalls } from './hook-calls'
 import { testNetwork } from './network'
 import { testTime } from './time'
 
+/** Jest's jsdom may lack the symbol. Babel, SWC and esbuild then compile `await using` to the registered one. */
+const asyncDispose: typeof Symbol.asyncDispose = /* @__PURE__ */ (() =>
+  Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose'))() as never
+
 /** Options of `app.client`: all options of `open`, and `headers`. The default `storage` is a new `memoryStorage`. */
 export interface TestClientOptions<S = unknown> extends StoreOptions<ChangedValues<S>> {
   /** The HTTP headers that `authorize` receives, such as `cookie`. */
@@ -353,7 +357,7 @@ async function start<S>(schema: CheckedSchema<S>, given: RoomServerOptions): Pro
     }),
     settle: method(() => {}),
     close: closeOnce,
-    [Symbol.asyncDispose]: closeOnce,
+    [asyncDispose]: closeOnce,
   }
 }
 

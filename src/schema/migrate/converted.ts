@@ -5,6 +5,7 @@
 
 import { emptyContext } from '../../clocks/causal-context'
 import { replicaId } from '../../clocks/replica-id'
+import { isBytes } from '../../codec/byte-values'
 import { checkValue } from '../../codec/check-value'
 import { frozenMap, isDate, isPlainObject, valuesEqual } from '../../codec/value'
 import { InvariantError, messageOf, show } from '../../core/base/error'
@@ -275,7 +276,7 @@ function storedAs(value: unknown, before: unknown, conversion: AnyConversion | u
  * edits.
  */
 function plainValue(value: unknown, before: unknown): unknown {
-  if (typeof value !== 'object' || value === null || value instanceof Uint8Array || isDate(value)) return value
+  if (typeof value !== 'object' || value === null || isBytes(value) || isDate(value)) return value
   const part = (item: unknown, key: string | number): unknown =>
     plainValue(item, isMap(before) ? before.get(key) : Object(before)[key])
   if (Array.isArray(value)) return value.map(part)
@@ -303,7 +304,7 @@ type Around = (work: () => unknown) => unknown
  * not.
  */
 function intercepted(edit: unknown, around: Around): unknown {
-  if (Object.isFrozen(edit) || edit instanceof Uint8Array) return edit
+  if (Object.isFrozen(edit) || isBytes(edit)) return edit
   return new Proxy(edit as object, {
     get(target, name) {
       const found = around(() => Reflect.get(target, name))

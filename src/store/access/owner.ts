@@ -4,6 +4,7 @@
  */
 
 import { DecodeError } from '../../codec/format'
+import { decodeUtf8, encodeUtf8 } from '../../codec/utf8'
 import { explained, show } from '../../core/base/error'
 import { type RecordChange, StorageError, type StorageSession } from '../adapter'
 import type { Grant } from '../connections/handshake'
@@ -87,13 +88,13 @@ const ownerKey = 'user'
 
 export const ownerText = ({ source, id, replica }: Owner): string => JSON.stringify({ source, id, replica })
 
-export const encodeOwner = (owner: Owner): Uint8Array => new TextEncoder().encode(ownerText(owner))
+export const encodeOwner = (owner: Owner): Uint8Array => encodeUtf8(ownerText(owner))
 
 export const ownerRecord = (owner: Owner): RecordChange => ({ key: ownerKey, value: encodeOwner(owner) })
 
 function ownerIn(bytes: Uint8Array): Owner | undefined {
   try {
-    const { source, id, replica } = JSON.parse(new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes))
+    const { source, id, replica } = JSON.parse(decodeUtf8(bytes))
     const isValid = [source, id ?? '', replica ?? ''].every(text => typeof text === 'string')
     return isValid ? { source, id: id ?? undefined, replica: replica ?? undefined } : undefined
   } catch {

@@ -5,9 +5,10 @@
  * docs/security.md#sign-in-providers.
  */
 
-import { fromBase64Url, toBase64Url } from '../../codec/byte-values'
+import { fromBase64Url, isBytes, toBase64Url } from '../../codec/byte-values'
+import { decodeUtf8, encodeUtf8 } from '../../codec/utf8'
 import { type Duration, duration } from '../../core/base/duration'
-import { invariant, show } from '../../core/base/error'
+import { InvariantError, invariant, show } from '../../core/base/error'
 import type { Hello } from '../connections/handshake'
 import type { Admission } from '../connections/link-options'
 import { checkNames } from '../options'
@@ -91,9 +92,9 @@ export async function issueToken(
     { alg: 'HS256', typ: 'JWT' },
     { ...claims, ...(audience && { aud: audience }), ...(issuer && { iss: issuer }), sub: name, ...times },
   ]
-    .map(part => toBase64Url(bytesOf(JSON.stringify(part))))
+    .map(part => toBase64Url(encodeUtf8(JSON.stringify(part))))
     .join('.')
-  const signature = new Uint8Array(await subtle().sign('HMAC', await keyOf(secret), bytesOf(content)))
+  const signature = new Uint8Array(await subtle().sign('HMAC', await keyOf(secret), encodeUtf8(content)))
   const token = `${content}.${toBase64Url(signature)}`
   invariant(
     token.length <= tokenLengthMax,
@@ -200,18 +201,17 @@ async function signedClaims(key: unknown, token: unknown): Promise<Readonly<Reco
   // A header may name extensions that must be understood.
   if (header.alg !== 'HS256' || 'crit' in header) return 'the token is not signed with HS256'
   // Compares in constant time.
-  const isSigned = await subtle().verify('HMAC', key, signed, bytesOf(`${head}.${body}`))
+  const isSigned = await subtle().verify('HMAC', key, signed, encodeUtf8(`${head}.${body}`))
   if (!isSigned) return 'the token is not signed with the secret of this server'
   return recordOf(body) ?? 'the token is not a JSON Web Token'
 }
 
 const isTime = (seconds: unknown): seconds is number => Number.isFinite(seconds)
-const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
 
 function recordOf(part: string): Readonly<Record<string, unknown>> | undefined {
   try {
     const bytes = fromBase64Url(part) as Uint8Array
-    const value: unknown = JSON.parse(new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes))
+    const value: unknown = JSON.parse(decodeUtf8(bytes))
     return typeof value === 'object' && value !== null && !Array.isArray(value) ? { ...value } : undefined
   } catch {
     return undefined
@@ -219,9 +219,8 @@ function recordOf(part: string): Readonly<Record<string, unknown>> | undefined {
 }
 
 async function keyOf(secret: string | Uint8Array): Promise<unknown> {
-  const bytes = typeof secret === 'string' ? bytesOf(secret) : secret
-  // Under jsdom, the bytes of `TextEncoder` and `Buffer` are no instances of the global `Uint8Array`.
-  const length = bytes?.[Symbol.toStringTag] === 'Uint8Array' ? bytes.length : 0
+  const bytes = typeof secret === 'string' ? encodeUtf8(secret) : secret
+  const length = isBytes(bytes) ? bytes.length : 0
   invariant(
     length >= secretBytesMin,
     'argument',
@@ -245,4 +244,19 @@ interface Subtle {
   readonly verify: (algorithm: 'HMAC', key: unknown, signature: Uint8Array, bytes: Uint8Array) => Promise<boolean>
 }
 
-const subtle = (): Subtle => (globalThis as unknown as { readonly crypto: { readonly subtle: Subtle } }).crypto.subtle
+interface Globals {
+  readonly crypto?: { readonly subtle?: Subtle }
+  readonly process?: { readonly getBuiltinModule?: (name: 'node:crypto') => { readonly subtle: Subtle } }
+}
+
+function subtle(): Subtle {
+  const here = globalThis as unknown as Globals
+  // jsdom replaces Node's `crypto` with one that has no `subtle`.
+  const found = here.crypto?.subtle ?? here.process?.getBuiltinModule?.('node:crypto').subtle
+  if (found === undefined)
+    throw new InvariantError(
+      'argument',
+      'Token: this runtime has no crypto.subtle. Issue and check tokens on your server.',
+    )
+  return found
+}

@@ -6,7 +6,7 @@
  * without sending either. A long message is sent as `part` frames and a final `message` frame. The checksum is not a
  * signature, and does not stop attackers.
  */
-import { partOfBytes } from '../../codec/byte-values'
+import { isBytes, partOfBytes } from '../../codec/byte-values'
 import { checksum, putUint32, uint32At } from '../../codec/checksum'
 import { DecodeError } from '../../codec/format'
 
@@ -119,7 +119,7 @@ export class FrameReader {
 
 /** Validates a frame and its sequence number, and returns its kind. */
 function checkFrame(frame: Uint8Array, number: number, frameBytesMax: number): FrameKind {
-  if (!(frame instanceof Uint8Array)) throw new DecodeError('malformed', 0, 'a frame of bytes', frame)
+  if (!isBytes(frame)) throw new DecodeError('malformed', 0, 'a frame of bytes', frame)
   if (frame.length > frameBytesMax)
     throw new DecodeError('limit', 0, `a frame of at most ${frameBytesMax} bytes`, frame.length)
   if (frame.length < frameHeaderBytes)

@@ -16,6 +16,7 @@ import type {
 } from '@opentelemetry/api'
 import * as api from '@opentelemetry/api'
 import { checkPeer } from '../../core/base/peer-version'
+import { isError } from '../../core/base/realms'
 import type { ObservedData, RefusalCause, RoomsStatus, StoreObserver } from '../observer'
 import type { StoreStatus } from '../status'
 import { counterOf, gaugeOf, histogramOf, totalOf } from './instruments'
@@ -169,7 +170,7 @@ function measured<T>(
       return result
     } catch (error) {
       // The error message may contain user data.
-      ending = markFailed(span, error instanceof Error ? error.name : 'unknown')
+      ending = markFailed(span, isError(error) ? error.name : 'unknown')
       throw error
     } finally {
       histogram.record((performance.now() - begunMs) / 1000, { ...options.attributes, ...ending })

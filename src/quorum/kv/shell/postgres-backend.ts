@@ -6,6 +6,7 @@
  */
 
 import { isWellFormed } from '../../../clocks/replica-id'
+import { decodeUtf8, encodeUtf8 } from '../../../codec/utf8'
 import { invariant, kindOf } from '../../../core/base/error'
 import { checkThat } from '../../systems/checks'
 import type { KvBackend } from '../backend'
@@ -14,11 +15,6 @@ import type { KvBackend } from '../backend'
 export type PostgresBackendClient =
   | { query(text: string, values: Uint8Array[]): Promise<{ readonly rows: readonly unknown[] }> }
   | { unsafe(text: string, values: Uint8Array[]): PromiseLike<readonly unknown[]> }
-
-/** The main entry point imports this file, and compiles without the types of browsers and Node. */
-interface Globals {
-  readonly TextEncoder: new () => { readonly encode: (text: string) => Uint8Array }
-}
 
 const undefinedTable = '42P01'
 const serializationFailure = '40001'
@@ -44,19 +40,17 @@ const codeOf = (error: unknown): unknown => (Object(error) as { readonly code?: 
  */
 export function postgresBackend(client: PostgresBackendClient, options: { readonly table?: string } = {}): KvBackend {
   const { table = 'meldkit_kv' } = options
-  const encoder = new (globalThis as unknown as Globals).TextEncoder()
-  const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
   invariant('query' in Object(client) || 'unsafe' in Object(client), 'argument', () => {
     return `postgresBackend: expected a pg Pool or Client, PGlite or postgres.js, got ${kindOf(client)}.`
   })
   // PostgreSQL cuts longer names without an error, so two could mean one table.
-  const isName = typeof table === 'string' && isWellFormed(table) && table !== '' && encoder.encode(table).length <= 63
+  const isName = typeof table === 'string' && isWellFormed(table) && table !== '' && encodeUtf8(table).length <= 63
   checkThat(isName && !table.includes('\0'), 'postgresBackend: a table name has 1 to 63 bytes and no NUL', table)
   const name = `"${table.replaceAll('"', '""')}"`
   let lastQuery: Promise<unknown> = Promise.resolve()
 
   async function send(sql: string, texts: readonly string[]): Promise<readonly unknown[]> {
-    const values = texts.map(text => encoder.encode(text))
+    const values = texts.map(text => encodeUtf8(text))
     if (!('query' in client)) return client.unsafe(sql, values)
     if (!('connectionParameters' in client)) return (await client.query(sql, values)).rows
     // A single pg `Client` warns about queries that overlap.
@@ -89,7 +83,7 @@ export function postgresBackend(client: PostgresBackendClient, options: { readon
   return {
     async get(key) {
       const [row] = (await query(select, key)) as readonly { readonly record: Uint8Array }[]
-      return row && decoder.decode(row.record)
+      return row && decodeUtf8(row.record)
     },
     async compareAndSet(key, expected, next) {
       try {

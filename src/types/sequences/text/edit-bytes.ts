@@ -11,6 +11,7 @@ import { counterMax } from '../../../clocks/dot'
 import { stampMax } from '../../../clocks/hlc'
 import type { ReplicaId } from '../../../clocks/replica-id'
 import { packMin, unzigzag, zigzag } from '../../../codec/byte-format'
+import { decodeUtf8 } from '../../../codec/utf8'
 import { type Deletion, deletionOf, grow } from '../delete-log'
 import { left, right, runLengthMax } from '../run'
 import { makePiece, type Piece } from '../state'
@@ -191,8 +192,6 @@ function offsetOf(bytes: Uint8Array, count: number): number {
   return at
 }
 
-const utf8 = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
-
 /** Reads text that ends the message. */
 function textFrom(bytes: Uint8Array, start: number, size: number): string | undefined {
   if (start + size !== bytes.length) return undefined
@@ -200,7 +199,7 @@ function textFrom(bytes: Uint8Array, start: number, size: number): string | unde
   for (let at = start; size <= 12 && at < bytes.length && (bytes[at] as number) < 0x80; at++)
     ascii += String.fromCharCode(bytes[at] as number)
   try {
-    return ascii.length === size ? ascii : utf8.decode(bytes.subarray(start))
+    return ascii.length === size ? ascii : decodeUtf8(bytes.subarray(start))
   } catch {
     return undefined
   }
