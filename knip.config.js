@@ -30,6 +30,7 @@ export default {
     'bench/engines/main.ts',
     'scripts/*.mjs',
     'scripts/check/*.mjs',
+    'scripts/hosts/programs/page.js',
     'scripts/runtimes/*.mjs',
     'scripts/workspace/*.mjs',
     'test/support/built-setup.ts',
