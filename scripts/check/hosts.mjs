@@ -1,5 +1,5 @@
 // `node scripts/check/hosts.mjs [NAME…]`: runs the packed package in the tools that applications use. The names are the
-// keys of `checks`. `react-native` runs only if it is named, because Babel takes as long as all others together.
+// keys of `checks`. `react-native` runs only if it is named, because Babel takes longer than the rest.
 
 import assert from 'node:assert/strict'
 import { cpSync, writeFileSync } from 'node:fs'

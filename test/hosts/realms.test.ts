@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm'
 import { change, decode, encode, eventual, lwwRegister, register, replica, strong, text, view } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { memoryStorage } from 'meldkit/storage/memory'
-import { open } from 'meldkit/store'
+import { open, type StorageSession } from 'meldkit/store'
 import { inProcessHub } from 'meldkit/transport/in-process'
 import { describe, expect, test } from 'vitest'
 import { isBytes } from '../../src/codec/byte-values'
@@ -96,3 +96,15 @@ test.each([
 })
 
 test('an error of another realm keeps its message', () => expect(messageOf(new realm.Error('Full'))).toBe('Full'))
+
+test('a memory storage copies a Buffer, whose slice would share its memory', async () => {
+  const storage = memoryStorage()
+  const value = Buffer.of(1)
+  const first = (await storage.open()) as StorageSession
+  await first.write([{ key: 'a', value }])
+  await first.close()
+  value.fill(2)
+  const second = (await storage.open()) as StorageSession
+  expect(second.records.get('a')).toEqual(Uint8Array.of(1))
+  await second.close()
+})
