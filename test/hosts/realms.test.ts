@@ -47,16 +47,19 @@ describe.each([
     await Promise.all([from.close(), to.close()])
   })
 
+  const disk = memoryStorage()
+  const server = memoryEngine()
+
   test.each([
-    ['a storage', () => ({ replica: 'ann', members: ['ann'], storage: converted(memoryStorage()) })],
-    ['an engine', () => ({ engine: converted({ strong: memoryEngine().strong(), relay: memoryEngine().relay() }) })],
+    ['a storage', () => ({ replica: 'ann', members: ['ann'], storage: converted(disk) })],
+    ['an engine', () => ({ engine: converted({ strong: server.strong(), relay: server.relay() }) })],
   ])('is read from %s', async (_, makeOptions) => {
     const options = makeOptions()
     const first = await open(schema, options)
     await first.note.change(edit => edit.insert(0, 'thé')).reached('engine' in options ? 'engine' : 'saved')
     await first.stock.update(left => left - 1)
     await first.close()
-    const second = await open(schema, options)
+    const second = await open(schema, makeOptions())
     expect(await second.stock.read()).toMatchObject({ value: 4 })
     await expect.poll(() => second.note.value).toBe('thé')
     await second.close()

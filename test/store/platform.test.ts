@@ -19,7 +19,9 @@ test('afterTurn falls back to a message channel, which it closes, and then to a 
     port2 = { postMessage: () => port.onmessage() }
   }
   withGlobals({ setImmediate: undefined, MessageChannel }, () => afterTurn(run))
-  withGlobals({ setImmediate: undefined, MessageChannel: undefined, setTimeout }, () => afterTurn(run))
+  // A mock itself would count as a fake timer.
+  const timer = (...args: unknown[]) => setTimeout(...args)
+  withGlobals({ setImmediate: undefined, MessageChannel: undefined, setTimeout: timer }, () => afterTurn(run))
   expect([run.mock.calls, port.close.mock.calls, setTimeout.mock.calls]).toEqual([[[]], [[]], [[run, 0]]])
 })
 

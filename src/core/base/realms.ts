@@ -25,5 +25,5 @@ export function isArrayBuffer(value: unknown): value is ArrayBuffer {
 }
 
 export function isMapOrSet(value: unknown): value is ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> {
-  return hasTag(value, 'Map') || hasTag(value, 'Set')
+  return value instanceof Map || value instanceof Set || hasTag(value, 'Map') || hasTag(value, 'Set')
 }
