@@ -11,18 +11,23 @@ interface Rule {
 }
 
 const isName = (node: ts.Node, names: RegExp) => ts.isIdentifier(node) && names.test(node.text)
-const builtIn = /^(\w*Array|(Array)?Buffer|DataView|Date|(Type|Range|Reference)?Error|Map|Object|Promise|RegExp|Set)$/
+const isInstanceTest = (node: ts.Node, classes: RegExp) =>
+  ts.isBinaryExpression(node) &&
+  node.operatorToken.kind === ts.SyntaxKind.InstanceOfKeyword &&
+  isName(node.right, classes)
+const builtIn = /^((\w+\d)?Array|(Array)?Buffer|DataView|Date|(Type|Range|Reference)?Error|Object|Promise|RegExp)$/
 
 const rules: readonly Rule[] = [
   {
     advice: 'instanceof misses objects of other realms. Use isBytes, isDate or core/base/realms.ts.',
-    // Immer drafts only the maps and sets of its own realm.
-    except: /^(core\/base\/realms\.ts|replica\/draft\.ts)/,
-    isBrokenBy: node =>
-      ts.isBinaryExpression(node) &&
-      node.operatorToken.kind === ts.SyntaxKind.InstanceOfKeyword &&
-      isName(node.right, builtIn) &&
-      (node.right as ts.Identifier).text in globalThis,
+    except: /^core\/base\/realms\.ts/,
+    isBrokenBy: node => isInstanceTest(node, builtIn),
+  },
+  {
+    advice: 'instanceof misses maps and sets of other realms. Use isMapOrSet.',
+    // These files test only what Meldkit or Immer has made.
+    except: /^(core\/base\/(realms|facade)|codec\/to-plain|guarantees\/rows\/used-keys|replica\/draft)\.ts/,
+    isBrokenBy: node => isInstanceTest(node, /^(Map|Set)$/),
   },
   {
     advice: 'jsdom lacks this class. Use codec/utf8.ts.',
@@ -64,6 +69,7 @@ test('src/ uses only what every host has', { tags: ['slow'] }, () => {
 test.each([
   'a instanceof Uint8Array',
   'a instanceof Error',
+  'a instanceof Map',
   'new globalThis.TextEncoder()',
   'queueMicrotask(f)',
   'a.toSorted()',
