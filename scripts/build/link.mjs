@@ -157,12 +157,12 @@ function checkOrder(file, checked, importers = []) {
  * text()".
  */
 function keepName(statement, local, name) {
-  if (local === name || !statement.text.startsWith(`function ${local}(`)) return
-  const rest = statement.text.slice(`function ${local}`.length)
+  const [, kind = '', rest] = /^(async )?function \w+(\(.*)/s.exec(statement.text) ?? []
+  if (local === name || rest === undefined) return
   // Unlike a function expression, a method does not hide an internal function of the same name.
   statement.text = statement.uses.includes(name)
-    ? `var ${local} = /* @__PURE__ */ (() => ({ ${name}${rest} }).${name})();`
-    : `var ${local} = function ${name}${rest};`
+    ? `var ${local} = /* @__PURE__ */ (() => ({ ${kind}${name}${rest} }).${name})();`
+    : `var ${local} = ${kind}function ${name}${rest};`
 }
 
 const shortName = source =>

@@ -22,7 +22,7 @@ export function checkSourceRules({ statements, declared, exportsOf, namespaces }
       'needs a literal, relative path in `import()`': !isInCommand && nodes.some(isOtherImport),
       'uses `import.meta` or `require`':
         uses.includes('__require') || nodes.some(({ meta }) => meta?.name === 'import'),
-      'has a static block, which React Native refuses': false && nodes.some(({ type }) => type === 'StaticBlock'),
+      'has a static block, which React Native refuses': nodes.some(({ type }) => type === 'StaticBlock'),
     }
     for (const [rule, isBroken] of Object.entries(rules))
       if (isBroken) throw brokenRule(`${source} ${rule}: ${text.split('\n')[0]}`)

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 
 const first = await import(`./${process.argv[2]}/meldkit.mjs`)
 const second = await import(`./${process.argv[3]}/meldkit.mjs`)
-assert.notEqual(first.open, second.open)
+assert.notEqual(first.rulesOf, second.rulesOf)
 
 for (const check of [editsSurviveRejection, guardsHold, functionsAcceptStores, primitivesMix]) {
   await check(first, second)

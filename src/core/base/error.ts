@@ -5,6 +5,8 @@
  * message states what was expected, what was received, and what to do.
  */
 
+import { isError } from './realms'
+
 /** The `code` of an {@link InvariantError}. Compare the code in programs, because messages may change. */
 export type InvariantCode =
   | 'argument'
@@ -121,4 +123,4 @@ export function named<Result>(label: () => string, write: () => Result): Result 
 }
 
 /** Returns the message of anything that was thrown. */
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+export const messageOf = (error: unknown): string => (isError(error) ? error.message : String(error))

@@ -405,11 +405,15 @@ function checkEdits(context: ActionsContext, { replicated }: ActionsSettings, dr
  * Returns true if eventual or causal data has changed. Throws, and keeps nothing, if a strong field would be too large.
  */
 function keepEdits({ replicated }: ActionsSettings, draft: Draft, edits: Edits): boolean {
-  keepStrong(draft.registers, edits.strong)
-  for (const [of, after, delta] of edits.classes) {
+  // Merging comes first, so that an exception leaves the draft unchanged.
+  const merged = edits.classes.map(([of, after, delta]) => {
     const earlier = draft.deltas[of]
+    return { of, after, delta: earlier === undefined ? delta : merge(replicated[of].type, earlier, delta) }
+  })
+  keepStrong(draft.registers, edits.strong)
+  for (const { of, after, delta } of merged) {
     draft.replicas[of] = after
-    draft.deltas[of] = earlier === undefined ? delta : merge(replicated[of].type, earlier, delta)
+    draft.deltas[of] = delta
   }
   return edits.classes.length > 0
 }

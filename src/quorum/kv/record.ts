@@ -7,6 +7,7 @@
 import { checkValue } from '../../codec/check-value'
 import { withBytes, withoutBytes } from '../../codec/json-bytes'
 import { show } from '../../core/base/error'
+import { isProgramError } from '../../core/base/realms'
 import { type AcceptorState, acceptor, ballotOf } from '../protocols/acceptor'
 import type { CasRow, CasState } from '../protocols/cas-state'
 
@@ -54,7 +55,7 @@ export function decodeRecord(key: string, text: string | undefined): KvRecord {
     return parseRecord(text)
   } catch (error) {
     // No input causes these, and a bug must not lead to the advice to remove good data.
-    if (error instanceof TypeError || error instanceof ReferenceError) throw error
+    if (isProgramError(error)) throw error
     throw foreignDataError(key, 'Use another key, prefix or table, or remove it.')
   }
 }

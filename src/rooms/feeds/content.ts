@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto'
 import { show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
+import { isMapOrSet } from '../../core/base/realms'
 import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
@@ -199,8 +200,7 @@ export function fieldValue(context: StoreContext, field: Field, content: Content
 /** The view of a map or a set. */
 type Keyed = ReadonlySet<Scalar> & Partial<Pick<ReadonlyMap<Scalar, unknown>, 'get'>>
 
-const isKeyed = (view: unknown): view is Keyed =>
-  view instanceof Map || view instanceof Set || (typeof view === 'object' && view !== null && !!behindView(view))
+const isKeyed = (view: unknown): view is Keyed => isMapOrSet(view)
 
 /** A field that is not a map or set counts as one row, with this key. */
 const wholeKey = ''

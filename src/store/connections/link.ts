@@ -8,6 +8,7 @@
  */
 
 import { DecodeError } from '../../codec/format'
+import { encodeUtf8 } from '../../codec/utf8'
 import { escapeControls } from '../../core/base/log-text'
 import type { ConnectionCodec, Tables } from '../../node/wire/connection-codec'
 import { decodeOwner, encodeOwner, type Owner, type OwnerGuard, otherUserReason, presumedOwner } from '../access/owner'
@@ -268,7 +269,7 @@ export class Link {
       return
     }
     // Frames keep their order, so the peer learns the room before it receives any of its data.
-    if (this.level >= 2 && own !== this.#sentRoom) this.write('room', new TextEncoder().encode(own))
+    if (this.level >= 2 && own !== this.#sentRoom) this.write('room', encodeUtf8(own))
     this.#sentRoom = own
   }
 

@@ -4,6 +4,8 @@
  * A failed write ends the storage session, so nothing is written or reported as saved after it. `open/supervisor.ts`
  * then reopens the storage.
  */
+
+import { decodeUtf8, encodeUtf8 } from '../../codec/utf8'
 import { messageOf } from '../../core/base/error'
 import { isReliedOn } from '../../node/members'
 import type { RecordChange, StorageSession } from '../adapter'
@@ -223,10 +225,10 @@ export function recordsOf(
 }
 
 /** Returns a record that holds a text as UTF-8. */
-export const textRecord = (key: string, text: string): RecordChange => ({ key, value: new TextEncoder().encode(text) })
+export const textRecord = (key: string, text: string): RecordChange => ({ key, value: encodeUtf8(text) })
 
 /** Reads such a record. Returns undefined if there is none. */
 export function textIn({ records }: StorageSession, key: string): string | undefined {
   const bytes = records.get(key)
-  return bytes && new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
+  return bytes && decodeUtf8(bytes)
 }

@@ -52,5 +52,5 @@ function blankSequence(type: AnyCrdt, { root, pending }: SequenceState): Sequenc
 /** Returns the delta that consists of these insertions. */
 export function deltaOfPieces(pieces: readonly Piece<Content>[]): SequenceState {
   const none = emptyReplicaMap<never>()
-  return normalized(makeState(emptyTree(), none, pendingPieces(pieces.toSorted(compareDots)), none), null)
+  return normalized(makeState(emptyTree(), none, pendingPieces([...pieces].sort(compareDots)), none), null)
 }

@@ -16,6 +16,7 @@ import {
 } from '../../clocks/causal-context'
 import { compareDots } from '../../clocks/dot'
 import { countReplicas, mapReplicas } from '../../clocks/replica-map'
+import { withItem } from '../../core/collections/arrays'
 import { champEach, champGet } from '../../core/collections/champ'
 import type { AnyCrdt } from '../contract'
 import { type CounterState, makeRow } from '../counter-rows'
@@ -190,7 +191,7 @@ function rebaseEdit(type: AnyCrdt, delta: Row, was: Row, now: Row, change: Rebas
   if (!hasWrites(type, rebased, change.seen)) return rebased
   // In a plain map, the first edit creates the key.
   const { id, counter } = change.last
-  return joinDeltas(type, rebased, type.bottom.with(0, [dotEntry(id, counter, 0, undefined)]))
+  return joinDeltas(type, rebased, withItem(type.bottom, 0, [dotEntry(id, counter, 0, undefined)]))
 }
 
 /**
@@ -209,7 +210,7 @@ function withReturnedCovered(delta: Row, was: Row, now: Row): Row {
     const more = mark.covers ? without(returned, mark.covers).map(dotOnly) : []
     return more.length === 0 ? mark : { ...mark, covers: [...(mark.covers ?? []), ...more].sort(compareDots) }
   })
-  return marks === marksIn(delta) ? delta : delta.with(0, marks)
+  return marks === marksIn(delta) ? delta : withItem(delta, 0, marks)
 }
 
 /** Returns true for a movable list: a pair of a sequence of positions (slots) and a map of elements. */
@@ -235,7 +236,7 @@ export function rebaseMovableList(
     for (const { id, counter } of without(positionOf(element), before)) slots = collectDot(slots, id, counter)
   })
   if (!slots) return rebased as ProductState
-  return joinDeltas(type, rebased, type.bottom.with(0, patchDelta([], contextOfDots(slots))))
+  return joinDeltas(type, rebased as ProductState, withItem(type.bottom, 0, patchDelta([], contextOfDots(slots))))
 }
 
 /** Returns true for a tree: a map from nodes to their moves. */
@@ -267,7 +268,7 @@ export function rebaseTree(type: AnyCrdt, delta: TreeState, was: TreeState, now:
     if (isCleared) return withReturnedCleared(slot, rebased, edit, old, next)
     // A deletion only counts if it removes the marks that keep the node.
     const marks = isDeleting ? onlyIn(movesIn(next), movesIn(old)).filter(isKeepMark) : []
-    return marks.length === 0 ? rebased : joinDeltas(slot, rebased, slot.bottom.with(0, removeLive(marks)))
+    return marks.length === 0 ? rebased : joinDeltas(slot, rebased, withItem(slot.bottom, 0, removeLive(marks)))
   })
 }
 
