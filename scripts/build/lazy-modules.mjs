@@ -18,9 +18,8 @@ const lazyImport = /\bimport\("(src\/[^"]*)"\)/g
 export const relatedModules = {
   'src/common/types': /\/(rejected-change|sequence-types|basic-types|offer)\.ts$/,
   'src/common/agreement': /\/((strong|quorum|membership)\/handle|engines)\.ts$/,
-  'src/common/transfers': /\/(ranges|fragments)\.ts$/,
+  'src/common/transfers': /\/(ranges|fragments|serving|deciding|old-storage)\.ts$/,
   'src/common/rows': /\/(store\/rows|handle-rows)\.ts$/,
-  'src/common/serving': /\/(serving|deciding)\.ts$/,
 }
 
 /**

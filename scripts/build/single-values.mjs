@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { command } from '../entries.mjs'
-import { nodesIn, pure, variablesIn } from './statements.mjs'
+import { isComputed, nodesIn, pure, variablesIn } from './statements.mjs'
 
 const { version, dependencies } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'))
 
@@ -16,7 +16,7 @@ const registryOf = build => `var $single = ${pure} (() => {
   const key = Symbol.for("meldkit ${version} ${build}");
   const values = globalThis[key] ?? [];
   Reflect.defineProperty(globalThis, key, { value: values });
-  return (index, make) => values[index] ??= make();
+  return (index, value, make) => values[index] ??= value || make();
 })();`
 
 /** Wraps each declaration whose copies a program could distinguish in `$single`. `code` is that of all statements. */
@@ -28,7 +28,7 @@ export function addSingleValues({ statements, declared }, code) {
   const singles = statements.filter(each => each.source !== command && !local.has(each) && hasIdentity(each, values))
   singles.forEach((statement, index) => {
     const { id } = statement.node.declarations?.[0] ?? statement.node
-    const value = `$single(${index}, () => ${bodyOf(statement, code)})`
+    const value = `$single(${index}, ${argumentsOf(statement, code)})`
     statement.text = `var ${code.slice(id.start, id.end)} = ${pure} ${value};`
     statement.uses.push('$single')
     statement.needs.push(registry)
@@ -39,12 +39,17 @@ export function addSingleValues({ statements, declared }, code) {
   declared.set('$single', registry)
 }
 
-/** Returns the body of an arrow function that makes the value. Functions and classes keep their names. */
-function bodyOf({ node, names: [name], text }, code) {
+/**
+ * Returns the value itself if making it has no effects, and else a function that makes it once. V8 parses the code in
+ * such a function twice. Functions and classes keep their names.
+ */
+function argumentsOf({ node, names: [name], text }, code) {
   if (node.type === 'FunctionDeclaration') return text.replace(/^var \S+ = (.*);$/s, '$1')
-  const { type, start, end } = node.declarations[0].init
-  const value = code.slice(start, end)
-  return /Function|Class/.test(type) ? `{ const ${name} = ${value}; return ${name}; }` : `(${value})`
+  const { init } = node.declarations[0]
+  const value = code.slice(init.start, init.end)
+  if (/Function/.test(init.type)) return `0, () => { const ${name} = ${value}; return ${name}; }`
+  if (init.type === 'ClassExpression') return init.id ? value : value.replace('class', () => `class ${name}`)
+  return /Object|Array/.test(init.type) && !isComputed(init) ? value : `0, () => (${value})`
 }
 
 /** False for primitives, for other names of a value, and for functions that are only called. */

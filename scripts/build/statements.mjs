@@ -100,7 +100,7 @@ function textOf(node, code) {
   return `${before}${pure} (() => (${value}))()${code.slice(init.end, node.end)}`
 }
 
-function isComputed(node) {
+export function isComputed(node) {
   if (typeof node !== 'object' || node === null || /Function|Class/.test(node.type)) return false
   return (
     /Call|New|Member|Binary|Spread|Template/.test(node.type) || node.computed || Object.values(node).some(isComputed)

@@ -20,8 +20,18 @@ import { root } from '../ensure-install.mjs'
  * is for all chunks, which an offline page must cache: their measured size plus 5 %.
  */
 const applications = [
-  { type: 'addWinsSet', add: (set, letter) => set.add(letter), budget: 105_000, cacheBudget: 405_000 },
-  { type: 'text', add: (text, letter) => text.insert(0, letter), budget: 130_000, cacheBudget: 432_000 },
+  {
+    type: 'addWinsSet',
+    add: (set, letter) => set.add(letter),
+    budget: 105_000,
+    cacheBudget: { vite: 396_000, esbuild: 435_000 },
+  },
+  {
+    type: 'text',
+    add: (text, letter) => text.insert(0, letter),
+    budget: 130_000,
+    cacheBudget: { vite: 421_000, esbuild: 461_000 },
+  },
 ]
 
 const sourceOf = ({ type, add }) => `
@@ -101,9 +111,9 @@ try {
       table[row] = { 'first load': bytes, budget, files: loaded.size, 'all chunks': all, unsplit }
       if (process.argv.includes('--files'))
         for (const file of loaded) console.log(`${row}: ${file[0]} ${sizeOf([file])}`)
+      const cacheBudget = application.cacheBudget[bundler]
       if (bytes > budget) fail(`${row} loads ${bytes} bytes, and may load ${budget}. \`-- --files\` lists the files.`)
-      if (all > application.cacheBudget)
-        fail(`${row} has ${all} bytes in all, and may have ${application.cacheBudget}.`)
+      if (all > cacheBudget) fail(`${row} has ${all} bytes in all, and may have ${cacheBudget}.`)
     }
   }
 } finally {

@@ -52,6 +52,12 @@ describe('one value for each declaration', () => {
     expect(runInNewContext(linked(source)).name).toBe('value')
   })
 
+  test('an initializer runs once', () => {
+    let runs = 0
+    const script = linked('var value = { count: run() };')
+    expect([isSame(script, script, { run: () => ++runs }), runs]).toEqual([true, 1])
+  })
+
   test('different builds share nothing', () => {
     expect(isSame(linked('var value = {};'), linked('var value = { a: 1 };'))).toBe(false)
   })

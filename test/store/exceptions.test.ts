@@ -1,7 +1,7 @@
 // An exception inside the library ends the calls that wait for it, and loses no work.
 
 import { expect, test } from 'vitest'
-import { byDepth, slow } from '../support/depth'
+import { byDepth, internal, slow } from '../support/depth'
 import type { Fault, Injector } from '../support/exceptions'
 import { inVirtualTime } from '../support/virtual-time'
 import { checkCalls, checkOpenAndClose, setups } from './exceptions'
@@ -27,7 +27,8 @@ async function searchFaults(check: (fault?: Fault) => Promise<Injector>): Promis
   expect(thrown).toBeGreaterThan(0)
 }
 
-const search = { ...slow, timeout: 900_000 }
+/** Faults are chosen by their file in src/, which dist/ does not have. */
+const search = { tags: [...slow.tags, ...internal.tags], timeout: 900_000 }
 
 test.each(Object.keys(setups))(
   'with %s, each call ends with a true outcome wherever the library throws',

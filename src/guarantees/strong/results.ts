@@ -102,5 +102,10 @@ export function keepRuns(store: object, operation: OperationId, runs: Runs): voi
 
 /** Returns the candidate that has this digest. */
 export function withDigest(digest: Digest, candidates: Runs): readonly unknown[] | undefined {
-  return candidates.map(each => checkValue(each)).find(each => valuesEqual(digestOf(each), digest))
+  try {
+    return candidates.map(each => checkValue(each)).find(each => valuesEqual(digestOf(each), digest))
+  } catch (cause) {
+    // Any other rejection means that the operation had no effect.
+    throw new Error('The operation was applied, but reading its result threw. Do not repeat it.', { cause })
+  }
 }
