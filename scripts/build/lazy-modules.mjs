@@ -42,6 +42,7 @@ export function lazyModules({ statements, declared, exportsOf, open, published }
   const groups = Object.entries(related).map(([source, members]) => {
     const reached = importsOf(statements).flatMap(each => (members.test(each) ? reach(exportedBy(each)) : []))
     const own = statements.filter(each => !loaded.has(each) && reached.filter(all => all.has(each)).length > 1)
+    if (importsOf(own).length > 0) throw brokenRule(`Several modules of ${source} load ${importsOf(own)}.`)
     return { source, members, own, listed: new Set() }
   })
 

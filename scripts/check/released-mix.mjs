@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
+import { checkCopies } from './released-copies.mjs'
 import { checkDates } from './released-dates.mjs'
 import { checkServers, serverEntries } from './released-servers.mjs'
 import { deadline, eventually, ok } from './released-support.mjs'
@@ -37,17 +38,6 @@ async function libraryIn(folder, entries) {
   return import(pathToFileURL(outfile))
 }
 
-/** A store cannot rebase the changes of another version's types, so it must refuse them. */
-async function checkOldTypes(old, { open, eventual, struct }) {
-  const names = Object.keys(old).filter(name =>
-    /^(text|list|movableList|tree|richText|presence|(lww|mv)Map)$/.test(name),
-  )
-  const others = [old.pnCounter(), old.boundedCounter(), old.addWinsSet(), old.enableWinsFlag(), old.lwwRegister(0)]
-  for (const type of [...names.map(name => old[name]()), ...others, old.orMap(old.text())])
-    for (const field of [old.eventual(type), eventual(struct({ type }))])
-      await rejects(open({ field }), /"field" comes from Meldkit 0\.\d.* two copies/, type.tag)
-}
-
 /** `paths` has the version's entry points. Throws if a scenario fails. */
 export async function checkMix(folder, paths) {
   const isFirst = paths['meldkit/rooms'] === undefined
@@ -56,7 +46,7 @@ export async function checkMix(folder, paths) {
   const entries = isFirst ? commonEntries : [...commonEntries, ...serverEntries]
   const released = await libraryIn(folder, entries)
   const current = Object.assign({}, ...(await Promise.all(entries.map(entry => import(entry)))))
-  await checkOldTypes(released, current)
+  await checkCopies(released)
   const [old, same, wider] = [program(released), program(current), program(current, unwritten(current))]
   // Connections within a process do not keep it alive.
   const alive = setInterval(() => {}, 1000)

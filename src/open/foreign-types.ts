@@ -2,15 +2,14 @@
 
 import { emptyReplicaMap } from '../clocks/replica-map'
 import { show } from '../core/base/error'
-import { checkSameBuild, twoCopies } from '../core/base/package-copy'
+import { checkSameBuild } from '../core/base/package-copy'
 import { emptyChamp } from '../core/collections/champ'
 import type { AnyCrdt } from '../types/contract'
 import { emptyDotFun } from '../types/dot-fun'
 
 /** Throws if a type or one of its parts comes from another version. */
 export function checkOwnType(label: string, type: AnyCrdt): void {
-  checkSameBuild(label, type)
-  if (type.block === undefined && hasForeignBottom(type)) throw twoCopies(label, '0.2 or older')
+  checkSameBuild(label, type, type.block === undefined && hasForeignBottom(type))
   // The parts of a product need not be whole types.
   for (const [, child] of type.children ?? []) checkOwnType(label, child)
 }

@@ -53,8 +53,8 @@ export function planOf(schema: Schema): Plan {
 const plans = /* @__PURE__ */ new WeakMap<object, readonly { readonly content: unknown[]; readonly plan: Plan }[]>()
 const plansMax = 8
 
-function migrationIn(part: (Migrating & Partial<AnyCrdt>) | undefined): Migrating['migration'] {
-  return part?.migration ?? part?.children?.map(([, child]) => migrationIn(child)).find(Boolean)
+function migrationIn(part: (Migrating & Partial<AnyCrdt>) | undefined): Migrating['migrationOf'] {
+  return part?.migrationOf ?? part?.children?.map(([, child]) => migrationIn(child)).find(Boolean)
 }
 
 function storedPlan(schema: Schema, migration: Migration | undefined): Plan {

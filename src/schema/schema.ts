@@ -25,7 +25,7 @@ export interface Migration {
 
 /** `evolve` leaves its code in schemas and types, so that stores need not import it. */
 export interface Migrating {
-  readonly migration?: (schema: Schema) => Migration
+  readonly migrationOf?: (schema: Schema) => Migration
 }
 
 /**

@@ -104,8 +104,8 @@ export const storeContexts: WeakMap<object, StoreContext> = /* @__PURE__ */ new 
 
 /** Returns the context behind a store. Throws for that of another version of Meldkit. */
 export function contextBehind(store: unknown): StoreContext | undefined {
-  const { status } = Object(store)
-  checkSameBuild('The store', status)
+  const { status, subscribeStatus } = Object(store)
+  checkSameBuild('The store', status, subscribeStatus !== undefined && Object.isFrozen(store))
   return storeContexts.get(status)
 }
 

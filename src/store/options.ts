@@ -219,8 +219,8 @@ export function checkOptions(options: StoreOptions): void {
       return `Store: ${name} must be a function, got ${show(given)}.`
     })
   }
-  checkSameBuild('Store: the option rules', rules)
-  checkSameBuild('Store: the option actions', actions)
+  checkSameBuild('Store: the option rules', rules, typeof rules?.preview === 'function')
+  checkSameBuild('Store: the option actions', actions, typeof actions?.serve === 'function')
   invariant(rules === undefined || typeof rules?.preview === 'function', 'argument', () => {
     return `Store: rules must come from rulesOf(schema, { … }), got ${show(rules)}.`
   })

@@ -1,6 +1,6 @@
 /** Lets a type declare its *building block*: the form of its state, which selects the rules in `settle/`. */
 
-import { markedAsOurs } from '../core/base/package-copy'
+import { markedAsOurs, refuseOldStore } from '../core/base/package-copy'
 
 /**
  * - `product`: a tuple of the states of `parts`. A `row` of an `orMap` and an `element` of a movable list are products.
@@ -36,5 +36,6 @@ export function buildingBlock<State>(
   kind: BlockKind,
   bottom: State,
 ): { readonly bottom: State; readonly block: Block } {
-  return markedAsOurs({ bottom, block: { kind, bottom } })
+  // Only an old `open` calls a type's `migration`. It could not rebase the changes of this type, and would lose edits.
+  return markedAsOurs({ bottom, block: { kind, bottom }, migration: refuseOldStore })
 }

@@ -57,7 +57,8 @@ export function perSeries<Result>(
 /** Returns the trie behind the value of a map or set. */
 export function inputOf(input: object): Behind<Scalar, unknown, unknown> {
   const behind = input ? behindView(input) : undefined
-  if (behind === undefined) checkSameBuild('The input of a lazy view', input)
+  // The views of old versions have `toContent`.
+  if (behind === undefined) checkSameBuild('The input of a lazy view', input, 'toContent' in Object(input))
   invariant(behind !== undefined, 'argument', () => {
     const kind = Object.prototype.toString.call(input).slice(8, -1)
     const needs = 'the value of a replicated map or set, or a map that another view returned'

@@ -18,19 +18,33 @@ export function markedAsOurs<Made extends object>(made: Made): Made {
   return Object.assign(made, { [madeBy]: thisBuild })
 }
 
-/** Throws if a value has the mark of another build. `label` names the value in the error. */
-export function checkSameBuild(label: string, value: unknown): void {
+/** The versions without marks. */
+const unmarked = '0.2 or older'
+
+/**
+ * Throws if a value has the mark of another build.
+ *
+ * @param label names the value in the error.
+ * @param needsMark true if only Meldkit makes such values, so that one without a mark is from an old version.
+ */
+export function checkSameBuild(label: string, value: unknown, needsMark = false): void {
   const build = (value as { readonly [madeBy]?: symbol } | null | undefined)?.[madeBy]
-  if (typeof build !== 'symbol' || build === thisBuild) return
-  throw twoCopies(label, `${build.description}${build.description === thisBuild.description ? ' (another build)' : ''}`)
+  if (build === thisBuild) return
+  if (typeof build === 'symbol') throw twoCopies(label, build.description, thisBuild.description)
+  if (needsMark) throw twoCopies(label, unmarked, thisBuild.description)
 }
 
-/** Returns the error for a value that comes from Meldkit of another `version`. */
-export function twoCopies(label: string, version: string): InvariantError {
+/** Throws the same error for a store that does not read marks. */
+export function refuseOldStore(): never {
+  throw twoCopies('The schema', thisBuild.description, unmarked)
+}
+
+function twoCopies(label: string, from: string | undefined, to: string | undefined): InvariantError {
+  const maker = from === to ? `${from} (another build)` : from
   const message = explained(
     'two-copies',
-    `${label} comes from Meldkit ${version}, and was passed to Meldkit ${thisBuild.description}. These two copies ` +
-      'cannot work together. Install one version; `npm ls meldkit` or `pnpm why -r meldkit` lists them.',
+    `${label} comes from Meldkit ${maker}, and was passed to Meldkit ${to}. These two copies cannot work together. ` +
+      'Install one version; `npm ls meldkit` or `pnpm why -r meldkit` lists them.',
   )
   return new InvariantError('argument', message)
 }

@@ -119,8 +119,8 @@ const storeFields = /* @__PURE__ */ new WeakMap<object, StoreField>()
 
 /** Returns the field behind an eventual or causal handle. Throws for that of another version of Meldkit. */
 export function fieldBehind(handle: unknown): StoreField | undefined {
-  const { subscribe } = Object(handle)
-  checkSameBuild('The store', subscribe)
+  const { subscribe, why } = Object(handle)
+  checkSameBuild('The store', subscribe, why !== undefined && Object.isFrozen(handle))
   return storeFields.get(subscribe)
 }
 

@@ -54,8 +54,8 @@ export function evolve<Previous extends Schema | AnyCrdt, const S extends Steps<
 }
 
 function nextVersion(previous: Schema | AnyCrdt, steps: unknown): unknown {
-  if (isType(previous)) return { ...evolvedType(previous, steps), migration }
-  const noted = (note: Omit<Note, 'migration'>) => ({ [Symbol('evolve')]: { ...note, migration } })
+  if (isType(previous)) return { ...evolvedType(previous, steps), migrationOf }
+  const noted = (note: Omit<Note, 'migrationOf'>) => ({ [Symbol('evolve')]: { ...note, migrationOf } })
   try {
     const before = slotsIn(previous)
     const after = applySteps(before, steps, true)
@@ -65,7 +65,7 @@ function nextVersion(previous: Schema | AnyCrdt, steps: unknown): unknown {
       .map(slot => [
         slot.label,
         changed.includes(slot)
-          ? { ...declarationOf(slot), type: { ...slot.type, migration }, slot }
+          ? { ...declarationOf(slot), type: { ...slot.type, migrationOf }, slot }
           : previous[slot.label],
       ])
     return { ...Object.fromEntries([...fields, ...notesIn(previous)]), ...noted({ before, changed }) }
@@ -77,7 +77,7 @@ function nextVersion(previous: Schema | AnyCrdt, steps: unknown): unknown {
 function notesIn(schema: Schema): readonly (readonly [symbol, Note])[] {
   return Object.getOwnPropertySymbols(schema)
     .map(key => [key, Reflect.get(schema, key) as Note] as const)
-    .filter(([, note]) => note?.migration !== undefined)
+    .filter(([, note]) => note?.migrationOf !== undefined)
 }
 
 /** Returns all stored fields of a schema, including the removed ones. */
@@ -115,7 +115,7 @@ function declarationOf(slot: Slot): Guaranteed {
   return over === classOf(latest) ? latest : ({ ...latest, over } as Guaranteed)
 }
 
-function migration(schema: Schema): Migration {
+function migrationOf(schema: Schema): Migration {
   const slots = slotsIn(schema)
   const notes = notesIn(schema)
   // Eventual and causal fields keep their stored type, because the node replays their changes. Other fields are read
