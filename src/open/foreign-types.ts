@@ -20,5 +20,6 @@ function hasForeignBottom({ tag, bottom }: AnyCrdt): boolean {
   if (/^(register|presence|(lww|mv|max|min)Register|(en|dis)ableWinsFlag)$/.test(tag))
     return isCopy(bottom, emptyDotFun())
   if (/^(g|pn|resettable|bounded)Counter$/.test(tag)) return isCopy(bottom, emptyReplicaMap())
-  return [bottom].flat().some(part => isCopy(part, emptyChamp()) || isCopy(part?.writerLogs, emptyReplicaMap()))
+  // The state of a sequence has a `floor` in every version.
+  return [bottom].flat().some(part => isCopy(part, emptyChamp()) || isCopy(part?.floor, emptyReplicaMap()))
 }
