@@ -1,7 +1,7 @@
 /**
  * Reports reads of weaker fields inside a strong update, which may be stale. `assume` allows such a read.
  *
- * The hook is global, because `meldkit` and `meldkit/store` may be loaded as separate ESM and CommonJS copies.
+ * The hook is global, so that it also works between two versions of Meldkit.
  * `guarantees/strong/handle-warnings.ts` writes the warning.
  */
 

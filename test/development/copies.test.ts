@@ -1,26 +1,21 @@
-// A program may load Meldkit in several copies: as ES modules and as CommonJS, or in two bundles. Each copy here is a
-// bundle of its own.
+// A program may load several builds of Meldkit, such as two versions. Each copy here is a bundle of src/, so the copies
+// share no values, and each store takes the types of its own.
 // @module-tag slow
 
 import { build } from 'esbuild'
 import { afterAll, beforeEach, expect, test, vi } from 'vitest'
 import { root } from '../support/source'
 
-type Main = typeof import('../../src/index')
-type Store = typeof import('../../src/open/index')
+type Copy = typeof import('../../src/index') & Pick<typeof import('../../src/open/index'), 'open'>
 
 const warn = vi.spyOn(console, 'warn')
 beforeEach(() => void warn.mockReset().mockImplementation(() => {}))
 afterAll(() => warn.mockRestore())
 
 /** Loads a bundled copy with the given `process` and the bundler's replacements. */
-async function copyOf<Exports>(
-  entry: string,
-  process?: unknown,
-  define: Record<string, string> = {},
-): Promise<Exports> {
+async function copyOf(process?: unknown, define: Record<string, string> = {}): Promise<Copy> {
   const { outputFiles } = await build({
-    entryPoints: [`${root}src/${entry}`],
+    stdin: { contents: "export * from './src'; export { open } from './src/open'", resolveDir: root },
     bundle: true,
     format: 'cjs',
     platform: 'neutral',
@@ -31,14 +26,13 @@ async function copyOf<Exports>(
   const module = { exports: {} }
   const load = () => ({ produce: undefined })
   new Function('module', 'require', 'process', outputFiles[0]!.text)(module, load, process)
-  return module.exports as Exports
+  return module.exports as Copy
 }
 
-const main = await copyOf<Main>('index.ts')
+const { assume } = await copyOf()
 
 /** Reads a weaker field inside a strong update, and returns the number of warnings. */
-async function warningsOf({ open }: Store): Promise<number> {
-  const { assume, eventual, pnCounter, register, strong } = main
+async function warningsOf({ open, eventual, pnCounter, register, strong }: Copy): Promise<number> {
   const schema = { likes: eventual(pnCounter()), stock: strong(register(1)) }
   const shop = await open(schema, { replica: 'till-1', members: ['till-1'] })
   await shop.stock.update(n => n + assume(() => shop.likes.value))
@@ -49,7 +43,7 @@ async function warningsOf({ open }: Store): Promise<number> {
 }
 
 test('`assume` of one copy silences another', async () => {
-  expect(await warningsOf(await copyOf('open/index.ts', { env: {} }))).toBe(1)
+  expect(await warningsOf(await copyOf({ env: {} }))).toBe(1)
 })
 
 test.each([
@@ -59,14 +53,13 @@ test.each([
   ['is silent in production', { env: { NODE_ENV: 'production' } }, undefined, 0],
 ])('it %s', async (_, process, mode, warnings) => {
   const define = mode === undefined ? {} : { 'process.env.NODE_ENV': mode }
-  expect(await warningsOf(await copyOf('open/index.ts', process, define))).toBe(warnings)
+  expect(await warningsOf(await copyOf(process, define))).toBe(warnings)
 })
 
 test('reads in the store of another copy are reported, too', async () => {
-  const { eventual, pnCounter, register, strong } = main
-  const [one, other] = await Promise.all([0, 1].map(() => copyOf<Store>('open/index.ts', { env: {} })))
-  const likes = await other!.open({ likes: eventual(pnCounter()) }, { replica: 'page-1' })
-  const shop = await one!.open({ stock: strong(register(1)) }, { replica: 'till-1', members: ['till-1'] })
+  const [one, other] = await Promise.all([copyOf({ env: {} }), copyOf({ env: {} })])
+  const likes = await other.open({ likes: other.eventual(other.pnCounter()) }, { replica: 'page-1' })
+  const shop = await one.open({ stock: one.strong(one.register(1)) }, { replica: 'till-1', members: ['till-1'] })
   await shop.stock.update(n => n + likes.likes.value)
   expect(warn).toHaveBeenCalledOnce()
   await Promise.all([likes.close(), shop.close()])

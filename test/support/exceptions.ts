@@ -61,13 +61,15 @@ export function inject(fault?: Fault): Injector {
 
 function callerOf(callee: () => unknown): string | undefined {
   const { prepareStackTrace, stackTraceLimit } = Error
-  const holder: { stack?: NodeJS.CallSite } = {}
+  const holder: { stack?: NodeJS.CallSite | string } = {}
   Error.stackTraceLimit = 1
   Error.prepareStackTrace = (_, frames) => frames[0]
   Error.captureStackTrace(holder, callee)
   const frame = holder.stack
   Error.stackTraceLimit = stackTraceLimit
   Error.prepareStackTrace = prepareStackTrace
+  // V8 returns text while Vitest formats another stack. Such a call is not from src/.
+  if (typeof frame === 'string') return undefined
   const file = frame?.getFileName()?.split(`${process.cwd()}/src/`)[1]
   if (frame === undefined || file === undefined || file.startsWith('adapters/')) return undefined
   return `${file} ${frame.getFunctionName()} ${frame.getPosition()}`
