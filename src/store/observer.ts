@@ -4,6 +4,7 @@
  * Handles and engines are wrapped only if a store is opened with an observer. `meldkit/telemetry` connects these hooks
  * to OpenTelemetry.
  */
+import type { AdmissionObserver } from '../core/base/admission'
 import type { Guarantee } from '../schema/catalog'
 import type { StoreStatus } from './status'
 
@@ -81,7 +82,7 @@ export type Around<What> = <T>(what: What, run: () => Promise<T>) => Promise<T>
  *
  * @see docs/telemetry.md#write-an-observer
  */
-export interface StoreObserver {
+export interface StoreObserver extends AdmissionObserver {
   /** Called when a local `value` is read. */
   readonly read?: (of: ObservedData) => void
   /** Called for each local change. */

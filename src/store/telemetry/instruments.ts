@@ -35,6 +35,8 @@ export const instruments = {
     ...field,
     ...outcome,
   ),
+  'meldkit.calls.waiting': gauge('{call}', 'Calls that wait for earlier ones.', 'meldkit.call.kind'),
+  'meldkit.calls.refused': counter('{call}', 'Calls refused as overloaded.', 'meldkit.call.kind'),
   'meldkit.member.rounds': counter('{round}', 'Message rounds for strong and quorum fields.', 'meldkit.guarantee'),
   'meldkit.engine.call.duration': histogram(
     's',

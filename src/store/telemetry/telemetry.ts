@@ -3,6 +3,7 @@
  *
  * The application's SDK collects them. Without an SDK, OpenTelemetry drops everything at little cost.
  */
+
 import type {
   Attributes,
   BatchObservableResult,
@@ -15,6 +16,7 @@ import type {
   TracerProvider,
 } from '@opentelemetry/api'
 import * as api from '@opentelemetry/api'
+import type { AdmissionObserver, CallKind } from '../../core/base/admission'
 import { checkPeer } from '../../core/base/peer-version'
 import { isError } from '../../core/base/realms'
 import type { ObservedData, RefusalCause, RoomsStatus, StoreObserver } from '../observer'
@@ -74,8 +76,22 @@ export function telemetry(options: TelemetryOptions = {}): StoreObserver {
       const attributes = { 'db.system.name': system, 'db.operation.name': name }
       return measured(tracer, calls, `${name} ${system}`, { kind: api.SpanKind.CLIENT, attributes }, run)
     },
+    ...admissionMetrics(meter),
     opened: peerMetrics(meter),
     served: roomMetrics(meter),
+  }
+}
+
+/** Sums over all queues that share an observer. */
+function admissionMetrics(meter: Meter): AdmissionObserver {
+  const refused = counterOf(meter, 'meldkit.calls.refused')
+  const waiting = new Map<CallKind, number>()
+  gaugeOf(meter, 'meldkit.calls.waiting').addCallback(result => {
+    for (const [kind, count] of waiting) result.observe(count, { 'meldkit.call.kind': kind })
+  })
+  return {
+    waiting: (change, kind) => void waiting.set(kind, (waiting.get(kind) ?? 0) + change),
+    overloaded: kind => refused.add(1, { 'meldkit.call.kind': kind }),
   }
 }
 
