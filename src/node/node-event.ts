@@ -150,10 +150,15 @@ export type ReplicatedRequest<E extends AnyCrdt = AnyCrdt, C extends AnyCrdt = A
 export type NodeReply =
   /** A change. Its operation id finds its receipt, even after a restart. It is undefined if nothing changed. */
   | { readonly kind: 'changed'; readonly operation: OperationId | undefined }
-  /** A read of strong data. */
-  | { readonly kind: 'data'; readonly data: { readonly [name: string]: unknown }; readonly version: number }
+  /** A read of strong data. `place` counts the operations that its register has recorded. */
+  | {
+      readonly kind: 'data'
+      readonly data: { readonly [name: string]: unknown }
+      readonly version: number
+      readonly place?: number
+    }
   /** A change of strong data: the result of its function, and the register's new version. */
-  | { readonly kind: 'updated'; readonly result: unknown; readonly version: number }
+  | { readonly kind: 'updated'; readonly result: unknown; readonly version: number; readonly place?: number }
   /** The value of a field, after the change if there was one. */
   | { readonly kind: 'shown'; readonly value: unknown }
   | { readonly kind: 'members'; readonly epoch: number; readonly members: readonly string[] }

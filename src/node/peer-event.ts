@@ -27,6 +27,8 @@ export type PeerEvent =
        * True if the peer's release has the outbox protocol, in which a server accepts or rejects each pending change.
        */
       readonly hasOutbox?: boolean | undefined
+      /** The feature level of the peer's release (`store/connections/handshake.ts`). */
+      readonly level?: number | undefined
       /** The time that the peer took to answer the handshake. */
       readonly roundTripMs?: number | undefined
     }

@@ -138,7 +138,7 @@ function roundsOf(round: StoreObserver['round']): ((message: NodeMessage) => voi
  */
 function withSafeHooks(observer: StoreObserver, onError: (error: unknown) => void): StoreObserver {
   const safe = { ...observer }
-  for (const name of ['read', 'changed', 'round', 'transferred'] as const)
+  for (const name of ['read', 'changed', 'round', 'transferred', 'waiting', 'overloaded'] as const)
     if (observer[name]) safe[name] = quietly(observer[name] as Call, onError)
   safe.opened = status => {
     let closed = () => {}

@@ -118,6 +118,7 @@ export class RuledAccess implements Access {
     const last = known.get(name)
     const before = last !== undefined && peers.isUnmet(name) ? last.before : none
     setNewest(known, name, { given, role, before: isNew && last !== undefined ? [...before, last.given] : before })
+    this.#announceRules(name)
     if (this.#holdsAllRows(peer)) {
       if (isNew || given !== last?.given) this.#sendPrivateMaps(peer)
       this.addPrivateMaps(received?.privateMaps ?? none)
@@ -176,6 +177,13 @@ export class RuledAccess implements Access {
   #setPrivateMaps(maps: readonly PrivateMap[]): void {
     this.privateMaps = maps
     this.#withheld = withheldAmong(this.#parts, maps)
+  }
+
+  /** The peer then sends each strong or quorum change by itself, so that the rules decide about each call. */
+  #announceRules(peer: string): void {
+    const { options, plan } = this.#parts
+    const link = this.#peers.links?.to(peer)
+    if ((options.rules || options.canApply) && plan.agreed.length > 0 && link && link.level >= 5) link.write('rules')
   }
 
   /** The list precedes all rows on the connection, so the other server can withhold them in time. */

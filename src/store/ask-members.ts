@@ -1,17 +1,19 @@
 /**
  * Runs operations that need the members, such as strong reads and updates. It waits for enough connections, passes the
- * request to the node, and resolves with the node's reply.
+ * call to its queue (`calls/`), and explains a failure.
  *
  * For members that are connected but silent, see `guarantees/membership/round-trips.ts`.
  */
 
 import { duration } from '../core/base/duration'
-import { failed, type OperationId, type Outcome, ok, operationId, unknown } from '../core/base/outcome'
+import { failed, ok } from '../core/base/outcome'
 import { votersOf } from '../node/members'
-import type { NodeReply, NodeRequest } from '../node/node-event'
+import type { NodeRequest } from '../node/node-event'
 import type { Unreachable } from '../schema/facts'
-import { FewMap } from './collections'
-import type { StoreContext } from './context'
+import { CallQueues, type CallRequest } from './calls/call-queues'
+import { NodeOperations, type OperationKind } from './calls/node-operations'
+import { type Attempt, isOverloaded, type Reply, type Started } from './calls/round'
+import type { EngineRegisters, StoreContext } from './context'
 import type { ReplyListener } from './host'
 import type { AskOptions } from './receipt'
 import { alarm } from './timers'
@@ -117,7 +119,17 @@ export function patienceMs(store: StoreContext): number {
   return open.reduce((ms, link) => Math.max(ms, 4 * link.roundTripMs), members.epoch === 0 ? membersMs : absentMs)
 }
 
-export interface MemberRequest {
+/**
+ * Returns true if a member may apply its rules to this store's changes. They must see each change by itself, and an
+ * earlier release does not announce them.
+ */
+export function checksEachChange(store: StoreContext): boolean {
+  const { open } = store.currentNode().peers.links
+  const links = votersOf(store.state().members).flatMap(name => open.get(name) ?? [])
+  return links.length === 0 || links.some(link => link.hasRules || link.level < 5)
+}
+
+export interface MemberRequest extends Pick<CallRequest, 'kind' | 'label' | 'keys' | 'protocol'> {
   readonly request: NodeRequest & { readonly key?: string }
   /** True if it changes nothing, so that its outcome is never `unknown`. */
   readonly isRead: boolean
@@ -127,160 +139,150 @@ export interface MemberRequest {
   readonly neededFirst?: Needed
   /** Returns the reason why it cannot start yet, or undefined if it can. */
   readonly missing?: () => string | undefined
-  /** Runs the operation without the members, as on an engine. */
-  readonly instead?: (() => Promise<Outcome<NodeReply>>) | undefined
+  /** Set if an engine runs it instead of the members. */
+  readonly engine?: EngineRegisters | undefined
 }
 
-/** Asks the node, once it knows the members, and waits for the outcome. */
-export async function askMembers(
-  context: StoreContext,
-  question: MemberRequest,
-  options: AskOptions,
-): Promise<Outcome<NodeReply>> {
+/** Queues a call, once the node knows the members, and waits for its outcome. */
+export async function askMembers(context: StoreContext, question: MemberRequest, options: AskOptions): Promise<Reply> {
   context.assertOpen()
   if (!question.isRead) context.ownership?.assertOwn()
   checkDeadline(options.deadline)
-  context.questions ??= questions(context)
   const isPatient = options.deadline !== undefined || question.otherwise === 'queue'
-  const watch = isPatient ? undefined : connectionWatch(context, question.needed)
-  return (context.questions as Questions).ask(question, options, watch).finally(watch?.stop)
+  const watch = isPatient || question.engine ? undefined : connectionWatch(context, question.needed)
+  const own = questionsOf(context)
+  const changes = question.isRead ? 0 : 1
+  own.changes += changes
+  try {
+    return await ask(context, question, options, watch)
+  } finally {
+    own.changes -= changes
+    watch?.stop()
+  }
+}
+
+export function startOnNode(store: StoreContext, request: NodeRequest, attempt: Attempt, kind: OperationKind): Started {
+  return questionsOf(store).operations.start(request, attempt, kind)
 }
 
 interface Questions extends ReplyListener {
-  readonly ask: (question: MemberRequest, options: AskOptions, watch?: ConnectionWatch) => Promise<Outcome<NodeReply>>
+  readonly queues: CallQueues
+  readonly operations: NodeOperations
+  /** The number of changes that wait for their outcome. */
+  changes: number
 }
 
-function questions(store: StoreContext): Questions {
-  const { plan, clock, waiters, rights } = store
-  const slots = new FewMap<OperationId, Slot[]>()
-  let [asked, unknowns] = [0, 0]
-  let changes = 0
+function questionsOf(store: StoreContext): Questions {
+  if (store.questions !== undefined) return store.questions as Questions
+  const queues = new CallQueues(store)
+  const operations = new NodeOperations(store)
+  const own: Questions = {
+    queues,
+    operations,
+    changes: 0,
+    hasChanges: () => own.changes > 0,
+    replied: (operation, outcome) => operations.replied(operation, outcome),
+    ended: reason => operations.restarted(reason),
+  }
+  store.questions = own
+  return own
+}
 
-  async function ask(
-    question: MemberRequest,
-    options: AskOptions,
-    watch: ConnectionWatch | undefined,
-  ): Promise<Outcome<NodeReply>> {
-    const { request, isRead, otherwise, needed, instead } = question
-    const notBegun = (reason: string) => notStarted(isRead ? undefined : options.operation, reason)
-    if (options.signal?.aborted === true) return notBegun('The signal was aborted before the operation started.')
-    if (instead !== undefined) return instead()
-    // Fails early only if all fields of the group are read-only. Otherwise the member that receives the change decides.
-    const denied = plan.agreed.flatMap(({ key, label }) =>
-      isRead || key !== request.key ? [] : rights.problemOf(label),
-    )
-    if (denied[0] !== undefined && !denied.includes(undefined)) return notBegun(denied[0])
-    const isQueued = otherwise === 'queue'
-    const { deadline: given, signal } = options
-    const startMs = clock.monotonicMs()
-    const faultBefore = waiters.lastFault
-    const leftMs = () =>
-      given === undefined ? undefined : Math.max(0, duration(given) - (clock.monotonicMs() - startMs))
-    const first = watch ? needed : (question.neededFirst ?? needed)
-    // The node keeps queued operations in their order, so they wait here only for the list of members.
-    const absent = () => (isQueued && store.state().members.epoch > 0 ? undefined : unreached(store, first))
-    const reason =
-      (await awaited(absent, { deadline: leftMs(), signal, isQueued }, watch)) ??
-      (await awaited(() => question.missing?.(), {
-        deadline: leftMs() ?? (isQueued ? undefined : membersMs),
-        signal,
-        isQueued,
-      }))
-    if (reason !== undefined) return notBegun(waiters.withFaultSince(faultBefore, reason))
+async function ask(
+  store: StoreContext,
+  question: MemberRequest,
+  { deadline, signal, operation }: AskOptions,
+  watch: ConnectionWatch | undefined,
+): Promise<Reply> {
+  const { clock, waiters } = store
+  const { kind, label, keys, protocol, request, isRead, otherwise, needed, engine } = question
+  const notBegun = (reason: string) => notStarted(isRead ? undefined : operation, reason)
+  if (signal?.aborted === true) return notBegun('The signal was aborted before the operation started.')
+  const isQueued = otherwise === 'queue'
+  const deadlineAtMs = deadline === undefined ? Infinity : clock.monotonicMs() + duration(deadline)
+  const faultBefore = waiters.lastFault
+  if (engine === undefined) {
+    const problem = deniedHere(store, question) ?? (await unready(store, question, deadlineAtMs, signal, watch))
+    if (problem !== undefined) return notBegun(waiters.withFaultSince(faultBefore, problem))
     store.assertOpen()
-    const deadline = leftMs()
-    const { name, shell } = store.currentNode()
-    // A register remembers one result per writer. After an unknown outcome a new writer id is used, so a retry still
-    // finds that result.
-    const operation = options.operation ?? operationId(`${name}:${shell.state.life + unknowns}`, ++asked)
-    const timed: NodeRequest & { readonly deadlineAtMs?: number } =
-      given === undefined ? request : { ...request, deadlineAtMs: startMs + duration(given) }
-    const again = () => store.currentNode().shell.ask(operation, timed, true)
-    const slot: Slot = { outcome: undefined, isRead, again: isQueued ? again : undefined }
-    slots.set(operation, [...(slots.get(operation) ?? []), slot])
-    shell.ask(operation, timed, options.operation !== undefined)
-    const over = (reason: string) => {
-      // An abandoned operation would block later ones on its field, and could apply twice if it is retried elsewhere.
-      const isEnded = request.kind !== 'members' && slots.get(operation)?.length === 1
-      const ended = isEnded ? end(operation) : undefined
-      return slot.outcome ?? (isRead || ended?.kind === 'failed' ? failed(reason) : unknown(operation, reason))
-    }
-    const check = () => slot.outcome ?? (watch?.isOver() ? over('The connection was lost.') : undefined)
-    const effect = isRead ? undefined : operation
-    const outcome = await waiters.wait({ check, over, deadline, signal, isQueued, operation: effect })
-    if (outcome.kind === 'unknown') unknowns++
-    slot.again = undefined
-    try {
-      const left = slots.get(operation)?.filter(other => other !== slot) ?? []
-      if (left.length === 0) slots.delete(operation)
-      else slots.set(operation, left)
-      if (outcome.kind === 'ok') return outcome
-      return { ...outcome, reason: withCause(store, needed, waiters.withFaultSince(faultBefore, outcome.reason)) }
-    } catch (error) {
-      // A rejection would claim that the operation had no effect.
-      store.onError(error)
-      return outcome
-    }
   }
 
-  /** Cancels the retries of an operation. If the node replies `failed`, the operation has had no effect. */
-  function end(operation: OperationId): Outcome<NodeReply> | undefined {
-    const request = { kind: 'end', of: operation } as const
-    const { shell } = store.currentNode()
-    try {
-      return shell.request(request)
-    } catch {
-      // The step has thrown, or the signal was aborted inside a change callback, while the node is busy.
-      shell.insist(operation, request)
-      return undefined
-    }
+  const patienceMs = deadline === undefined && !isQueued ? engine?.timing.triedMs : undefined
+  const isDisconnected = watch?.isOver
+  const call = {
+    kind,
+    label,
+    keys,
+    protocol,
+    request,
+    isRead,
+    isQueued,
+    operation,
+    deadlineAtMs,
+    signal,
+    isDisconnected,
+    patienceMs,
   }
-
-  /** Waits for a precondition. Resolves to undefined once it holds, or to the reason for giving up. */
-  async function awaited(
-    missing: () => string | undefined,
-    limits: Pick<Wait<unknown>, 'deadline' | 'signal' | 'isQueued'>,
-    watch?: ConnectionWatch,
-  ): Promise<string | undefined> {
-    if (missing() === undefined) return undefined
-    const outcome = await waiters.wait({
-      check() {
-        const problem = missing()
-        if (problem === undefined) return store.isClosed ? undefined : ok(undefined)
-        return watch?.isOver() ? failed(problem) : undefined
-      },
-      over: reason => failed(`${missing() ?? ''} ${reason}`.trim()),
-      ...limits,
-    })
-    return outcome.kind === 'ok' ? undefined : outcome.reason
-  }
-
-  return {
-    ask(question, options, watch) {
-      if (question.isRead) return ask(question, options, watch)
-      changes++
-      return ask(question, options, watch).finally(() => changes--)
-    },
-    hasChanges: () => changes > 0,
-    replied(operation, outcome) {
-      for (const slot of slots.get(operation) ?? []) slot.outcome = outcome
-    },
-    ended(reason) {
-      for (const [operation, waiting] of slots.entries()) {
-        for (const slot of waiting) {
-          if (slot.again === undefined) slot.outcome ??= slot.isRead ? failed(reason) : unknown(operation, reason)
-          else slot.again()
-        }
-      }
-      waiters.settle()
-    },
+  const outcome = await questionsOf(store).queues.run(call)
+  if (outcome.kind === 'ok') return outcome
+  try {
+    if (isOverloaded(outcome.reason)) store.observer?.overloaded?.(kind)
+    const reason = waiters.withFaultSince(faultBefore, outcome.reason)
+    return { ...outcome, reason: engine ? withProblemOf(engine, reason) : withCause(store, needed, reason) }
+  } catch (error) {
+    // A rejection would claim that the operation had no effect.
+    store.onError(error)
+    return outcome
   }
 }
 
-/** Receives the node's reply for one caller. */
-interface Slot {
-  outcome: Outcome<NodeReply> | undefined
-  readonly isRead: boolean
-  /** Resubmits a queued operation after the node has restarted. */
-  again: (() => void) | undefined
+function withProblemOf(engine: EngineRegisters, reason: string): string {
+  const problem = engine.problem()
+  return problem === undefined || reason.includes(problem) ? reason : `${problem} ${reason}`
+}
+
+/** Fails early only if all fields of the group are read-only. Otherwise the member that receives the change decides. */
+function deniedHere({ plan, rights }: StoreContext, { isRead, request }: MemberRequest): string | undefined {
+  if (isRead) return undefined
+  const denied = plan.agreed.filter(({ key }) => key === request.key).map(({ label }) => rights.problemOf(label))
+  return denied.includes(undefined) ? undefined : denied[0]
+}
+
+/** Waits until a call can start. Resolves to undefined then, or to the reason for giving up. */
+async function unready(
+  store: StoreContext,
+  { otherwise, needed, neededFirst, missing = () => undefined }: MemberRequest,
+  deadlineAtMs: number,
+  signal: AskOptions['signal'],
+  watch: ConnectionWatch | undefined,
+): Promise<string | undefined> {
+  const isQueued = otherwise === 'queue'
+  const leftMs = () => (deadlineAtMs === Infinity ? undefined : Math.max(0, deadlineAtMs - store.clock.monotonicMs()))
+  const first = watch ? needed : (neededFirst ?? needed)
+  // Queued operations keep their order in their queue, so they wait here only for the list of members.
+  const absent = () => (isQueued && store.state().members.epoch > 0 ? undefined : unreached(store, first))
+  return (
+    (await awaited(store, absent, { deadline: leftMs(), signal, isQueued }, watch)) ??
+    (await awaited(store, missing, { deadline: leftMs() ?? (isQueued ? undefined : membersMs), signal, isQueued }))
+  )
+}
+
+/** Waits for a precondition. Resolves to undefined once it holds, or to the reason for giving up. */
+async function awaited(
+  store: StoreContext,
+  missing: () => string | undefined,
+  limits: Pick<Wait<unknown>, 'deadline' | 'signal' | 'isQueued'>,
+  watch?: ConnectionWatch,
+): Promise<string | undefined> {
+  if (missing() === undefined) return undefined
+  const outcome = await store.waiters.wait({
+    check() {
+      const problem = missing()
+      if (problem === undefined) return store.isClosed ? undefined : ok(undefined)
+      return watch?.isOver() ? failed(problem) : undefined
+    },
+    over: reason => failed(`${missing() ?? ''} ${reason}`.trim()),
+    ...limits,
+  })
+  return outcome.kind === 'ok' ? undefined : outcome.reason
 }

@@ -11,19 +11,20 @@ import type { OperationId, Outcome } from '../core/base/outcome'
 import { checkSameBuild } from '../core/base/package-copy'
 import type { Moment } from '../core/base/protocol'
 import { isNativePromise } from '../core/base/realms'
-import type { NodeReply, NodeRequest, ReplicatedRequest } from '../node/node-event'
+import type { NodeRequest, ReplicatedRequest } from '../node/node-event'
 import type { DataClass } from '../node/node-message'
 import type { NodeOptions, NodeState } from '../node/node-state'
 import type { Part } from '../node/part'
 import type { Groups } from '../node/replicated/partial-state'
 import type { Guaranteed } from '../schema/catalog'
 import type { Preview } from './access/rule-check'
+import type { Attempt, Started } from './calls/round'
 import type { Peers } from './connections/peers'
 import type { StrongEngine } from './engine-adapter'
 import type { StoreHost } from './host'
 import type { Disk, UndoRecords } from './persistence/disk'
 import type { Field, Plan } from './plan'
-import type { AskOptions, ReachedOptions } from './receipt'
+import type { ReachedOptions } from './receipt'
 import type { Shell } from './shell'
 import type { RelayStatus } from './status'
 import type { Wait, Waiters } from './waiters'
@@ -54,7 +55,11 @@ export interface RelayStream {
 /** The registers of a strong engine. Their content is opaque here, because only the strong guarantee interprets it. */
 export interface EngineRegisters {
   readonly engine: StrongEngine
-  ask(request: { readonly keys: readonly string[] }, options: AskOptions): Promise<Outcome<NodeReply>>
+  start(request: { readonly keys: readonly string[] }, attempt: Attempt): Started
+  /** `triedMs` returns how long an operation without a deadline is tried. */
+  readonly timing: { readonly triedMs: () => number }
+  /** Returns why the last call of the engine failed, or undefined if it succeeded. */
+  readonly problem: () => string | undefined
   /** Reads a register from a read replica. Undefined if the engine has none. */
   copies?(key: string, options: object): Promise<Outcome<{ readonly value: never; readonly token: string }>>
 }

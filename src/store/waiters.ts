@@ -25,6 +25,9 @@ export interface Wait<T> {
   readonly operation?: OperationId | undefined
   /** True if it may rightly wait for days, so that a single exception does not limit it. */
   readonly isQueued?: boolean
+  /** False if its owner calls `settle` itself. Thousands of waits then cost nothing per event. Default: true. */
+  readonly isPolled?: boolean
+  readonly onWait?: (waiting: Waiting) => void
 }
 
 /**
@@ -38,7 +41,7 @@ export interface Bound {
 
 const usualBound: Bound = { what: 'calls', most: 100_000 }
 
-interface Waiting {
+export interface Waiting {
   readonly settle: () => void
   readonly end: (reason: string) => void
   readonly limit: (cause: string) => void
@@ -49,6 +52,9 @@ const graceMs = 5000
 
 /** Describes an unexpected exception, for the reason of an outcome. */
 export const faultReason = (error: unknown): string => `This store had an internal error (${messageOf(error)}).`
+
+export const timedOut = (ms: number): string => `Timed out after ${ms} ms.`
+export const isTimeout = (reason: string): boolean => reason.startsWith('Timed out')
 
 /** All waits on one signal share a listener, across all stores. */
 const onAbort = /* @__PURE__ */ sharedListener((signal: AbortSignalLike, notify) => {
@@ -64,6 +70,7 @@ export class Waiters {
   /** The latest argument of `limit`, in a new object for each call. */
   lastFault: { readonly cause: string } | undefined
   readonly #all = new FewSet<Waiting>()
+  #polled: FewSet<Waiting> | undefined
   #byBound: FewMap<Bound, FewSet<Waiting>> | undefined
   #release: (() => void) | undefined
   readonly #clock: Clock
@@ -96,6 +103,8 @@ export class Waiters {
     }
     return new Promise(resolve => {
       const all = this.#all
+      this.#polled ??= new FewSet()
+      const polled = this.#polled
       this.#byBound ??= new FewMap()
       const alike = this.#byBound.get(bound) ?? new FewSet()
       this.#byBound.set(bound, alike)
@@ -107,6 +116,7 @@ export class Waiters {
         unsubscribe?.()
         all.delete(waiting)
         alike.delete(waiting)
+        polled.delete(waiting)
         if (all.size === 0) this.#hold()
       }
       let cancelGrace: (() => void) | undefined
@@ -121,17 +131,20 @@ export class Waiters {
       }
       const aborted = () => waiting.end('The signal was aborted.')
       const ms = deadline === undefined ? undefined : duration(deadline)
-      const late = () => done(check() ?? over(`Timed out after ${ms} ms.`))
+      const late = () => done(check() ?? over(timedOut(ms as number)))
       const cancel = ms === undefined ? undefined : this.#clock.after(ms, late, true)
       let unsubscribe: (() => void) | undefined
       all.add(waiting)
       alike.add(waiting)
+      if (wait.isPolled !== false) polled.add(waiting)
+      wait.onWait?.(waiting)
       if (all.size === 1) this.#hold()
       waiting.settle()
       if (!all.has(waiting)) return
-      const [oldest] = alike
-      if (alike.size > bound.most)
+      if (alike.size > bound.most) {
+        const [oldest] = alike
         oldest?.end(`More than ${bound.most} ${bound.what} wait, and this was the oldest. Give each a deadline.`)
+      }
       if (signal?.aborted === true) aborted()
       else if (signal !== undefined) unsubscribe = onAbort(signal, aborted)
     })
@@ -139,7 +152,7 @@ export class Waiters {
 
   /** Checks all waits again. */
   settle(): void {
-    if (this.#all.size > 0) for (const waiting of [...this.#all]) waiting.settle()
+    if (this.#polled?.size) for (const waiting of [...this.#polled]) waiting.settle()
   }
 
   /** Gives all current waits a short deadline, because an exception may have stopped the work that they wait for. */

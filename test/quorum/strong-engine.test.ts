@@ -2,6 +2,7 @@
 
 import { failed, ok, operationId, unknown } from 'meldkit'
 import { expect, test } from 'vitest'
+import type { OperationId } from '../../src/core/base/outcome'
 import { decodeRegister, encodeRegister } from '../../src/guarantees/strong/codec'
 import { engineStrong } from '../../src/guarantees/strong/engine'
 import { bytesOfRegister } from '../../src/guarantees/strong/engine-operation'
@@ -60,8 +61,13 @@ function database(time: VirtualTime, hasLocks: boolean, faults: Fault[] = [], mo
       writer: () => writer,
     }
     const strong = engineStrong(parts as never)
-    const run = (change = add, options = {}) => time.wait(strong.ask({ keys: ['n'], change, isQueued: false }, options))
-    return { strong, run }
+    function ask(change = add, { deadline, operation }: { deadline?: number; operation?: OperationId } = {}) {
+      const attempt = { operation, isRetry: operation !== undefined, deadlineAtMs: undefined, isPatient: true }
+      const { outcome, stop } = strong.start({ keys: ['n'], change }, attempt)
+      if (deadline !== undefined) clock.after(deadline, () => stop('Timed out.'), false)
+      return outcome
+    }
+    return { strong, ask, run: (...given: Parameters<typeof ask>) => time.wait(ask(...given)) }
   }
   return { open, calls, stored: () => entry.value && decodeRegister(entry.value).value }
 }
@@ -108,10 +114,10 @@ test.each([false, true])(
   inVirtualTime(async (time, hasLocks) => {
     const faults: Fault[] = ['request lost', 'request lost']
     const { open, stored } = database(time, hasLocks, faults)
-    const pending = open().strong.ask({ keys: ['n'], change: add, isQueued: false }, { deadline: 50 })
+    const pending = open().ask(add, { deadline: 50 })
     await time.pass(1)
     faults.length = 0
-    await open('bob').strong.ask({ keys: ['n'], change: add, isQueued: false }, {})
+    await open('bob').ask()
     faults.push(...Array<Fault>(20).fill('refused'))
     expect([(await time.wait(pending)).kind, stored()]).toEqual(['failed', { n: 1 }])
   }),

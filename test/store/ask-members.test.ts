@@ -2,7 +2,8 @@
 
 import { expect, test, vi } from 'vitest'
 import { failed, type OperationId, operationId, unknown } from '../../src/core/base/outcome'
-import { askMembers, type MemberRequest } from '../../src/store/ask-members'
+import { askMembers, type MemberRequest, startOnNode } from '../../src/store/ask-members'
+import type { Protocol } from '../../src/store/calls/round'
 import type { StoreContext } from '../../src/store/context'
 import { afterTurn } from '../../src/store/platform'
 import type { AskOptions } from '../../src/store/receipt'
@@ -34,7 +35,12 @@ function scripted({ self = 'a', connected = 'bc', lost = '', readOnly = '', epoc
   const outcomes: unknown[] = []
   function ask(question: Partial<MemberRequest> = {}, options: AskOptions = {}) {
     const update = { request: { kind: 'update', key: 'group' }, isRead: false, otherwise: 'fail' } as const
-    void askMembers(store, { ...update, ...question }, options).then(outcome => outcomes.push(outcome))
+    const { isRead, otherwise } = { ...update, ...question }
+    const kind = { isRead, isQueued: otherwise === 'queue' }
+    const protocol: Protocol = { start: (request, attempt) => startOnNode(store, request, attempt, kind) }
+    void askMembers(store, { kind: 'strong', label: 'x', keys: [], protocol, ...update, ...question }, options).then(
+      outcome => outcomes.push(outcome),
+    )
     return turn()
   }
   function forward(ms: number) {

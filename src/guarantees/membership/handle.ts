@@ -9,7 +9,8 @@ import { votersOf } from '../../node/members'
 import type { MembersRequest } from '../../node/node-event'
 import { decodeMembers } from '../../node/wire/members-codec'
 import type { StorageSession } from '../../store/adapter'
-import { askMembers } from '../../store/ask-members'
+import { askMembers, startOnNode } from '../../store/ask-members'
+import type { Protocol } from '../../store/calls/round'
 import type { StoreContext } from '../../store/context'
 import { checkNames } from '../../store/options'
 import type { AskOptions } from '../../store/receipt'
@@ -26,9 +27,13 @@ export async function changeMembers(
   const request: MembersRequest = { kind: 'members', add, remove }
   const missing = (): string | undefined =>
     options.operation === undefined ? disconnectedProblem(context, add) : undefined
+  const isRead = add.length + remove.length === 0
+  const protocol: Protocol = {
+    start: (asked, attempt) => startOnNode(context, asked, attempt, { isRead, isQueued: false }),
+  }
   const outcome = await askMembers(
     context,
-    { request, isRead: add.length + remove.length === 0, otherwise: 'fail', missing },
+    { kind: 'strong', label: 'members', keys: [], protocol, request, isRead, otherwise: 'fail', missing },
     options,
   )
   return mapOutcome(outcome, reply => {

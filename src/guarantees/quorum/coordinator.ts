@@ -5,13 +5,10 @@
  * so concurrent changes may miss each other. `part.ts` delivers the answers, and `replica.ts` produces them.
  */
 
-import { replicaId } from '../../clocks/replica-id'
-import { invariant, show } from '../../core/base/error'
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
-import { newInstanceId, note, reply, send, setTimer } from '../../node/effects'
+import { note, reply, send, setTimer } from '../../node/effects'
 import type { Members } from '../../node/members'
 import type { NodeReply, RequestEvent } from '../../node/node-event'
-import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
 import { type QuorumPlan, quorumPlan } from '../../quorum/protocols/quorum-plan'
 import { quorumRead } from '../../quorum/protocols/quorum-read'
 import type { QuorumEvent } from '../../quorum/protocols/quorum-state'
@@ -26,7 +23,6 @@ import { conflictWithMembers } from '../membership/field-types'
 import {
   admissionProblem,
   asUnknown,
-  capSize,
   carryOutRun,
   newAttempt,
   operationsIn,
@@ -41,7 +37,7 @@ import {
 import { answerWaitMs, giveUpAtMs, recordRequest } from '../membership/round-trips'
 import { addWritten } from './cache'
 import type { CopyAsk } from './codec'
-import type { Copies, Copy, PreparedWrite, QuorumRecipe } from './copy'
+import type { Copy } from './copy'
 import type { Rows } from './history'
 import { fieldOf } from './hosted'
 import { answerFound } from './proxy'
@@ -56,11 +52,10 @@ import {
   type QuorumWork,
   setQuorum,
 } from './state'
+import { forgetWrites, type Prepared, prepareWrite, threw } from './writes'
 
 /** The longest pause between the rounds of an operation that retries indefinitely. */
 const pauseMsMax = 2000
-/** The number of recent writes that are remembered for retries. */
-const writesMax = 1000
 
 /** An operation between two rounds. */
 type PendingRun = Omit<QuorumRun, 'attempt' | 'epoch' | 'round' | 'state'>
@@ -225,20 +220,20 @@ function roundSucceeded(
     succeed(made.shown)
     return
   }
-  if (work.recipe === undefined) {
+  if (!isChange(work)) {
     succeed(work.wantsCopy ? held : copies.shown(copy))
     return
   }
 
-  let next: PreparedWrite | 'nothing' | 'forgotten'
+  let next: Prepared
   try {
-    next = prepareWrite(context, copies, run, copy, work.recipe)
+    next = prepareWrite(context, copies, run, copy, work)
   } catch (error) {
-    finish(context, data, run, failed(`The change threw: ${String(error)}`))
+    finish(context, data, run, threw(error))
     return
   }
-  if (next === 'nothing') succeed(copies.shown(copy))
-  else if (next !== 'forgotten') begin(context, data, { ...run, made: next })
+  if (next.is === 'unchanged') succeed(next.shown)
+  else if (next.is === 'write') begin(context, data, { ...run, made: next.made })
   else {
     note(context, 'change of another instance')
     finish(
@@ -248,35 +243,6 @@ function roundSucceeded(
       unknown(run.id, 'The operation started on another store, or before a restart. Read the field to see its result.'),
     )
   }
-}
-
-/** Runs the recipe. A retry reuses the earlier write, because a second run would apply the change twice. */
-function prepareWrite(
-  context: QuorumContext,
-  copies: Copies,
-  { id, key, isRetry }: QuorumRun,
-  copy: Copy | undefined,
-  recipe: QuorumRecipe,
-): PreparedWrite | 'nothing' | 'forgotten' {
-  const { quorum, moment, self } = context
-
-  const before = quorum.made.get(id) ?? copies.writtenBy(copy, id)
-  if (before !== undefined) return { copy: before, shown: copies.shownAfter(copy, before), last: undefined }
-  if (isRetry) return 'forgotten'
-  const author = {
-    operation: id,
-    last: quorum.last.get(key),
-    fresh: replicaId(self, newInstanceId(moment)),
-    nowMs: moment.wallMs,
-  }
-  const made = copies.change(copy, recipe, author)
-  if (made === undefined) return 'nothing'
-  const { length: bytes } = copies.encode(made.copy)
-  invariant(bytes <= messageBytesDefault, 'value', () => tooLarge(show(key), bytes))
-  const latest = capSize(new Map(quorum.made).set(id, made.copy), writesMax)
-  const last = made.last === undefined ? quorum.last : new Map(quorum.last).set(key, made.last)
-  setQuorum(context, { made: latest, last })
-  return made
 }
 
 /** Replies to the caller, and begins the next operation on the key. */
@@ -289,12 +255,7 @@ export function finish(
   // A client that gets no answer retries.
   if (pending.work.kind === 'proxy') return
   const final = outcomeOf(pending, outcome)
-  if (final.kind === 'failed' && context.quorum.made.has(pending.id)) {
-    // A caller that missed this reply may retry, which must not store a write that was reported as failed.
-    const made = new Map(context.quorum.made)
-    made.delete(pending.id)
-    setQuorum(context, { made })
-  }
+  if (final.kind === 'failed' && pending.work.kind === 'quorum') forgetWrites(context, pending.work.calls ?? [pending])
   reply(context, pending.id, final)
   startNext(context, data, pending.key)
 }
@@ -307,7 +268,7 @@ function outcomeOf(
   return mayHold && isChange(work) ? asUnknown(id, outcome) : outcome
 }
 
-const isChange = (work: QuorumWork): boolean => work.kind === 'quorum' && work.recipe !== undefined
+const isChange = (work: QuorumWork): boolean => work.kind === 'quorum' && (work.recipe ?? work.calls) !== undefined
 
 /** Cancels an operation. Returns undefined if it is neither running nor waiting. */
 export function cancelQuorum(
@@ -347,6 +308,7 @@ function planAmong(context: QuorumContext, declared: Quorum<AnyCrdt>, work: Quor
   const isTransfer = work.kind === 'transfer'
   const system = next === undefined ? now : isTransfer ? pairOf(now.reads, later.writes) : joint(now, later)
   const isRead = !isTransfer && !isChange(work)
+  const hasReader = isRead || (work.kind === 'quorum' && work.calls?.some(call => call.recipe === undefined))
   const nowMs = timeOf(context)
   const needed = sizeAmong(isRead ? declared.read : declared.write, members)
   const endMs = giveUpAtMs(context, system.members, needed, nowMs, work.kind === 'quorum' ? work : {})
@@ -354,6 +316,6 @@ function planAmong(context: QuorumContext, declared: Quorum<AnyCrdt>, work: Quor
     configuration: configuration(system, epoch),
     deadlineMs: Math.min(Math.ceil(endMs - nowMs), Number.MAX_SAFE_INTEGER),
     againMs: answerWaitMs(context, system.members),
-    repair: isTransfer ? 'awaited' : isRead ? declared.repair : 'none',
+    repair: isTransfer ? 'awaited' : hasReader ? declared.repair : 'none',
   })
 }

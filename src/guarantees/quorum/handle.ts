@@ -2,11 +2,9 @@
 
 import { invariant, named, show } from '../../core/base/error'
 import { mapOutcome, type Outcome } from '../../core/base/outcome'
-import type { NodeReply } from '../../node/node-event'
 import { schemasOf } from '../../node/schema/state'
 import type { Quorum } from '../../schema/fields/quorum'
-import { quorumProblem, sizeAmong } from '../../schema/fields/quorum'
-import { askMembers } from '../../store/ask-members'
+import { quorumProblem } from '../../schema/fields/quorum'
 import type { Runtime } from '../../store/context'
 import { checkFunction, guard, type StoreContext } from '../../store/context'
 import { containsType, type Field } from '../../store/plan'
@@ -20,8 +18,10 @@ import { operationsMaxDefault } from '../membership/operations'
 import { isPlainType } from '../strong/register-value'
 import { entriesFor, heldInEntries, rememberDecoded } from './cache'
 import { copiesOf, type QuorumRecipe } from './copy'
+import { askQuorum } from './handle-rounds'
 import { quorumPart } from './part'
 import type { Held } from './records'
+import { hasThrown } from './writes'
 
 /**
  * The handle of a quorum register.
@@ -127,17 +127,10 @@ export const runtime: Runtime<Quorum<AnyCrdt>> = {
 function saveable(context: StoreContext, field: SchemaField): Saveable<unknown> {
   const { name: key, datum: declared } = field
   const stored = { declared, copies: copiesOf(declared.type) }
-  const request = { kind: 'quorum', key, wantsCopy: true } as const
-  const needed = (members: readonly string[]) => sizeAmong(declared.read, members)
   return {
     async read(options) {
-      const outcome = await askMembers(
-        context,
-        { request, isRead: true, otherwise: declared.otherwise, needed },
-        options,
-      )
-      return mapOutcome(outcome, reply => {
-        const held = (reply as Extract<NodeReply, { kind: 'shown' }>).value as Held
+      const outcome = (await askQuorum(context, field, { wantsCopy: true }, options)) as Outcome<Held>
+      return mapOutcome(outcome, held => {
         if (!isSaved(context, field)) return rememberDecoded({}, stored, held)
         return entriesFor(stored, held, lastValueOf(context.state<WithLastValues>(), key))
       })
@@ -168,7 +161,7 @@ function methodsOf(
 /** Rethrows an error of the recipe, in which case nothing was changed. */
 async function ask(
   context: StoreContext,
-  { name: key, label, datum: { otherwise, read, write } }: SchemaField,
+  field: SchemaField,
   recipe: QuorumRecipe | undefined,
   options: AskOptions = {},
 ): Promise<Outcome<unknown>> {
@@ -176,16 +169,13 @@ async function ask(
     recipe &&
     guard((...given) =>
       named(
-        () => label,
+        () => field.label,
         () => recipe(...given),
       ),
     )
-  const request = { kind: 'quorum', key, ...(guarded && { recipe: guarded.recipe }) } as const
-  const neededFirst = (members: readonly string[]) => sizeAmong(read, members)
-  const needed = (members: readonly string[]) => Math.max(neededFirst(members), recipe ? sizeAmong(write, members) : 0)
-  const question = { request, isRead: recipe === undefined, otherwise, needed, neededFirst }
-  const outcome = await askMembers(context, question, options)
+  const outcome = await askQuorum(context, field, guarded ? { recipe: guarded.recipe } : {}, options)
   const thrown = guarded?.thrown()
-  if (thrown !== undefined) throw thrown.error
-  return mapOutcome(outcome, reply => (reply.kind === 'shown' ? reply.value : undefined))
+  // In a shared round, an error counts only if the changes that caused it were stored.
+  if (thrown !== undefined && hasThrown(outcome)) throw thrown.error
+  return outcome
 }

@@ -151,8 +151,16 @@ export interface QuorumRequest extends Timed {
   readonly kind: 'quorum'
   readonly key: string
   readonly recipe?: QuorumRecipe
+  /** Calls that share one read and one write, in place of `recipe`. The reply shows a list of their outcomes. */
+  readonly calls?: readonly SharedCall[]
   /** Makes a read answer with the copy (`Held`) in place of its value. */
   readonly wantsCopy?: true
+}
+
+export interface SharedCall {
+  readonly id: OperationId
+  /** Undefined for a read. */
+  readonly recipe: QuorumRecipe | undefined
 }
 
 export interface WithQuorum {

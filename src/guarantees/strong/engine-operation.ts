@@ -4,7 +4,7 @@
  *
  * After an `unknown` write, a read shows whether the registers record the operation. An unanswered write can no longer
  * take effect once a register has another revision. So an operation is applied at most once, however often it is sent.
- * `engine.ts` queues operations and assigns their ids.
+ * `engine.ts` assigns their ids.
  */
 
 import { failed, type OperationId, type Outcome, ok, unknown } from '../../core/base/outcome'
@@ -255,7 +255,8 @@ function nextOf(
     writes.push({ key: entry.key, revision: entry.revision, value: bytesOfRegister(each.state, bytesMax()) })
   }
   const first = applied[0] as Extract<(typeof applied)[number], { kind: 'done' }>
-  const outcome = ok<NodeReply>({ kind: 'updated', result: first.result, version: first.version })
+  const place = (found[0] as Register).state.places
+  const outcome = ok<NodeReply>({ kind: 'updated', result: first.result, version: first.version, place })
   // Even an unchanged value is written while an earlier write is unanswered, so that it cannot take effect later.
   return { outcome, writes: first.isAgain || (isSame && !run.isOpen) ? undefined : writes }
 }

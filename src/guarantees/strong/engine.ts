@@ -1,14 +1,14 @@
 /**
- * Keeps strong fields in a database engine instead of on the members. This file queues operations, assigns their ids
+ * Keeps strong fields in a database engine instead of on the members. This file assigns the ids of operations
  * and caches registers. `engine-operation.ts` runs each one.
  */
 
-import { duration } from '../../core/base/duration'
 import type { InvariantError } from '../../core/base/error'
 import { messageOf } from '../../core/base/error'
 import type { Outcome } from '../../core/base/outcome'
 import { type OperationId, operationId } from '../../core/base/outcome'
 import type { NodeReply } from '../../node/node-event'
+import type { Attempt, Reply, Started } from '../../store/calls/round'
 import {
   type EngineDeadline,
   type EngineEntry,
@@ -18,7 +18,6 @@ import {
 } from '../../store/engine-adapter'
 import { fieldsWith, keysOf, type Plan } from '../../store/plan'
 import type { Clock } from '../../store/platform'
-import type { AskOptions } from '../../store/receipt'
 import type { Waiters } from '../../store/waiters'
 import { capSize } from '../membership/operations'
 import { type CopyReader, copyReader } from './engine-copies'
@@ -122,8 +121,8 @@ const unresolvedMax = 1000
 export interface EngineAsk {
   readonly keys: readonly string[]
   readonly change?: RegisterChange
-  /** True if it retries indefinitely, unless the caller sets a deadline. */
-  readonly isQueued: boolean
+  /** For a retry: a position that the register had reached before the first attempt. */
+  readonly since?: number
 }
 
 /** The strong data of a store, in an engine. */
@@ -131,7 +130,8 @@ export interface EngineStrong {
   readonly engine: StrongEngine
   /** Rejects with `InvariantError` `schema` if the engine holds a field as another type. */
   readonly checkTypes: (versions: OtherVersions, client: StrongEngine) => Promise<void>
-  readonly ask: (asked: EngineAsk, options: AskOptions) => Promise<Outcome<NodeReply>>
+  /** Runs an operation until it succeeds or is stopped. Only one update of a register may run at a time. */
+  readonly start: (asked: EngineAsk, attempt: Attempt) => Started
   readonly timing: EngineTiming
   /** Returns the key of a register in the engine. */
   readonly nameOf: (key: string) => string
@@ -159,11 +159,8 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
   const { engine, store, plan, clock, random, waiters, writer } = parts
   const names = new Map(keysOf(fieldsWith(plan, 'strong')).map(key => [key, engineName(store, 'strong', key)]))
   const nameOf = (key: string) => names.get(key) as string
-  const enqueue = engineQueue()
   const timing = engineTiming(clock)
   const silence = `The engine ${engine.label} has not answered yet.`
-  /** When an update succeeded last. */
-  let doneMs = -Infinity
   /** The registers as this store last wrote them, so that an uncontended update needs no read. */
   const known = new Map<string, Register>()
   /** The revisions after this store's last locked update, to detect other writers. */
@@ -246,84 +243,40 @@ export function engineStrong(parts: EngineStrongParts): EngineStrong {
     capSize(unresolved.set(outcome.operation, run.since), unresolvedMax)
   }
 
-  async function ask({ keys, change, isQueued }: EngineAsk, options: AskOptions): Promise<Outcome<NodeReply>> {
-    const { deadline, signal, operation } = options
-    const isRetry = change !== undefined && operation !== undefined
-    const since = isRetry ? (unresolved.get(operation) ?? keys.map(() => 0)) : undefined
+  function start({ keys, change, since: given = 0 }: EngineAsk, attempt: Attempt): Started {
+    const { operation, deadlineAtMs = Infinity, isPatient } = attempt
+    const isRetry = change !== undefined && attempt.isRetry
+    const since = isRetry ? (unresolved.get(operation as OperationId) ?? keys.map(() => given)) : undefined
     const run: Running = { id: operation, isRetry, since, isOpen: isRetry, isOver: false, problem: silence }
-    const endMs = deadline === undefined ? Infinity : clock.monotonicMs() + duration(deadline)
-    const registers = registersOf(run, keys, endMs)
-    let outcome: Outcome<NodeReply> | undefined
-    async function execute(): Promise<void> {
-      try {
-        outcome = await (change === undefined ? runRead(run, registers) : runUpdate(named(run), change, registers))
-      } catch (error) {
-        // The function returned something other than plain data, or the entry is not a register.
-        outcome = ended(run, `${engine.label}: ${messageOf(error)}`)
-      }
-      waiters.settle()
+    const registers = registersOf(run, keys, isPatient ? Infinity : deadlineAtMs)
+    if (change !== undefined) named(run)
+    let reply: Reply | undefined
+    function finish(outcome: Reply): Reply {
+      if (reply !== undefined) return reply
+      reply = outcome
+      run.isOver = true
+      remember(reply, run)
+      if (change !== undefined) for (const key of keys) updates.set(key, (updates.get(key) ?? 0) + 1)
+      copies?.moved()
+      return reply
     }
-    const over = (reason: string) => ended(run, `${run.problem} ${reason}`)
-    const startMs = clock.monotonicMs()
-    let turnMs: number | undefined
-    /** The timeout starts when the operation leaves the queue, as long as those before it succeed. */
-    function expire(): void {
-      const leftMs = (turnMs ?? Math.max(startMs, doneMs)) + timing.triedMs() - clock.monotonicMs()
-      if (leftMs > 0) cancel = clock.after(leftMs, expire, false)
-      else {
-        outcome ??= over(`Timed out after ${clock.monotonicMs() - startMs} ms.`)
-        waiters.settle()
-      }
-    }
-    let cancel = deadline === undefined && !isQueued ? clock.after(timing.triedMs(), expire, false) : undefined
-    const leave = enqueue(change === undefined ? [] : keys, () => {
-      turnMs = Math.max(startMs, doneMs)
-      void execute()
-    })
-    const reply = await waiters.wait({ check: () => outcome, over, deadline, signal })
-    cancel?.()
-    if (reply.kind === 'ok' && change !== undefined) doneMs = clock.monotonicMs()
-    run.isOver = true
-    leave()
-    remember(reply, run)
-    if (change !== undefined) for (const key of keys) updates.set(key, (updates.get(key) ?? 0) + 1)
-    copies?.moved()
-    return reply
+    const outcome = Promise.resolve()
+      .then(() => (change === undefined ? runRead(run, registers) : runUpdate(named(run), change, registers)))
+      // The function returned something other than plain data, or the entry is not a register.
+      .catch(error => ended(run, `${engine.label}: ${messageOf(error)}`))
+      .then(finish)
+    return { operation: run.id, outcome, stop: reason => finish(ended(run, `${run.problem} ${reason}`)) }
   }
 
   const copies = engine.copies && copyReader({ copies: engine.copies, waiters, nameOf })
   return {
     engine,
     checkTypes: (versions, client) => checkTypes(client, plan, clock, names, versions),
-    ask,
+    start,
     timing,
     nameOf,
     updates: key => updates.get(key) ?? 0,
     copies: copies?.read,
     problem: () => problem,
-  }
-}
-
-/**
- * A queue per key, so that a store does not compete with itself, and its operations reach a register in order.
- *
- * The returned function calls `start` once all earlier entries for `keys` have left. Its result leaves the queue.
- */
-function engineQueue(): (keys: readonly string[], start: () => void) => () => void {
-  /** The last entry of each key. The keys are those of the schema, so the map does not grow. */
-  const last = new Map<string, Promise<void>>()
-  return (keys, start) => {
-    let hasLeft = false
-    let leave: () => void
-    const left = new Promise<void>(resolve => (leave = resolve))
-    const before = Promise.all(keys.map(key => last.get(key)))
-    // An entry that leaves early must not let later entries overtake earlier ones.
-    const done = before.then(() => left)
-    for (const key of keys) last.set(key, done)
-    void before.then(() => hasLeft || start())
-    return () => {
-      hasLeft = true
-      leave()
-    }
   }
 }

@@ -5,17 +5,13 @@ import type { Json, Storable } from '../../codec/value'
 import { duration } from '../../core/base/duration'
 import { InvariantError, invariant, named, show } from '../../core/base/error'
 import { inspectable } from '../../core/base/inspect'
-import { memoByIdentity } from '../../core/base/memo'
 import type { OperationId } from '../../core/base/outcome'
 import { failed, mapOutcome, type Outcome, unknown } from '../../core/base/outcome'
-import type { NodeReply } from '../../node/node-event'
-import type { Unreachable } from '../../schema/facts'
 import type { Strong } from '../../schema/fields/strong'
-import { askMembers } from '../../store/ask-members'
 import type { Runtime } from '../../store/context'
 import { checkFunction, refusePromise, type StoreContext, silenced } from '../../store/context'
 import { lazy } from '../../store/lazy'
-import { containsType, type Field, fieldsWith, keysOf, type Plan, shownFields } from '../../store/plan'
+import { containsType, type Field, fieldsWith, keysOf, shownFields } from '../../store/plan'
 import { isDownloaded } from '../../store/platform'
 import type { AskOptions } from '../../store/receipt'
 import type { RowsHandle } from '../../store/rows'
@@ -23,16 +19,16 @@ import { checkDeadline } from '../../store/waiters'
 import { type AnyCrdt, type Edit, shownType, type Value } from '../../types/contract'
 import type { Saveable } from '../live/handle'
 import { type LiveHandle, type Methods, withLive } from '../live/handle'
-import { lastValueOf, type WithLastValues } from '../live/last-values'
 import { livePart } from '../live/part'
 import { conflictWithMembers } from '../membership/field-types'
 import { operationsMaxDefault } from '../membership/operations'
-import { hasRows, recording, type UsedKeys } from '../rows/used-keys'
+import { recording, type UsedKeys } from '../rows/used-keys'
 import type { CopyOptions, CopyRead } from './engine-copies'
 import { isTypeConflict, valueIn, versionsKnownTo, withChange, withoutLogs, withValue } from './field-data'
+import { ask } from './handle-rounds'
 import type { RowSource } from './handle-rows'
 import { watched } from './handle-warnings'
-import type { RegisterChange, StrongRequest } from './messages'
+import type { RegisterChange } from './messages'
 import { agreedPart } from './part'
 import { hiddenProblem } from './permissions'
 import {
@@ -466,34 +462,4 @@ function groupOf({ plan, strong }: StoreContext, names: readonly string[]): read
     return `Update: expected the names of strong registers of one group, got ${show(names)}. ${remedy}`
   })
   return fields as readonly StrongField[]
-}
-
-/**
- * The registers that hold a map or set. Their fields are requested separately, so that using a small field does not
- * transfer the map.
- */
-const keysWithRows = /* @__PURE__ */ memoByIdentity(
-  (plan: Plan) => new Set(fieldsWith(plan, 'strong').flatMap(({ key, type }) => (hasRows(type) ? [key] : []))),
-)
-
-/** Reads or changes registers, in the engine if there is one. Only an engine can change several at once. */
-function ask(
-  context: StoreContext,
-  fields: readonly StrongField[],
-  change: RegisterChange | undefined,
-  otherwise: Unreachable,
-  options: AskOptions,
-): Promise<Outcome<NodeReply>> {
-  const { strong } = context
-  const keys = [...new Set(fields.map(({ key }) => key))] as [string, ...string[]]
-  const [key] = keys
-  const rows =
-    strong === undefined && keysWithRows(context.plan).has(key)
-      ? { fields, known: lastValueOf(context.state<WithLastValues>(), (fields[0] as StrongField).name) }
-      : undefined
-  const request: StrongRequest =
-    change === undefined ? { kind: 'read', key, otherwise, rows } : { kind: 'update', key, change, otherwise, rows }
-  const asked = { keys, ...(change && { change }), isQueued: otherwise === 'queue' }
-  const instead = strong && (() => strong.ask(asked, options).finally(() => change && context.watchers.notify()))
-  return askMembers(context, { request, isRead: change === undefined, otherwise, instead }, options)
 }

@@ -151,10 +151,20 @@ export type RegisterChange = (
   version: number,
   /** Receives the keys that a recipe uses, if `data` may lack rows. */
   used?: UsedKeys,
-) => { readonly data: { readonly [name: string]: RegisterEntry }; readonly result: unknown }
+) => {
+  readonly data: { readonly [name: string]: RegisterEntry }
+  readonly result: unknown
+  /** True if it ran several calls, each of which may have added a patch to a map. */
+  readonly isCombined?: boolean
+}
 
 /** A request from a handle to the node. */
-export type StrongRequest = Timed & { readonly rows?: RowsRequest | undefined } & UntimedRequest
+export type StrongRequest = Timed &
+  UntimedRequest & {
+    readonly rows?: RowsRequest | undefined
+    /** For a retry: a position that the register had reached before the first attempt. Default: 0. */
+    readonly since?: number
+  }
 
 type UntimedRequest =
   /** Reads all fields of a register. */

@@ -163,6 +163,7 @@ function begin(
     proposer: `${self} ${life} ${runs}`,
     hint: isServedRead && hint ? { counter: hint.counter } : hint,
     isResumed: isRetry,
+    since: ('since' in work && work.since) || 0,
     // `retries.ts` decides when it ends.
     attemptsMax: Number.MAX_SAFE_INTEGER,
   }
@@ -477,9 +478,9 @@ export function replyTo(
   if (outcome.kind !== 'ok') return isRetry && work.kind !== 'read' ? asUnknown<never>(id, outcome) : outcome
   return mapOutcome(
     outcome,
-    ({ result, version }): NodeReply =>
+    ({ result, version, place }): NodeReply =>
       work.kind === 'read'
-        ? { kind: 'data', data: (result as RegisterValue | undefined) ?? {}, version }
-        : { kind: 'updated', result, version },
+        ? { kind: 'data', data: (result as RegisterValue | undefined) ?? {}, version, place }
+        : { kind: 'updated', result, version, place },
   )
 }

@@ -84,7 +84,7 @@ export function trimRows(rows: readonly CasRow[], value: unknown): readonly CasR
 export type Runs = (readonly unknown[])[]
 
 /** A store remembers the runs of this many operations with an unknown outcome. */
-const operationsMax = 32
+const operationsMax = 128
 const unresolvedIn = /* @__PURE__ */ memoByIdentity((_store: object) => new Map<OperationId, Runs>())
 
 /** Returns the earlier runs of a resumed operation, and forgets them. */

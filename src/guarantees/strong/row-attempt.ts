@@ -7,6 +7,7 @@
 
 import { checkValue } from '../../codec/check-value'
 import type { TypedField } from '../membership/field-types'
+import { patchBetween, type Rows, someRows } from '../rows/patch'
 import { LogTail, RowLog } from '../rows/row-log'
 import { hasRows, noKeysUsed } from '../rows/used-keys'
 import { decoded, digestOfKeys, digestOfWhole, isTypeConflict, layoutHash, type OtherVersions } from './field-data'
@@ -70,7 +71,12 @@ export function nextAttempt(call: RowCall, versions: OtherVersions | undefined, 
   // A run on whole fields that were never fetched would only waste a write.
   const isFetched = answers > 0 ? partial === undefined : fields.every(({ name }) => entryIn(whole, name) !== undefined)
   const uses = wholeUses(assumed)
-  return { uses, run: isFetched ? attemptOf(uses, whole, request.change(whole, 0)) : undefined, scope, fetches }
+  return {
+    uses,
+    run: isFetched ? attemptOf(assumed, uses, whole, request.change(whole, 0)) : undefined,
+    scope,
+    fetches,
+  }
 }
 
 /** Returns the requests for whole fields, or for their changes since the cached version. */
@@ -95,7 +101,7 @@ export function attemptOnRows(change: RegisterChange, assumed: Assumed): Attempt
   const keys = [...used.keys]
   try {
     const digest = digestOfKeys(field, decoded(field, before, versions), keys, salt)
-    return attemptOf([{ name: field.name, keys, digest, layout: layoutHash(field.type) }], before, output)
+    return attemptOf(assumed, [{ name: field.name, keys, digest, layout: layoutHash(field.type) }], before, output)
   } catch (error) {
     // The data has another type, so the recipe has failed too. Running it on the whole field reports that error.
     if (isTypeConflict(error)) return undefined
@@ -104,17 +110,28 @@ export function attemptOnRows(change: RegisterChange, assumed: Assumed): Attempt
 }
 
 function attemptOf(
+  { fields, versions }: Assumed,
   uses: readonly FieldUse[],
   before: RegisterValue,
-  { data: after, result }: ReturnType<RegisterChange>,
+  { data: after, result, isCombined }: ReturnType<RegisterChange>,
 ): Attempt {
   const entries: Record<string, Entries[string]> = {}
-  for (const { name, layout } of uses) {
+  for (const [at, { name, keys, layout }] of uses.entries()) {
     const [entry, recorded] = [entryIn(after, name), entryIn(after, layoutEntry(name))]
     if (entry === undefined || entry === entryIn(before, name)) continue
-    const isPatch = layout !== 0 && entry instanceof RowLog
-    entries[name] = isPatch ? new LogTail(0, [entry.last.bytes]) : entry
-    if (!isPatch && recorded !== undefined) entries[layoutEntry(name)] = recorded
+    if (layout === 0 || !(entry instanceof RowLog)) {
+      entries[name] = entry
+      if (recorded !== undefined) entries[layoutEntry(name)] = recorded
+      continue
+    }
+    const field = fields[at] as TypedField
+    const rowsIn = (data: RegisterValue): Rows => {
+      const all = decoded(field, data, versions)
+      return keys === undefined ? all : someRows(all, keys)
+    }
+    // A write has one patch.
+    const patch = isCombined ? patchBetween(field.type, rowsIn(before), rowsIn(after)) : entry.last.bytes
+    if (patch !== undefined) entries[name] = new LogTail(0, [patch])
   }
   return { uses, entries, result: checkValue(result ?? null), data: after }
 }

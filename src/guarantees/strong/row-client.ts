@@ -110,7 +110,7 @@ export function requestsRows(
     answers: 0,
     fetches: 0,
     open,
-    since: open > 0 ? 0 : undefined,
+    since: open > 0 ? (request.since ?? 0) : undefined,
     to: undefined,
     refusedBy: [],
     reason: undefined,
@@ -303,7 +303,7 @@ function receiveAnswer(
   setCopy(context, key, { place, aliveMs: call.aliveMs })
   if (verdict.is === 'done') {
     if (call.scope === 'rows') keepRecent(context, call)
-    finish(context, settings, call, ok({ kind: 'updated', result: verdict.result, version }, by))
+    finish(context, settings, call, ok({ kind: 'updated', result: verdict.result, version, place }, by))
     return
   }
   if (verdict.is !== 'data') {
@@ -320,7 +320,7 @@ function receiveAnswer(
   if (request.kind === 'read' && data !== undefined) {
     const kept = copyOf(context, key).whole
     const shown = fields.every(({ name }) => entryIn(kept, name) !== undefined) ? replacing({}, fields, kept) : data
-    finish(context, settings, call, ok({ kind: 'data', data: shown, version }, by))
+    finish(context, settings, call, ok({ kind: 'data', data: shown, version, place }, by))
   } else if (call.answers >= answersMax && request.deadlineAtMs === undefined && request.otherwise !== 'queue')
     finish(
       context,

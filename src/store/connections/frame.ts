@@ -13,7 +13,18 @@ import { DecodeError } from '../../codec/format'
 export type FrameKind = (typeof frameKinds)[number]
 
 /** The index is the kind's number on the wire. */
-const frameKinds = ['hello', 'welcome', 'message', 'part', 'ping', 'pong', 'permissions', 'room', 'owner'] as const
+const frameKinds = [
+  'hello',
+  'welcome',
+  'message',
+  'part',
+  'ping',
+  'pong',
+  'permissions',
+  'room',
+  'owner',
+  'rules',
+] as const
 
 const frameVersion = 2
 const kindsMax = 16

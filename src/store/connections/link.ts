@@ -113,6 +113,8 @@ export class Link {
   knowsPermissions: boolean | undefined
   /** The feature level of the peer's release, from its welcome (`handshake.ts`). */
   level = 0
+  /** True if the peer has announced that it checks the content of changes. */
+  hasRules = false
   /** The user that the peer's pending work belongs to, if it has sent one. */
   theirOwner: Owner | undefined
   codec: ConnectionCodec
@@ -443,6 +445,7 @@ export class Link {
     const isOpen = this.stage === 'open'
     if (kind === 'message' && isOpen) setup.events.message(name, body, this.codec)
     else if (kind === 'ping') this.write('pong')
+    else if (kind === 'rules' && isOpen) this.hasRules = true
     else if (kind === 'welcome' && this.knowsPermissions === undefined) this.#welcomed(body)
     else if (kind === 'permissions' && isOpen) {
       this.#takeGrant(decodeGrant(body))

@@ -326,7 +326,7 @@ export class Peers implements LinkEvents, ShellPeers {
       inbound.push({ kind: 'disconnected', peer: name, isRenewed: true })
     }
     const writable = plan.written.filter(field => includes(received?.write ?? true, field.name)).length
-    const roundTripMs = this.links.to(name)?.roundTripMs
+    const { roundTripMs, level } = this.links.to(name) ?? {}
     const isTab = peer.label.startsWith('broadcast-channel ')
     // Nothing may throw between counting this connection and queuing it, or the peer would stay unmet.
     const unmet = (last?.unmet ?? 0) + 1
@@ -344,6 +344,7 @@ export class Peers implements LinkEvents, ShellPeers {
       isDialed,
       writable,
       roundTripMs,
+      level,
     })
   }
 }

@@ -1,0 +1,55 @@
+/** Starts the operations of quorum fields, for one call or for several. */
+
+import { mapOutcome, type Outcome } from '../../core/base/outcome'
+import type { NodeReply } from '../../node/node-event'
+import { type Quorum, sizeAmong } from '../../schema/fields/quorum'
+import { askMembers, checksEachChange, startOnNode } from '../../store/ask-members'
+import type { Protocol } from '../../store/calls/round'
+import type { StoreContext } from '../../store/context'
+import type { Field } from '../../store/plan'
+import type { AskOptions } from '../../store/receipt'
+import type { AnyCrdt } from '../../types/contract'
+import { hasVote } from '../membership/operations'
+import type { QuorumRequest, SharedCall } from './state'
+
+/** Reads or changes a field, and resolves to the value that the node shows. */
+export async function askQuorum(
+  context: StoreContext,
+  { name: key, label, datum: { otherwise, read, write } }: Field<Quorum<AnyCrdt>>,
+  work: Pick<QuorumRequest, 'recipe' | 'wantsCopy'>,
+  options: AskOptions,
+): Promise<Outcome<unknown>> {
+  const request: QuorumRequest = { kind: 'quorum', key, ...work }
+  const isRead = work.recipe === undefined
+  const neededFirst = (members: readonly string[]) => sizeAmong(read, members)
+  const needed = (members: readonly string[]) => Math.max(neededFirst(members), isRead ? 0 : sizeAmong(write, members))
+  const protocol = quorumProtocol(context, otherwise === 'queue')
+  const question = { label, keys: [key], protocol, request, isRead, otherwise, needed, neededFirst }
+  return mapOutcome(await askMembers(context, { kind: 'quorum', ...question }, options), shownIn)
+}
+
+const shownIn = (reply: NodeReply): unknown => (reply.kind === 'shown' ? reply.value : undefined)
+
+function quorumProtocol(context: StoreContext, isQueued: boolean): Protocol<QuorumRequest> {
+  return {
+    start: (request, attempt) =>
+      startOnNode(context, request, attempt, { isRead: request.recipe === undefined, isQueued }),
+    isSameRead: (first, next) => first.wantsCopy === next.wantsCopy,
+    // A read that comes first must not depend on a write, which may need more members.
+    canCombine: (first, next) =>
+      first.recipe !== undefined && !next.wantsCopy && (hasVote(context.state()) || !checksEachChange(context)),
+    combine(shares, attempt) {
+      const calls = shares.map(({ id, request: { recipe }, enter }): SharedCall => {
+        return { id, recipe: recipe && ((edit, value) => (enter() ? recipe(edit, value) : undefined)) }
+      })
+      const request: QuorumRequest = { kind: 'quorum', key: shares[0]?.request.key as string, calls }
+      return {
+        ...startOnNode(context, request, attempt, { isRead: false, isQueued }),
+        split: reply =>
+          (shownIn(reply) as readonly Outcome<unknown>[]).map(own =>
+            mapOutcome(own, (value): NodeReply => ({ kind: 'shown', value })),
+          ),
+      }
+    },
+  }
+}
