@@ -8,11 +8,12 @@
 import type { CausalContext } from '../clocks/causal-context'
 import type { ReplicaId } from '../clocks/replica-id'
 import type { Limits } from '../codec/format'
+import type { Pace } from '../core/base/admission'
 import type { Champ } from '../core/collections/champ'
 import type { AnyCrdt } from '../types/contract'
 import type { ChangeFilter } from './change-filter'
 import type { Members } from './members'
-import type { DataClass, NodeMessage } from './node-message'
+import type { AskName, DataClass, NodeMessage } from './node-message'
 import type { OutboxState, Topology } from './outbox/state'
 import type { ClassState } from './replicated/disk'
 import type { PartialState } from './replicated/partial-state'
@@ -152,9 +153,24 @@ export interface PeerTiming {
   readonly samplesMs: readonly number[]
   /** The requests that it has not answered, oldest first. */
   readonly asks: readonly TimedAsk[]
+  /** The number of the last request, and of the last one that it has answered. */
+  readonly sent: number
+  readonly answered: number
+  /** The time of the last request. */
+  readonly sentMs: number
+  readonly window: SendWindow | undefined
 }
 
-interface TimedAsk {
+/** The limit of a member's unanswered requests, and the requests that wait for it, by topic. */
+export interface SendWindow {
+  readonly pace: Pace
+  readonly held: ReadonlyMap<string, NodeMessage & { readonly name: AskName }>
+}
+
+export interface TimedAsk {
+  readonly number: number
+  /** The unanswered requests when it was sent, including itself. */
+  readonly load: number
   readonly attempt: number
   readonly call: number
   /** Undefined if an answer would not show how long it took. */

@@ -8,7 +8,7 @@
 import { champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { votersOf } from '../../node/members'
 import type { AskName } from '../../node/node-message'
-import type { NodeState, PeerTiming } from '../../node/node-state'
+import type { NodeState, PeerTiming, TimedAsk } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
 import { majorityOf } from '../../quorum/systems/standard'
 import { connectionOf, isVoter, setVoting, timeOf } from './operations'
@@ -36,15 +36,22 @@ const retryMsMax = 2000
 const connectedSilenceMs = 10_000
 const absentSilenceMs = 2400
 
-function timingOf(node: Node, peer: string): PeerTiming {
+export function timingOf(node: Node, peer: string): PeerTiming {
   const { timings } = node.voting
   const known = timings && champGet(timings, peer)
   if (known !== undefined) return known
   const handshakeMs = connectionOf(node, peer)?.roundTripMs
-  return { samplesMs: handshakeMs === undefined ? [] : [handshakeMs], asks: [] }
+  return {
+    samplesMs: handshakeMs === undefined ? [] : [handshakeMs],
+    asks: [],
+    sent: 0,
+    answered: 0,
+    sentMs: 0,
+    window: undefined,
+  }
 }
 
-function setTiming(context: StepContext, peer: string, timing: PeerTiming): void {
+export function setTiming(context: StepContext, peer: string, timing: PeerTiming): void {
   setVoting(context, { timings: champSet(context.voting.timings ?? emptyChamp(), peer, timing) })
 }
 
@@ -62,30 +69,44 @@ export function recordDisconnected(context: StepContext, peer: string): void {
 /** Records that a request is sent or resent now. */
 export function recordRequest(context: StepContext, peer: string, { attempt, call }: AskName): void {
   const nowMs = timeOf(context)
-  const { samplesMs, asks: before } = timingOf(context, peer)
+  const { samplesMs, asks: before, sent, answered, window } = timingOf(context, peer)
   const asks = before.map(ask => ({ ...ask, mostMs: 2 * ask.mostMs }))
   const at = asks.findIndex(ask => ask.attempt === attempt && ask.call === call)
+  const number = at < 0 ? sent + 1 : sent
   if (at < 0) {
     // The oldest requests stay in the list. Otherwise those to a busy peer would all be evicted before it answers.
     if (asks.length >= asksMax) asks.splice(nowMs - (asks[0]?.sentMs ?? 0) > sampleMsMax ? 0 : asksMax / 2, 1)
-    asks.push({ attempt, call, sentMs: nowMs, mostMs: 2 * answerWaitMs(context, [peer]) })
+    asks.push({
+      number,
+      load: number - answered,
+      attempt,
+      call,
+      sentMs: nowMs,
+      mostMs: 2 * answerWaitMs(context, [peer]),
+    })
   }
   // On a reliable connection the answer belongs to the first copy. Otherwise it is ambiguous (Karn's rule).
-  else if (!isReached(context, peer)) asks[at] = { attempt, call, sentMs: undefined, mostMs: 0 }
-  setTiming(context, peer, { samplesMs, asks })
+  else if (!isReached(context, peer)) asks[at] = { ...(asks[at] as TimedAsk), sentMs: undefined, mostMs: 0 }
+  setTiming(context, peer, { samplesMs, asks, sent: number, answered, sentMs: nowMs, window })
 }
 
-/** Records an answer of any kind. Earlier unanswered requests are no longer timed. */
-export function recordAnswer(context: StepContext, peer: string, { attempt, call }: AskName): void {
-  const { samplesMs, asks } = timingOf(context, peer)
+/** Records an answer, and returns its request if that was timed. Earlier unanswered requests are no longer timed. */
+export function recordAnswer(context: StepContext, peer: string, { attempt, call }: AskName): TimedAsk | undefined {
+  const timing = timingOf(context, peer)
+  const { samplesMs, asks } = timing
   const asked = asks.find(ask => ask.attempt === attempt && ask.call === call)
-  if (asked === undefined) return
+  if (asked === undefined) return undefined
   const { sentMs, mostMs } = asked
   const withSample = (ms: number) => [...samplesMs.slice(1 - samplesMax), Math.min(ms, mostMs, sampleMsMax)]
   setTiming(context, peer, {
     samplesMs: sentMs === undefined ? samplesMs : withSample(timeOf(context) - sentMs),
     asks: asks.slice(asks.indexOf(asked) + 1),
+    sent: timing.sent,
+    answered: asked.number,
+    sentMs: timing.sentMs,
+    window: timing.window,
   })
+  return asked
 }
 
 /** Returns true for this node, and for a peer whose connection is open. */

@@ -6,7 +6,7 @@
  */
 
 import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
-import { note, reply, send, setTimer } from '../../node/effects'
+import { note, reply, setTimer } from '../../node/effects'
 import type { Members } from '../../node/members'
 import type { NodeReply, RequestEvent } from '../../node/node-event'
 import { type QuorumPlan, quorumPlan } from '../../quorum/protocols/quorum-plan'
@@ -34,9 +34,9 @@ import {
   withRemovalReason,
   withRun,
 } from '../membership/operations'
-import { answerWaitMs, giveUpAtMs, recordRequest } from '../membership/round-trips'
+import { answerWaitMs, giveUpAtMs } from '../membership/round-trips'
+import { sendInWindow, sendNow } from '../membership/send-window'
 import { addWritten } from './cache'
-import type { CopyAsk } from './codec'
 import type { Copy } from './copy'
 import type { Rows } from './history'
 import { fieldOf } from './hosted'
@@ -127,12 +127,23 @@ export function step(context: QuorumContext, data: QuorumFields, run: QuorumRun,
   carryOutRun(context, run, effects, {
     part: 'quorum',
     ask(to, name, ask) {
-      recordRequest(context, to, name)
       const message = requestMessage(context, field, run, to, name, ask)
-      if (message !== undefined) send<CopyAsk>(context, to, message)
+      if (message === undefined) return
+      if (canSkipMember(context, field.declared, run)) sendInWindow(context, to, `${message.kind} ${run.key}`, message)
+      else sendNow(context, to, message)
     },
     done: outcome => roundEnded(context, data, next, outcome),
   })
+}
+
+/** Returns true if a slow member may miss requests. With smaller quorums, reads rely on writes reaching all members. */
+function canSkipMember(
+  { members: { members } }: QuorumContext,
+  { read, write }: Quorum<AnyCrdt>,
+  run: QuorumRun,
+): boolean {
+  const writers = sizeAmong(write, members)
+  return run.work.kind === 'quorum' && writers > 1 && sizeAmong(read, members) + writers > members.length
 }
 
 /** Completes, continues or abandons an operation whose round has ended. */

@@ -10,12 +10,13 @@ import type { Field } from '../../store/plan'
 import type { AskOptions } from '../../store/receipt'
 import type { AnyCrdt } from '../../types/contract'
 import { hasVote } from '../membership/operations'
-import type { QuorumRequest, SharedCall } from './state'
+import { isPlainType } from '../strong/register-value'
+import type { QuorumRequest, SharedCall, SharedOutcomes } from './state'
 
 /** Reads or changes a field, and resolves to the value that the node shows. */
 export async function askQuorum(
   context: StoreContext,
-  { name: key, label, datum: { otherwise, read, write } }: Field<Quorum<AnyCrdt>>,
+  { name: key, label, datum: { type, otherwise, read, write } }: Field<Quorum<AnyCrdt>>,
   work: Pick<QuorumRequest, 'recipe' | 'wantsCopy'>,
   options: AskOptions,
 ): Promise<Outcome<unknown>> {
@@ -23,14 +24,14 @@ export async function askQuorum(
   const isRead = work.recipe === undefined
   const neededFirst = (members: readonly string[]) => sizeAmong(read, members)
   const needed = (members: readonly string[]) => Math.max(neededFirst(members), isRead ? 0 : sizeAmong(write, members))
-  const protocol = quorumProtocol(context, otherwise === 'queue')
+  const protocol = quorumProtocol(context, type, otherwise === 'queue')
   const question = { label, keys: [key], protocol, request, isRead, otherwise, needed, neededFirst }
   return mapOutcome(await askMembers(context, { kind: 'quorum', ...question }, options), shownIn)
 }
 
 const shownIn = (reply: NodeReply): unknown => (reply.kind === 'shown' ? reply.value : undefined)
 
-function quorumProtocol(context: StoreContext, isQueued: boolean): Protocol<QuorumRequest> {
+function quorumProtocol(context: StoreContext, type: AnyCrdt, isQueued: boolean): Protocol<QuorumRequest> {
   return {
     start: (request, attempt) =>
       startOnNode(context, request, attempt, { isRead: request.recipe === undefined, isQueued }),
@@ -45,8 +46,9 @@ function quorumProtocol(context: StoreContext, isQueued: boolean): Protocol<Quor
       const request: QuorumRequest = { kind: 'quorum', key: shares[0]?.request.key as string, calls }
       return {
         ...startOnNode(context, request, attempt, { isRead: false, isQueued }),
+        bytesIn: reply => (isPlainType(type) ? 0 : (shownIn(reply) as SharedOutcomes).bytes),
         split: reply =>
-          (shownIn(reply) as readonly Outcome<unknown>[]).map(own =>
+          (shownIn(reply) as SharedOutcomes).outcomes.map(own =>
             mapOutcome(own, (value): NodeReply => ({ kind: 'shown', value })),
           ),
       }

@@ -14,7 +14,8 @@ import type { Quorum } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
 import { typeConflict } from '../membership/field-types'
 import { answeredRun, isHiddenAsk, isHiddenRequest, isVoter, type RunTimer, runOf } from '../membership/operations'
-import { forgetTiming, recordAnswer, recordDisconnected } from '../membership/round-trips'
+import { forgetTiming, recordDisconnected } from '../membership/round-trips'
+import { receiveInWindow } from '../membership/send-window'
 import { dropFormerMembers } from './cache'
 import { type QuorumMessage, quorumCodec } from './codec'
 import { begin, beginInternal, cancelQuorum, finish, removeRun, requestQuorum, step } from './coordinator'
@@ -134,7 +135,7 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
     else if (work !== 'answered') readForClient(context, settings, message.key, work)
     return
   }
-  if (isVoter(context, from)) recordAnswer(context, from, name)
+  if (isVoter(context, from)) receiveInWindow(context, from, name)
   const run = answeredRun(context, context.quorum.running, name)
   if (run === undefined) {
     // Late answers are cached too. Otherwise a member that always answers last would send more changes with each read.

@@ -2,7 +2,7 @@
 
 import type { Dot } from '../../clocks/dot'
 import { once } from '../../core/base/memo'
-import type { OperationId } from '../../core/base/outcome'
+import type { OperationId, Outcome } from '../../core/base/outcome'
 import { type Champ, champGet, emptyChamp } from '../../core/collections/champ'
 import type { AskName } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
@@ -151,7 +151,7 @@ export interface QuorumRequest extends Timed {
   readonly kind: 'quorum'
   readonly key: string
   readonly recipe?: QuorumRecipe
-  /** Calls that share one read and one write, in place of `recipe`. The reply shows a list of their outcomes. */
+  /** Calls that share one read and one write, in place of `recipe`. The reply shows their `SharedOutcomes`. */
   readonly calls?: readonly SharedCall[]
   /** Makes a read answer with the copy (`Held`) in place of its value. */
   readonly wantsCopy?: true
@@ -161,6 +161,12 @@ export interface SharedCall {
   readonly id: OperationId
   /** Undefined for a read. */
   readonly recipe: QuorumRecipe | undefined
+}
+
+export interface SharedOutcomes {
+  readonly outcomes: readonly Outcome<unknown>[]
+  /** The size of their write. */
+  readonly bytes: number
 }
 
 export interface WithQuorum {

@@ -7,7 +7,14 @@ import { newInstanceId } from '../../node/effects'
 import { messageBytesDefault, tooLarge } from '../../node/sync/item-size'
 import { capSize } from '../membership/operations'
 import type { Copies, Copy, PreparedWrite, QuorumRecipe } from './copy'
-import { type QueuedOperation, type QuorumContext, type QuorumRequest, type SharedCall, setQuorum } from './state'
+import {
+  type QueuedOperation,
+  type QuorumContext,
+  type QuorumRequest,
+  type SharedCall,
+  type SharedOutcomes,
+  setQuorum,
+} from './state'
 
 export type Prepared =
   | { readonly is: 'write'; readonly made: PreparedWrite }
@@ -63,10 +70,12 @@ export function prepareWrite(
       return threw(error)
     }
   }
-  const shown = calls === undefined ? apply(id, recipe) : calls.map(outcomeOf)
+  const outcomes = calls?.map(outcomeOf)
+  const value = outcomes === undefined ? apply(id, recipe) : undefined
+  const bytes = copy === undefined ? 0 : copies.encode(copy).length
+  const shown = outcomes === undefined ? value : ({ outcomes, bytes } satisfies SharedOutcomes)
   if (copy === undefined) return { is: 'unchanged', shown }
 
-  const { length: bytes } = copies.encode(copy)
   invariant(bytes <= messageBytesDefault, 'value', () => tooLarge(show(key), bytes))
   const made = new Map(quorum.made)
   for (const [operation, write] of writes) capSize(made.set(operation, write), writesMax)

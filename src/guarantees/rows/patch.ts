@@ -19,7 +19,7 @@ import { encode } from '../../replica/encode'
 import { type Delta, makeDelta, withoutHistory } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { namedRecords } from '../../types/named-fields'
-import { type Patch, type RowLog, withSnapshot } from './row-log'
+import { appended, newestPatches, type Patch, type RowLog, withoutNewest, withSnapshot } from './row-log'
 
 /** One version of a map or set. */
 export type Rows = Delta<AnyCrdt>
@@ -189,6 +189,18 @@ function releaseOld(last: Patch): void {
 export function compacted(rowType: RowType, log: RowLog): RowLog {
   const rows = rowsOfLog(rowType, log)
   const next = withSnapshot(log, encode(rowType.type, rows))
+  cacheRows(rowType, next, rows)
+  return next
+}
+
+/**
+ * Compacts all but the newest patches. Those may not be agreed on yet, and a member could not undo them within a
+ * snapshot: it would need the whole map again.
+ */
+export function mostlyCompacted(rowType: RowType, log: RowLog): RowLog {
+  const rows = rowsOfLog(rowType, log)
+  const newest = newestPatches(log)
+  const next = appended(compacted(rowType, withoutNewest(log, newest.length)), newest)
   cacheRows(rowType, next, rows)
   return next
 }

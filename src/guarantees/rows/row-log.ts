@@ -109,11 +109,27 @@ export function extended(log: RowLog, { after, patches }: LogTail): RowLog | und
   while (shared < own.length && isShared(own[shared] as Uint8Array, patches[shared])) shared++
   const undone = own.length - shared
   if (undone > log.count) return undefined
-  let { last, patchBytes } = log
-  for (let i = 0; i < undone; i++) [last, patchBytes] = [last.parent as Patch, patchBytes - last.bytes.length]
-  const common = undone === 0 ? log : new RowLog(log.snapshot, last, log.count - undone, patchBytes)
-  return appended(common, patches.slice(shared))
+  return appended(withoutNewest(log, undone), patches.slice(shared))
 }
+
+/** Undoes patches. The snapshot must lack them. */
+export function withoutNewest(log: RowLog, count: number): RowLog {
+  let { last, patchBytes } = log
+  for (let i = 0; i < count; i++) [last, patchBytes] = [last.parent as Patch, patchBytes - last.bytes.length]
+  return count === 0 ? log : new RowLog(log.snapshot, last, log.count - count, patchBytes)
+}
+
+/** Returns the newest patches that a compaction leaves out: about those of two rounds, and less than triggers the next. */
+export function newestPatches(log: RowLog): readonly Uint8Array[] {
+  let left = Math.min(patchBytesMin, patchBytesOf(log) * 0.6)
+  const tail = tailUntil(log.last, ({ bytes }, depth) => {
+    left -= bytes.length
+    return left < 0 || depth === log.count
+  })
+  return (tail as LogTail).patches
+}
+
+const patchBytesOf = ({ snapshot }: RowLog): number => Math.min(patchBytesMax, Math.max(patchBytesMin, snapshot.length))
 
 /**
  * Returns the ids of versions at growing distances. A peer on another branch, or behind, then finds one that is close.
@@ -127,8 +143,8 @@ export function recentIds({ last, count }: RowLog): readonly number[] {
 }
 
 /** Returns true if a log should be compacted. With `times`, only if that is long overdue. */
-export function isOvergrown({ snapshot, patchBytes }: RowLog, times = 1): boolean {
-  return patchBytes > times * Math.min(patchBytesMax, Math.max(patchBytesMin, snapshot.length))
+export function isOvergrown(log: RowLog, times = 1): boolean {
+  return log.patchBytes > times * patchBytesOf(log)
 }
 
 /** Returns the same version on a snapshot that has all its patches. */

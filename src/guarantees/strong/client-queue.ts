@@ -7,6 +7,7 @@
  * `clients.ts` checks the requests.
  */
 
+import { admit, afterRound } from '../../core/base/admission'
 import { findLast } from '../../core/collections/arrays'
 import { note, send, setTimer } from '../../node/effects'
 import { type Members, membersKey } from '../../node/members'
@@ -17,6 +18,7 @@ import type { CasState } from '../../quorum/protocols/cas-state'
 import { capSize, timeOf } from '../membership/operations'
 import { roundTripMs } from '../membership/round-trips'
 import { answerVoteRequest } from './acceptor'
+import { isExpiring, refuseOverloaded } from './deadlines'
 import { dropRelays } from './forward'
 import { membersIn } from './members-register'
 import {
@@ -243,11 +245,32 @@ function endTurn(context: StrongContext, key: string, { from, sinceMs }: QueuedC
   })
 }
 
+/** Refuses the writers at the front that have too little time left for a turn. */
+function refuseLate(context: StrongContext, key: string): void {
+  const { pace, waiting } = queueOf(context, key)
+  refuseWaiting(context, key, admit(pace, waiting, 1, timeOf(context)).refused)
+}
+
+function refuseWaiting(context: StrongContext, key: string, refused: readonly QueuedClient[]): void {
+  if (refused.length === 0) return
+  const { waiting } = queueOf(context, key)
+  setQueue(context, key, { waiting: waiting.filter(each => !refused.includes(each)) })
+  for (const client of refused) refuseOverloaded(context, senderOf(client), key, client.name)
+}
+
+/** Records how long a writer needs: an average turn, and the time until its change was agreed on. */
+function measureWrite(context: StrongContext, key: string, { sinceMs }: QueuedClient): void {
+  const { pace, tookMs: turnMs } = queueOf(context, key)
+  const tookMs = turnMs + timeOf(context) - sinceMs
+  setQueue(context, key, { pace: afterRound(pace, { tookMs, load: 1, allowedMs: tookMs }) })
+}
+
 /**
  * Starts the next turn and the next round, where possible. `isDue` lets a client go before this member's own changes.
  */
 export function advance(context: StrongContext, key: string, isDue = false): void {
   const isOwn = hasOwnChange(context, key)
+  refuseLate(context, key)
   let queue = queueOf(context, key)
   const first = nextOf(context, queue)
   // This member's own changes run between rounds, and would invalidate a turn that starts before them.
@@ -286,6 +309,7 @@ export function roundEnded(context: StrongContext, { run, outcome, leader }: End
   const { next, made, readers } = run.work as RoundWork
   const agreed = agreedState(outcome)
   const isKept = agreed !== undefined && next !== undefined && isSameState(agreed, next)
+  if (isKept && made[0] !== undefined) measureWrite(context, key, made[0])
   for (const each of made) {
     const isDone = each.isRead ? isKept : rowOf(agreed, each.name) !== undefined
     if (isDone) answer(context, each, { kind: 'accepted' })
@@ -326,6 +350,11 @@ export function checkQueue(context: StrongContext, key: string): void {
   const queue = queueOf(context, key)
   const { holder, seen, tickMs } = queue
   setQueue(context, key, { isTimed: false, seen: holder, tickMs: now })
+  refuseWaiting(
+    context,
+    key,
+    queue.waiting.filter(each => isExpiring(context, each)),
+  )
   // A turn survives one check. If this process was stalled, the client's answer may already be waiting.
   if (holder !== undefined && holder === seen) {
     const isAwaited = queue.waiting.length > 0 || hasOwnChange(context, key)

@@ -12,6 +12,7 @@ import { membersKey } from '../../node/members'
 import { applyOnce, type CasRow, type CasState } from '../../quorum/protocols/cas-state'
 import { hasVote, isVoter, rejectsOtherEpoch, timeOf } from '../membership/operations'
 import { advance, enter, refuse, turnTaken, withdrawRequest } from './client-queue'
+import { deadlineOf } from './deadlines'
 import { forwardsAnswer, forwardsRequest } from './forward'
 import { rejectChange, type StrongMessage, signal, writerOf } from './messages'
 import { checkChange, classifyProposal, isReadOnly } from './permissions'
@@ -46,7 +47,15 @@ export function servesClient(
   const isRead = asksAll || ask.ballot.counter === 0 || getsNoTurn(context, changeFilter, from, message)
   // A forwarded client is known only by its writer id.
   const clientId = via === undefined ? from : `${via} ${writerOf(name)}`
-  const client: QueuedClient = { from: clientId, via, name, isRead, asksAll, sinceMs: timeOf(context) }
+  const client: QueuedClient = {
+    from: clientId,
+    via,
+    name,
+    isRead,
+    asksAll,
+    sinceMs: timeOf(context),
+    deadlineAtMs: deadlineOf(context, message),
+  }
   if (!enter(context, key, client, ask.kind)) return true
   if (ask.kind === 'accept') {
     // A client that skips `prepare` builds on its last change, which was agreed on.

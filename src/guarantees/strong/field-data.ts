@@ -39,6 +39,7 @@ import { hasRecords, layoutAt, registerOutline, type TypedField, typeConflict } 
 import {
   compacted,
   digestOfRows,
+  mostlyCompacted,
   patchBetween,
   type Rows,
   type RowType,
@@ -316,9 +317,8 @@ export function withPatch(
   const log = appended(logOf((content as RowLog | undefined) ?? encodedField(field, data, versions)), [patch])
   const next = withFieldEntry(field, data, log)
   const isFull = bytesOfAll(next) > messageBytesDefault
-  return isFull || isOvergrown(log)
-    ? withFieldEntry(field, next, compacted(rowTypeOf(field, next, versions), log))
-    : next
+  if (!isFull && !isOvergrown(log)) return next
+  return withFieldEntry(field, next, (isFull ? compacted : mostlyCompacted)(rowTypeOf(field, next, versions), log))
 }
 
 const encodedRows = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
@@ -355,7 +355,7 @@ export function withShortLogs(
     const field = fields.find(
       each => each.name === name && hasOwnLayout(each, data) && isReadable(each, data, versions),
     )
-    if (field !== undefined) next = { ...next, [name]: compacted(rowTypeOf(field, data, versions), log) }
+    if (field !== undefined) next = { ...next, [name]: mostlyCompacted(rowTypeOf(field, data, versions), log) }
     else if (isOvergrown(log, 2)) return undefined
   }
   return next

@@ -12,9 +12,11 @@ import { votersOf } from '../../node/members'
 import { isReachable } from '../../node/sync/queries'
 import { noBallot } from '../../quorum/protocols/acceptor'
 import { emptyCasState } from '../../quorum/protocols/cas-state'
-import { capSize, timeOf } from '../membership/operations'
+import { capSize, deny, timeOf } from '../membership/operations'
 import { answerWaitMs } from '../membership/round-trips'
-import { rejectChange, requestReread, type StrongMessage, sendRequest, signal } from './messages'
+import { sendNow } from '../membership/send-window'
+import { deadlineOf, withDeadline } from './deadlines'
+import { rejectChange, requestReread, type StrongMessage, signal } from './messages'
 import { classifyProposal, deniesHidden, filteredChange, isReadOnly } from './permissions'
 import { queuedNoticeMs } from './retries'
 import { acceptorOf, type Relay, type StrongContext, type StrongSettings, setStrong } from './state'
@@ -75,7 +77,7 @@ export function forwardsRequest(
   }
   setStrong(context, { relays, avoided })
   if (typeof passed === 'object') {
-    sendRequest(context, to, passed)
+    sendNow(context, to, withDeadline(context, to, passed, { deadlineAtMs: deadlineOf(context, passed) }))
     scheduleCheck(context)
   } else if (before !== undefined) withdraw(context, before)
   return true
@@ -163,10 +165,11 @@ export function forwardsAnswer(context: StrongContext, from: string, message: St
   const answer = message.kind === 'answer' ? message.answer : undefined
   const isGiven = answer?.kind === 'promised'
   const given = isGiven ? { call: message.name.call, state: answer.value ?? emptyCasState() } : relay.given
-  if (answer?.kind === 'accepted' || (isGiven && relay.isRead)) relays.delete(id)
+  if (message.kind === 'denied' || answer?.kind === 'accepted' || (isGiven && relay.isRead)) relays.delete(id)
   else relays.set(id, { ...relay, given, isAnswered: true })
   setStrong(context, { relays })
   if (isGiven && deniesHidden(context, relay.from, message, answer.value?.value)) withdraw(context, relay)
+  else if (message.kind === 'denied') deny(context, relay.from, 'strong', message.name, message.reason)
   else send<StrongMessage>(context, relay.from, message)
   return true
 }

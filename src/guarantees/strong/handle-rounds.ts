@@ -14,7 +14,7 @@ import { lastValueOf, type WithLastValues } from '../live/last-values'
 import { capSize, hasVote } from '../membership/operations'
 import { hasRows } from '../rows/used-keys'
 import type { RegisterChange, StrongRequest } from './messages'
-import { isDigest, withDigest } from './results'
+import { isDigest, resultDropped, withDigest } from './results'
 import { runShared, type SharedRecord, type SharedRun } from './shared-change'
 
 /** A handle's request. Only an engine can change several `keys` at once. */
@@ -23,13 +23,13 @@ export type FieldRequest = Exclude<StrongRequest, { readonly kind: 'members' }> 
 /** What a store knows about a shared operation, one of whose calls may be retried. */
 interface Unresolved {
   readonly since: number
-  /** The result of each run on this store. */
-  readonly records: SharedRecord[]
+  /** Its runs on this store. */
+  readonly runs: SharedRun[]
   /** The result that the register has stored. */
   agreed?: SharedRecord
 }
 
-const unresolvedMax = 256
+const unresolvedMax = 64
 const recordDropped =
   'This operation may have been applied, but its result is no longer stored. Read the value to find out.'
 
@@ -103,9 +103,12 @@ function protocolOf(context: StoreContext): Protocol<FieldRequest> {
     async function steps(): Promise<Reply> {
       const record = unresolved.get(shared)?.agreed ?? (await settle(request, shared, step))
       if (typeof record === 'string') return failed(record)
-      const [, since, ...results] = record
+      const [number, since, ...results] = record
       const result = index < results.length && results[index]
-      return result === false ? step({ ...request, since }, alone) : ok({ kind: 'updated', result, version: 0 })
+      if (result === false) return step({ ...request, since }, alone)
+      if (result !== true) return ok({ kind: 'updated', result, version: 0 })
+      const remembered = unresolved.get(shared)?.runs[number]?.replies[index]
+      return remembered === undefined ? failed(resultDropped) : ok(remembered)
     }
     return {
       operation,
@@ -127,7 +130,7 @@ function protocolOf(context: StoreContext): Protocol<FieldRequest> {
     shared: OperationId,
     step: (request: FieldRequest, id: OperationId | undefined) => Promise<Reply>,
   ): Promise<SharedRecord | string> {
-    const known = unresolved.get(shared) ?? { since: 0, records: [] }
+    const known = unresolved.get(shared) ?? { since: 0, runs: [] }
     const keeping = (result: unknown): FieldRequest => ({
       ...request,
       kind: 'update',
@@ -142,7 +145,7 @@ function protocolOf(context: StoreContext): Protocol<FieldRequest> {
     for (const own of [mark, mark - 1]) {
       const reply = await step({ ...keeping([own, places.get(request.key) ?? 0]), since: known.since }, shared)
       if (reply.kind !== 'ok') return reply.reason
-      const agreed = recordIn(reply.value, known.records)
+      const agreed = recordIn(reply.value, known.runs)
       if (agreed === undefined) return recordDropped
       if (agreed[0] === own) continue
       capSize(unresolved.set(shared, { ...known, agreed }), unresolvedMax)
@@ -171,14 +174,12 @@ function protocolOf(context: StoreContext): Protocol<FieldRequest> {
         change: request.kind === 'update' ? request.change : undefined,
         enter,
       }))
-      const known: Unresolved = { since: places.get(first.key) ?? 0, records: [] }
+      const known: Unresolved = { since: places.get(first.key) ?? 0, runs: [] }
       capSize(unresolved.set(attempt.operation, known), unresolvedMax)
-      const replies: SharedRun['replies'][] = []
       const change: RegisterChange = (...found) => {
-        const made = runShared(steps, [replies.length, known.since], ...found)
-        known.records.push(made.record)
-        replies.push(made.replies)
-        return { data: made.data, result: made.record, isCombined: true }
+        const { data, ...made } = runShared(steps, [known.runs.length, known.since], ...found)
+        known.runs.push(made)
+        return { data, result: made.record, isCombined: true }
       }
       const rows = first.rows && {
         ...first.rows,
@@ -186,13 +187,14 @@ function protocolOf(context: StoreContext): Protocol<FieldRequest> {
       }
       return {
         ...run({ ...first, kind: 'update', change, rows, since: known.since }, attempt),
+        bytesIn: () => known.runs.at(-1)?.bytes ?? 0,
         split(reply, isComplete) {
           if (isComplete) unresolved.delete(attempt.operation)
-          const record = recordIn(reply, known.records)
+          const record = recordIn(reply, known.runs)
           if (record === undefined)
             return shares.map(({ id, request }) => (request.kind === 'read' ? undefined : unknown(id, recordDropped)))
           // If a retry on another store has settled the operation, it has no run of this one.
-          const applied = replies[record[0]]
+          const applied = known.runs[record[0]]?.replies
           return shares.map((_, index) => applied?.[index] && ok(applied[index]))
         },
       }
@@ -200,10 +202,15 @@ function protocolOf(context: StoreContext): Protocol<FieldRequest> {
   }
 }
 
-/** Returns undefined if the register has kept only the digest of a result that is not among `candidates`. */
-function recordIn(reply: NodeReply, candidates: SharedRecord[]): SharedRecord | undefined {
+/** Returns undefined if the register has kept only the digest of a result that none of `runs` has. */
+function recordIn(reply: NodeReply, runs: readonly SharedRun[]): SharedRecord | undefined {
   const { result } = reply as Extract<NodeReply, { readonly kind: 'updated' }>
-  const record = isDigest(result) ? withDigest(result, candidates) : result
+  const record = isDigest(result)
+    ? withDigest(
+        result,
+        runs.map(each => each.record),
+      )
+    : result
   return Array.isArray(record) && record.length >= 2 ? (record as unknown as SharedRecord) : undefined
 }
 

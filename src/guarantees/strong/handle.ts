@@ -41,7 +41,7 @@ import {
   type RegisterValue,
   selectionsPart,
 } from './register-value'
-import { isDigest, keepRuns, takeRuns, withDigest } from './results'
+import { isDigest, keepRuns, resultDropped, takeRuns, withDigest } from './results'
 
 /** The return value of a strong recipe. It is stored with the field, so that a retry returns the same result. */
 // biome-ignore lint/suspicious/noConfusingVoidType: a recipe may end with a mutator, which gives nothing.
@@ -447,10 +447,6 @@ async function update(
   if (thrown !== undefined) return failureOf((thrown as { readonly error: unknown }).error)
   return failed('The function threw in an earlier attempt, so nothing was changed. Start a new operation.')
 }
-
-const resultDropped =
-  'The operation was applied, but its result is no longer stored. ' +
-  'Do not repeat it. Read the field for its current value.'
 
 function groupOf({ plan, strong }: StoreContext, names: readonly string[]): readonly StrongField[] {
   const declared = shownFields(fieldsWith(plan, 'strong'))

@@ -30,7 +30,7 @@ import {
   type RowsAsk,
   type ShortVote,
   type StrongAnswer,
-  type StrongAsk,
+  type StrongAskMessage,
   type StrongMessage,
   stateIn,
 } from './messages'
@@ -55,7 +55,7 @@ function writeStrong(to: BlobWriter, message: StrongMessage): void {
   if ('ask' in message) {
     to.head.uint(message.epoch)
     writeText(to, message.key)
-    writeAsk(to, message.ask)
+    writeAsk(to, message)
   } else if (message.kind === 'answer') writeAnswer(to, message.answer)
   else if (message.kind === 'denied') writeText(to, message.reason)
   else if ('key' in message) writeAboutRows(to, message as ShortVote | RowsAsk | RowsAnswer)
@@ -73,26 +73,36 @@ function readStrong(from: BlobReader, _: unknown, kind: string | undefined): Str
     epoch: from.head.uint(),
     key: readText(from),
     name,
-    ask: readAsk(from),
+    ...readAsk(from),
   }
 }
 
-/** 0: prepare; 1: accept; 2: accept, with the next ballot promised. */
-function writeAsk(to: BlobWriter, ask: StrongAsk): void {
-  to.head.uint(ask.kind === 'prepare' ? 0 : ask.next === undefined ? 1 : 2)
+type AskBody = Pick<StrongAskMessage<unknown>, 'ask' | 'leftMs'>
+
+/** 0: prepare; 1: accept; 2: accept, with the next ballot promised; 3: prepare, with the time left. */
+function writeAsk(to: BlobWriter, { ask, leftMs }: AskBody): void {
+  if (ask.kind === 'prepare') {
+    to.head.uint(leftMs === undefined ? 0 : 3)
+    writeBallot(to, ask.ballot)
+    if (leftMs !== undefined) to.head.uint(leftMs)
+    return
+  }
+  to.head.uint(ask.next === undefined ? 1 : 2)
   writeBallot(to, ask.ballot)
-  if (ask.kind === 'prepare') return
   writeCasState(to, ask.value)
   if (ask.next !== undefined) writeBallot(to, ask.next)
 }
 
-function readAsk(from: BlobReader): StrongAsk {
+function readAsk(from: BlobReader): AskBody {
   const kind = from.head.uint()
-  if (kind > 2) from.head.refuse('0, 1 or 2', kind)
+  if (kind > 3) from.head.refuse('0, 1, 2 or 3', kind)
   const ballot = readBallot(from)
-  if (kind === 0) return { kind: 'prepare', ballot }
+  if (kind === 0) return { ask: { kind: 'prepare', ballot } }
+  if (kind === 3) return { ask: { kind: 'prepare', ballot }, leftMs: from.head.uint() }
   const value = readCasState(from) ?? from.head.refuse('a state to accept', undefined)
-  return kind === 1 ? { kind: 'accept', ballot, value } : { kind: 'accept', ballot, value, next: readBallot(from) }
+  return {
+    ask: kind === 1 ? { kind: 'accept', ballot, value } : { kind: 'accept', ballot, value, next: readBallot(from) },
+  }
 }
 
 const answerKinds = ['promised', 'accepted', 'refused', 'erased'] as const
@@ -111,14 +121,24 @@ function readAnswer(from: BlobReader): StrongAnswer {
   return kind === 'promised' ? { kind, accepted: readBallot(from), value: readCasState(from) } : { kind }
 }
 
-const rowKinds = ['rows ask', 'rows answer', 'short prepare', 'short promise', 'short accept', 'lacks'] as const
+const rowKinds = [
+  'rows ask',
+  'rows answer',
+  'short prepare',
+  'short promise',
+  'short accept',
+  'lacks',
+  'timed rows ask',
+] as const
 const verdicts = ['done', 'data', 'lost', 'open', 'failed'] as const
 
 function writeAboutRows(to: BlobWriter, message: ShortVote | RowsAsk | RowsAnswer): void {
   const { head } = to
   const writeIds = (ids: readonly number[]): void => head.list(ids, id => head.uint(id))
-  head.uint(rowKinds.indexOf(message.kind))
+  const leftMs = message.kind === 'rows ask' ? message.leftMs : undefined
+  head.uint(rowKinds.indexOf(leftMs === undefined ? message.kind : 'timed rows ask'))
   writeText(to, message.key)
+  if (leftMs !== undefined) head.uint(leftMs)
   if ('epoch' in message) head.uint(message.epoch)
   if ('ballot' in message) writeBallot(to, message.ballot)
   if ('diff' in message) {
@@ -147,6 +167,8 @@ function readAboutRows(from: BlobReader, name: AskName): StrongMessage {
     case 'rows ask':
       // A literal that starts with a spread would give each message a hidden class of its own.
       return { kind, ...about, ...readRowsAsk(from) }
+    case 'timed rows ask':
+      return { kind: 'rows ask', ...about, leftMs: head.uint(), ...readRowsAsk(from) }
     case 'rows answer':
       return { kind, ...about, place: head.uint(), version: head.uint(), verdict: readVerdict(from) }
     case 'short prepare':

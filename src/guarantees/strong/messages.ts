@@ -17,7 +17,7 @@ import type { CasRow, CasState } from '../../quorum/protocols/cas-state'
 import type { Unreachable } from '../../schema/facts'
 import type { TypedField } from '../membership/field-types'
 import { deny } from '../membership/operations'
-import { recordRequest, type Timed } from '../membership/round-trips'
+import type { Timed } from '../membership/round-trips'
 import type { UsedKeys } from '../rows/used-keys'
 import type { RegisterEntry, RegisterValue } from './register-value'
 import type { Entries, StateDiff } from './state-diff'
@@ -96,6 +96,8 @@ export interface FieldUse {
 export interface RowsAsk extends AboutRegister<'rows ask'> {
   readonly uses: readonly FieldUse[]
   readonly write: RowsWrite | undefined
+  /** The time that the member has for it (`deadlines.ts`). */
+  readonly leftMs?: number | undefined
 }
 
 export interface RowsWrite {
@@ -143,6 +145,8 @@ export interface StrongAskMessage<Kind> {
   readonly key: string
   readonly name: AskName
   readonly ask: StrongAsk
+  /** The time that the member has for it (`deadlines.ts`). */
+  readonly leftMs?: number | undefined
 }
 
 /** Changes the entries of a register. Returns the same `data` if nothing changes. */
@@ -225,10 +229,4 @@ export function repeats(
   queued: { readonly from: string; readonly name: AskName },
 ): boolean {
   return queued.from === from && queued.name.attempt === name.attempt && queued.name.call >= name.call
-}
-
-/** Sends a request, and starts to measure its round trip. */
-export function sendRequest(context: StepContext, peer: string, message: StrongMessage): void {
-  recordRequest(context, peer, message.name)
-  send<StrongMessage>(context, peer, message)
 }

@@ -8,7 +8,8 @@ import type { Part } from '../../node/part'
 import { sizeOfPart } from '../../node/replicated/memory-limits'
 import { type Groups, hiddenFor } from '../../node/replicated/partial-state'
 import { isHiddenAsk, isHiddenRequest, type RunTimer, setVoting } from '../membership/operations'
-import { forgetTiming, recordAnswer, recordDisconnected } from '../membership/round-trips'
+import { forgetTiming, recordDisconnected } from '../membership/round-trips'
+import { receiveInWindow } from '../membership/send-window'
 import { dropLostVotes, isValidKey, loadAcceptors } from './acceptor'
 import { checkQueue, leaveQueues, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
@@ -84,9 +85,10 @@ export function agreedPart(
         settings.rowServer().receiveRowsAsk(context, settings, from, received)
         return
       }
+      if (received.kind === 'lacks') receiveInWindow(context, from, received.name)
       const message = from === context.self ? received : completeMessage(context, settings, from, received)
       if (message === undefined) return
-      if (!('key' in message)) recordAnswer(context, from, message.name)
+      if (!('key' in message)) receiveInWindow(context, from, message.name)
       if ('key' in message && hiddenFor(context, from).length > 0 && !isRepeatedChange(context, message)) {
         if (isHiddenAsk(context, groups, from, message)) return
         if (deniesHidden(context, from, message, acceptedValue(context, message.key))) return

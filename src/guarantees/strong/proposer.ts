@@ -33,16 +33,11 @@ import {
   withRemovalReason,
   withRun,
 } from '../membership/operations'
-import { isReached } from '../membership/round-trips'
+import { isReached, type Timed } from '../membership/round-trips'
+import { sendInWindow, sendNow } from '../membership/send-window'
+import { withDeadline } from './deadlines'
 import { changeOfMembers, renewal } from './members-register'
-import {
-  type StrongAnswer,
-  type StrongAsk,
-  type StrongMessage,
-  type StrongRequest,
-  sendRequest,
-  signal,
-} from './messages'
+import { type StrongAnswer, type StrongAsk, type StrongMessage, type StrongRequest, signal } from './messages'
 import { chooseProxy, isLeading, isLed, leaderFor, proxiesOf, setHint, setProxy, setServedHint } from './proxies'
 import { checkData, checkResult, type RegisterValue } from './register-value'
 import { trimRows, writersMax } from './results'
@@ -60,6 +55,7 @@ import {
   reasonToGiveUp,
   retriesForever,
 } from './retries'
+import { promisesAfter } from './short-votes'
 import {
   asksAll,
   type Ended,
@@ -174,7 +170,7 @@ function begin(
   const retries = newRetryState(context, proxies?.[0])
   const { initial } = operation
   const state = tried ? casStateWith(initial, { since: tried.since, isSent: tried.isSent }) : initial
-  const run = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, retries }
+  const run = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, retries, promises: [] }
   setStrong(context, { hints: kept, running: [...context.strong.running, run] })
   step(context, run, { kind: 'begin', ...moment })
 }
@@ -216,7 +212,8 @@ function step(context: StrongContext, run: RunningOperation, event: CasEvent<Reg
   // A minority that answers is no progress, unless it completes the round.
   const isAnswered = event.kind === 'answer' && state.round.call !== run.state.round.call
   const { retries } = isAnswered ? afterProgress(context, run) : run
-  const next = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, retries }
+  const promises = promisesAfter(run, event)
+  const next = { id, key, work, isRetry, attempt, operation, state, epoch, proxies, retries, promises }
   update(context, next)
   const { proxy } = retries
   carryOutRun(context, run, effects, {
@@ -225,14 +222,9 @@ function step(context: StrongContext, run: RunningOperation, event: CasEvent<Reg
     ask(to, name, asked) {
       if ((proxy ?? to) !== to) return
       const ask: StrongAsk = proxy !== undefined && work.kind === 'read' ? { kind: 'prepare', ballot: noBallot } : asked
-      sendRequest(context, to, {
-        to: 'strong',
-        kind: proxy === undefined ? 'ask' : 'proxy ask',
-        epoch,
-        key,
-        name,
-        ask,
-      })
+      const request: StrongMessage = { to: 'strong', kind: 'ask', epoch, key, name, ask }
+      if (proxy === undefined) sendInWindow(context, to, `ask ${key}`, request)
+      else sendNow(context, to, withDeadline(context, to, { ...request, kind: 'proxy ask' }, work as Timed))
     },
     done: outcome => ended(context, next, reason && outcome.kind !== 'ok' ? { ...outcome, reason } : outcome),
   })
@@ -314,6 +306,9 @@ export function cancelStrong(context: StrongContext, id: WaitingOperation['id'])
   }
   const run = running.find(each => each.id === id)
   if (run === undefined) return undefined
+  // Otherwise the member would give this client a turn, and wait for it.
+  if (run.retries.proxy !== undefined && run.state.phase === 'prepare')
+    signal(context, run.retries.proxy, 'refusal', { operation: id, attempt: run.attempt, call: run.state.round.call })
   abort(context, run)
   const over = context.strong.ended.find(each => each.run.id === id)
   return over && replyTo(over.run, over.outcome)

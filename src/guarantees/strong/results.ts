@@ -36,6 +36,10 @@ const resultBytesMax = 16 * 1024
 /** A result up to this size always stays: a digest would save nothing. */
 const smallBytes = 16
 
+export const resultDropped =
+  'The operation was applied, but its result is no longer stored. ' +
+  'Do not repeat it. Read the field for its current value.'
+
 const bytesOf = (result: unknown): Uint8Array => checked(0, to => to.head.value(result))
 
 /** Returns true if a stored result is a digest. */
@@ -84,7 +88,7 @@ export function trimRows(rows: readonly CasRow[], value: unknown): readonly CasR
 export type Runs = (readonly unknown[])[]
 
 /** A store remembers the runs of this many operations with an unknown outcome. */
-const operationsMax = 128
+const operationsMax = 32
 const unresolvedIn = /* @__PURE__ */ memoByIdentity((_store: object) => new Map<OperationId, Runs>())
 
 /** Returns the earlier runs of a resumed operation, and forgets them. */

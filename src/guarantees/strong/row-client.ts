@@ -24,9 +24,11 @@ import {
   withoutRun,
   withRun,
 } from '../membership/operations'
-import { answerWaitMs, giveUpAtMs, isReached, reachedAmong, recordAnswer } from '../membership/round-trips'
+import { answerWaitMs, giveUpAtMs, isReached, reachedAmong } from '../membership/round-trips'
+import { receiveInWindow, sendNow } from '../membership/send-window'
+import { withDeadline } from './deadlines'
 import { versionsKnownTo, withShortLogs } from './field-data'
-import { type RowsAnswer, type RowsAsk, type StrongMessage, type StrongRequest, sendRequest, signal } from './messages'
+import { type RowsAnswer, type RowsAsk, type StrongMessage, type StrongRequest, signal } from './messages'
 import { requestStrong } from './proposer'
 import { bytesOfAll, entryIn, type RegisterValue } from './register-value'
 import { nextAttempt } from './row-attempt'
@@ -173,7 +175,7 @@ function sendAsk(context: StrongContext, settings: StrongSettings, call: RowCall
   const to = wanted !== undefined && members.includes(wanted) ? wanted : members[0]
   const ask = call.ask as RowsAsk
   const open = call.open + (to !== undefined && ask.write !== undefined ? 1 : 0)
-  if (to !== undefined) sendRequest(context, to, ask)
+  if (to !== undefined) sendNow(context, to, withDeadline(context, to, ask, call.request))
   wait(context, settings, update(context, call, { to, open }))
 }
 
@@ -241,7 +243,7 @@ export function receivesForCall(
   const known = runOf(callsOf(context), attempt)
   if (known === undefined && kind !== 'rows answer') return false
   const isMember = isVoter(context, from)
-  if (kind !== 'queued') recordAnswer(context, from, name)
+  if (kind !== 'queued') receiveInWindow(context, from, name)
   if (known?.ask?.name.call !== number || !isMember) {
     if (kind === 'rows answer' && isMember) keepLateAnswer(context, settings, message)
     return true

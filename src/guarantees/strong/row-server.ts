@@ -6,6 +6,7 @@
  * retry.
  */
 
+import { admit, afterRound, allowedMs, newPace } from '../../core/base/admission'
 import { send, setTimer } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import { votersOf } from '../../node/members'
@@ -15,6 +16,7 @@ import { majorityOf } from '../../quorum/systems/standard'
 import { deny, hasVote, timeOf } from '../membership/operations'
 import { sendMembers } from '../membership/part'
 import { reachedAmong } from '../membership/round-trips'
+import { deadlineOf, isExpiring, refuseOverloaded, sweepMs } from './deadlines'
 import {
   type FieldUse,
   type RowsAnswer,
@@ -56,18 +58,28 @@ export interface WithRowGuard {
   }
 }
 
-const emptyQueue: RowQueue = { waiting: [], batch: [], turns: [], isTimed: false }
-
 /** A round applies at most this many writes, so that one step stays short. */
 const writesMax = 128
+/** A round may always take this long, so that one client's tiny deadline cannot shrink the rounds of all. */
+const roundMsMin = 100
 /** The interval for expiring turns and for heartbeats to waiting clients. */
 const checkMs = 500
+
+const emptyQueue: RowQueue = {
+  waiting: [],
+  batch: [],
+  startMs: 0,
+  noticeMs: -Infinity,
+  pace: /* @__PURE__ */ newPace(writesMax),
+  turns: [],
+  isTimed: false,
+}
 
 const queueOf = ({ strong }: StrongContext, key: string): RowQueue => strong.rows.queues.get(key) ?? emptyQueue
 
 function setQueue(context: StrongContext, key: string, parts: Partial<RowQueue>): void {
-  const { waiting, batch, turns, isTimed } = queueOf(context, key)
-  const queue = Object.assign({ waiting, batch, turns, isTimed }, parts)
+  const { waiting, batch, startMs, noticeMs, pace, turns, isTimed } = queueOf(context, key)
+  const queue = Object.assign({ waiting, batch, startMs, noticeMs, pace, turns, isTimed }, parts)
   setRows(context, { queues: context.strong.rows.queues.with(key, queue) })
 }
 
@@ -99,6 +111,7 @@ function receiveRowsAsk(context: StrongContext, settings: StrongSettings, from: 
     write: ask.write,
     from,
     sinceMs: timeOf(context),
+    deadlineAtMs: deadlineOf(context, ask),
   }
   const isCopy = (each: RowRequest): boolean => repeats(from, name, each)
   if (waiting.some(isCopy) || batch.some(isCopy) || deniesHidden(context, request)) return
@@ -130,15 +143,19 @@ function startBatch(context: StrongContext & WithRowGuard, settings: StrongSetti
   const turns = queue.turns.filter(
     ({ from, untilMs }) => untilMs > timeOf(context) && !first.some(each => each.from === from),
   )
-  const batch = [...first]
-  const waiting: RowRequest[] = []
-  let writes = first.length
-  for (const request of queue.waiting) {
-    if (first.includes(request)) continue
-    if (mustWait(request, turns) || (request.write !== undefined && ++writes > writesMax)) waiting.push(request)
-    else batch.push(request)
-  }
-  setQueue(context, key, { waiting, batch, turns })
+  const startMs = timeOf(context)
+  const others = queue.waiting.filter(each => !hasTurn(each) && !mustWait(each, turns))
+  const free = Math.min(writesMax, queue.pace.limit) - first.length
+  const { started, refused } = admit(
+    queue.pace,
+    others.filter(each => each.write),
+    free,
+    startMs,
+  )
+  for (const { from, name } of refused) refuseOverloaded(context, from, key, name)
+  const batch = [...first, ...started, ...others.filter(each => !each.write)]
+  const taken = new Set([...batch, ...refused])
+  setQueue(context, key, { waiting: queue.waiting.filter(each => !taken.has(each)), batch, turns, startMs })
   if (batch.length === 0) return
   // The round outlives this step, so it must not capture the mutable context.
   const { self, members, schema } = context
@@ -162,7 +179,7 @@ function answer(
 /** Answers the requests of a round from the state that was agreed on. */
 function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSettings, { run, outcome }: Ended): void {
   const { key, work } = run
-  const { batch, waiting } = queueOf(context, key)
+  const { batch, waiting, pace, startMs } = queueOf(context, key)
   const agreed = agreedState(outcome)
   const { rowGuard } = context
   rowGuard?.ended(context, key, agreed)
@@ -198,15 +215,32 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
       answer(context, request, data, places, version)
     }
   }
+  const load = Math.max(1, batch.filter(each => each.write).length)
+  const round = { tookMs: timeOf(context) - startMs, load, allowedMs: Math.max(roundMsMin, allowedMs(batch)) }
   const isWanted = ({ from }: RowRequest): boolean => !waiting.some(each => each.from === from)
-  setQueue(context, key, { waiting: [...again.filter(isWanted), ...waiting], batch: [], turns })
+  setQueue(context, key, {
+    waiting: [...again.filter(isWanted), ...waiting],
+    batch: [],
+    turns,
+    pace: afterRound(pace, round),
+  })
   startBatch(context, settings, key)
+}
+
+function refuseExpiring(context: StrongContext, key: string): void {
+  const { waiting } = queueOf(context, key)
+  for (const each of waiting) if (isExpiring(context, each)) refuseOverloaded(context, each.from, key, each.name)
+  setQueue(context, key, { waiting: waiting.filter(each => !isExpiring(context, each)) })
 }
 
 function scheduleCheck(context: StrongContext, key: string): void {
   if (queueOf(context, key).isTimed) return
   setQueue(context, key, { isTimed: true })
-  setTimer(context, ['strong', 'rows', key], checkMs)
+  setTimer(
+    context,
+    ['strong', 'rows', key],
+    queueOf(context, key).waiting.some(each => each.deadlineAtMs < Infinity) ? sweepMs : checkMs,
+  )
 }
 
 /**
@@ -217,13 +251,15 @@ function checkRows(context: StrongContext, settings: StrongSettings, key: string
   setQueue(context, key, { isTimed: false })
   // Its clients ask another member.
   if (context.isRemoved) return
+  refuseExpiring(context, key)
   startBatch(context, settings, key)
-  const { waiting, batch } = queueOf(context, key)
+  const { waiting, batch, noticeMs } = queueOf(context, key)
   if (batch.length > 0) scheduleCheck(context, key)
   const voters = votersOf(context.members)
   const isStuck = context.strong.running.some(run => run.key === key && run.state.attempts - run.state.conflicts > 2)
   const lacksMajority = settings.isReliable && reachedAmong(context, voters).length < majorityOf(voters.length)
-  if (isStuck || lacksMajority) return
+  if (isStuck || lacksMajority || timeOf(context) - noticeMs < checkMs - sweepMs) return
+  setQueue(context, key, { noticeMs: timeOf(context) })
   for (const { from, name, sinceMs } of [...waiting, ...batch])
     if (timeOf(context) - sinceMs >= checkMs / 2) signal(context, from, 'queued', name)
 }

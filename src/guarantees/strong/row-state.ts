@@ -1,6 +1,7 @@
 /** A node's state for operations on maps and sets, as a member and as a client. */
 
 import { DecodeError } from '../../codec/format'
+import type { Pace, Timing } from '../../core/base/admission'
 import type { OperationId } from '../../core/base/outcome'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { TypedField } from '../membership/field-types'
@@ -21,9 +22,8 @@ import {
 import { completed, type Entries } from './state-diff'
 
 /** A request, with the client that waits for its answer. */
-export interface RowRequest extends RowsAsk {
+export interface RowRequest extends RowsAsk, Timing {
   readonly from: string
-  readonly sinceMs: number
 }
 
 /** Reserves some rows for one client until `untilMs`. */
@@ -38,6 +38,11 @@ export interface RowQueue {
   readonly waiting: readonly RowRequest[]
   /** The requests of the running round. */
   readonly batch: readonly RowRequest[]
+  /** When that round began. */
+  readonly startMs: number
+  /** When heartbeats were sent last. */
+  readonly noticeMs: number
+  readonly pace: Pace
   readonly turns: readonly Turn[]
   readonly isTimed: boolean
 }

@@ -5,15 +5,16 @@
  * store can resume one of them (`handle-rounds.ts`).
  */
 
+import { isBytes } from '../../codec/byte-values'
 import { sizeOfValue } from '../../codec/size-writer'
 import type { NodeReply } from '../../node/node-event'
+import { RowLog } from '../rows/row-log'
 import type { RegisterChange } from './messages'
-import { checkResult } from './register-value'
-import { digestOf } from './results'
+import { checkResult, entryIn, layoutEntry, type RegisterValue } from './register-value'
 
 /**
  * The stored result of a shared operation. `since` is a position of the register from before it began. A call whose
- * result is false or absent was not applied.
+ * result is false or absent was not applied. True stands for a result that was too large to store.
  */
 export type SharedRecord = readonly [run: number, since: number, ...results: unknown[]]
 
@@ -28,10 +29,12 @@ export interface SharedStep {
 export interface SharedRun {
   readonly record: SharedRecord
   readonly replies: readonly (NodeReply | undefined)[]
+  /** The bytes that its calls have encoded. */
+  readonly bytes: number
 }
 
-/** The bytes for the results of all calls. It is half of what a register keeps, and larger results become digests. */
-const resultBytesMax = 8 * 1024
+/** The bytes for the results of all calls. They travel with later rounds too, so larger ones stay in memory. */
+const resultBytesMax = 1024
 
 /** Runs the calls in order, each on the data that the one before it has left. */
 export function runShared(
@@ -40,6 +43,7 @@ export function runShared(
   ...[found, version, used]: Parameters<RegisterChange>
 ): SharedRun & Pick<ReturnType<RegisterChange>, 'data'> {
   let data = found
+  let bytes = 0
   const replies = steps.map(({ change, enter }): NodeReply | undefined => {
     if (!enter()) return undefined
     if (change === undefined) {
@@ -47,10 +51,22 @@ export function runShared(
       return { kind: 'data', data, version }
     }
     const changed = change(data, version, used)
+    bytes += encodedBytes(data, changed.data)
     data = changed.data
     return { kind: 'updated', result: checkResult(changed.result), version }
   })
-  const stored = (result: unknown) => (sizeOfValue(result) * steps.length > resultBytesMax ? digestOf(result) : result)
+  const stored = (result: unknown) => (sizeOfValue(result) * steps.length > resultBytesMax ? true : result)
   const results = replies.map(reply => reply?.kind === 'updated' && stored(reply.result))
-  return { data, replies, record: [run, since, ...results] }
+  return { data, replies, bytes, record: [run, since, ...results] }
+}
+
+/** Returns the size of a change's patch or encoded replica. A plain value is encoded only once per round. */
+function encodedBytes(before: RegisterValue, after: RegisterValue): number {
+  let bytes = 0
+  for (const [name, entry] of Object.entries(after)) {
+    if (entry === entryIn(before, name)) continue
+    if (entry instanceof RowLog) bytes += entry.last.bytes.length
+    else if (isBytes(entry) && layoutEntry(name) in after) bytes += entry.length
+  }
+  return bytes
 }

@@ -11,6 +11,7 @@ import { note, send } from '../../node/effects'
 import type { NodeEffect } from '../../node/node-event'
 import type { NodeState } from '../../node/node-state'
 import { ballotOf, isBelow, isSameBallot, noBallot } from '../../quorum/protocols/acceptor'
+import type { CasEvent } from '../../quorum/protocols/cas-operation'
 import { type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
 import { connectionOf, hasVote, isVoter, rejectsOtherEpoch, runOf } from '../membership/operations'
 import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
@@ -20,6 +21,8 @@ import { entryIn, hasLogs, layoutEntry, type RegisterValue } from './register-va
 import {
   acceptedValue,
   acceptorOf,
+  type MemberPromise,
+  type RunningOperation,
   type StrongAcceptor,
   type StrongContext,
   type StrongSettings,
@@ -65,17 +68,41 @@ export function shortenSent(context: StrongContext, settings: StrongSettings, be
     const sent = isEarlierRelease(context, effect.to)
       ? forEarlierRelease(context, settings, message)
       : message.kind === 'ask' && hasVote(context)
-        ? shortAsk(message, before.strong?.acceptors.get(message.key))
+        ? shortAsk(message, promiseOf(context, effect.to, message) ?? before.strong?.acceptors.get(message.key))
         : message
     if (sent === undefined) effects.splice(at, 1)
     else if (sent !== message) effects[at] = { kind: 'send', to: effect.to, message: sent }
   }
 }
 
-/** The other members have most likely accepted the same state as this one. */
-function shortAsk(message: Of<'ask'>, own: StrongAcceptor | undefined): StrongMessage {
+/** Returns an operation's promises after an event. */
+export function promisesAfter(
+  { promises, state }: RunningOperation,
+  event: CasEvent<RegisterValue>,
+): readonly MemberPromise[] {
+  if (event.kind !== 'answer' || event.answer.kind !== 'promised' || event.call !== state.round.call) return promises
+  const { from, call, answer } = event
+  return [
+    ...promises.filter(each => each.call === call && each.from !== from),
+    { from, call, accepted: answer.accepted, value: answer.value },
+  ]
+}
+
+/**
+ * Returns the state on which to base an accept: the one in its receiver's promise, or else in another member's.
+ *
+ * After a conflict, this member's own state is one that all others have refused. Repeating the accept would cost a
+ * round trip, during which a rival prepares again.
+ */
+function promiseOf({ strong, self }: StrongContext, to: string, { name, ask }: Of<'ask'>): MemberPromise | undefined {
+  const promises = ask.kind === 'accept' ? runOf(strong.running, name.attempt)?.promises : undefined
+  return promises?.find(({ from }) => from === to) ?? promises?.find(({ from }) => from !== self)
+}
+
+/** @param base the state that the receiver has most likely accepted. For a prepare, it is the sender's own. */
+function shortAsk(message: Of<'ask'>, base: Pick<StrongAcceptor, 'accepted' | 'value'> | undefined): StrongMessage {
   const { epoch, key, name, ask } = message
-  const { accepted = noBallot, value: state } = own ?? {}
+  const { accepted = noBallot, value: state } = base ?? {}
   if (!hasLogs(ask.kind === 'accept' ? ask.value.value : state?.value)) return message
   const { ballot } = ask
   if (ask.kind === 'prepare')

@@ -5,6 +5,7 @@
  * An epoch is a version of the member list. During a change, both the old and the new members vote in a joint epoch.
  */
 
+import { newPace, type Pace } from '../../core/base/admission'
 import { once } from '../../core/base/memo'
 import type { OperationId, Outcome } from '../../core/base/outcome'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
@@ -214,6 +215,7 @@ export interface QueuedClient {
   readonly asksAll: boolean
   /** The time of its arrival, or of the start of its turn. */
   readonly sinceMs: number
+  readonly deadlineAtMs: number
 }
 
 /** A change that a client sent without a turn, based on the last state that it knew. */
@@ -253,6 +255,8 @@ export interface ClientQueue {
   readonly again: readonly string[]
   /** How long turns have taken lately, on average. */
   readonly tookMs: number
+  /** Measures the time from the start of a turn to its answer. */
+  readonly pace: Pace
   /** The clients whose turn expired before they answered. */
   readonly slow: ReadonlyMap<string, SlowClient>
   /** Another member that changes the register for its own clients: since when, and when it did so last. */
@@ -281,6 +285,7 @@ const emptyQueue: ClientQueue = {
   readers: [],
   again: [],
   tookMs: turnMsMax / turnTimes,
+  pace: /* @__PURE__ */ newPace(1),
   slow: new Map(),
   other: undefined,
   leader: undefined,
@@ -317,6 +322,14 @@ export interface RunningOperation extends WaitingOperation {
   /** The members to try in turn as its proxy. Undefined if this node proposes directly. */
   readonly proxies: readonly string[] | undefined
   readonly retries: RetryState
+  /** The answers to its latest prepare. */
+  readonly promises: readonly MemberPromise[]
+}
+
+/** The state that a member had accepted when it promised a ballot. */
+export interface MemberPromise extends Pick<StrongAcceptor, 'accepted' | 'value'> {
+  readonly from: string
+  readonly call: number
 }
 
 /** The retry state of a running operation (`retries.ts`). */

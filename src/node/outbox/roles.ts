@@ -76,7 +76,7 @@ export function isFollowing(context: StepContext): boolean {
 }
 
 export function connected(context: StepContext, settings: OutboxSettings, event: Contact['event']): void {
-  const { kind, peer, role, hasOutbox, hidden, denied, readers, writable, roundTripMs, isTab } = event
+  const { kind, peer, role, hasOutbox, hidden, denied, readers, writable, roundTripMs, level, isTab } = event
   const { isDialed = role === 'server' } = event
   // The peer may not have noticed the reconnect.
   if (findContact(context, peer)?.isSink) post(context, peer, { kind: 'again' })
@@ -90,7 +90,7 @@ export function connected(context: StepContext, settings: OutboxSettings, event:
       ? assumedHello('authority', true)
       : undefined
   // Omits `moment`, which a server would otherwise keep for thousands of peers.
-  const kept = { kind, peer, role, hasOutbox, hidden, denied, readers, writable, roundTripMs, isTab, isDialed }
+  const kept = { kind, peer, role, hasOutbox, hidden, denied, readers, writable, roundTripMs, level, isTab, isDialed }
   setContact(context, peer, { event: kept, hello, hasAsked: false, isSlow: false, ...newContact })
   if (hidden?.length) setOutbox(context, { hidesFields: true })
   if (denied !== undefined) context.partial = partialWith(context.partial, { denied })

@@ -5,7 +5,7 @@
  * ones together, in their order (docs/internals/admission.md).
  */
 
-import { admit, afterRound, allowedMs, newPace, overloaded, type Pace } from '../../core/base/admission'
+import { admit, afterRound, newPace, overloaded, type Pace } from '../../core/base/admission'
 import { show } from '../../core/base/error'
 import type { OperationId } from '../../core/base/outcome'
 import type { StoreContext } from '../context'
@@ -54,7 +54,10 @@ interface Turn {
 interface Queue {
   waiting: Set<Call>
   turn: Turn | undefined
+  /** Its limit counts bytes. */
   pace: Pace
+  /** The cost of a call in the last shared round. */
+  callBytes: number
   /** When a call succeeded last. */
   advancedMs: number
 }
@@ -65,8 +68,10 @@ const callsMax = 100_000
 const watchedMax = 1000
 /** The queues refuse their newest call, so `Waiters` must not end the oldest. */
 const unbounded: Bound = { what: 'calls', most: Infinity }
-/** The size of the first shared round. */
-const firstLimit = 8
+/** A round of this size costs no more than an empty one, on any line. */
+const freeBytes = 1024
+/** Larger rounds are allowed while they take at most this long, or twice as long as the quickest. */
+const allowedMs = 100
 /** A queue that has not advanced for this long is stuck. */
 const stuckMs = 10_000
 
@@ -217,7 +222,7 @@ export class CallQueues {
     const { waiting, pace, turn } = queue
     const [oldest, second] = waiting
     if (oldest === undefined || turn !== undefined) return
-    const limit = Math.min(pace.limit, sharesMax)
+    const limit = Math.min(sharesMax, Math.max(1, Math.floor(Math.max(pace.limit, freeBytes) / queue.callBytes)))
     const free = second !== undefined && canCombine(oldest, second) ? limit : 1
     const { refused } = admit(pace, waiting, free, this.#store.clock.monotonicMs())
     for (const call of refused) this.#end(call, refusal(call))
@@ -280,14 +285,12 @@ export class CallQueues {
     queue.waiting = new Set([...calls, ...queue.waiting])
   }
 
-  #finish({ calls, startMs }: Turn): void {
+  #finish({ calls, round, startMs }: Turn): void {
     const { queues } = calls[0] as Call
     const tookMs = this.#store.clock.monotonicMs() - startMs
     for (const queue of queues) queue.turn = undefined
     try {
-      // Equal reads cost as much as one.
-      const load = calls.every(call => call.isRead) ? 1 : calls.length
-      for (const queue of queues) queue.pace = afterRound(queue.pace, { tookMs, load, allowedMs: allowedMs(calls) })
+      for (const queue of queues) measure(queue, calls, round, tookMs)
     } catch (error) {
       this.#store.onError(error)
     }
@@ -298,9 +301,20 @@ export class CallQueues {
 const newQueue = (): Queue => ({
   waiting: new Set(),
   turn: undefined,
-  pace: newPace(firstLimit),
+  pace: newPace(freeBytes),
+  callBytes: freeBytes / 2,
   advancedMs: -Infinity,
 })
+
+function measure(queue: Queue, calls: readonly Call[], round: Round, tookMs: number): void {
+  queue.callBytes = Math.max(freeBytes / sharesMax, round.callBytes ?? queue.callBytes)
+  const pace = afterRound(queue.pace, { tookMs, load: calls.length * queue.callBytes, allowedMs })
+  // Reads and failures show nothing about the cost of a write.
+  const hasWritten = calls.some(
+    ({ isRead, stage }) => !isRead && stage.is === 'ended' && stage.outcome.kind !== 'failed',
+  )
+  queue.pace = hasWritten ? pace : { ...queue.pace, recentMs: pace.recentMs }
+}
 
 const notBegun = ({ isRead, operation }: CallRequest, reason: string): Reply =>
   notStarted(isRead ? undefined : operation, reason)

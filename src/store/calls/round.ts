@@ -48,6 +48,8 @@ export interface Combined extends Started {
    * @param isComplete false if a call has left, and may be retried.
    */
   readonly split: (reply: NodeReply, isComplete: boolean) => readonly (Reply | undefined)[]
+  /** Returns the bytes that its calls have cost one by one. Writes that replace each other cost none. */
+  readonly bytesIn: (reply: NodeReply) => number
 }
 
 /** Runs the requests of one guarantee. Without the optional methods, each call runs alone. */
@@ -72,6 +74,8 @@ export interface RoundCall extends Timing {
 export interface Round {
   /** The outcome of each call. Undefined for a call that has had no effect, and should be tried alone. */
   readonly outcomes: Promise<readonly (Reply | undefined)[]>
+  /** The average cost of a call in bytes, once a shared round has succeeded. */
+  readonly callBytes?: number | undefined
   /** Returns the id with which a call can be retried. */
   readonly idOf: (index: number) => OperationId | undefined
   /** Ends one call. The last one stops the operation. */
@@ -116,7 +120,9 @@ export function combinedRound(calls: readonly RoundCall[], id: OperationId): Rou
     operation: id,
   })
 
+  let callBytes: number | undefined
   function outcomesOf(whole: Reply): readonly (Reply | undefined)[] {
+    if (whole.kind === 'ok') callBytes = combined.bytesIn(whole.value) / calls.length
     if (whole.kind === 'ok')
       return combined.split(whole.value, left.size === 0).map(own => (own?.kind === 'ok' ? { ...whole, ...own } : own))
     return shares.map((share, index) => {
@@ -128,6 +134,9 @@ export function combinedRound(calls: readonly RoundCall[], id: OperationId): Rou
 
   return {
     outcomes: combined.outcome.then(outcomesOf),
+    get callBytes() {
+      return callBytes
+    },
     idOf: index => shares[index]?.id,
     leave(index, reason) {
       if (left.add(index).size === calls.length) return outcomesOf(combined.stop(reason))[index] ?? failed(reason)
