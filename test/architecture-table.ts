@@ -119,7 +119,17 @@ export const folders: Readonly<Record<string, Folder>> = {
     impure: true,
     classes: [
       ...['access', 'collections', 'disk', 'frame', 'link', 'links', 'outbound-queue', 'peers', 'pending-peers'],
-      ...['inbound-queue', 'refusals', 'retries', 'shell', 'timers', 'waiters', 'watchers'],
+      ...[
+        'call-queues',
+        'inbound-queue',
+        'node-operations',
+        'refusals',
+        'retries',
+        'shell',
+        'timers',
+        'waiters',
+        'watchers',
+      ],
     ],
   },
   guarantees: { holds: 'the other parts of a node', mayImport: toGuarantees, classes: ['row-log'] },

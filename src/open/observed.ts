@@ -5,6 +5,7 @@
  * without this feature, within the noise.
  */
 
+import { isOverloaded } from '../core/base/admission'
 import { once } from '../core/base/memo'
 import type { QuorumMessage } from '../guarantees/quorum/codec'
 import type { StrongMessage } from '../guarantees/strong/messages'
@@ -69,7 +70,14 @@ export function observedOptions(options: StoreOptions, onError: (error: unknown)
   const { observer: given, engine } = options
   if (given === undefined) return options
   const quiet = withSafeHooks(given, onError)
-  const observer: OwnObserver = { ...quiet, sending: roundsOf(quiet.round) }
+  const countRound = roundsOf(quiet.round)
+  function sending(sent: NodeMessage): void {
+    const message = sent as StrongMessage
+    countRound?.(message)
+    if (message.to === 'strong' && message.kind === 'denied' && isOverloaded(message.reason))
+      quiet.overloaded?.('strong')
+  }
+  const observer: OwnObserver = { ...quiet, sending }
   return { ...options, observer, ...(engine && { engine: observedEngines(engine, observer) }) }
 }
 

@@ -5,6 +5,7 @@
  * For members that are connected but silent, see `guarantees/membership/round-trips.ts`.
  */
 
+import { isOverloaded } from '../core/base/admission'
 import { duration } from '../core/base/duration'
 import { failed, ok } from '../core/base/outcome'
 import { votersOf } from '../node/members'
@@ -12,7 +13,7 @@ import type { NodeRequest } from '../node/node-event'
 import type { Unreachable } from '../schema/facts'
 import { CallQueues, type CallRequest } from './calls/call-queues'
 import { NodeOperations, type OperationKind } from './calls/node-operations'
-import { type Attempt, isOverloaded, type Reply, type Started } from './calls/round'
+import type { Attempt, Reply, Started } from './calls/round'
 import type { EngineRegisters, StoreContext } from './context'
 import type { ReplyListener } from './host'
 import type { AskOptions } from './receipt'
@@ -208,7 +209,6 @@ async function ask(
   }
 
   const patienceMs = deadline === undefined && !isQueued ? engine?.timing.triedMs : undefined
-  const isDisconnected = watch?.isOver
   const call = {
     kind,
     label,
@@ -220,7 +220,8 @@ async function ask(
     operation,
     deadlineAtMs,
     signal,
-    isDisconnected,
+    isReachable: () => engine !== undefined || unreached(store, needed) === undefined,
+    isDisconnected: watch?.isOver,
     patienceMs,
   }
   const outcome = await questionsOf(store).queues.run(call)

@@ -3,7 +3,7 @@
 import { type Edit, lwwMap } from 'meldkit'
 import { describe, expect, test } from 'vitest'
 import { livePart } from '../../src/guarantees/live/part'
-import { appended, isOvergrown, type RowLog } from '../../src/guarantees/rows/row-log'
+import { appended, extended, isOvergrown, LogTail, type RowLog } from '../../src/guarantees/rows/row-log'
 import { selectionName } from '../../src/guarantees/rows/selection'
 import { valueIn, withChange, withShortLogs } from '../../src/guarantees/strong/field-data'
 import type { RegisterChange, RowsAsk } from '../../src/guarantees/strong/messages'
@@ -460,7 +460,10 @@ test('a long log is compacted with its type, and without it dropped at twice the
   for (const times of [1, 2]) {
     while (!isOvergrown(log, times)) log = appended(log, [log.last.bytes])
     const long = { ...data, n: log }
-    expect(withShortLogs(fields, long, undefined)?.n).toMatchObject({ patchBytes: 0 })
+    const short = withShortLogs(fields, long, undefined)?.n as RowLog
+    expect([isOvergrown(short), short.last.id]).toEqual([false, log.last.id])
+    // The newest patch may be refused, so it can still be undone.
+    expect(extended(short, new LogTail(log.last.parent!.id, []))?.last.id).toBe(log.last.parent!.id)
     expect(withShortLogs([], long, undefined)).toBe(times === 1 ? long : undefined)
   }
 })

@@ -162,13 +162,19 @@ describe.each<[string, Restart]>([
     'continues queued and unstarted calls, and ends the rest',
     withStores(async stores => {
       const { tab, underWay, restart, reconnect } = await offline(stores, tab =>
-        Promise.all([tab.orders.update(n => n + 1), tab.visits.read(), tab.stock.read(), increments.stock(tab)]),
+        Promise.all([
+          tab.orders.update(n => n + 1),
+          tab.visits.read(),
+          increments.stock(tab),
+          tab.stock.read(),
+          tab.votes.read(),
+        ]),
       )
       const later = increments.votes(tab)
       await restart()
       await reconnect()
       expect(await stores.wait(Promise.all([underWay, later]))).toMatchObject([
-        [{ value: 1 }, { value: 0 }, { kind: 'failed' }, { kind: 'unknown' }],
+        [{ value: 1 }, { value: 0 }, { kind: 'unknown' }, { kind: 'ok' }, { kind: 'failed' }],
         { value: 1 },
       ])
     }),

@@ -7,6 +7,8 @@ import type { RegisterChange } from '../../src/guarantees/strong/messages'
 import { register, strong } from '../../src/index'
 import type { NodeReply } from '../../src/node/node-event'
 import type { StoreContext } from '../../src/store/context'
+import { Waiters } from '../../src/store/waiters'
+import { fakeClock } from './fake-clock'
 
 const operation = operationId('till-1', 1)
 const stock = {
@@ -20,12 +22,15 @@ const stock = {
 
 /** A handle whose function is run on these values, one after another. */
 function handleAfter(values: readonly number[], answer: (results: readonly unknown[]) => Outcome<NodeReply>) {
-  const ask = async ({ change }: { readonly change: RegisterChange }) =>
-    answer(values.map((value, at) => change({ stock: value }, at).result))
+  const start = ({ change }: { readonly change: RegisterChange }) => ({
+    outcome: Promise.resolve(answer(values.map((value, at) => change({ stock: value }, at).result))),
+  })
+  const clock = fakeClock()
   return registerHandle<number>(
     {
-      strong: { ask },
-      clock: { monotonicMs: () => 0 },
+      strong: { start, timing: { triedMs: () => 1 }, problem() {} },
+      clock,
+      waiters: new Waiters(clock),
       assertOpen() {},
       watchers: { notify() {} },
     } as unknown as StoreContext,

@@ -181,16 +181,3 @@ test(
     expect([(await wait(a.synced())).kind, elapsed()]).toEqual(['ok', 2000])
   }),
 )
-
-test(
-  'the quorum operation after 1,000 is refused, and one that ends makes room',
-  withStores(async ({ open, wait }) => {
-    const { visits } = await open('a', { members })
-    for (let i = 0; i < 999; i++) void visits.read()
-    for (let round = 0; round < 2; round++)
-      expect(await wait(Promise.all([visits.read({ deadline: 10 }), visits.read({ deadline: 10 })]))).toMatchObject([
-        { reason: expect.stringContaining('Timed out after 10 ms') },
-        { reason: expect.stringContaining('1000 operations are in progress') },
-      ])
-  }),
-)

@@ -114,3 +114,6 @@ export function admit<Call extends Timing>(
 export function overloaded(what: string, cause = 'the call could not finish within its deadline'): string {
   return `${what} is overloaded: ${cause}. Retry later.`
 }
+
+/** Returns true for a reason that `overloaded` has made, here or at a peer. */
+export const isOverloaded = (reason: string): boolean => reason.includes(' is overloaded: ')

@@ -4,17 +4,20 @@
  */
 
 import { votersOf } from '../../node/members'
+import { isBelow, isSameBallot } from '../../quorum/protocols/acceptor'
 import { casStateWith } from '../../quorum/protocols/cas-operation'
 import { majorityOf } from '../../quorum/systems/standard'
-import { timeOf } from '../membership/operations'
+import { timeOf, withRun } from '../membership/operations'
 import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from '../membership/round-trips'
 import {
   acceptorOf,
   isFieldRequest,
   type RetryState,
   type RunningOperation,
+  runningOn,
   type StrongContext,
   type StrongWork,
+  setStrong,
 } from './state'
 
 /** The shortest wait for a proxy, which may have to contact the other members. */
@@ -25,6 +28,8 @@ export const queuedNoticeMs = 1000
 const conflictsMax = 50
 /** The minimum number of attempts per proxy. A single timeout may only mean a long queue. */
 const missesMin = 2
+/** A refused member waits up to this many round trips for its rival's value, which may be larger than most messages. */
+const holdBackTrips = 4
 
 export function newRetryState(context: StrongContext, proxy: string | undefined): RetryState {
   return { proxy, misses: 0, aliveMs: timeOf(context) }
@@ -101,10 +106,24 @@ export function isBackingOff({ state: { round } }: RunningOperation): boolean {
 }
 
 /** Returns true if another member has prepared a ballot here, and has not sent its value yet. */
-function isRivalMidway(context: StrongContext, { key, proxies, state }: RunningOperation): boolean {
+function isRivalMidway(context: StrongContext, { key, proxies, state, retries }: RunningOperation): boolean {
   const held = acceptorOf(context, key)
-  if (held === undefined || proxies !== undefined) return false
+  if (held === undefined || proxies !== undefined || held.promised === retries.sentBallot) return false
   return held.promised.proposer !== held.accepted.proposer && held.promised.proposer !== state.ballot.proposer
+}
+
+/** Returns true if this member's own acceptor will refuse its value. Sending it to other members would waste their lines. */
+export function isOutbid(context: StrongContext, { key, proxies, state }: RunningOperation): boolean {
+  const held = proxies === undefined && state.phase === 'accept' ? acceptorOf(context, key) : undefined
+  return held !== undefined && isBelow(state.ballot, held.promised) && !isSameBallot(state.ballot, held.accepted)
+}
+
+/** A rival's value has arrived, but this member lacks its base. Waiting for the repetition would cost it its turn. */
+export function stopHoldingBack(context: StrongContext, key: string): void {
+  const run = runningOn(context, key)
+  if (run === undefined) return
+  const sentBallot = acceptorOf(context, key)?.promised
+  setStrong(context, { running: withRun(context.strong.running, { ...run, retries: { ...run.retries, sentBallot } }) })
 }
 
 /**
@@ -115,7 +134,7 @@ function isRivalMidway(context: StrongContext, { key, proxies, state }: RunningO
  */
 export function holdBackMs(context: StrongContext, run: RunningOperation): number {
   const tripMs = majorityTripMs(context)
-  const leftMs = run.retries.aliveMs + 2 * tripMs - timeOf(context)
+  const leftMs = run.retries.aliveMs + holdBackTrips * tripMs - timeOf(context)
   return leftMs > 0 && isRivalMidway(context, run) ? Math.ceil(Math.min(leftMs, tripMs / 8)) : 0
 }
 

@@ -18,6 +18,7 @@ import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
 import { encodedField, isReadable, versionsKnownTo, withEntry, withoutLogs, withShortLogs } from './field-data'
 import { answerMessage, type Holdings, type StrongAnswer, type StrongMessage, stateIn } from './messages'
 import { entryIn, hasLogs, layoutEntry, type RegisterValue } from './register-value'
+import { stopHoldingBack } from './retries'
 import {
   acceptedValue,
   acceptorOf,
@@ -177,6 +178,7 @@ function completeAsk(
   const { next } = message
   if (value !== undefined) return { ...whole, ask: { kind: 'accept', ballot, value, ...(next && { next }) } }
   note(context, 'member lacks the state that an accept extends')
+  stopHoldingBack(context, key)
   // An accept without a base already had only the ends of the logs. An empty list now requests the whole logs.
   const ids = isSameBallot(message.base, noBallot) ? [] : idsIn(own?.value?.value)
   send<StrongMessage>(context, from, { to: 'strong', kind: 'lacks', key, name, ballot, ids })

@@ -340,6 +340,8 @@ export interface RetryState {
   readonly misses: number
   /** The time of its start, or of its last answer. */
   readonly aliveMs: number
+  /** A rival's ballot whose value has arrived since then, but could not be applied. */
+  readonly sentBallot?: Ballot | undefined
 }
 
 /** The progress of a change of members. */

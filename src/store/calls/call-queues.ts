@@ -23,6 +23,8 @@ export interface CallRequest extends Omit<RoundCall, 'sinceMs'> {
   readonly keys: readonly string[]
   readonly isQueued: boolean
   readonly signal: AskOptions['signal']
+  /** Returns false while too few members are connected. Waiting is then no sign of overload. */
+  readonly isReachable: () => boolean
   /** Checked after each batch of events. Returns true if the call should give up for lack of connections. */
   readonly isDisconnected: (() => boolean) | undefined
   /** Returns how long it goes on while no round of its queue succeeds. Default: as long as the node keeps trying. */
@@ -184,7 +186,7 @@ export class CallQueues {
     const { stage } = call
     if (stage.is === 'ended') return stage.outcome
     let outcome = stage.is === 'running' ? stage.turn.round.leave(stage.index, reason) : notBegun(call, reason)
-    if (outcome.kind === 'failed' && call.hasWaited && isTimeout(reason)) {
+    if (outcome.kind === 'failed' && call.hasWaited && isTimeout(reason) && call.isReachable()) {
       outcome = {
         ...outcome,
         reason: `${outcome.reason} ${overloaded(show(call.label), 'earlier calls took too long')}`,
@@ -224,7 +226,7 @@ export class CallQueues {
     if (oldest === undefined || turn !== undefined) return
     const limit = Math.min(sharesMax, Math.max(1, Math.floor(Math.max(pace.limit, freeBytes) / queue.callBytes)))
     const free = second !== undefined && canCombine(oldest, second) ? limit : 1
-    const { refused } = admit(pace, waiting, free, this.#store.clock.monotonicMs())
+    const refused = oldest.isReachable() ? admit(pace, waiting, free, this.#store.clock.monotonicMs()).refused : []
     for (const call of refused) this.#end(call, refusal(call))
 
     const [first] = waiting
@@ -307,13 +309,16 @@ const newQueue = (): Queue => ({
 })
 
 function measure(queue: Queue, calls: readonly Call[], round: Round, tookMs: number): void {
+  if (!calls[0]?.isReachable()) return
   queue.callBytes = Math.max(freeBytes / sharesMax, round.callBytes ?? queue.callBytes)
   const pace = afterRound(queue.pace, { tookMs, load: calls.length * queue.callBytes, allowedMs })
   // Reads and failures show nothing about the cost of a write.
   const hasWritten = calls.some(
     ({ isRead, stage }) => !isRead && stage.is === 'ended' && stage.outcome.kind !== 'failed',
   )
-  queue.pace = hasWritten ? pace : { ...queue.pace, recentMs: pace.recentMs }
+  // A single slow round may have waited for code or a connection. Only a series of them makes calls be refused.
+  const trustedMs = Math.min(tookMs, 4 * Math.max(allowedMs, queue.pace.recentMs.at(-1) ?? 0))
+  queue.pace = { ...(hasWritten ? pace : queue.pace), recentMs: [...pace.recentMs.slice(0, -1), trustedMs] }
 }
 
 const notBegun = ({ isRead, operation }: CallRequest, reason: string): Reply =>

@@ -5,6 +5,7 @@
  */
 
 import type { Timing } from '../../core/base/admission'
+import { isOverloaded } from '../../core/base/admission'
 import { failed, type OperationId, type Outcome, unknown } from '../../core/base/outcome'
 import type { NodeReply, NodeRequest } from '../../node/node-event'
 import { idOfCall } from './shared-ids'
@@ -81,9 +82,6 @@ export interface Round {
   /** Ends one call. The last one stops the operation. */
   readonly leave: (index: number, reason: string) => Reply
 }
-
-/** Returns true for the reason with which a member has refused an operation (`overloaded`). */
-export const isOverloaded = (reason: string): boolean => reason.includes(' is overloaded: ')
 
 function attemptFor(calls: readonly Timing[], operation: OperationId | undefined): Attempt {
   const deadlinesMs = calls.map(call => call.deadlineAtMs).filter(Number.isFinite)

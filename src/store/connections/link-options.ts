@@ -4,6 +4,7 @@ import type { ConnectionCodec } from '../../node/wire/connection-codec'
 import type { CloseCode, Connection } from '../adapter'
 import type { FrameLimits } from './frame'
 import type { Grant, Permissions, Refusal } from './handshake'
+import type { Later } from './outbound-queue'
 
 /** The limits of one connection. Each has a safe default. */
 export interface LinkLimits extends FrameLimits {
@@ -51,6 +52,15 @@ export const linkLimits: LinksLimits = {
 
 /** The reason with which a connection is closed after an exception. It reveals nothing about that to the peer. */
 export const internalError = 'an internal error'
+
+export interface LinkClock extends Later {
+  /** Calls `run` every `ms` milliseconds, on a timer that all connections share. Returns a function that stops it. */
+  readonly every: (ms: number, run: () => void) => () => void
+  /** Returns monotonic time in whole milliseconds. */
+  readonly nowMs: () => number
+  /** Calls `run` after yielding to the event loop. */
+  readonly soon: (run: () => void) => void
+}
 
 /** A connection, and the name of its peer once that is known. */
 export interface NamedConnection {

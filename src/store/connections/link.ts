@@ -30,8 +30,15 @@ import {
   helloBytesMax,
   roomLengthMax,
 } from './handshake'
-import { internalError, type LinkEnd, type LinkEvents, type LinkedPeer, type LinksLimits } from './link-options'
-import { type Later, OutboundQueue, slowBytes } from './outbound-queue'
+import {
+  internalError,
+  type LinkClock,
+  type LinkEnd,
+  type LinkEvents,
+  type LinkedPeer,
+  type LinksLimits,
+} from './link-options'
+import { OutboundQueue, slowBytes } from './outbound-queue'
 import type { PendingPeer } from './pending-peers'
 
 /** The settings that all links of a node share. */
@@ -48,15 +55,6 @@ export interface LinkSetup {
   readonly gate: Gate | undefined
   readonly own: OwnRoom | undefined
   readonly ownership?: OwnerGuard | undefined
-}
-
-interface LinkClock extends Later {
-  /** Calls `run` every `ms` milliseconds, on a timer that all connections share. Returns a function that stops it. */
-  readonly every: (ms: number, run: () => void) => () => void
-  /** Returns monotonic time in whole milliseconds. */
-  readonly nowMs: () => number
-  /** Calls `run` after yielding to the event loop. */
-  readonly soon: (run: () => void) => void
 }
 
 /** Authorizes peers (`gate.ts`). */
