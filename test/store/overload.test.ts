@@ -161,10 +161,12 @@ describe.each([
       const outcomes = await stores.wait(Promise.all(calls))
       const sold = count(outcomes, 'ok')
       expect(count(outcomes.slice(3000), 'ok')).toBeGreaterThan(150)
-      expect(outcomes.filter(each => each.kind === 'failed' && /overloaded/.test(each.reason!)).length).toBe(
-        6000 - sold,
-      )
-      expect(await stores.wait(add(shop))).toMatchObject({ value: sold + 1 })
+      expect(outcomes.filter(each => each.kind === 'failed' && !/overloaded/.test(each.reason!))).toEqual([])
+      // The last round has no margin, so a conflict makes it late.
+      const open = outcomes.flatMap(each => each.operation ?? [])
+      expect(open.length).toBeLessThanOrEqual(32)
+      await stores.wait(Promise.all(open.map(operation => add(shop, { operation }))))
+      expect(await stores.wait(add(shop))).toMatchObject({ value: sold + open.length + 1 })
     }),
   )
 })

@@ -70,7 +70,7 @@ export function afterRound(pace: Pace, { tookMs, load, allowedMs }: MeasuredRoun
 export interface Admitted<Call> {
   /** The calls to start, in their order. */
   readonly started: readonly Call[]
-  /** The calls to end as overloaded. All other calls keep waiting. */
+  /** The calls that fail as overloaded. All other calls keep waiting. */
   readonly refused: readonly Call[]
 }
 

@@ -119,7 +119,7 @@ export function withoutNewest(log: RowLog, count: number): RowLog {
   return count === 0 ? log : new RowLog(log.snapshot, last, log.count - count, patchBytes)
 }
 
-/** Returns the newest patches that a compaction leaves out: about those of two rounds, and less than triggers the next. */
+/** Returns the newest patches that a compaction leaves out: about two rounds, and too few to trigger the next. */
 export function newestPatches(log: RowLog): readonly Uint8Array[] {
   let left = Math.min(patchBytesMin, patchBytesOf(log) * 0.6)
   const tail = tailUntil(log.last, ({ bytes }, depth) => {

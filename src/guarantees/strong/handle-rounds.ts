@@ -20,7 +20,7 @@ import { runShared, type SharedRecord, type SharedRun } from './shared-change'
 /** A handle's request. Only an engine can change several `keys` at once. */
 export type FieldRequest = Exclude<StrongRequest, { readonly kind: 'members' }> & { readonly keys: readonly string[] }
 
-/** What a store knows about a shared operation, one of whose calls may be retried. */
+/** A shared operation, one of whose calls may be retried. */
 interface Unresolved {
   readonly since: number
   /** Its runs on this store. */

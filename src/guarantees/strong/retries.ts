@@ -112,7 +112,7 @@ function isRivalMidway(context: StrongContext, { key, proxies, state, retries }:
   return held.promised.proposer !== held.accepted.proposer && held.promised.proposer !== state.ballot.proposer
 }
 
-/** Returns true if this member's own acceptor will refuse its value. Sending it to other members would waste their lines. */
+/** Returns true if this member's own acceptor will refuse its value. Sending it would only waste bandwidth. */
 export function isOutbid(context: StrongContext, { key, proxies, state }: RunningOperation): boolean {
   const held = proxies === undefined && state.phase === 'accept' ? acceptorOf(context, key) : undefined
   return held !== undefined && isBelow(state.ballot, held.promised) && !isSameBallot(state.ballot, held.accepted)

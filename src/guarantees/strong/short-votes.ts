@@ -92,8 +92,8 @@ export function promisesAfter(
 /**
  * Returns the state on which to base an accept: the one in its receiver's promise, or else in another member's.
  *
- * After a conflict, this member's own state is one that all others have refused. Repeating the accept would cost a
- * round trip, during which a rival prepares again.
+ * After a conflict, this member's own state is one that the other members have refused. Repeating the accept would
+ * cost a round trip, during which a rival prepares again.
  */
 function promiseOf({ strong, self }: StrongContext, to: string, { name, ask }: Of<'ask'>): MemberPromise | undefined {
   const promises = ask.kind === 'accept' ? runOf(strong.running, name.attempt)?.promises : undefined

@@ -1,7 +1,7 @@
 /**
  * Runs one call, or several calls of one field, as a single operation of the members or the engine.
  *
- * Each call keeps its own outcome: it can leave the round at its deadline, and is `unknown` only if its function has run.
+ * Each call has its own outcome. It can leave at its deadline, and is `unknown` only if its function has run.
  */
 
 import type { Timing } from '../../core/base/admission'

@@ -39,7 +39,15 @@ interface Wrong {
 
 /** Returns the queue turn that would have produced this change. */
 const turnOf = ({ from, name }: NonNullable<ReturnType<typeof madeIn>>) => {
-  return { from, name: { ...name, call: name.call - 1 }, isRead: false, via: undefined, asksAll: false, deadlineAtMs: Infinity, sinceMs: 0 }
+  return {
+    from,
+    name: { ...name, call: name.call - 1 },
+    isRead: false,
+    via: undefined,
+    asksAll: false,
+    deadlineAtMs: Infinity,
+    sinceMs: 0,
+  }
 }
 
 const mistakes: readonly Wrong[] = [
