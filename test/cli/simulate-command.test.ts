@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { command } from '../../src/lab/cli/command'
 import { loadModule } from '../../src/lab/cli/node-shell'
 import type { AnyScenario } from '../../src/lab/simulate/scenario'
+import { relayScenario } from '../protocols/relay'
 import { type FakeMachine, fakeShell } from './fake-shell'
 import { fixtures } from './fixtures'
 
@@ -63,6 +64,20 @@ describe('a failing scenario', () => {
     expect(again.out).toContain('n2 has not heard the news')
     expect([...again.written.keys()]).toEqual([join('meldkit-report', html!.split(/[\\/]/).at(-1)!)])
     expect(again.err).toBe('')
+  })
+
+  test('saves and replays a stall with its capacity, and rejects a file with invalid limits', async () => {
+    const modules = { 'm.mjs': { relay: relayScenario(Infinity, [{ perSecond: 400, forMs: 500 }]) } }
+    const { written } = await meldkit('simulate m.mjs', { modules })
+    const saved = [...written].find(([path]) => path.endsWith('.json'))![1]
+    const replay = (text: string) => meldkit('simulate m.mjs --schedule s.json', { modules, files: { 's.json': text } })
+    const { code, out } = await replay(saved)
+    expect(code).toBe(1)
+    expect(out).toContain('At least 30 must succeed')
+    expect(out).toContain('capacity: unlimited; n2: messageMs 10')
+    expect((await replay(saved.replace('messageMs', 'speed'))).err).toContain(
+      's.json is not a schedule: capacity.nodes.n2',
+    )
   })
 
   test('prints only JSON with --json', async () => {

@@ -8,6 +8,7 @@
 import { join } from 'node:path'
 import { isCount, isRecord } from '../check/collections'
 import { numberText } from '../check/report-text'
+import { capacityProblem } from '../simulate/capacity'
 import { scheduleOf } from '../simulate/draw-schedule'
 import type { Problem, Run } from '../simulate/run'
 import { runSchedule } from '../simulate/run-schedule'
@@ -70,6 +71,8 @@ export function parseScheduleText(path: string, text: string): StoredSchedule {
     return refuse('`actions` must be a list of objects with `atUs` and `kind`.')
   }
   if (!isRecord(schedule.rates)) return refuse('`rates` must be an object.')
+  const invalid = capacityProblem(schedule.capacity)
+  if (invalid !== undefined) return refuse(invalid)
   return {
     ...(typeof parsed.scenario === 'string' && 'schedule' in parsed && { scenario: parsed.scenario }),
     schedule: schedule as unknown as Schedule,

@@ -24,18 +24,29 @@ export function addClients(world: World): void {
   for (const action of world.schedule.actions) {
     if (action.kind !== 'request') continue
     world.openOperations++
-    while (world.clients.length <= action.client) {
-      const index = world.clients.length
-      const name = `c${index + 1}`
-      world.clients.push({ index, process: name, generation: 1, operations: 0, pending: undefined, queued: [] })
-    }
+    if (action.isLoad) continue
+    while (world.clients.length <= action.client) addClient(world, `c${world.clients.length + 1}`, false)
   }
+}
+
+function addClient({ clients }: World, name: string, isLoad: boolean): SimClient {
+  const index = clients.length
+  const client = { index, name, isLoad, process: name, generation: 1, operations: 0, pending: undefined, queued: [] }
+  clients.push(client)
+  return client
+}
+
+/** Returns an idle client for a call of the load. Adds one if all are busy. */
+function takeLoadClient(world: World): SimClient {
+  const { clients } = world
+  const idle = clients.find(({ isLoad, pending }) => isLoad && pending === undefined)
+  return idle ?? addClient(world, `load${clients.filter(({ isLoad }) => isLoad).length + 1}`, true)
 }
 
 /** Sends a request, or queues it if the client is busy. */
 export function submit(world: World, action: number): void {
   const request = world.schedule.actions[action] as RequestAction
-  const client = world.clients[request.client] as SimClient
+  const client = request.isLoad ? takeLoadClient(world) : (world.clients[request.client] as SimClient)
   client.queued.push(action)
   if (client.pending === undefined) sendNext(world, client)
 }
@@ -138,8 +149,7 @@ function close(world: World, client: SimClient, pending: PendingRequest, outcome
   world.openOperations--
   client.pending = undefined
   // The operation may still take effect, so the checkers need a new process name.
-  if (outcome === undefined || outcome.kind === 'unknown')
-    client.process = `c${client.index + 1}.${++client.generation}`
+  if (outcome === undefined || outcome.kind === 'unknown') client.process = `${client.name}.${++client.generation}`
   if (client.queued.length === 0) return
   // The next call must be strictly later than this return.
   world.now++

@@ -9,7 +9,8 @@ import { countFault, runAt, type SimNode, type World, type Write } from './world
 /** Starts a write; `persisted` comes when it is done. Writes end in the order in which they began. */
 export function write(world: World, node: SimNode, token: number, key: string, value: unknown): void {
   const bits = randomBits(world.salt, 0x8000 + node.index, node.writeCount++)
-  const at = Math.max(world.now + between(bits, world.schedule.rates.diskUs), node.lastWriteUs)
+  node.diskBusyUs = Math.max(world.now, node.diskBusyUs) + Math.round((node.capacity?.writeMs ?? 0) * 1000)
+  const at = Math.max(node.diskBusyUs + between(bits, world.schedule.rates.diskUs), node.lastWriteUs)
   node.lastWriteUs = at
   node.writes.push({ token, key, value })
   const { armed } = node
@@ -42,6 +43,11 @@ function put(node: SimNode, { key, value }: Pick<Write, 'key' | 'value'>): void 
 
 /** Decides which pending writes survive a crash. */
 export function settleWrites(world: World, node: SimNode, kind: FaultKind): void {
+  // The backlog of a busy disk ends with the crash.
+  if (node.diskBusyUs > world.now) {
+    node.diskBusyUs = world.now
+    node.lastWriteUs = world.now
+  }
   let writes = node.writes.splice(0)
   if (writes.length > 0 && (kind === 'lost-write' || kind === 'torn-write')) {
     countFault(world, kind)

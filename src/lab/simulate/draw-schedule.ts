@@ -9,8 +9,11 @@ import { memoByIdentity } from '../../core/base/memo'
 import type { Random } from '../../core/base/random'
 import { times } from '../check/collections'
 import { refuse } from '../check/history'
+import { capacityProblem } from './capacity'
 import { dataLossFaults, type FaultKind, usualFaults } from './fault'
 import { type Dice, diceOf, shuffledBy } from './keyed-random'
+import { drawArrivals, loadMs, loadProblem } from './load'
+import { progressProblem } from './progress'
 import type { AnyScenario, Workload } from './scenario'
 import type { Action, ActionKind, Rates, Schedule } from './schedule'
 
@@ -19,8 +22,8 @@ const rateKinds = ['loss', 'duplication', 'reordering', 'delay', 'corruption', '
 /**
  * Generates the schedule of faults and client requests for a seed.
  *
- * @throws InvariantError `argument` if the seed is not a non-negative safe integer, or the scenario does not have 1 to
- * 16 nodes.
+ * @throws InvariantError `argument` if the seed is not a non-negative safe integer, the scenario does not have 1 to 16
+ * nodes, or an option of `capacity`, `workload.load` or `progress` is invalid.
  *
  * @example
  * ```ts
@@ -35,13 +38,16 @@ const rateKinds = ['loss', 'duplication', 'reordering', 'delay', 'corruption', '
  * ```
  */
 export function scheduleOf(scenario: AnyScenario, seed: number): Schedule {
-  const { nodes = 3, durationMs = 2000, workload, forgetfulNodes = nodes } = scenario
+  const { nodes = 3, capacity, workload, forgetfulNodes = nodes } = scenario
   const checkCount = (option: string, count: number, max: number) => {
     if (!Number.isInteger(count) || count < 1 || count > max)
       refuse(`Scenario ${show(scenario.name)}: ${option} must be a whole number from 1 to ${max}, got ${show(count)}.`)
   }
   checkCount('nodes', nodes, 16)
   checkCount('forgetfulNodes', forgetfulNodes, nodes)
+  const invalid = overloadProblem(scenario, nodes)
+  if (invalid !== undefined) refuse(`Scenario ${show(scenario.name)}: ${invalid}`)
+  const { durationMs = workload?.load ? loadMs(workload.load) + (workload.timeoutMs ?? 200) : 2000 } = scenario
   const draw = diceOf(seed)
   const allowed = allowedOf(scenario)
   const span = drawSpan(draw, durationMs * 1000)
@@ -50,7 +56,20 @@ export function scheduleOf(scenario: AnyScenario, seed: number): Schedule {
   const rates = drawRates(draw, allowed, faults.some(({ kind }) => kind === 'replay') ? 3277 : 0)
   const requests = workload === undefined ? [] : drawRequests(draw, workload, allowed, nodes, span)
   const actions = [...faults, ...requests].sort((a, b) => a.atUs - b.atUs)
-  return { seed, nodes, durationUs: durationMs * 1000, actions, rates }
+  return { seed, nodes, durationUs: durationMs * 1000, actions, rates, ...(capacity && { capacity }) }
+}
+
+/** Describes the first invalid option of capacity, load or progress, if any. */
+function overloadProblem(scenario: AnyScenario, nodes: number): string | undefined {
+  const { capacity, sizeOf, workload, durationMs, progress } = scenario
+  if (sizeOf !== undefined && typeof sizeOf !== 'function') return `sizeOf must be a function, got ${show(sizeOf)}.`
+  const allowed = allowedOf(scenario)
+  const mayGrow = allowed.has('join') || allowed.has('replace') || allowed.has('amnesia-new-id')
+  return (
+    capacityProblem(capacity, mayGrow ? Infinity : nodes) ??
+    loadProblem(workload?.load, nodes, durationMs) ??
+    progressProblem(progress, workload?.load)
+  )
 }
 
 /** Redirects a data loss to one of the first `forgetfulNodes` nodes. */
@@ -120,7 +139,7 @@ function drawRequests(
   nodes: number,
   { fromUs, lengthUs, durationUs }: Span,
 ): readonly Action[] {
-  const { clients = 3, operations = 8, timeoutMs = 200, request } = workload
+  const { clients = 3, operations = 8, timeoutMs = 200, load = [], request } = workload
   const actions: Action[] = []
   // A client that may neither retry nor abandon has no timeout.
   const [mayRetry, mayAbandon] = [allowed.has('retry'), allowed.has('abandon')]
@@ -135,6 +154,17 @@ function drawRequests(
   // Two new clients check liveness after the faults have stopped.
   for (let i = 0; i < 2; i++)
     addRequest(clients + i, durationUs + 1 + i, operations + i, mayRetry ? 5 : 0, timeoutMs * 10_000)
+  for (const arrival of drawArrivals(draw, load, nodes)) {
+    actions.push({
+      ...arrival,
+      kind: 'request',
+      isLoad: true,
+      client: 0,
+      request: draw.with(random => request(random, actions.length)),
+      retries: mayRetry ? draw.below(3) : 0,
+      patienceUs: timeoutMs * 1000,
+    })
+  }
   return actions
 }
 

@@ -47,7 +47,7 @@ export interface GossipSubject<T extends AnyCrdt, Op> extends Pick<GossipOptions
  */
 export interface GossipScenarioOptions
   extends Pick<GossipOptions<AnyCrdt, unknown>, 'everyMs' | 'to' | 'incarnation'>,
-    Partial<Pick<Scenario<unknown>, 'nodes' | 'faults' | 'durationMs' | 'settleSteps'>> {
+    Partial<Pick<Scenario<unknown>, 'nodes' | 'faults' | 'durationMs' | 'settleSteps' | 'capacity'>> {
   /** The number of concurrent clients. Default: 3. */
   readonly clients?: number
   /** The number of requests during the faults. Two more follow after the faults stop. Default: 8. */

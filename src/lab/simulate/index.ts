@@ -5,6 +5,7 @@
  * @packageDocumentation
  */
 
+export type { Capacity, NodeCapacity } from './capacity'
 export { scheduleOf } from './draw-schedule'
 export { allFaults, dataLossFaults, type FaultKind, faultKinds, usualFaults } from './fault'
 export type {
@@ -17,6 +18,8 @@ export type {
 } from './gossip'
 export { type GossipOptions, type GossipProtocol, gossip } from './gossip'
 export { type GossipScenario, type GossipScenarioOptions, type GossipSubject, gossipScenario } from './gossip-scenario'
+export type { LoadPhase } from './load'
+export type { Progress } from './progress'
 export type { Problem, Run, TraceEntry } from './run'
 export { type RunOptions, runSchedule } from './run-schedule'
 export { runText } from './run-text'

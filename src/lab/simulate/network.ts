@@ -3,12 +3,13 @@
  * Each message also has its own `Fate`: loss, delay, duplication or corruption.
  */
 
+import { transmit } from './bandwidth'
 import type { FaultKind } from './fault'
 import { between, randomBits } from './keyed-random'
 import { type Entry, enqueue, entryKind, insert } from './queue'
 import type { Fate, Rates } from './schedule'
 import { traceText } from './trace-text'
-import { beginFault, countFault, countOnce, fail, type SimNode, type World } from './world'
+import { beginFault, countFault, countNote, countOnce, fail, type SimNode, type World } from './world'
 
 /** The latency of messages that `schedule.fates` does not list. */
 const plainDelayUs = 1000
@@ -34,21 +35,28 @@ export function send(world: World, from: SimNode, to: string, message: unknown):
     drop(world, from.id, number, 'the path is cut')
     return
   }
+  const waitUs = transmit(world, from, path, message)
+  if (waitUs === undefined) {
+    countNote(world, 'buffer full')
+    drop(world, from.id, number, 'the buffer is full')
+    return
+  }
+  if (waitUs > 0 && (world.clogUntil[path] as number) > world.now) effectOn(world, path, 'clog')
   const { fates, rates } = world.schedule
   if (fates !== undefined || world.drawnFates !== undefined) {
     const name = `${from.id}>${to}#${index}`
     const fate = fates === undefined ? drawnFate(world, path, index) : (fates[name] ?? normalFate)
     if (world.drawnFates) world.drawnFates[name] = fate
-    applyFate(world, path, number, message, fate)
+    applyFate(world, path, number, message, fate, waitUs)
     return
   }
   const first = randomBits(world.salt, path, index)
   const usual = usualUs(rates, first)
   if (world.isCalm || (first >>> 16 >= rates.loss && !hasMessageFaults(world))) {
-    arrive(world, path, number, message, usual, -1)
+    arrive(world, path, number, message, waitUs + usual, -1)
     return
   }
-  applyFate(world, path, number, message, drawnFate(world, path, index))
+  applyFate(world, path, number, message, drawnFate(world, path, index), waitUs)
 }
 
 const normalFate: Fate = { delaysUs: [plainDelayUs] }
@@ -92,7 +100,7 @@ function drawnFate(world: World, path: number, index: number): Fate {
   }
 }
 
-function applyFate(world: World, path: number, number: number, message: unknown, fate: Fate): void {
+function applyFate(world: World, path: number, number: number, message: unknown, fate: Fate, waitUs: number): void {
   const { delaysUs, flip = -1, replay } = fate
   if (delaysUs.length === 0) {
     countFault(world, 'loss')
@@ -101,7 +109,7 @@ function applyFate(world: World, path: number, number: number, message: unknown,
   }
   if (delaysUs.length > 1) countFault(world, 'duplication')
   // Only the first copy is corrupted.
-  delaysUs.forEach((delay, copy) => arrive(world, path, number, message, delay, copy === 0 ? flip : -1))
+  delaysUs.forEach((delay, copy) => arrive(world, path, number, message, waitUs + delay, copy === 0 ? flip : -1))
   if (replay === true) world.replays.push([path, number, message])
 }
 

@@ -2,12 +2,13 @@
 
 import type { Moment, ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
 import { isError } from '../../core/base/realms'
+import { capacityOf } from './capacity'
 import { answer } from './client'
 import { write } from './disk'
 import { randomBits } from './keyed-random'
 import { send } from './network'
 import { type Entry, enqueue, entryKind, insert } from './queue'
-import { countFault, countOnce, fail, type SimNode, type World } from './world'
+import { countFault, countNote, countOnce, fail, type SimNode, type World } from './world'
 
 type Event = ProtocolEvent<unknown, unknown, unknown>
 type Effect = ProtocolEffect<unknown, unknown, unknown>
@@ -26,6 +27,8 @@ export function addNode(world: World, journaled: boolean): SimNode {
     hasLeft: false,
     isPaused: false,
     waiting: [],
+    capacity: world.schedule.capacity && capacityOf(world.schedule.capacity, id),
+    inbox: [],
     instance: 0,
     events: 0,
     timers: new Map(),
@@ -35,6 +38,7 @@ export function addNode(world: World, journaled: boolean): SimNode {
     journal: journaled ? [] : undefined,
     writeCount: 0,
     lastWriteUs: 0,
+    diskBusyUs: 0,
     armed: undefined,
     ppm: 0,
     // Nodes booted at different times.
@@ -84,6 +88,7 @@ export function stopNode(world: World, node: SimNode, text: string): void {
   node.isPaused = false
   node.instance++
   node.waiting.length = 0
+  node.inbox.length = 0
   for (const timer of node.timers.values()) timer.live = false
   node.timers.clear()
   world.cluster.delete(node.id)
@@ -137,7 +142,7 @@ function runEffect(world: World, node: SimNode, effect: Effect): void {
       answer(world, node, effect.operation, effect.outcome)
       return
     case 'note':
-      world.notes[effect.note] = (world.notes[effect.note] ?? 0) + 1
+      countNote(world, effect.note)
       world.log?.({ node: node.id, kind: 'note', note: effect.note })
   }
 }

@@ -1,6 +1,6 @@
 /** The event queue: a mutable binary heap, ordered by time and then by insertion. */
 
-export const entryKind = { deliver: 0, timer: 1, persisted: 2, request: 3, members: 4, task: 5 } as const
+export const entryKind = { deliver: 0, timer: 1, persisted: 2, request: 3, members: 4, task: 5, served: 6 } as const
 
 export type EntryKind = (typeof entryKind)[keyof typeof entryKind]
 

@@ -1,17 +1,24 @@
 /** The event loop of the simulator. */
 
+import { show } from '../../core/base/error'
+import { refuse } from '../check/history'
+import type { Violation } from '../check/verdict'
 import { begin } from './action'
+import { capacityProblem } from './capacity'
 import { closeOpen } from './client'
 import { finishWrite } from './disk'
+import { addToInbox, finishService, needsService } from './inbox'
+import { loadProblem } from './load'
 import { deliverCorrupted, dropOnArrival, passes, senderOf } from './network'
 import { isReady, momentOf, stepNode, type TimerEffect } from './node'
+import { type Period, type Progress, progressProblem, stallIn, windowsOf } from './progress'
 import { dequeue, type Entry, entryKind } from './queue'
 import { isSettled } from './recovery'
 import type { Run, TraceEntry } from './run'
 import type { AnyScenario } from './scenario'
 import type { Fate, Schedule } from './schedule'
 import { traceHash, traceText } from './trace-text'
-import { emptyWorld, fail, faultsOf, type PendingRequest, type SimNode, type World } from './world'
+import { countNote, emptyWorld, fail, faultsOf, type PendingRequest, type SimNode, type World } from './world'
 
 /** Options of {@link runSchedule}. */
 export interface RunOptions {
@@ -22,6 +29,8 @@ export interface RunOptions {
 // O(s log q) for s steps and q queued events, plus the steps themselves and the scenario's checks.
 /**
  * Runs one schedule of a scenario. The same schedule produces the same run on every JavaScript engine.
+ *
+ * @throws InvariantError `argument` if an option of `capacity`, `workload.load` or `progress` is invalid.
  *
  * @example
  * ```ts
@@ -40,6 +49,10 @@ export interface RunOptions {
  * @see docs/simulate.md
  */
 export function runSchedule(scenario: AnyScenario, schedule: Schedule, { trace: isTraced }: RunOptions = {}): Run {
+  const load = scenario.workload?.load
+  const invalid =
+    capacityProblem(schedule.capacity) ?? loadProblem(load, schedule.nodes) ?? progressProblem(scenario.progress, load)
+  if (invalid !== undefined) refuse(`Scenario ${show(scenario.name)}: ${invalid}`)
   const world = emptyWorld(scenario, schedule)
   const trace: TraceEntry[] = []
   if (isTraced) world.log = entry => trace.push({ step: world.steps, atUs: world.now, ...entry })
@@ -70,6 +83,9 @@ export function fatesOf(scenario: AnyScenario, schedule: Schedule): Readonly<Rec
 }
 
 function play(world: World): void {
+  const { progress, workload } = world.scenario
+  const windows = progress && workload?.load ? windowsOf(progress, workload.load, world.schedule) : []
+  let stall: Violation | undefined
   begin(world)
   for (;;) {
     const entry = dequeue(world.queue)
@@ -80,6 +96,8 @@ function play(world: World): void {
     if (!entry.live) continue
     // Every event gets a distinct time.
     world.now = entry.at > world.now ? entry.at : world.now + 1
+    stall = progress && closeWindows(world, windows, progress)
+    if (stall !== undefined) break
     world.handled++
     if (entry.kind === entryKind.task) (entry.body as () => void)()
     else if (entry.kind === entryKind.deliver) deliver(world, entry)
@@ -96,7 +114,17 @@ function play(world: World): void {
     }
   }
   closeOpen(world)
-  checkHistory(world)
+  checkHistory(world, stall)
+}
+
+/** Checks and removes the windows that have ended. It queues no events, so the check never affects a run. */
+function closeWindows(world: World, windows: Period[], progress: Progress): Violation | undefined {
+  while (windows.length > 0 && windows[0]!.toUs <= world.now) {
+    countNote(world, 'progress checked')
+    const stall = stallIn(world.history, windows.shift()!, progress)
+    if (stall !== undefined) return stall
+  }
+  return undefined
 }
 
 function deliver(world: World, entry: Entry): void {
@@ -106,13 +134,23 @@ function deliver(world: World, entry: Entry): void {
   else dropOnArrival(world, entry, 'the node is down')
 }
 
-/** Converts a queue entry to a protocol event, and passes it to the node. */
+/** Passes a queue entry to its node, or to the node's inbox. */
 function dispatch(world: World, entry: Entry): void {
-  const { kind, number, body } = entry
+  const { kind, number } = entry
   const node = world.nodes[entry.node] as SimNode
-  // Timers and disk writes do not survive a restart.
-  const isObsolete = (kind === entryKind.timer || kind === entryKind.persisted) && number !== node.instance
-  if (isObsolete || !isReady(world, node, entry)) return
+  // Timers, disk writes and the inbox do not survive a restart.
+  const isLocal = kind === entryKind.timer || kind === entryKind.persisted || kind === entryKind.served
+  if (isLocal && number !== node.instance) return
+  if (needsService(node, entry)) {
+    // The inbox of a paused node keeps filling.
+    if (node.isPaused || isReady(world, node, entry)) addToInbox(world, node, entry)
+  } else if (isReady(world, node, entry))
+    handle(world, node, kind === entryKind.served ? finishService(world, node) : entry)
+}
+
+/** Converts a queue entry to a protocol event, and runs the node's step. */
+function handle(world: World, node: SimNode, entry: Entry): void {
+  const { kind, number, body } = entry
   // Each event lists these three properties by name, because a spread would slow down every step.
   const { wallMs, monotonicMs, random } = momentOf(world, node)
   const step = world.steps + 1
@@ -145,11 +183,12 @@ function dispatch(world: World, entry: Entry): void {
     })
 }
 
-/** Checks the clients' history, unless the run has already failed. */
-function checkHistory(world: World): void {
-  if (world.problem !== undefined || world.scenario.check === undefined) return
-  const verdict = world.scenario.check(world.history)
-  if (verdict.kind === 'ok') return
+/** Checks the clients' history, unless the run has already failed. A violation of safety outranks a stall. */
+function checkHistory(world: World, stall: Violation | undefined): void {
+  if (world.problem !== undefined) return
+  const safety = world.scenario.check?.(world.history)
+  const verdict = safety?.kind === 'violation' ? safety : (stall ?? safety)
+  if (verdict === undefined || verdict.kind === 'ok') return
   if (verdict.kind !== 'unknown') fail(world, 'check', verdict.explanation ?? '', verdict)
   // Nothing to check is no problem here, because faults may keep every operation from succeeding.
   else if (!verdict.isVacuous) fail(world, 'unknown', verdict.reason, verdict)

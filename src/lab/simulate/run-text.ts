@@ -3,6 +3,7 @@
 import { escapeControls } from '../../core/base/log-text'
 import { groupsOf } from '../check/collections'
 import { countText, cutText, durationText, numberText } from '../check/report-text'
+import { capacityText } from './capacity'
 import type { Run, TraceEntry } from './run'
 import { operationsOf } from './timeline-items'
 import { type Layout, layoutOf, type Row } from './timeline-layout'
@@ -46,6 +47,7 @@ function head({ scenario, schedule, steps, messages, history, endUs, faults }: R
   const effective = Object.entries(faults).map(([kind, count]) => `${kind} ${numberText(count)}`)
   return [
     `${scenario}, seed ${schedule.seed}: ${totalsText(steps, messages, history.length)}, ${durationText(endUs)}`,
+    ...(schedule.capacity ? [`capacity: ${capacityText(schedule.capacity)}`] : []),
     ...(effective.length === 0 ? [] : [`faults: ${effective.join(', ')}`]),
   ]
 }

@@ -17,7 +17,10 @@ export interface Run {
   readonly endUs: number
   /** The number of times that each kind of fault took effect. */
   readonly faults: Readonly<Partial<Record<FaultKind, number>>>
-  /** The number of times that the protocol emitted each `note` effect. */
+  /**
+   * The number of times that the protocol emitted each `note` effect. The simulator adds `buffer full`, `inbox full`
+   * and `progress checked`.
+   */
   readonly notes: Readonly<Record<string, number>>
   /** The problem found, if any. */
   readonly problem?: Problem
@@ -32,7 +35,7 @@ export interface Problem {
   /**
    * The kind of failure:
    *
-   * - `check`: the history violates the guarantee.
+   * - `check`: the history violates the guarantee, or lacks `progress`.
    * - `always`: an invariant was broken.
    * - `settle`: after the faults stopped, the nodes did not settle or did not reply in time.
    * - `throw`: a step threw.

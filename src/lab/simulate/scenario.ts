@@ -3,7 +3,10 @@ import type { Protocol } from '../../core/base/protocol'
 import type { Draw, Random } from '../../core/base/random'
 import type { History, Operation } from '../check/history'
 import type { Verdict } from '../check/verdict'
+import type { Capacity } from './capacity'
 import type { FaultKind } from './fault'
+import type { LoadPhase } from './load'
+import type { Progress } from './progress'
 
 /**
  * A protocol to simulate, with its workload, faults and checks. Only `name` and `protocol` are required.
@@ -24,10 +27,17 @@ export interface Scenario<State, Message = unknown, Request = unknown, Reply = u
   readonly faults?: readonly FaultKind[]
   /** Limits `dataLossFaults` to this many nodes, starting with `n1`. Default: all nodes. */
   readonly forgetfulNodes?: number
-  /** The duration of faults and client requests, in virtual milliseconds. Default: 2,000. */
+  /**
+   * The duration of faults and client requests, in virtual milliseconds. Default: 2,000, or the length of
+   * `workload.load` plus one timeout.
+   */
   readonly durationMs?: number
   /** The message codec. Required for the `corruption` fault, in which `decode` must reject a flipped bit. */
   readonly wire?: Wire<Message>
+  /** The bandwidth, buffers and service times of links, nodes and disks. Default: all are infinite. */
+  readonly capacity?: Capacity
+  /** Returns the bytes of a message, for `capacity.bytesPerSecond`. Default: its length in `wire`, or else as JSON. */
+  readonly sizeOf?: (message: Message) => number
   /**
    * An invariant, checked after every step of a node. Returns an error message, or undefined if it holds. `atUs` is the
    * true time in microseconds.
@@ -35,6 +45,8 @@ export interface Scenario<State, Message = unknown, Request = unknown, Reply = u
   readonly always?: (cluster: Cluster<State>, stepped: string, atUs: number) => string | undefined
   /** Checks the clients' history at the end of a run, typically with a checker from `meldkit/check`. */
   readonly check?: (history: History) => Verdict
+  /** Requires a number of successful calls in each window of time, while `workload.load` lasts. */
+  readonly progress?: Progress
   /**
    * A condition that must eventually hold after the faults stop. Returns an error message, or undefined once it holds.
    */
@@ -56,6 +68,11 @@ export interface Workload<Request, Reply> {
   readonly clients?: number
   /** The number of requests during the faults. Two more follow after the faults stop. Default: 8. */
   readonly operations?: number
+  /**
+   * Additional calls that start at a given rate, whether or not earlier ones have ended. The phases follow each other
+   * from time 0. These calls always time out after `timeoutMs`.
+   */
+  readonly load?: readonly LoadPhase[]
   /** The time that a client waits before it retries or abandons a request, in milliseconds. Default: 200. */
   readonly timeoutMs?: number
   /** Generates request `number`, counted from 0. Requests must be plain JSON, so that schedules can be saved. */

@@ -2,6 +2,7 @@
  * Schedules as plain JSON. The fate of a message (such as loss or delay) follows from the seed, its path and its number
  * on that path, so removing an action does not affect unrelated messages. This makes schedules shrinkable.
  */
+import type { Capacity } from './capacity'
 import type { FaultKind } from './fault'
 
 /** The faults and requests of one run, as plain JSON. Times are integer microseconds of virtual time. */
@@ -13,6 +14,8 @@ export interface Schedule {
   /** The actions, sorted by time. */
   readonly actions: readonly Action[]
   readonly rates: Rates
+  /** The limits of this run, copied from the scenario. Without them, capacity is infinite. */
+  readonly capacity?: Capacity
   /**
    * The fates of individual messages, by names such as `n1>n2#5`. If present, all other messages are delivered
    * normally.
@@ -55,6 +58,8 @@ export type Action = { readonly atUs: number } & (
       readonly retries: number
       /** The timeout of each attempt. */
       readonly patienceUs: number
+      /** True for a call of `workload.load`. An idle client sends it at once, and `client` is ignored. */
+      readonly isLoad?: true
     }
   | { readonly kind: 'clog'; readonly from: string; readonly to: string; readonly forUs: number }
   | {

@@ -7,10 +7,11 @@
  * quarters, down to single items, skip complements, and bound the number of tries.
  */
 
+import { isLoad } from './load'
 import type { Problem } from './run'
 import { fatesOf, runSchedule } from './run-schedule'
 import type { AnyScenario } from './scenario'
-import type { Rates, Schedule } from './schedule'
+import type { Action, Rates, Schedule } from './schedule'
 
 /** Options of {@link shrinkSchedule}. */
 export interface ShrinkOptions {
@@ -39,19 +40,32 @@ export function shrinkSchedule(
   if (problem === undefined) return schedule
   let best = schedule
   let tries = 0
-  // Keeps a change if the schedule still fails with the same kind of problem.
-  const adopt = (change: Partial<Schedule>): boolean => {
+  // Keeps a candidate if it still fails with the same kind of problem.
+  const adoptWhole = (candidate: Schedule): boolean => {
     if (tries++ >= triesMax) return false
-    const candidate = { ...best, ...change }
     const found = runSchedule(scenario, candidate).problem
     if (found === undefined || !isAlike(found, problem)) return false
     best = candidate
     return true
   }
-  const removeActions = () => fewest(best.actions, actions => adopt({ actions }))
+  const adopt = (change: Partial<Schedule>) => adoptWhole({ ...best, ...change })
+  // A stall keeps its load, because any protocol has too few successes if it gets too few calls.
+  const isStall = problem.verdict?.guarantee === 'progress'
+  const isFixed = (action: Action) => isStall && isLoad(action)
+  const removeActions = () => {
+    const { actions } = best
+    const removable = [...actions.keys()].filter(i => !isFixed(actions[i]!))
+    fewest(removable, rest => {
+      if (tries >= triesMax) return false
+      const kept = new Set(rest)
+      return adopt({ actions: actions.filter((action, i) => isFixed(action) || kept.has(i)) })
+    })
+  }
 
-  // 1. Remove actions, and turn off whole kinds of message faults.
+  // 1. Remove actions, and turn off the limits of capacity and whole kinds of message faults.
   removeActions()
+  const { capacity, ...unlimited } = best
+  if (capacity !== undefined) adoptWhole(unlimited)
   for (const kind of Object.keys(noFaults) as (keyof Rates)[])
     if (best.rates[kind] !== 0) adopt({ rates: { ...best.rates, [kind]: 0 } })
   // 2. Replace the rates with an explicit fate per message, and remove the fates that do not matter.

@@ -15,6 +15,7 @@ import {
 } from '../check/html'
 import { durationText, numberText } from '../check/report-text'
 import { undecided } from '../check/verdict'
+import { capacityText } from './capacity'
 import { type FaultKind, faultKinds } from './fault'
 import type { Problem, Run } from './run'
 import { diamondSvg, markSvg } from './timeline-draw'
@@ -53,6 +54,7 @@ export function timelineHtml(run: Run): string {
   const cropped =
     `The run has ${numberText(trace.length)} entries; ` +
     `${numberText(drawn)} of them are drawn, those around the ${problem ? 'problem' : 'end'}.`
+  const hasEvidence = problem?.verdict?.kind === 'violation' && problem.verdict.operations.length > 0
   const body = [
     headerHtml(
       `${scenario} · seed ${schedule.seed}`,
@@ -64,7 +66,7 @@ export function timelineHtml(run: Run): string {
       legendHtml(),
       noteHtml(drawn < trace.length ? cropped : ''),
     ),
-    problem?.verdict?.kind === 'violation' || !isTraced ? historySection(run, isTraced) : '',
+    hasEvidence || !isTraced ? historySection(run, isTraced) : '',
     isTraced ? pictureHtml(layout) : '',
   ].join('\n')
   const script = scrollScript + (isTraced ? timelineScript : '')
@@ -99,6 +101,7 @@ function factsOf({ schedule, steps, messages, endUs, history, hash }: Run): stri
     messages,
     operations: history.length,
     'virtual time': durationText(endUs),
+    ...(schedule.capacity && { capacity: escapeHtml(capacityText(schedule.capacity)) }),
     ...(hash !== 0 && { 'hash of the trace': `<code>${hash}</code>` }),
   })
 }

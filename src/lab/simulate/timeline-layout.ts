@@ -54,7 +54,7 @@ function lanesOf(run: Run, trace: readonly TraceEntry[]): Lanes {
     lanes: [...ofClients, ...ofNodes],
     width: firstNode + nodes.length * nodePitch + 16,
     ofNode: name => nodeAt.get(name) ?? -1,
-    ofClient: name => clientAt.get(name) ?? -1,
+    ofClient: name => clientAt.get(laneName(name)) ?? -1,
   }
 }
 
@@ -78,13 +78,17 @@ function nodeNames(run: Run, trace: readonly TraceEntry[]): readonly string[] {
   return [...names].sort(byNumber)
 }
 
+/** The clients of the load may be hundreds, so they appear as one. */
+const laneName = (client: string): string => (/^load\d/.test(client) ? 'load' : client)
+
 /** The successive names of a client, such as `c1`, `c1.2` and `c1.3`, share a lane. */
 function clientLanes(trace: readonly TraceEntry[]): readonly (readonly string[])[] {
   const lanes = new Map<string, Set<string>>()
   for (const entry of trace) {
     if (entry.kind !== 'request' && entry.kind !== 'reply') continue
-    const first = entry.client.replace(/^(c\d+)\.\d+$/, '$1')
-    getOrAdd(lanes, first, () => new Set()).add(entry.client)
+    const name = laneName(entry.client)
+    const first = name.replace(/^(c\d+)\.\d+$/, '$1')
+    getOrAdd(lanes, first, () => new Set()).add(name)
   }
   return [...lanes.keys()].sort(byNumber).map(first => [...lanes.get(first)!])
 }

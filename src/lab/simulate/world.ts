@@ -4,8 +4,10 @@ import type { OperationId } from '../../core/base/outcome'
 import type { Machine, ProtocolEffect, ProtocolEvent } from '../../core/base/protocol'
 import type { Operation } from '../check/history'
 import type { Verdict } from '../check/verdict'
+import type { NodeCapacity } from './capacity'
 import { type FaultKind, faultNames } from './fault'
 import { randomBits, saltOf } from './keyed-random'
+import { isLoad } from './load'
 import { type Entry, emptyQueue, enqueue, entryKind, type Queue } from './queue'
 import type { Problem, TraceEntry } from './run'
 import type { AnyScenario } from './scenario'
@@ -26,6 +28,9 @@ export interface SimNode {
   isPaused: boolean
   /** The events that arrived during a pause. */
   readonly waiting: Entry[]
+  readonly capacity: NodeCapacity | undefined
+  /** The messages and requests that wait for their service time. The first one is being handled. */
+  readonly inbox: Entry[]
   /** Changes at each start and stop, which invalidates earlier timers and disk writes. */
   instance: number
   /** Counts events, for the random numbers. */
@@ -39,6 +44,8 @@ export interface SimNode {
   readonly journal: Persisted[] | undefined
   writeCount: number
   lastWriteUs: number
+  /** The time until which earlier writes occupy a disk with `writeMs`. */
+  diskBusyUs: number
   armed: ArmedCrash | undefined
   // Clocks
   ppm: number
@@ -79,8 +86,18 @@ export interface ActiveFault {
   tookEffect: boolean
 }
 
+/** The messages on a link with finite bandwidth, each with the time at which its last byte leaves. */
+export interface LinkBuffer {
+  bytes: number
+  readonly messages: { readonly bytes: number; readonly sentUs: number }[]
+}
+
 export interface SimClient {
   readonly index: number
+  /** Its first name in the history. */
+  readonly name: string
+  /** True if it sends calls of `workload.load`. */
+  readonly isLoad: boolean
   /** Its name in the history, which changes after each unknown outcome. */
   process: string
   generation: number
@@ -118,6 +135,7 @@ export interface World {
   readonly cutCount: Uint8Array
   readonly clogUntil: Float64Array
   readonly sentOn: Uint32Array
+  readonly buffers: Map<number, LinkBuffer>
   /** The faults in progress, each with the function that ends it. */
   readonly active: Map<ActiveFault, () => void>
   /** The messages that the next `replay` action delivers again. */
@@ -172,6 +190,7 @@ export function emptyWorld(scenario: AnyScenario, schedule: Schedule): World {
     cutCount: new Uint8Array(size * size),
     clogUntil: new Float64Array(size * size),
     sentOn: new Uint32Array(size * size),
+    buffers: new Map(),
     active: new Map(),
     replays: [],
     faultCounts: new Uint32Array(faultNumber.size),
@@ -187,7 +206,7 @@ export function emptyWorld(scenario: AnyScenario, schedule: Schedule): World {
     messages: 0,
     rolls: 0,
     handled: 0,
-    handledMax: 200_000 + 20 * (scenario.settleSteps ?? 20_000),
+    handledMax: 200_000 + 20 * (scenario.settleSteps ?? 20_000) + 200 * schedule.actions.filter(isLoad).length,
     calmUs: schedule.durationUs,
     calmSteps: 0,
     isCalm: false,
@@ -213,6 +232,10 @@ export function faultsOf({ faultCounts }: World): Partial<Record<FaultKind, numb
 
 export function countFault(world: World, kind: FaultKind): void {
   world.faultCounts[faultNumber.get(kind) as number]!++
+}
+
+export function countNote({ notes }: World, note: string): void {
+  notes[note] = (notes[note] ?? 0) + 1
 }
 
 /** Only the first problem is kept. */
