@@ -2,7 +2,7 @@
 //
 // It passes only if no schedule fails, each cell of the guarantee matrix is covered, each rare state is reached, and
 // each injected bug is found within its budget. `--write` saves the matrix as test/guarantees/matrix.json, from which
-// its docs page is generated.
+// its docs page is generated. `--only TEXT` runs just the scenarios with that text in their names, without coverage.
 
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
@@ -25,7 +25,11 @@ function add(tally: Tally, more: Tally): void {
 }
 
 /** Runs the schedules. Returns the tally of each scenario, and the failures. */
-async function tried(jobs: Iterator<Job>, workers: number): Promise<readonly [readonly Tally[], readonly string[]]> {
+async function tried(
+  jobs: Iterator<Job>,
+  workers: number,
+  rareStates: readonly string[],
+): Promise<readonly [readonly Tally[], readonly string[]]> {
   const rows = allScenarios.map(({ name }) => ({ name, ms: 0, tally: emptyTally() }))
   const notes: Record<string, number> = {}
   const wrong: string[] = []
@@ -38,12 +42,12 @@ async function tried(jobs: Iterator<Job>, workers: number): Promise<readonly [re
     // Collect a few failures before stopping, since they help to find the cause.
     return wrong.length < 5
   })
-  for (const { name, tally, ms } of rows)
+  for (const { name, tally, ms } of rows.filter(row => row.tally.schedules > 0))
     console.log(`${count(tally.schedules)} schedules, ${count((tally.schedules / ms) * 1000)}/s on one core: ${name}`)
   console.log('\nRare states, and how often each was reached')
-  for (const note of [...new Set([...rareNodeStates, ...Object.keys(notes)])].sort())
+  for (const note of [...new Set([...rareStates, ...Object.keys(notes)])].sort())
     console.log(`${count(notes[note] ?? 0)} ${note}`)
-  const missed = rareNodeStates.filter(note => notes[note] === undefined)
+  const missed = rareStates.filter(note => notes[note] === undefined)
   if (missed.length > 0) wrong.push(`Never reached: ${missed.join(', ')}.`)
   return [rows.map(({ tally }) => tally), wrong]
 }
@@ -73,20 +77,23 @@ async function main(): Promise<void> {
     options: {
       schedules: { type: 'string', default: '60000' },
       minutes: { type: 'string' },
+      only: { type: 'string' },
       from: { type: 'string', default: '1' },
       workers: { type: 'string', default: '2' },
       'skip-mutants': { type: 'boolean', default: false },
       write: { type: 'boolean', default: false },
     },
   })
-  const { minutes } = values
+  const { minutes, only } = values
   const until = minutes === undefined ? Number.POSITIVE_INFINITY : Date.now() + Number(minutes) * 60_000
   const schedules = minutes === undefined ? Number(values.schedules) : Number.MAX_SAFE_INTEGER / 2
   const workers = Number(values.workers)
   const [tallies, wrong] = await tried(
-    runsFor(schedules, Number(values.from), () => Date.now() > until),
+    runsFor(schedules, Number(values.from), () => Date.now() > until, only),
     workers,
+    only === undefined ? rareNodeStates : [],
   )
+  if (only !== undefined) return report(wrong)
   const sought = searches(values.write ? 3 : 1, values['skip-mutants'])
   const [means, missed] = wrong.length === 0 ? await found(sought, workers) : [[], []]
   const matrix = matrixOf(
@@ -99,9 +106,13 @@ async function main(): Promise<void> {
     ...missed,
     ...(wrong.length === 0 ? cellsWrong(matrix, values.write ? undefined : schedules) : []),
   ]
-  for (const text of all) console.error(text)
-  if (all.length > 0) process.exitCode = 1
-  else if (values.write) write(matrix)
+  report(all)
+  if (all.length === 0 && values.write) write(matrix)
+}
+
+function report(failures: readonly string[]): void {
+  for (const text of failures) console.error(text)
+  if (failures.length > 0) process.exitCode = 1
 }
 
 function write(matrix: Matrix): void {

@@ -73,10 +73,12 @@ function runOf({ of, from, count }: Extract<Job, { kind: 'run' }>): Omit<Result,
 }
 
 /** Interleaves the scenarios, so that each has had its share whenever time runs out. */
-export function* runsFor(schedules: number, first: number, isTimeUp: () => boolean): Generator<Job> {
-  const perRound = allScenarios.reduce((sum, { share }) => sum + countOf(share), 0)
+export function* runsFor(schedules: number, first: number, isTimeUp: () => boolean, only = ''): Generator<Job> {
+  const chosen = [...allScenarios.entries()].filter(([, { name }]) => name.includes(only))
+  if (chosen.length === 0) throw new Error(`No scenario has "${only}" in its name. See test/node/support/scenarios.ts.`)
+  const perRound = chosen.reduce((sum, [, { share }]) => sum + countOf(share), 0)
   for (let round = 0; round * perRound < schedules; round++) {
-    for (const [of, { share }] of allScenarios.entries()) {
+    for (const [of, { share }] of chosen) {
       if (isTimeUp()) return
       const count = countOf(share)
       yield { kind: 'run', of, from: first + round * count, count }

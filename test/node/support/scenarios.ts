@@ -3,7 +3,14 @@
 import type { Guarantee } from 'meldkit'
 import type * as checkers from 'meldkit/check'
 import { checkRegister } from 'meldkit/check'
-import { type AnyScenario, allFaults, dataLossFaults, type FaultKind, usualFaults } from 'meldkit/simulate'
+import {
+  type AnyScenario,
+  allFaults,
+  type Capacity,
+  dataLossFaults,
+  type FaultKind,
+  usualFaults,
+} from 'meldkit/simulate'
 import { type AgingOptions, agingCluster } from './age-cluster'
 import { type ClientOptions, clientCluster } from './client-cluster'
 import type { NodeMachine, NodeState } from './full-node'
@@ -12,6 +19,13 @@ import { type AgeBound, boundedAge, convergence, guaranteeCheckers } from './gua
 import { attacking, earlier, forbiddenIn, guard, guardedMembers } from './guarded'
 import { handing } from './handing'
 import { type ClusterMachine, type ClusterOptions, nodeCluster } from './node-cluster'
+import {
+  type OverloadOptions,
+  overloadClients,
+  overloadCluster,
+  overloadedFields,
+  overloadMembers,
+} from './overload-cluster'
 import { type PermissionOptions, permissionCluster } from './permission-cluster'
 import { type QuorumClusterOptions, quorumCluster, quorumMembers } from './quorum-cluster'
 import { strict, type WeakClusterOptions, weakAge, weakCluster } from './weak-cluster'
@@ -333,6 +347,18 @@ const ageScenarios: readonly Row<AgingOptions>[] = [
   { name: 'ages of nodes that leave, join and forget', share: 0.2, faults: allFaults, isRisky: true },
 ]
 
+/** A rush of calls with deadlines. A schedule has 625 calls, so few of them run. */
+const overloadScenarios = overloadedFields.flatMap((of): readonly Row<OverloadOptions>[] => [
+  { name: `a ${of} overloaded by members`, share: 0.01, of, to: overloadMembers, faults: [] },
+  { name: `a ${of} overloaded by clients`, share: 0.01, of, to: overloadClients, faults: [] },
+  {
+    name: `a ${of} overloaded during faults`,
+    share: 0.03,
+    of,
+    faults: ['crash', 'lost-write', 'pause', 'partition', 'isolation', 'duplication'],
+  },
+])
+
 /** The checkers of `permission-cluster.ts`: no forbidden change anywhere, no allowed change lost, and convergence. */
 export type PermissionChecker = 'forbiddenAt' | 'lackingIn'
 
@@ -378,8 +404,7 @@ const triedBy = <Options>(
     }
   })
 
-/** All scenarios of whole nodes. */
-export const allScenarios: readonly TriedScenario[] = [
+const unlimitedScenarios: readonly TriedScenario[] = [
   ...triedBy('weak-cluster.ts', weakCluster, weakScenarios),
   ...triedBy('client-cluster.ts', clientCluster, clientScenarios),
   ...triedBy('quorum-cluster.ts', quorumCluster, quorumScenarios),
@@ -388,17 +413,54 @@ export const allScenarios: readonly TriedScenario[] = [
   ...triedBy('age-cluster.ts', agingCluster, ageScenarios),
 ]
 
+/** Small enough for bursts to overflow buffers and inboxes. The third node is slower. */
+const capacity: Capacity = {
+  bytesPerSecond: 50_000,
+  bufferBytes: 1000,
+  messageMs: 1,
+  requestMs: 1,
+  inboxMax: 24,
+  writeMs: 3,
+  nodes: { n3: { messageMs: 4, writeMs: 12 } },
+}
+
+/** Copies of some scenarios with finite capacity. They do not count toward the matrix. */
+const finiteScenarios = [
+  'all data',
+  'causal data',
+  'session data',
+  'strong data that many clients change',
+  'a strong map that members and clients change',
+  'members that change',
+  'quorum registers, linearizable by awaited repair',
+  'quorum maps',
+  'permissions',
+].map((original): TriedScenario => {
+  const { judged: _, scenario, ...about } = unlimitedScenarios.find(({ name }) => name === original)!
+  const name = `${original}, with finite capacity`
+  return { ...about, name, share: 0.1, scenario: { ...scenario, name, capacity } }
+})
+
+/** All scenarios of whole nodes. */
+export const allScenarios: readonly TriedScenario[] = [
+  ...unlimitedScenarios,
+  ...finiteScenarios,
+  ...triedBy('overload-cluster.ts', overloadCluster, overloadScenarios),
+]
+
 /** Rare states that a long run must have reached. */
 export const rareNodeStates: readonly string[] = [
   'answer to an earlier instance dropped',
   'ask of a later epoch',
   'ask of an earlier epoch',
   'ballot conflict',
+  'buffer full',
   'causal record damaged',
   'change of another instance',
   'eventual record damaged',
   'full-state fallback',
   'gap in delta interval',
+  'inbox full',
   'joint epoch',
   'late answer dropped',
   'member caught up',
@@ -410,6 +472,7 @@ export const rareNodeStates: readonly string[] = [
   'old session dropped',
   'one round trip',
   'operation goes on in a new epoch',
+  'progress checked',
   'promise dropped',
   'quorum change rejected',
   'removed',
