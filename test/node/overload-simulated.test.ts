@@ -5,7 +5,7 @@ import { failed } from 'meldkit'
 import { simulate } from 'meldkit/simulate'
 import { expect, test } from 'vitest'
 import type { NodeMachine } from './support/full-node'
-import { overloadCluster, overloadedFields } from './support/overload-cluster'
+import { overloadClients, overloadCluster, overloadedFields } from './support/overload-cluster'
 
 /** Reports every third finished operation as refused. */
 const refusingLate = (machine: NodeMachine): NodeMachine => ({
@@ -18,6 +18,16 @@ const refusingLate = (machine: NodeMachine): NodeMachine => ({
       effects: effects.map(each => (each.kind === 'reply' ? { ...each, outcome: failed('overloaded') } : each)),
     }
   },
+})
+
+test.each(overloadedFields)('a %s stalls behind a queue that always starts its oldest call', of => {
+  const scenario = overloadCluster(of, {
+    of,
+    to: overloadClients,
+    faults: [],
+    admit: (_, [oldest]) => ({ started: [oldest!], refused: [] }),
+  })
+  expect(simulate(scenario, { seeds: 3, shrink: false }).failure?.problem.verdict?.guarantee).toBe('progress')
 })
 
 test.each(overloadedFields)('a failed write to a %s that took effect is found', of => {

@@ -20,6 +20,15 @@ import {
 } from 'meldkit'
 import { checkRegister, type History, type Operation, operationText, type Verdict } from 'meldkit/check'
 import type { FaultKind, Scenario } from 'meldkit/simulate'
+import {
+  admit,
+  afterRound,
+  allowedMs,
+  newPace,
+  overloaded,
+  type Pace,
+  type Timing,
+} from '../../../src/core/base/admission'
 import { recording } from '../../../src/guarantees/rows/used-keys'
 import { valueIn, withChange } from '../../../src/guarantees/strong/field-data'
 import type { RegisterChange } from '../../../src/guarantees/strong/messages'
@@ -37,6 +46,8 @@ export interface OverloadOptions {
   /** The nodes that receive the calls. Default: members and clients. */
   readonly to?: readonly string[]
   readonly faults: readonly FaultKind[]
+  /** Replaces the admission rule, to inject a bug. */
+  readonly admit?: typeof admit
   /** Wraps the machine of a node, to inject a bug. */
   readonly machine?: (machine: NodeMachine) => NodeMachine
 }
@@ -47,10 +58,16 @@ interface Request {
   readonly write?: number
 }
 
+interface Call extends Request, Timing {
+  /** The id that the simulated client knows. */
+  readonly caller: OperationId
+}
+
 interface CallerState {
   readonly node: NodeState
-  /** The open calls, by the id that the node knows. `caller` is the id of the simulated client. */
-  readonly open: ReadonlyMap<OperationId, Request & { readonly caller: OperationId }>
+  readonly waiting: readonly Call[]
+  readonly running: { readonly call: Call; readonly operation: OperationId; readonly startMs: number } | undefined
+  readonly pace: Pace
   readonly calls: number
   readonly unknowns: number
 }
@@ -99,50 +116,94 @@ function outputOf(of: OverloadOptions['of'], { key }: Request, reply: NodeReply)
   return (valueIn(seats, reply.data as RegisterValue) as Value<typeof Seats>).get(key) ?? null
 }
 
-/** A node whose calls get their ids and end at their deadlines as in a store (`store/ask-members.ts`). */
+/** A node and its calls during one event. */
+interface Caller {
+  readonly state: { -readonly [Key in keyof CallerState]: CallerState[Key] }
+  readonly about: OverloadOptions
+  readonly machine: NodeMachine
+  readonly moment: Pick<Event, 'wallMs' | 'monotonicMs' | 'random'>
+  readonly effects: Effect[]
+}
+
+function stepNode(context: Caller, event: NodeEvent): void {
+  const next = context.machine.step(context.state.node, event)
+  context.state.node = next.state
+  for (const effect of lossy(next.effects)) {
+    if (effect.kind === 'disconnect' || effect.kind === 'rejected')
+      throw new Error(`A correct node was refused: ${effect.reason}`)
+    if (effect.kind === 'reply') finish(context, effect.operation, effect.outcome)
+    else context.effects.push(effect)
+  }
+}
+
+function answer({ effects }: Caller, caller: OperationId, outcome: Outcome<unknown>): void {
+  effects.push({ kind: 'cancel', timer: `deadline ${caller}` }, { kind: 'reply', operation: caller, outcome })
+}
+
+function finish(context: Caller, operation: OperationId, outcome: Outcome<NodeReply>): void {
+  const { state, about, moment } = context
+  if (state.running?.operation !== operation) return
+  const { call, startMs } = state.running
+  state.running = undefined
+  state.pace = afterRound(state.pace, { tookMs: moment.monotonicMs - startMs, load: 1, allowedMs: allowedMs([call]) })
+  if (outcome.kind === 'unknown') state.unknowns++
+  answer(context, call.caller, outcome.kind === 'ok' ? ok(outputOf(about.of, call, outcome.value)) : outcome)
+}
+
+function refuse(context: Caller, caller: OperationId): void {
+  context.state.waiting = context.state.waiting.filter(call => call.caller !== caller)
+  context.effects.push({ kind: 'note', note: 'call refused as overloaded' })
+  answer(context, caller, failed(overloaded('The field')))
+}
+
+function expire(context: Caller, caller: OperationId): void {
+  const { running } = context.state
+  if (running?.call.caller !== caller) {
+    refuse(context, caller)
+    return
+  }
+  const { operation, call } = running
+  stepNode(context, { kind: 'request', operation, request: { kind: 'end', of: operation }, ...context.moment })
+  finish(context, operation, call.write === undefined ? failed('Timed out.') : unknown(operation, 'Timed out.'))
+}
+
+function startNext(context: Caller): void {
+  const { state, about, moment } = context
+  const { started, refused } = (about.admit ?? admit)(state.pace, state.waiting, 1, moment.monotonicMs)
+  for (const { caller } of refused) refuse(context, caller)
+  const [call] = started
+  if (call === undefined) return
+  const operation = operationId(`${state.node.self}:${state.node.life + state.unknowns}`, ++state.calls)
+  const request = { ...requestOf(about.of, call), deadlineAtMs: call.deadlineAtMs }
+  state.waiting = state.waiting.filter(other => other !== call)
+  state.running = { call, operation, startMs: moment.monotonicMs }
+  stepNode(context, { kind: 'request', operation, request, ...moment })
+}
+
+/**
+ * A node behind a queue with the admission rule of stores. Their own queue (`store/calls/`) uses promises, which the
+ * simulator cannot run, so calls do not share rounds here.
+ */
 function callerNode(id: string, about: OverloadOptions): Machine<CallerState, Event, Effect> {
   const { of, machine: wrap = same => same } = about
   const machine = wrap(node({ eventual: Nothing, causal: Nothing, ...fields[of] })({ id }) as unknown as NodeMachine)
   return {
-    initial: { node: machine.initial, open: new Map(), calls: 0, unknowns: 0 },
+    initial: { node: machine.initial, waiting: [], running: undefined, pace: newPace(1), calls: 0, unknowns: 0 },
     step(before, event) {
+      const { wallMs, monotonicMs, random } = event
       const state = { ...before }
       const effects: Effect[] = []
-      const finish = (operation: OperationId, outcome: Outcome<NodeReply>) => {
-        const call = state.open.get(operation)
-        if (call === undefined) return
-        state.open = new Map([...state.open].filter(([other]) => other !== operation))
-        if (outcome.kind === 'unknown') state.unknowns++
-        if (outcome.kind === 'failed' && /overloaded/i.test(outcome.reason))
-          effects.push({ kind: 'note', note: 'call refused as overloaded' })
-        const plain = outcome.kind === 'ok' ? ok(outputOf(of, call, outcome.value)) : outcome
-        effects.push({ kind: 'cancel', timer: `deadline ${operation}` })
-        effects.push({ kind: 'reply', operation: call.caller, outcome: plain })
-      }
-      const run = (input: NodeEvent) => {
-        const next = machine.step(state.node, input)
-        state.node = next.state
-        for (const effect of lossy(next.effects)) {
-          if (effect.kind === 'disconnect' || effect.kind === 'rejected')
-            throw new Error(`A correct node was refused: ${effect.reason}`)
-          if (effect.kind === 'reply') finish(effect.operation, effect.outcome)
-          else effects.push(effect)
-        }
-      }
+      const context = { state, about, machine, moment: { wallMs, monotonicMs, random }, effects }
       if (event.kind === 'request') {
-        const operation = operationId(`${id}:${state.node.life + state.unknowns}`, ++state.calls)
-        const request = { ...requestOf(of, event.request), deadlineAtMs: event.monotonicMs + deadlineMs }
-        state.open = new Map(state.open).set(operation, { ...event.request, caller: event.operation })
-        effects.push({ kind: 'timer', timer: `deadline ${operation}`, afterMs: deadlineMs, detail: operation })
-        run({ ...event, operation, request })
-      } else if (event.kind === 'timer' && event.timer.startsWith('deadline ')) {
-        const { wallMs, monotonicMs, random } = event
-        const operation = event.detail as OperationId
-        run({ kind: 'request', operation, request: { kind: 'end', of: operation }, wallMs, monotonicMs, random })
-        const isRead = state.open.get(operation)?.write === undefined
-        finish(operation, isRead ? failed('The deadline passed.') : unknown(operation, 'The deadline passed.'))
-      } else if (event.kind === 'start') run({ ...event, members: overloadMembers })
-      else if (event.kind !== 'members') run(event)
+        const { operation: caller, request } = event
+        const call = { ...request, caller, sinceMs: monotonicMs, deadlineAtMs: monotonicMs + deadlineMs }
+        state.waiting = [...state.waiting, call]
+        effects.push({ kind: 'timer', timer: `deadline ${caller}`, afterMs: deadlineMs, detail: caller })
+      } else if (event.kind === 'timer' && event.timer.startsWith('deadline '))
+        expire(context, event.detail as OperationId)
+      else if (event.kind === 'start') stepNode(context, { ...event, members: overloadMembers })
+      else if (event.kind !== 'members') stepNode(context, event)
+      while (state.running === undefined && state.waiting.length > 0) startNext(context)
       return { state, effects }
     },
   }

@@ -455,6 +455,7 @@ export const rareNodeStates: readonly string[] = [
   'ask of an earlier epoch',
   'ballot conflict',
   'buffer full',
+  'call refused as overloaded',
   'causal record damaged',
   'change of another instance',
   'eventual record damaged',
