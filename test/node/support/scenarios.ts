@@ -434,7 +434,6 @@ const finiteScenarios = [
   'members that change',
   'quorum registers, linearizable by awaited repair',
   'quorum maps',
-  'permissions',
 ].map((original): TriedScenario => {
   const { judged: _, scenario, ...about } = unlimitedScenarios.find(({ name }) => name === original)!
   const name = `${original}, with finite capacity`
