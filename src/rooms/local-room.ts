@@ -141,7 +141,12 @@ class LocalRoom implements Room, Transport, DiskOwner {
     const { session } = disk
     const onError = (error: unknown): void => kind.onError(error, name)
     const peers = [this]
-    if (followUps) roomLinks.set(peers, { checkRoom: checkRoomName, changed: () => this.followUps?.changed() })
+    if (followUps)
+      roomLinks.set(peers, {
+        checkRoom: checkRoomName,
+        changed: () => this.followUps?.changed(),
+        turn: session.batchTurn,
+      })
     const options: StoreOptions = {
       storage: disk,
       peers,

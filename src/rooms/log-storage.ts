@@ -10,7 +10,9 @@
  */
 
 import { show } from '../core/base/error'
+import { noDeadline } from '../guarantees/actions/rounds'
 import { type RecordChange, StorageError } from '../store/adapter'
+import { queuesOf } from './engine-queue'
 import { storageFailure } from './errors'
 import { type Records, replacing, revisionIn, revisionKey, revisionRecord } from './records'
 import {
@@ -27,7 +29,7 @@ import {
   openLog,
 } from './room-log'
 import type { RoomSession } from './saved-storage'
-import { ignore, sleep, within } from './scheduling'
+import { endsWithin, ignore, sleep, within } from './scheduling'
 
 export interface Claim extends LogSource {
   /** Returns the key and address for the next claim. */
@@ -87,7 +89,7 @@ async function win(
         if (kind === 'claim' && key === self.key) result ??= { winner: log.state.owner as Owner, before }
         if (result?.winner.key === self.key && log.state.owner?.key !== self.key) throw takenOver(claim.stream)
       }
-      const sent = await publish(claim, { kind: 'claim', ...self, replaces })
+      const sent = await publishInTurn(claim, { kind: 'claim', ...self, replaces })
       if (sent.kind !== 'ok') throw cannotOpen(claim, sent.reason)
       await log.until(() => result !== undefined, loadMs)
       if (result === undefined || log.problem) throw log.problem ?? cannotOpen(claim, 'the claim was not read back.')
@@ -108,6 +110,24 @@ async function win(
 const publish = ({ engine, stream }: LogSource, entry: LogEntry) =>
   engine.publish(stream, encodeEntry(entry), { deadlineMs: messageMs })
 
+/** Publishes a claim or a release. It waits behind those of other rooms while the engine accepts them. */
+async function publishInTurn(source: LogSource, entry: LogEntry): ReturnType<typeof publish> {
+  const { engine, clock } = source
+  const { claims } = queuesOf(engine, clock)
+  const turn = claims.newTurn()
+  const granted = new Promise<void>(resolve => turn.request(noDeadline, resolve))
+  try {
+    while (!turn.isHeld() && !(await endsWithin(clock, messageMs, granted)))
+      if (clock.monotonicMs() - claims.advancedAtMs >= messageMs)
+        return { kind: 'failed', reason: `It has not answered for ${messageMs} ms.` }
+    const sent = await publish(source, entry)
+    if (sent.kind === 'ok') turn.end('written')
+    return sent
+  } finally {
+    turn.end('failed')
+  }
+}
+
 const takenOver = (stream: string): StorageError =>
   new StorageError('locked', `Another process has taken over ${show(stream)}.`)
 
@@ -120,6 +140,11 @@ function logSession(claim: Claim, first: Won): RoomSession {
   let failure: Error | undefined
   let last = Promise.resolve()
   let closing: Promise<void> | undefined
+  const queues = queuesOf(engine, clock)
+  const writeTurn = queues.writes.newTurn()
+  const batchTurn = queues.batches.newTurn()
+  /** Ends the wait of a write for its turn. */
+  let startWrite = ignore
 
   function adopt(won: Won): void {
     ;({ log, self } = won)
@@ -131,19 +156,54 @@ function logSession(claim: Claim, first: Won): RoomSession {
   function lose(why: Error): void {
     if (failure !== undefined) return
     failure = why
+    leaveQueues()
     claim.lost(why)
   }
 
-  const release = ({ key }: Owner): Promise<unknown> => publish(claim, { kind: 'release', key })
+  function leaveQueues(): void {
+    batchTurn.end('unused')
+    startWrite()
+  }
+
+  /** A room that may run a batch also writes what precedes that batch. */
+  async function awaitTurn(): Promise<void> {
+    if (batchTurn.isHeld()) return
+    await new Promise<void>(resolve => {
+      startWrite = resolve
+      writeTurn.request(noDeadline, resolve)
+    })
+    if (!writeTurn.isHeld()) writeTurn.end('unused')
+  }
+
+  const release = ({ key }: Owner): Promise<unknown> => publishInTurn(claim, { kind: 'release', key })
+
+  /** Makes one attempt to write an entry and read it back. Resolves to the reason if it fails. */
+  async function tryAppend(entry: Extract<LogEntry, { kind: 'write' }>): Promise<string | undefined> {
+    const isRead = (): boolean => log.state.number >= entry.number
+    try {
+      await awaitTurn()
+      if (log.problem !== undefined) return log.problem.message
+      const sent = await publish(claim, entry)
+      if (sent.kind !== 'ok') {
+        writeTurn.end('failed')
+        return (await log.until(isRead, retryMs)) ? undefined : sent.reason
+      }
+      if (!(await log.until(isRead, messageMs))) return `It was not read back within ${messageMs} ms.`
+      writeTurn.end('written')
+      return undefined
+    } finally {
+      writeTurn.end('failed')
+    }
+  }
 
   /** Repeats an entry until it has been read back. Its number keeps it from counting twice. */
   async function append(entry: Extract<LogEntry, { kind: 'write' }>): Promise<void> {
-    const isRead = (): boolean => log.state.number >= entry.number
     for (let attempt = 0; log.problem === undefined; attempt++) {
-      const sent = await publish(claim, entry)
-      if (await log.until(isRead, sent.kind === 'ok' ? messageMs : retryMs)) return
+      const reason = await tryAppend(entry)
+      if (reason === undefined) return
+      // The cause may be this stream alone, so other rooms get to run their batches.
+      if (batchTurn.isHeld()) batchTurn.end('failed')
       if (attempt > 0 || log.problem !== undefined) continue
-      const reason = sent.kind === 'ok' ? `It was not read back within ${messageMs} ms.` : sent.reason
       onError(storageFailure(`${engine.label} did not accept a write, which will be retried: ${reason}`))
     }
     throw log.problem
@@ -216,6 +276,7 @@ function logSession(claim: Claim, first: Won): RoomSession {
     const isOwner = failure === undefined
     failure ??= closedError(stream)
     log.stop()
+    leaveQueues()
     if (isOwner) await release(self)
     claim.closed(copy ?? log.state.records)
   }
@@ -226,6 +287,16 @@ function logSession(claim: Claim, first: Won): RoomSession {
     },
     damaged: [],
     isLive: true,
+    batchTurn: {
+      ...batchTurn,
+      request(timing, granted) {
+        if (failure !== undefined) return
+        batchTurn.request(timing, () => {
+          startWrite()
+          granted()
+        })
+      },
+    },
     write(changes) {
       last = last.then(() => write(changes))
       return last

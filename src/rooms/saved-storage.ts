@@ -6,6 +6,7 @@
 
 import { isBytes } from '../codec/byte-values'
 import { show } from '../core/base/error'
+import type { Turn } from '../guarantees/actions/state'
 import { decodeAcceptor } from '../guarantees/strong/codec'
 import { isSameState } from '../guarantees/strong/state-diff'
 import { parseRecord, votePrefix } from '../guarantees/strong/vote-records'
@@ -38,6 +39,8 @@ export interface RoomSession extends StorageSession {
   readonly rush?: (work: () => Promise<void>) => Promise<void>
   /** Drops the earlier writes that the storage still keeps. */
   readonly purge?: () => Promise<void>
+  /** Set if batches of actions take turns with those of other rooms. */
+  readonly batchTurn?: Turn
 }
 
 /** Where and when rooms are saved. */

@@ -41,7 +41,19 @@ import {
   userBytesIn,
   valueBytesMax,
 } from './messages'
-import { findResult, forgetExpired, hasCaller, type KeptResult, keepResult, type Results, saveResults } from './results'
+import { admitCalls } from './overload'
+import {
+  findResult,
+  forgetExpired,
+  hasCaller,
+  includeDeferred,
+  includeRefusal,
+  type KeptResult,
+  keepResult,
+  type Results,
+  saveResults,
+} from './results'
+import { batchMax } from './rounds'
 import { changedRegisters, type Draft, draftOf, runAction } from './run'
 import { withItem, withoutFirst } from './schedule'
 import {
@@ -49,7 +61,10 @@ import {
   type ActionsSettings,
   type ActionsState,
   type CallerRights,
+  hasDueWork,
   hasEarlierCall,
+  isFullFor,
+  mayCall,
   type Reply,
   type Staged,
   takeCalls,
@@ -97,8 +112,9 @@ function publishStaged(context: StepContext, settings: ClassSettings, delta: Del
   if (!isVolatile) context[of] = { ...context[of], disk: { ...disk, gathered: disk.gathered?.older } }
 }
 
-/** The maximum number of calls in a batch, and of follow-ups. It bounds how long a batch blocks the process. */
-const batchMax = 500
+/** After this time without a refusal, each batch saves up to `deferredMax` records about earlier ones. */
+const calmMs = 5000
+const deferredMax = 16
 /** The maximum number of results in a message, which keeps it below the size limit of a connection. */
 const answersMax = 32
 /** Follow-ups that use a stopped field are tried again together, at each multiple of this time. */
@@ -124,14 +140,16 @@ export function pauseOf(context: Pick<NodeState, 'self' | 'members' | 'voting' |
 
 /** Runs one batch. The caller must first lock all strong registers with `claimRegisters`, unless actions are paused. */
 export function runBatch(context: ActionsContext, settings: ActionsSettings): void {
-  const { token } = context
+  const { token, moment } = context
+  const { count, allowedMs } = admitCalls(context, settings)
+  if (!hasDueWork(context, moment.wallMs)) return
   const state: Mutable<ActionsState> = { ...context.actions }
   const [results, followUps, pause] = [{ ...state.results }, { ...state.followUps }, pauseOf(context)]
   const batch: Batch = { context, settings, draft: draftOf(context), results, followUps, pause }
   const ended = pause === undefined ? runFollowUps(batch, state) : []
   const replies = new Map<string, Reply>()
   const hasStopped = context.voting.stopped !== undefined
-  takeCalls(state, pause !== undefined || hasStopped, batchMax, ({ from, ask }) => {
+  takeCalls(state, pause !== undefined || hasStopped, count, ({ from, ask }) => {
     const rights = settings.rightsOf(from)
     // The caller sends it again on its next connection.
     if (rights === undefined || (ask.mode !== 'look' && !settings.admit(from))) return true
@@ -147,6 +165,7 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
     return true
   })
   forgetExpired(results, context.moment.wallMs)
+  if (moment.monotonicMs - state.refusedAtMs > calmMs) includeDeferred(results, deferredMax)
   state.results = saveResults(context, results)
   state.followUps = followUps
   const { replicas, deltas, registers } = batch.draft
@@ -155,6 +174,9 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
   releaseRegisters(context, settings.keys, changedRegisters(registers))
   const before = context.actions
   const staged: Staged = { token: context.token, deltas, replies, ended, before }
+  const load = before.waiting.size - state.waiting.size
+  if (load > 0 && context.token > token)
+    state.round = { token: context.token, startMs: moment.monotonicMs, load, allowedMs }
   context.actions = { ...state, staged }
   if (staged.token <= context.saved) publish(context, settings, staged)
 }
@@ -232,20 +254,21 @@ function finish(batch: Batch, followUp: FollowUp, result: Result): void {
   batch.context.effects.push({ kind: 'error', text: `Actions: the follow-up ${what} ${how}. ${value}` })
 }
 
-const mayCall = ({ actions }: CallerRights, action: string): boolean => actions === true || actions.includes(action)
-
 /** Returns the result of a call, and runs it if it is new. Returns undefined if it waits for the end of a pause. */
 function answer(batch: Batch, rights: CallerRights, ask: ReceivedRequest, reply: Reply): Result | undefined {
-  const { context, settings, results, followUps, pause } = batch
+  const { context, settings, results, pause } = batch
   const { operation, action, mode } = ask
   const { owner, read, isTrusted } = rights
   if (!isTrusted && isFollowUp(operation)) return failure('Only the server can make follow-ups.')
   const known = findResult(results, operation, context.moment.wallMs)
-  if (known !== undefined) return 'result' in known ? shownTo(rights, known) : known
+  if (known !== undefined) {
+    includeRefusal(results, operation)
+    return 'result' in known ? shownTo(rights, known) : known
+  }
   if (mode === 'look')
     return unknownResult('The server has no result of this call. It has not run yet, or was never sent.')
   if (pause !== undefined && ask.isQueued) return undefined
-  const isFull = !isTrusted && results.bytes + followUps.bytes > settings.replicated.limits.storeBytesMax / 2
+  const isFull = isFullFor(rights, batch, settings)
   const problem = mode === 'withdraw' ? withdrawn : (problemOf(rights, ask) ?? pause ?? (isFull ? noMemory : undefined))
   const result = problem === undefined ? decodeAndRun(batch, rights, ask, reply) : failure(problem)
   // Peers that cannot run anything must not fill the memory.

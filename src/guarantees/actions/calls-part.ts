@@ -6,6 +6,7 @@
  */
 
 import { contextLeq, contextsDisjoint, subtractContexts } from '../../clocks/causal-context'
+import { admit, allowedMs, type Timing } from '../../core/base/admission'
 import type { OperationId } from '../../core/base/outcome'
 import { champEntries, champGet, emptyChamp } from '../../core/collections/champ'
 import { cancelTimer, send, setTimer } from '../../node/effects'
@@ -19,6 +20,7 @@ import {
   addAck,
   addEntry,
   type Call,
+  type Calls,
   type CallsContext,
   dropOldResults,
   type Entry,
@@ -43,11 +45,13 @@ import {
   callsCodec,
   failure,
   isFollowUp,
+  isUnsavedRefusal,
   type Result,
   sendAnswers,
   unknownResult,
   windowWeight,
 } from './messages'
+import { limitFor, noDeadline, overloadedResult, withRound } from './rounds'
 
 const noActions = 'The server has no actions. Pass the option actions to rooms or open.'
 
@@ -90,6 +94,8 @@ const resendMs = 4000
 const ackMs = 1000
 /** A result waits at most this long for its edits, which a store with an older schema may never apply. */
 const earlyMs = 2000
+/** A longer deadline is not sent to the server. */
+const leftMsMax = 24 * 60 * 60 * 1000
 
 /** Gives a step its own copy of the calls. */
 function draft(context: StepContext & WithCalls): CallsContext {
@@ -135,7 +141,7 @@ function request(context: CallsContext, options: NodeOptions, given: CallsReques
     const entry = entryOf(context.calls, given.operation)
     if (entry === undefined || entry.result !== undefined || entry.ask.isQueued) return
     if (!entry.isSent || entry.ask.mode === 'look') finish(context, options, entry, failure(given.reason))
-    else setEntry(context, { ...entry, ask: { ...entry.ask, mode: 'withdraw', args: undefined } })
+    else setEntry(context, { ...entry, isGivenUp: true, ask: { ...entry.ask, mode: 'withdraw', args: undefined } })
   } else {
     if (given.kind === 'acknowledge') addAck(context.calls, given.operation)
     sendToServer(context, undefined)
@@ -152,7 +158,7 @@ function addCall(context: CallsContext, options: NodeOptions, call: Call): void 
     addEntry(context, call)
   } else if (isOpen && call.result !== undefined) finish(context, options, known, call.result)
   else if (isOpen && call.ask.mode === 'run' && known.ask.mode === 'withdraw')
-    setEntry(context, { ...known, ask: { ...call.ask, isQueued: false } })
+    setEntry(context, { ...known, timing: call.timing, ask: { ...call.ask, isQueued: false } })
 }
 
 const tabsOf = ({ outbox }: StepContext): readonly string[] =>
@@ -176,13 +182,36 @@ function takeAnswers(context: CallsContext, options: NodeOptions, answers: reado
   for (const { operation, kind, value } of answers) {
     const entry = entryOf(context.calls, operation)
     const isNews = entry?.result === undefined || (entry.result.kind === 'unknown' && kind !== 'unknown')
-    if (entry !== undefined && isNews) finish(context, options, entry, { kind, value })
+    if (entry === undefined || !isNews) continue
+    if (isUnsavedRefusal({ kind, value })) takeRefusal(context, options, entry)
+    else finish(context, options, entry, { kind, value })
   }
+}
+
+/**
+ * A refusal that is not saved binds only the server of this connection, and only until it crashes. If another copy of
+ * the call may exist, asking again makes the server save it.
+ */
+function takeRefusal(context: CallsContext, options: NodeOptions, entry: Entry): void {
+  const { connection, unsent } = context.calls
+  if (entry.firstSend?.connection === connection && !entry.isGivenUp) finish(context, options, entry, overloadedResult)
+  else if (entry.result === undefined && entry.position < unsent) sendToServer(context, entry.ask)
+}
+
+/** Measures the round trip of the last call that a message answers. */
+function measure({ calls, moment }: CallsContext, { answers }: CallsMessage): void {
+  const last = answers.at(-1)
+  const entry = last === undefined || isUnsavedRefusal(last) ? undefined : entryOf(calls, last.operation)
+  if (entry?.firstSend?.connection !== calls.connection || entry.result !== undefined) return
+  const { atMs, load } = entry.firstSend
+  const round = { tookMs: moment.monotonicMs - atMs, load, allowedMs: allowedMs([entry.timing ?? noDeadline]) }
+  calls.rounds = withRound(calls.rounds, round, calls.isFull)
 }
 
 function receive(context: CallsContext, options: NodeOptions, from: string, message: CallsMessage): void {
   const { calls } = context
   if (from === calls.server) {
+    measure(context, message)
     if (calls.early.length === 0 && hasEdits(context, message)) takeAnswers(context, options, message.answers)
     else if (calls.unfinished < calls.end && calls.early.length < earlyMax) {
       if (calls.early.length === 0) setTimer(context, ['calls', 'early'], earlyMs)
@@ -241,15 +270,16 @@ function takeEarly(context: CallsContext, options: NodeOptions, count: number): 
 
 function rewind({ calls }: CallsContext): void {
   calls.unsent = calls.unfinished
-  calls.sentWeight = 0
+  calls.sentWeight = calls.sentCount = 0
+  calls.isFull = false
 }
 
-function sendToServer(context: CallsContext, ask: CallRequest | undefined): void {
+function sendToServer(context: CallsContext, ask: CallRequest | undefined, leftMs?: number): void {
   const { calls } = context
   if (calls.server === undefined || (ask === undefined && calls.acks.size === 0)) return
   const acks = Array.from(champEntries(calls.acks), ([, operation]) => operation)
   calls.acks = emptyChamp()
-  send<ActionsMessage>(context, calls.server, { to: 'actions', ask, acks })
+  send<ActionsMessage>(context, calls.server, { to: 'actions', ask, acks, leftMs })
 }
 
 /** Saves, acknowledges and sends every call that is ready for it. */
@@ -261,6 +291,7 @@ function advance(context: CallsContext, options: NodeOptions): void {
   if (isNewServer) {
     rewind(context)
     calls.server = server
+    calls.connection++
     calls.resends = undefined
   }
   const waits = calls.early.findIndex(message => !hasEdits(context, message))
@@ -314,15 +345,54 @@ function handCalls(context: CallsContext, options: NodeOptions, tab: string): vo
   if (position !== calls.unhanded.get(tab)) calls.unhanded = new Map(calls.unhanded).set(tab, position)
 }
 
+/** Returns how many calls may be sent now, starting with this one. A server paces its own calls in its queue. */
+function freeFor({ calls, self }: CallsContext, { timing, isSent, weight }: Entry): number {
+  const inWindow = Math.ceil((windowWeight - calls.sentWeight) / weight)
+  if (timing === undefined || isSent || calls.server === self) return inWindow
+  return Math.min(inWindow, limitFor(calls.rounds, timing) - calls.sentCount)
+}
+
+/** Only a call that no server can have is refused here. */
+function* unsentTimings(calls: Calls): Generator<Timing & { readonly entry: Entry }> {
+  for (const entry of entriesFrom(calls, calls.unsent)) {
+    const { sinceMs, deadlineAtMs } = (entry.isSent ? undefined : entry.timing) ?? noDeadline
+    if (entry.result === undefined) yield { sinceMs, deadlineAtMs, entry }
+  }
+}
+
+/** Refuses waiting calls in favor of later ones with more time. Without such calls, the server decides. */
+function refuseLate(context: CallsContext, options: NodeOptions): void {
+  const { calls, moment } = context
+  const [first] = unsentTimings(calls)
+  const free = first === undefined ? 0 : freeFor(context, first.entry)
+  const { started, refused } = admit(calls.rounds.pace, unsentTimings(calls), free, moment.monotonicMs)
+  if (started.length > 0) for (const { entry } of refused) finish(context, options, entry, overloadedResult)
+}
+
+/** Returns the time that the server has for a call: the rest of its deadline, without the time on the network. */
+function leftMsOf({ calls, moment, outbox }: CallsContext, { ask, timing = noDeadline }: Entry): number | undefined {
+  const leftMs = timing.deadlineAtMs - moment.monotonicMs
+  if (ask.mode !== 'run' || leftMs > leftMsMax) return undefined
+  // The handshake may have included a slow authorization.
+  const handshakeMs = outbox.contacts.get(calls.server as string)?.event.roundTripMs ?? 0
+  const networkMs = Math.min(handshakeMs, calls.rounds.pace.baseMs, (timing.deadlineAtMs - timing.sinceMs) / 3)
+  return Math.max(1, Math.floor(leftMs - networkMs))
+}
+
 function sendCalls(context: CallsContext, options: NodeOptions): void {
-  const { calls } = context
-  for (; calls.unsent < calls.end && calls.sentWeight < windowWeight; calls.unsent++) {
+  const { calls, moment } = context
+  if (calls.isFull) refuseLate(context, options)
+  calls.isFull = false
+  for (; calls.unsent < calls.end; calls.unsent++) {
     const entry = champGet(calls.entries, calls.unsent)
     if (entry === undefined || entry.result !== undefined) continue
-    if (entry.ask.mode === 'run' && isBehindChanges(context, options, entry)) break
-    if (!entry.isSent) setEntry(context, { ...entry, isSent: true })
+    calls.isFull = freeFor(context, entry) <= 0
+    if (calls.isFull || (entry.ask.mode === 'run' && isBehindChanges(context, options, entry))) break
     calls.sentWeight += entry.weight
-    sendToServer(context, entry.ask)
+    calls.sentCount++
+    const firstSend = { connection: calls.connection, atMs: moment.monotonicMs, load: calls.sentCount }
+    if (!entry.isSent) setEntry(context, { ...entry, isSent: true, firstSend })
+    sendToServer(context, entry.ask, leftMsOf(context, entry))
   }
   if (calls.sentWeight !== 0 && calls.resends === undefined) scheduleResend(context, 0)
 }

@@ -1,6 +1,7 @@
 /** The calls of a store, in the order in which it made them, and the records of those that survive a reload. */
 
 import { emptyContext } from '../../clocks/causal-context'
+import type { Timing } from '../../core/base/admission'
 import { type OperationId, operationIdParts } from '../../core/base/outcome'
 import { type Champ, champDelete, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { persist } from '../../node/effects'
@@ -22,6 +23,7 @@ import {
   resultFormat,
   weightOf,
 } from './messages'
+import { noRounds, type Rounds } from './rounds'
 
 /** A server, or why there is none. `isFinal` is true if waiting for a connection will not help. */
 export type Route =
@@ -59,6 +61,16 @@ export interface Call {
   /** True if a server may have received it. */
   readonly isSent: boolean
   readonly result: Result | undefined
+  /** Undefined if it is queued or has no deadline. It is then never refused as overloaded. */
+  readonly timing?: Timing | undefined
+}
+
+/** The first transmission of a call that no other store has sent. */
+interface FirstSend {
+  readonly connection: number
+  readonly atMs: number
+  /** The number of calls in flight, including this one. */
+  readonly load: number
 }
 
 export interface Entry extends Call {
@@ -68,6 +80,9 @@ export interface Entry extends Call {
   /** The sequence number of the last disk write of its record. Undefined if it has no record. */
   readonly token: number | undefined
   readonly weight: number
+  readonly firstSend: FirstSend | undefined
+  /** True once its caller has been given `unknown`, and may retry it anywhere. */
+  readonly isGivenUp: boolean
 }
 
 /**
@@ -89,6 +104,12 @@ export interface Calls {
   readonly server: string | undefined
   /** The total weight (size plus a fixed overhead) of the sent calls without a result, for flow control. */
   readonly sentWeight: number
+  readonly sentCount: number
+  /** Counts the changes of `server`. */
+  readonly connection: number
+  readonly rounds: Rounds
+  /** True while the call at `unsent` waits for the results of earlier ones. */
+  readonly isFull: boolean
   /** The number of resends since the oldest call got its result. Undefined while the resend timer is not set. */
   readonly resends: number | undefined
   /** The acknowledgements to send, by caller. */
@@ -119,6 +140,10 @@ export const noCalls = (): Calls => ({
   unhanded: new Map(),
   server: undefined,
   sentWeight: 0,
+  sentCount: 0,
+  connection: 0,
+  rounds: noRounds(),
+  isFull: false,
   resends: undefined,
   acks: emptyChamp(),
   early: [],
@@ -128,7 +153,7 @@ export const noCalls = (): Calls => ({
 const finishedMax = 1000
 const prefix = 'calls/'
 
-interface Stored extends Omit<Call, 'isSent'> {
+interface Stored extends Omit<Call, 'isSent' | 'timing'> {
   readonly position: number
 }
 
@@ -173,14 +198,16 @@ export function addEntry(context: CallsContext, call: Call, position = context.c
   const { ask, result } = call
   const after =
     result === undefined ? byClass(of => context.outbox[of].follower?.outbox.dots ?? emptyContext()) : undefined
-  setEntry(context, { ...call, position, after, token, weight: weightOf(ask) })
+  setEntry(context, { ...call, position, after, token, weight: weightOf(ask), firstSend: undefined, isGivenUp: false })
   context.calls.positions = champSet(context.calls.positions, ask.operation as string, position)
   context.calls.end = position + 1
 }
 
 /** Stops counting a call against the window of calls in flight. */
 export function releaseWeight({ calls }: CallsContext, entry: Entry): void {
-  if (entry.result === undefined && entry.position < calls.unsent) calls.sentWeight -= entry.weight
+  if (entry.result !== undefined || entry.position >= calls.unsent) return
+  calls.sentWeight -= entry.weight
+  calls.sentCount--
 }
 
 export function removeEntry(context: CallsContext, entry: Entry): void {

@@ -4,6 +4,7 @@
  */
 
 import type { Json } from '../../codec/value'
+import { duration } from '../../core/base/duration'
 import { InvariantError, invariant, show } from '../../core/base/error'
 import { memoByIdentity } from '../../core/base/memo'
 import { failed, type OperationId, type Outcome, operationId, unknown } from '../../core/base/outcome'
@@ -19,6 +20,7 @@ import { checkDeadline, faultReason, notStarted } from '../../store/waiters'
 import { type Calls, type Entry, entriesFrom, entryOf, routeOf, type WithCalls } from './calls'
 import { absentPart, type CallsRequest, callsPart } from './calls-part'
 import { bytesIn, type CallRequest, callerMs, callerOf, isCallId, outcomeOf, valueBytesMax } from './messages'
+import { overloadedReason } from './rounds'
 
 /**
  * Returns the node module with this name: `calls` sends calls, and `actions` refuses them in a store that has no
@@ -47,7 +49,7 @@ const none: readonly PendingCall[] = /* @__PURE__ */ Object.freeze([])
 export const callerFor: (context: StoreContext) => Caller = /* @__PURE__ */ memoByIdentity(newCaller)
 
 function newCaller(context: StoreContext): Caller {
-  const { clock, waiters } = context
+  const { clock, waiters, observer } = context
   /** Queued calls use a separate caller id, since acknowledging a call acknowledges all earlier calls of its caller. */
   const callers = new Map<boolean, { name: string; startMs: number; count: number }>()
   let [entries, pending]: [Calls['entries'] | undefined, readonly PendingCall[]] = [undefined, none]
@@ -80,14 +82,35 @@ function newCaller(context: StoreContext): Caller {
   function start(ask: CallRequest, isRetry: boolean, options: ReachedOptions): Promise<Outcome<unknown>> {
     const isWaitingTab = context.options.storage !== undefined && context.currentNode().disk.found === undefined
     const isShared = isRetry || (ask.isQueued && isWaitingTab)
+    const { deadline } = options
+    const sinceMs = clock.monotonicMs()
+    const timing =
+      deadline === undefined || ask.isQueued ? undefined : { sinceMs, deadlineAtMs: sinceMs + duration(deadline) }
+    const call = { ask, timeMs: clock.wallMs(), isShared, isSent: isRetry, result: undefined, timing }
     try {
-      request({ kind: 'call', call: { ask, timeMs: clock.wallMs(), isShared, isSent: isRetry, result: undefined } })
+      request({ kind: 'call', call })
     } catch (error) {
       if (error instanceof InvariantError) throw error
       context.onError(error)
       return Promise.resolve(notStarted(isRetry ? ask.operation : undefined, faultReason(error)))
     }
-    return wait(ask, options)
+    return observer === undefined || ask.mode === 'look' ? wait(ask, options) : waitObserved(ask, options)
+  }
+
+  /** Returns true if a call waits in this store for the results of earlier ones. */
+  const isHeld = (entry: Entry | undefined): boolean => entry?.isSent === false && callsNow()?.isFull === true
+
+  async function waitObserved(ask: CallRequest, options: ReachedOptions): Promise<Outcome<unknown>> {
+    let wasHeld = false
+    function report(entry: Entry | undefined): void {
+      if (isHeld(entry) === wasHeld) return
+      wasHeld = !wasHeld
+      observer?.waiting?.(wasHeld ? 1 : -1, 'action')
+    }
+    const outcome = await wait(ask, options, report)
+    report(undefined)
+    if (outcome.kind === 'failed' && outcome.reason === overloadedReason) observer?.overloaded?.('action')
+    return outcome
   }
 
   /** Ends a wait. A call that is not queued must not start long after that. */
@@ -114,12 +137,17 @@ function newCaller(context: StoreContext): Caller {
     return calls ? [...entriesFrom(calls, calls.unfinished)].filter(({ result }) => result === undefined) : []
   }
 
-  function wait(ask: CallRequest, { deadline, signal }: ReachedOptions): Promise<Outcome<unknown>> {
+  function wait(
+    ask: CallRequest,
+    { deadline, signal }: ReachedOptions,
+    onCheck?: (entry: Entry | undefined) => void,
+  ): Promise<Outcome<unknown>> {
     const faultBefore = waiters.lastFault
     let awayMs: number | undefined
     function check(): Outcome<unknown> | undefined {
       const entry = entryNow(ask.operation)
       if (entry?.result !== undefined) return outcomeOf(ask.operation, entry.result)
+      onCheck?.(entry)
       if (ask.isQueued || entry?.ask.isQueued) return undefined
       const route = routeOf(context.state())
       awayMs = route.server === undefined ? (awayMs ?? clock.monotonicMs()) : undefined
@@ -131,7 +159,12 @@ function newCaller(context: StoreContext): Caller {
       return undefined
     }
     const { operation, isQueued } = ask
-    return waiters.wait({ check, over: why => giveUp(ask, why), deadline, signal, operation, isQueued })
+    function over(why: string): Outcome<unknown> {
+      const hasOtherCause = context.isClosed || signal?.aborted || waiters.lastFault !== faultBefore
+      const isSurplus = deadline !== undefined && !isQueued && !hasOtherCause && isHeld(entryNow(operation))
+      return giveUp(ask, isSurplus ? overloadedReason : why)
+    }
+    return waiters.wait({ check, over, deadline, signal, operation, isQueued })
   }
 
   return {

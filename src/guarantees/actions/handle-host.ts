@@ -9,11 +9,12 @@ import { everything, type Grant } from '../../store/connections/handshake'
 import type { NodeInstance, StoreContext } from '../../store/context'
 import { membersFor, type OwnRoom, roomNameIn } from '../../store/persistence/identity'
 import { fieldsWith, shownFields } from '../../store/plan'
+import { soon } from '../../store/platform'
 import { withProofs } from '../recovery/proofs'
 import { callsCode } from '../runtimes'
 import { digestOf } from '../strong/results'
 import { actionsPart, type RunMessage } from './part'
-import type { ActionsHost, CallerRights } from './state'
+import type { ActionsHost, CallerRights, Turn, WithActions } from './state'
 
 /** The hooks through which a room server delivers follow-ups (actions scheduled with `later`) to other rooms. */
 export interface RoomLink {
@@ -21,6 +22,8 @@ export interface RoomLink {
   readonly checkRoom: (room: unknown) => void
   /** Called after the follow-ups for other rooms may have changed. */
   readonly changed: () => void
+  /** Set if the room is in an engine. */
+  readonly turn: Turn | undefined
 }
 
 /** The link of each room, by the `peers` option of its store, which the room sets before the store starts. */
@@ -67,6 +70,32 @@ function checkSoleServer({ plan, options }: StoreContext, name: string): void {
   )
 }
 
+/** Returns a function that reports the queue of a store to its observer, once the current step has ended. */
+const reporterOf = /* @__PURE__ */ memoByIdentity((context: StoreContext): (() => void) => {
+  let isScheduled = false
+  let instance: NodeInstance | undefined
+  let waiting = 0
+  let refused = 0
+  function report(): void {
+    const { observer, isClosed } = context
+    const { heldCount, refusedCount } = context.state<WithActions>().actions
+    const held = isClosed ? 0 : heldCount
+    if (instance !== context.currentNode()) refused = 0
+    instance = context.currentNode()
+    for (; waiting < held; waiting++) observer?.waiting?.(1, 'action')
+    for (; waiting > held; waiting--) observer?.waiting?.(-1, 'action')
+    for (; refused < refusedCount; refused++) observer?.overloaded?.('action')
+  }
+  return () => {
+    if (isScheduled) return
+    isScheduled = true
+    soon(() => {
+      isScheduled = false
+      report()
+    })
+  }
+})
+
 /** @throws InvariantError `argument` if the options of the store do not allow actions. */
 function serve(
   definitions: ActionsHost['definitions'],
@@ -100,6 +129,8 @@ function serve(
     isStopped: () => context.isClosed || (options.storage !== undefined && disk.found === undefined),
     checkGrowth: bytes => options.rules?.checkGrowth?.(bytes),
     admit: peer => peers.links.to(peer)?.connection.intake?.admitWrite() ?? true,
+    turn: link?.turn,
+    report: options.observer && reporterOf(context),
     notify() {
       if (isNotified) return
       isNotified = true

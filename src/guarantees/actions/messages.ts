@@ -115,6 +115,8 @@ export interface ActionsMessage {
   readonly to: 'actions'
   readonly ask: ReceivedRequest | undefined
   readonly acks: readonly OperationId[]
+  /** The time that the server has for the call, in whole milliseconds from 1. Undefined without a deadline. */
+  readonly leftMs?: number | undefined
 }
 
 /** Results with the `dots` of their edits, or a call that another tab hands over. */
@@ -160,6 +162,10 @@ const lend = /* @__PURE__ */ readerLender()
 
 export const failure = (reason: string): Result => ({ kind: 'failed', value: reason })
 export const unknownResult = (reason: string): Result => ({ kind: 'unknown', value: reason })
+
+/** Refuses a call as overloaded before that is saved. Only a call that came with `leftMs` gets this answer. */
+export const unsavedRefusal: Result = { kind: 'failed', value: undefined }
+export const isUnsavedRefusal = ({ kind, value }: Result): boolean => kind === 'failed' && value === undefined
 
 export function outcomeOf(operation: OperationId, { kind, value }: Result): Outcome<unknown> {
   return kind === 'ok' ? ok(value) : kind === 'failed' ? failed(String(value)) : unknown(operation, String(value))
@@ -216,11 +222,29 @@ export const resultFormat: Format<Result> = /* @__PURE__ */ recordOf<Result>({ k
 
 const constant = <Value>(value: Value): Format<Value> => ({ write() {}, read: () => value })
 
-export const actionsCodec: MessageCodec<ActionsMessage> = /* @__PURE__ */ recordOf<ActionsMessage>({
+const actionsFormat = /* @__PURE__ */ recordOf<ActionsMessage>({
   to: constant('actions'),
   ask: optional(receivedFormat),
   acks: listOf(operation),
 })
+
+/** `leftMs` travels as a last acknowledgement of this caller. No store has it, so release b8cbf21 ignores that. */
+const deadlinePrefix = '-.0/'
+
+export const actionsCodec: MessageCodec<ActionsMessage> = {
+  write(to, message) {
+    const { acks, leftMs } = message
+    const all = leftMs === undefined ? acks : [...acks, `${deadlinePrefix}${leftMs}` as OperationId]
+    actionsFormat.write(to, { to: 'actions', ask: message.ask, acks: all })
+  },
+  read(from) {
+    const message = actionsFormat.read(from)
+    const { to, ask, acks } = message
+    const last = acks.at(-1)
+    if (!last?.startsWith(deadlinePrefix)) return message
+    return { to, ask, acks: acks.slice(0, -1), leftMs: Number(last.slice(deadlinePrefix.length)) }
+  },
+}
 
 export const callsCodec: MessageCodec<CallsMessage> = /* @__PURE__ */ recordOf<CallsMessage>({
   to: constant('calls'),

@@ -3,17 +3,20 @@
  * writes it shares.
  */
 
+import type { Timing } from '../../core/base/admission'
 import type { OperationId } from '../../core/base/outcome'
 import { champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { setTimer } from '../../node/effects'
-import type { Mutable, Part } from '../../node/part'
+import type { Mutable, Part, StepContext } from '../../node/part'
 import type { ReplicatedSettings } from '../../node/replicated/settings'
 import { claimRegisters, holdsRegisters } from '../strong/direct'
 import { pauseOf, publish, runBatch } from './batch'
 import { followUpRecords, loadFollowUps, noFollowUps } from './follow-ups'
 import type { ActionsMessage, Result } from './messages'
 import { isFollowUp } from './messages'
-import { acknowledge, loadResults, noResults, resultRecords, saveResults } from './results'
+import { endRound, holdCalls, refuseExpired, timeFirstWrite, timingOfRoom } from './overload'
+import { acknowledge, includeDeferred, loadResults, noResults, resultRecords, saveResults } from './results'
+import { noRounds } from './rounds'
 import {
   type ActionsContext,
   type ActionsHost,
@@ -60,8 +63,7 @@ export function actionsPart(
     },
     request(context, { request }) {
       const { actions } = context
-      // Acknowledgements wait for a write that is needed anyway.
-      if (request.kind === 'save') updateActions(context, { results: saveResults(context, actions.results) })
+      if (request.kind === 'save') saveAll(context)
       else if (champGet(actions.followUps.outgoing, request.operation as string) !== undefined) {
         const isEnding = actions.staged?.ended.some(({ operation }) => operation === request.operation)
         if (!isEnding)
@@ -70,13 +72,15 @@ export function actionsPart(
     },
     message(context: ActionsContext, from, message) {
       if (!('isRun' in message)) receive(context, settings, from, message)
-      else if (isReady(context, settings)) runBatch(context, settings)
+      else if (isReady(context, settings) && hasTurn(settings)) runBatch(context, settings)
     },
-    timer(context) {
-      updateActions(context, { timedMs: undefined })
+    timer(context: ActionsContext, [, name]) {
+      if (name === 'expiry') refuseExpired(context, settings)
+      else updateActions(context, { timedMs: undefined })
     },
     saved(context: ActionsContext, token) {
       const { staged } = context.actions
+      endRound(context, token)
       if (staged !== undefined && staged.token <= token) publish(context, settings, staged)
     },
     // The next connection under this name may be another user's. The caller sends its calls again.
@@ -91,8 +95,12 @@ export function actionsPart(
         updateActions(context, { timedMs: atMs })
         setTimer(context, ['actions'], Math.min(timerMsMax, atMs - context.moment.wallMs))
       }
-      const { outgoing } = (before as unknown as WithActions).actions.followUps
-      if (outgoing !== followUps.outgoing || isReady(context, settings)) host.notify()
+      const earlier = (before as unknown as WithActions).actions
+      if (earlier.followUps.outgoing !== followUps.outgoing) host.notify()
+      if (earlier.staged !== undefined && context.actions.staged === undefined) host.turn?.end('written')
+      scheduleBatch(context, settings)
+      timeFirstWrite(context)
+      if (context.actions !== earlier) host.report?.()
     },
     // A backup lacks the edits of the batch that is being written, so it must omit that batch's results too.
     backup({ actions }) {
@@ -117,10 +125,40 @@ function emptyState(): ActionsState {
     answeredBlocked: 0,
     staged: undefined,
     timedMs: undefined,
+    rounds: noRounds(),
+    round: undefined,
+    timedCount: 0,
+    latest: undefined,
+    expiries: undefined,
+    expiryMs: Infinity,
+    heldEnd: 0,
+    heldCount: 0,
+    refusedCount: 0,
+    refusedAtMs: -Infinity,
   }
 }
 
-function receive(context: WithActions, settings: ActionsSettings, from: string, { ask, acks }: ActionsMessage): void {
+/** Writes the acknowledgements and refusals, which otherwise wait for a write that is needed anyway. */
+function saveAll(context: StepContext & WithActions): void {
+  const results = { ...context.actions.results }
+  includeDeferred(results, Infinity)
+  updateActions(context, { results: saveResults(context, results) })
+}
+
+const hasTurn = ({ turn }: ActionsSettings): boolean => turn?.isHeld() ?? true
+
+/** A batch runs only when its write can start. Until then, its calls can still be refused. */
+function scheduleBatch(context: ActionsContext, settings: ActionsSettings): void {
+  const { turn, notify } = settings
+  const isWanted = isReady(context, settings)
+  if (isWanted) turn?.request(timingOfRoom(context), notify)
+  else if (context.actions.staged === undefined) turn?.end('unused')
+  if (isWanted && hasTurn(settings)) notify()
+  else holdCalls(context)
+}
+
+function receive(context: ActionsContext, settings: ActionsSettings, from: string, message: ActionsMessage): void {
+  const { ask, acks } = message
   const draft: Mutable<ActionsState> = { ...context.actions }
   const rights = acks.length > 0 ? settings.rightsOf(from) : undefined
   if (rights !== undefined) {
@@ -129,8 +167,14 @@ function receive(context: WithActions, settings: ActionsSettings, from: string, 
       if (rights.isTrusted || !isFollowUp(operation)) acknowledge(results, operation)
     draft.results = results
   }
-  if (ask !== undefined && !settings.isStopped()) addCall(draft, from, ask)
+  if (ask !== undefined && !settings.isStopped())
+    addCall(draft, from, ask, timingOf(message, context.moment.monotonicMs))
   context.actions = draft
+}
+
+function timingOf({ ask, leftMs }: ActionsMessage, nowMs: number): Timing | undefined {
+  if (leftMs === undefined || ask?.mode !== 'run' || ask.isQueued || isFollowUp(ask.operation)) return undefined
+  return { sinceMs: nowMs, deadlineAtMs: nowMs + leftMs }
 }
 
 function forget(context: WithActions, peer: string): void {

@@ -10,6 +10,7 @@ import {
   type Champ,
   champDelete,
   champEach,
+  champEntries,
   champGet,
   champSet,
   emptyChamp,
@@ -57,6 +58,8 @@ export interface Results {
   readonly forgottenMs: number
   /** The records for the next write. Null deletes one. */
   readonly unsaved: Champ<string, Uint8Array | null>
+  /** The records about refused calls, which wait until the storage has time for them. */
+  readonly deferred: Champ<string, Uint8Array>
   /** Approximate memory use. */
   readonly bytes: number
 }
@@ -69,6 +72,7 @@ export const noResults = (): Results => ({
   expiries: undefined,
   forgottenMs: -1,
   unsaved: emptyChamp(),
+  deferred: emptyChamp(),
   bytes: 0,
 })
 
@@ -115,6 +119,28 @@ export const hasCaller = ({ callers }: Results, operation: OperationId): boolean
 
 function put(draft: Draft, key: string, bytes: Uint8Array | null): void {
   draft.unsaved = champSet(draft.unsaved, key, bytes)
+  draft.deferred = champDelete(draft.deferred, key)
+}
+
+function defer(draft: Draft, key: string, bytes: Uint8Array): void {
+  draft.deferred = champSet(draft.deferred, key, bytes)
+}
+
+/** Adds the deferred records about a call to the next write, because an answer relies on them. */
+export function includeRefusal(draft: Draft, operation: OperationId): void {
+  for (const key of [resultPrefix + operation, callerPrefix + operationIdParts(operation).replica]) {
+    const bytes = champGet(draft.deferred, key)
+    if (bytes !== undefined) put(draft, key, bytes)
+  }
+}
+
+/** Adds up to `count` deferred records to the next write. */
+export function includeDeferred(draft: Draft, count: number): void {
+  let left = count
+  for (const [key, bytes] of champEntries(draft.deferred)) {
+    if (left-- === 0) return
+    put(draft, key, bytes)
+  }
 }
 
 function scheduleExpiry(draft: Draft, name: string): void {
@@ -141,9 +167,18 @@ function add(draft: Draft, operation: OperationId, kept: KeptResult, recordBytes
 
 /** Records the result of a new call. */
 export function keepResult(draft: Draft, operation: OperationId, kept: KeptResult): void {
+  keep(draft, operation, kept, put)
+}
+
+/** Records that a new call was refused as overloaded, without adding to the next write. */
+export function keepRefusal(draft: Draft, operation: OperationId, kept: KeptResult): void {
+  keep(draft, operation, kept, defer)
+}
+
+function keep(draft: Draft, operation: OperationId, kept: KeptResult, write: typeof defer): void {
   const record = encodeRecord(keptFormat, kept)
   const { results } = add(draft, operation, kept, record.length)
-  put(draft, resultPrefix + operation, record)
+  write(draft, resultPrefix + operation, record)
   if (results.size > resultsMax)
     raiseFloor(draft, operationIdParts(operation).replica, sortedEntries(results)[resultsMax / 2]?.[0] as number)
 }
@@ -160,18 +195,24 @@ export function acknowledge(draft: Draft, operation: OperationId): void {
 
 function raiseFloor(draft: Draft, name: string, floor: number): void {
   const caller = champGet(draft.callers, name) as Caller
+  const { unsaved, deferred } = draft
   let { results } = caller
   const drop = (number: number): void => {
     const kept = number <= floor ? champGet(results, number) : undefined
     if (kept === undefined) return
     results = champDelete(results, number)
     draft.bytes -= kept.bytes
-    put(draft, `${resultPrefix}${name}/${number}`, null)
+    const key = `${resultPrefix}${name}/${number}`
+    if (champGet(deferred, key) === undefined) put(draft, key, null)
+    else draft.deferred = champDelete(draft.deferred, key)
   }
   if (floor - caller.floor > results.size) champEach(results, (_, number) => drop(number))
   else for (let number = caller.floor + 1; number <= floor; number++) drop(number)
   draft.callers = champSet(draft.callers, name, { floor, results })
-  put(draft, callerPrefix + name, encodeRecord(number, floor))
+  // The write that deletes a result must also hold the number that replaces it.
+  const isOnlyRefusals = draft.unsaved === unsaved && draft.deferred !== deferred
+  const write = isOnlyRefusals ? defer : put
+  write(draft, callerPrefix + name, encodeRecord(number, floor))
 }
 
 /** Forgets the callers whose time has passed. */

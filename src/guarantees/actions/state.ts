@@ -1,6 +1,7 @@
 /** The state of a server that runs actions, including the queue of calls that wait for the next batch. */
 
 import type { Json } from '../../codec/value'
+import type { Pace, Timing } from '../../core/base/admission'
 import {
   type Champ,
   champDelete,
@@ -20,6 +21,8 @@ import type { StrongContext } from '../strong/state'
 import type { FollowUp, FollowUps } from './follow-ups'
 import { type Answer, type ReceivedRequest, type Result, weightOf, windowWeight } from './messages'
 import type { Results } from './results'
+import type { Rounds } from './rounds'
+import { type Schedule, withItem, withoutFirst } from './schedule'
 
 /** An action as the server runs it. */
 export interface Definition {
@@ -50,6 +53,29 @@ export interface CallerRights {
   readonly isTrusted: boolean
 }
 
+export const mayCall = ({ actions }: CallerRights, action: string): boolean =>
+  actions === true || actions.includes(action)
+
+/** Returns true if there is no memory for another result of this caller. */
+export function isFullFor(
+  { isTrusted }: CallerRights,
+  { results, followUps }: Pick<ActionsState, 'results' | 'followUps'>,
+  { replicated }: ActionsSettings,
+): boolean {
+  return !isTrusted && results.bytes + followUps.bytes > replicated.limits.storeBytesMax / 2
+}
+
+/** A room's turn to write to an engine that it shares with other rooms. Repeating a call is harmless. */
+export interface Turn {
+  readonly isHeld: () => boolean
+  /** Returns the pace of the engine, if the room had to wait for the turn that it holds. */
+  readonly sharedPace: () => Pace | undefined
+  /** Joins the queue, or updates the times of a room that is in it. */
+  readonly request: (timing: Timing, granted: () => void) => void
+  /** Ends the turn, or leaves the queue. */
+  readonly end: (how: 'written' | 'failed' | 'unused') => void
+}
+
 /** The store that runs actions. */
 export interface ActionsHost {
   readonly definitions: ReadonlyMap<string, Definition>
@@ -68,6 +94,10 @@ export interface ActionsHost {
   readonly admit: (peer: string) => boolean
   /** Schedules a `RunMessage` and the delivery of outgoing follow-ups. Calling it twice is harmless. */
   readonly notify: () => void
+  /** Set if batches take turns with those of other rooms. */
+  readonly turn?: Turn | undefined
+  /** Schedules a report of `heldCount` and `refusedCount` to the observer, if there is one. */
+  readonly report?: (() => void) | undefined
 }
 
 export interface ActionsSettings extends ActionsHost {
@@ -77,10 +107,12 @@ export interface ActionsSettings extends ActionsHost {
 }
 
 /** A call that waits for the next batch. */
-interface Waiting {
+export interface Waiting {
   readonly from: string
   readonly ask: ReceivedRequest
   readonly weight: number
+  /** Undefined if it is never refused as overloaded. */
+  readonly timing: Timing | undefined
 }
 
 /** The calls of one peer that wait. */
@@ -106,6 +138,14 @@ export interface Staged {
   readonly before: { readonly results: Results; readonly followUps: FollowUps }
 }
 
+/** A write that is being timed. */
+interface Round {
+  readonly token: number
+  readonly startMs: number
+  readonly load: number
+  readonly allowedMs: number
+}
+
 export interface ActionsState {
   readonly results: Results
   readonly followUps: FollowUps
@@ -125,6 +165,22 @@ export interface ActionsState {
   readonly staged: Staged | undefined
   /** The time of the follow-up for which the timer runs. */
   readonly timedMs: number | undefined
+  readonly rounds: Rounds
+  readonly round: Round | undefined
+  /** The number of waiting calls with a deadline. */
+  readonly timedCount: number
+  /** The times of the call with the latest deadline. Undefined while no call with a deadline waits. */
+  readonly latest: Timing | undefined
+  /** The positions of the calls with a deadline, by the time at which they stop waiting. Some have left the queue. */
+  readonly expiries: Schedule<number>
+  /** The expiry for which the timer runs, or `Infinity`. */
+  readonly expiryMs: number
+  /** The calls before this position could not start at once. `heldCount` of them still wait. */
+  readonly heldEnd: number
+  readonly heldCount: number
+  /** The number of clients' calls that were refused as overloaded. The server's own stores report theirs. */
+  readonly refusedCount: number
+  readonly refusedAtMs: number
 }
 
 export interface WithActions {
@@ -152,17 +208,29 @@ const loadOf = ({ loads }: Draft, peer: string): Load => champGet(loads, peer) ?
  * Queues a call, unless it is a duplicate or its caller exceeds twice the flow control window. The caller resends
  * dropped calls.
  */
-export function addCall(draft: Draft, from: string, ask: ReceivedRequest): void {
+export function addCall(draft: Draft, from: string, ask: ReceivedRequest, timing?: Timing): void {
   const { positions, weight: before } = loadOf(draft, from)
-  const waiting = { from, ask, weight: weightOf(ask) }
+  const waiting = { from, ask, weight: weightOf(ask), timing }
   if (before > 2 * windowWeight || champGet(positions, ask.operation as string) !== undefined) return
   const load = { positions: champSet(positions, ask.operation as string, draft.end), weight: before + waiting.weight }
   draft.loads = champSet(draft.loads, from, load)
+  if (timing !== undefined) addDeadline(draft, timing)
   draft.waiting = champSet(draft.waiting, draft.end++, waiting)
   draft.waitingBytes += bytesOf(waiting)
 }
 
-function remove(draft: Draft, position: number): void {
+/** A call stops waiting this share of its time early, so that its refusal arrives before the deadline. */
+const reserveShare = 0.05
+
+function addDeadline(draft: Draft, timing: Timing): void {
+  const { sinceMs, deadlineAtMs } = timing
+  const atMs = Math.floor(deadlineAtMs - reserveShare * (deadlineAtMs - sinceMs))
+  draft.expiries = withItem(draft.expiries, draft.end, atMs, draft.end)
+  draft.timedCount++
+  if (draft.latest === undefined || deadlineAtMs > draft.latest.deadlineAtMs) draft.latest = timing
+}
+
+export function removeCall(draft: Draft, position: number): void {
   const waiting = champGet(draft.waiting, position) as Waiting
   const { from, ask } = waiting
   const load = loadOf(draft, from)
@@ -170,6 +238,8 @@ function remove(draft: Draft, position: number): void {
   draft.loads = left.positions.size === 0 ? champDelete(draft.loads, from) : champSet(draft.loads, from, left)
   draft.waiting = champDelete(draft.waiting, position)
   draft.waitingBytes -= bytesOf(waiting)
+  if (position < draft.heldEnd) draft.heldCount--
+  if (waiting.timing !== undefined && --draft.timedCount === 0) draft.latest = draft.expiries = undefined
 }
 
 /**
@@ -181,11 +251,13 @@ export function takeCalls(draft: Draft, isPaused: boolean, count: number, end: (
   for (let left = count; left > 0 && position < draft.end; position++) {
     const waiting = champGet(draft.waiting, position)
     if (waiting === undefined) continue
-    if (end(waiting)) remove(draft, position)
+    if (end(waiting)) removeCall(draft, position)
     left--
   }
   draft.unseen = Math.max(draft.unseen, position)
   if (!isPaused) draft.first = position
+  while (draft.expiries !== undefined && draft.expiries.item < draft.unseen)
+    draft.expiries = withoutFirst(draft.expiries)
 }
 
 /** Returns true if a peer has an earlier call that still waits. */
@@ -197,12 +269,19 @@ export function hasEarlierCall(state: ActionsState, peer: string, operation: str
 }
 
 /** Returns true if calls or follow-ups are due, other than those that wait for a stopped field. */
-export function hasDueWork({ actions, voting }: Pick<ActionsContext, 'actions' | 'voting'>, wallMs: number): boolean {
-  const { waiting, unseen, end, answered, answeredBlocked, followUps } = actions
-  if ((followUps.scheduled?.atMs ?? Infinity) <= wallMs) return true
-  return voting.stopped ? unseen < end || answered.size > answeredBlocked : waiting.size > 0 || answered.size > 0
+export function hasDueWork(context: Pick<ActionsContext, 'actions' | 'voting'>, wallMs: number): boolean {
+  const { waiting, unseen, end } = context.actions
+  return hasDueFollowUps(context, wallMs) || (context.voting.stopped ? unseen < end : waiting.size > 0)
+}
+
+export function hasDueFollowUps(
+  { actions, voting }: Pick<ActionsContext, 'actions' | 'voting'>,
+  wallMs: number,
+): boolean {
+  const { answered, answeredBlocked, followUps } = actions
+  return (followUps.scheduled?.atMs ?? Infinity) <= wallMs || answered.size > (voting.stopped ? answeredBlocked : 0)
 }
 
 export function dropCalls(draft: Draft, peer: string): void {
-  champEach(loadOf(draft, peer).positions, position => remove(draft, position))
+  champEach(loadOf(draft, peer).positions, position => removeCall(draft, position))
 }
