@@ -41,7 +41,7 @@ import {
   userBytesIn,
   valueBytesMax,
 } from './messages'
-import { admitCalls } from './overload'
+import { admitCalls, isCalm } from './overload'
 import {
   findResult,
   forgetExpired,
@@ -112,8 +112,7 @@ function publishStaged(context: StepContext, settings: ClassSettings, delta: Del
   if (!isVolatile) context[of] = { ...context[of], disk: { ...disk, gathered: disk.gathered?.older } }
 }
 
-/** After this time without a refusal, each batch saves up to `deferredMax` records about earlier ones. */
-const calmMs = 5000
+/** After an overload, each batch saves up to this many records about refused calls. */
 const deferredMax = 16
 /** The maximum number of results in a message, which keeps it below the size limit of a connection. */
 const answersMax = 32
@@ -165,7 +164,7 @@ export function runBatch(context: ActionsContext, settings: ActionsSettings): vo
     return true
   })
   forgetExpired(results, context.moment.wallMs)
-  if (moment.monotonicMs - state.refusedAtMs > calmMs) includeDeferred(results, deferredMax)
+  if (isCalm(context)) includeDeferred(results, deferredMax)
   state.results = saveResults(context, results)
   state.followUps = followUps
   const { replicas, deltas, registers } = batch.draft

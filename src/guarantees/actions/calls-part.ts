@@ -20,7 +20,6 @@ import {
   addAck,
   addEntry,
   type Call,
-  type Calls,
   type CallsContext,
   dropOldResults,
   type Entry,
@@ -201,7 +200,8 @@ function takeRefusal(context: CallsContext, options: NodeOptions, entry: Entry):
 /** Measures the round trip of the last call that a message answers. */
 function measure({ calls, moment }: CallsContext, { answers }: CallsMessage): void {
   const last = answers.at(-1)
-  const entry = last === undefined || isUnsavedRefusal(last) ? undefined : entryOf(calls, last.operation)
+  calls.isRefusing = last !== undefined && isUnsavedRefusal(last)
+  const entry = last === undefined || calls.isRefusing ? undefined : entryOf(calls, last.operation)
   if (entry?.firstSend?.connection !== calls.connection || entry.result !== undefined) return
   const { atMs, load } = entry.firstSend
   const round = { tookMs: moment.monotonicMs - atMs, load, allowedMs: allowedMs([entry.timing ?? noDeadline]) }
@@ -352,21 +352,25 @@ function freeFor({ calls, self }: CallsContext, { timing, isSent, weight }: Entr
   return Math.min(inWindow, limitFor(calls.rounds, timing) - calls.sentCount)
 }
 
+/** The time that a call waits here counts so many times, because it also needs time for the server's queue. */
+const waitFactor = 3
+
 /** Only a call that no server can have is refused here. */
-function* unsentTimings(calls: Calls): Generator<Timing & { readonly entry: Entry }> {
+function* unsentTimings({ calls, moment }: CallsContext): Generator<Timing & { readonly entry: Entry }> {
   for (const entry of entriesFrom(calls, calls.unsent)) {
     const { sinceMs, deadlineAtMs } = (entry.isSent ? undefined : entry.timing) ?? noDeadline
-    if (entry.result === undefined) yield { sinceMs, deadlineAtMs, entry }
+    const waitedMs = waitFactor * (moment.monotonicMs - sinceMs)
+    if (entry.result === undefined) yield { sinceMs: moment.monotonicMs - waitedMs, deadlineAtMs, entry }
   }
 }
 
-/** Refuses waiting calls in favor of later ones with more time. Without such calls, the server decides. */
+/** Refuses the waiting calls that are short of time. The rest of a burst is sent anyway, while the server takes calls. */
 function refuseLate(context: CallsContext, options: NodeOptions): void {
   const { calls, moment } = context
-  const [first] = unsentTimings(calls)
+  const [first] = unsentTimings(context)
   const free = first === undefined ? 0 : freeFor(context, first.entry)
-  const { started, refused } = admit(calls.rounds.pace, unsentTimings(calls), free, moment.monotonicMs)
-  if (started.length > 0) for (const { entry } of refused) finish(context, options, entry, overloadedResult)
+  const { started, refused } = admit(calls.rounds.pace, unsentTimings(context), free, moment.monotonicMs)
+  if (started.length > 0 || calls.isRefusing) for (const { entry } of refused) finish(context, options, entry, overloadedResult)
 }
 
 /** Returns the time that the server has for a call: the rest of its deadline, without the time on the network. */

@@ -110,6 +110,8 @@ export interface Calls {
   readonly rounds: Rounds
   /** True while the call at `unsent` waits for the results of earlier ones. */
   readonly isFull: boolean
+  /** True if the server's last answer was a refusal. */
+  readonly isRefusing: boolean
   /** The number of resends since the oldest call got its result. Undefined while the resend timer is not set. */
   readonly resends: number | undefined
   /** The acknowledgements to send, by caller. */
@@ -144,6 +146,7 @@ export const noCalls = (): Calls => ({
   connection: 0,
   rounds: noRounds(),
   isFull: false,
+  isRefusing: false,
   resends: undefined,
   acks: emptyChamp(),
   early: [],

@@ -5,7 +5,7 @@
  * whether that is enough (`takeRefusal` in `calls-part.ts`).
  */
 
-import { admit, allowedMs, type Timing } from '../../core/base/admission'
+import { admit, allowedMs, type Pace, type Timing } from '../../core/base/admission'
 import { champGet } from '../../core/collections/champ'
 import { setTimer } from '../../node/effects'
 import type { Mutable } from '../../node/part'
@@ -76,6 +76,14 @@ function* timingsOf({ actions, voting, moment }: ActionsContext): Generator<Timi
   }
 }
 
+const calmMs = 5000
+
+/** Returns true if no call was refused lately. */
+export const isCalm = ({ actions, moment }: ActionsContext): boolean => moment.monotonicMs - actions.refusedAtMs > calmMs
+
+/** Under overload there are always calls that would just fit a usual round. Half of them would end as `unknown`. */
+const withMargin = (pace: Pace): Pace => ({ ...pace, recentMs: pace.recentMs.map(ms => 1.5 * ms) })
+
 /** The size of a batch, and the time that it should take. */
 export interface BatchLimits {
   readonly count: number
@@ -87,7 +95,9 @@ export function admitCalls(context: ActionsContext, settings: ActionsSettings): 
   const { rounds, latest, waiting } = context.actions
   if (latest === undefined) return { count: batchMax, allowedMs: allowedMs([]) }
   const count = limitFor(rounds, latest)
-  const pace = settings.turn?.sharedPace() ?? paceFor(rounds, Math.min(count, waiting.size))
+  const shared = settings.turn?.sharedPace()
+  const expected = shared ?? paceFor(rounds, Math.min(count, waiting.size))
+  const pace = shared === undefined && isCalm(context) ? expected : withMargin(expected)
   const { started, refused } = admit(pace, timingsOf(context), count, context.moment.monotonicMs)
   const positions = refused.map(({ position }) => position)
   refuse(context, settings, positions)
