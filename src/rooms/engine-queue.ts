@@ -24,6 +24,8 @@ const roundMs = 300
 const firstLimit = 16
 /** So a few stuck streams do not stop the other rooms. */
 const limitMin = 4
+/** One in so many turns goes to the room that has waited longest, however late it is. */
+const oldestEvery = 5
 
 const queuesByClock = /* @__PURE__ */ memoByIdentity((clock: Clock) =>
   memoByIdentity(
@@ -52,6 +54,8 @@ export class EngineQueue {
   advancedAtMs = -Infinity
   #pace: Pace = newPace(firstLimit)
   #running = 0
+  /** The turns that have passed the oldest ticket since one was the oldest. */
+  #passed = 0
   readonly #waiting = new Set<Ticket>()
   readonly #clock: Clock
 
@@ -88,6 +92,8 @@ export class EngineQueue {
   }
 
   #start(ticket: Ticket, hasWaited: boolean): void {
+    const [oldest = ticket] = this.#waiting
+    this.#passed = oldest === ticket ? 0 : this.#passed + 1
     this.#waiting.delete(ticket)
     ticket.round = { startMs: this.#clock.monotonicMs(), load: ++this.#running, hasWaited }
     ticket.granted()
@@ -106,6 +112,12 @@ export class EngineQueue {
       const measured = { tookMs, load: round.load, allowedMs: Math.min(roundMs, allowedMs([ticket])) }
       this.#pace = afterRound(this.#pace, measured)
     }
+    this.#startNext(nowMs)
+  }
+
+  #startNext(nowMs: number): void {
+    const [oldest] = this.#waiting
+    if (oldest !== undefined && this.#free() > 0 && this.#passed >= oldestEvery - 1) this.#start(oldest, true)
     // A room whose calls are short of time keeps its position for its next calls, and gets only a spare turn.
     const { started, refused } = admit(this.#pace, this.#waiting, this.#free(), nowMs)
     for (const next of [...started, ...refused]) if (this.#free() > 0) this.#start(next, true)

@@ -12,6 +12,7 @@
 import { show } from '../core/base/error'
 import { noDeadline } from '../guarantees/actions/rounds'
 import { type RecordChange, StorageError } from '../store/adapter'
+import { isVote } from '../store/persistence/disk'
 import { queuesOf } from './engine-queue'
 import { storageFailure } from './errors'
 import { type Records, replacing, revisionIn, revisionKey, revisionRecord } from './records'
@@ -52,11 +53,18 @@ export interface Claim extends LogSource {
 /** How long a message may take. */
 const messageMs = 5000
 const retryMs = 250
+/**
+ * Calls of strong and quorum fields wait for the write of a vote. In a longer queue than this, new votes go first, so
+ * that some rooms meet their deadlines instead of none.
+ */
+const voteMs = 1000
 /** A snapshot is due after so many messages, or so many bytes and at least its own size. */
 const snapshotMessages = 500
 const snapshotBytes = 256 * 1024
 /** A claim gives up after trying to replace this many owners. */
 const attemptsMax = 5
+
+type WriteEntry = Extract<LogEntry, { kind: 'write' }>
 
 /** A claim that has won. */
 interface Won {
@@ -166,11 +174,12 @@ function logSession(claim: Claim, first: Won): RoomSession {
   }
 
   /** A room that may run a batch also writes what precedes that batch. */
-  async function awaitTurn(): Promise<void> {
+  async function awaitTurn(withinMs: number): Promise<void> {
     if (batchTurn.isHeld()) return
+    const sinceMs = clock.monotonicMs()
     await new Promise<void>(resolve => {
       startWrite = resolve
-      writeTurn.request(noDeadline, resolve)
+      writeTurn.request({ sinceMs, deadlineAtMs: sinceMs + withinMs }, resolve)
     })
     if (!writeTurn.isHeld()) writeTurn.end('unused')
   }
@@ -178,10 +187,10 @@ function logSession(claim: Claim, first: Won): RoomSession {
   const release = ({ key }: Owner): Promise<unknown> => publishInTurn(claim, { kind: 'release', key })
 
   /** Makes one attempt to write an entry and read it back. Resolves to the reason if it fails. */
-  async function tryAppend(entry: Extract<LogEntry, { kind: 'write' }>): Promise<string | undefined> {
+  async function tryAppend(entry: WriteEntry, withinMs: number): Promise<string | undefined> {
     const isRead = (): boolean => log.state.number >= entry.number
     try {
-      await awaitTurn()
+      await awaitTurn(withinMs)
       if (log.problem !== undefined) return log.problem.message
       const sent = await publish(claim, entry)
       if (sent.kind !== 'ok') {
@@ -197,9 +206,9 @@ function logSession(claim: Claim, first: Won): RoomSession {
   }
 
   /** Repeats an entry until it has been read back. Its number keeps it from counting twice. */
-  async function append(entry: Extract<LogEntry, { kind: 'write' }>): Promise<void> {
+  async function append(entry: WriteEntry, withinMs: number): Promise<void> {
     for (let attempt = 0; log.problem === undefined; attempt++) {
-      const reason = await tryAppend(entry)
+      const reason = await tryAppend(entry, withinMs)
       if (reason === undefined) return
       // The cause may be this stream alone, so other rooms get to run their batches.
       if (batchTurn.isHeld()) batchTurn.end('failed')
@@ -210,7 +219,8 @@ function logSession(claim: Claim, first: Won): RoomSession {
   }
 
   async function appendAll(changes: readonly RecordChange[]): Promise<void> {
-    for (const entry of entriesOf(self.key, log.state.number, changes, engine.messageBytesMax)) await append(entry)
+    const withinMs = changes.some(({ key }) => isVote(key)) ? voteMs : Infinity
+    for (const entry of entriesOf(self.key, log.state.number, changes, engine.messageBytesMax)) await append(entry, withinMs)
   }
 
   /**

@@ -35,6 +35,14 @@ test.each(messages)('a message to $to is read as it was written', message => {
   expect({ ...read, ask: read.ask && decodedRequest(read.ask) }).toEqual(message)
 })
 
+test('a deadline has the bytes of an acknowledgement, which earlier servers read and ignore', () => {
+  const timed: ActionsMessage = { to: 'actions', ask, acks: [operation], leftMs: 2950 }
+  const earlier: ActionsMessage = { to: 'actions', ask, acks: [operation, parseOperationId('-.0/2950')] }
+  const bytes = encodeMessage(timed, codecs)
+  expect(bytes).toEqual(encodeMessage(earlier, codecs))
+  expect(decodeMessage(bytes, {}, codecs)).toMatchObject({ acks: [operation], leftMs: 2950 })
+})
+
 test('arguments of any shape stay encoded, and weigh what they did for their caller', () => {
   const leaves = fc.oneof(
     fc.jsonValue(),

@@ -1,5 +1,5 @@
 // Clients race for seats in virtual time, while the server crashes, its disk stalls and fails, clients reload and links
-// are cut.
+// are cut. Rushes overload the server.
 // @module-tag slow
 
 import type { OperationId, Outcome } from 'meldkit'
@@ -44,6 +44,8 @@ interface Made {
   readonly action: 'buy' | 'hold'
   readonly seat: string
   readonly tag: string
+  readonly isQueued: boolean
+  readonly hasChange: boolean
   readonly operation: OperationId
   readonly outcomes: Outcome<unknown>[]
   /** True if its client crashed before saving it, so no result is expected. */
@@ -64,16 +66,20 @@ async function race(shop: World, seed: number, served: Actions) {
   const disk = shop.storageOf('server')
   const made: Made[] = []
 
-  function call(client: string): void {
+  /** A call behind a change waits in its client until the server has saved that change. */
+  function call(client: string, hasChange = true): void {
     const [store, calls] = [clients.get(client)!, callsOfClient(client)]
     const wish = { seat: `A${(made.length >> 2) + below(3)}`, tag: `${client}-${made.length}` }
     const action = below(4) === 0 ? 'hold' : 'buy'
-    store.cart.change(cart => cart.set(wish.tag, 1))
-    const outcome = calls[action](wish, below(2) === 0 ? { otherwise: 'queue' } : { deadline: 5 + below(60) })
+    if (hasChange) store.cart.change(cart => cart.set(wish.tag, 1))
+    const isQueued = below(2) === 0
+    const outcome = calls[action](wish, isQueued ? { otherwise: 'queue' } : { deadline: 5 + below(60) })
     const each: Made = {
       client,
       action,
       ...wish,
+      isQueued,
+      hasChange,
       operation: calls.pending.at(-1)!.operation,
       outcomes: [],
       isLost: false,
@@ -125,11 +131,22 @@ async function race(shop: World, seed: number, served: Actions) {
     shop.hub.heal(client, 'server')
   }
 
+  /** More calls arrive than the disk saves in time. */
+  async function rush(): Promise<void> {
+    disk.hold()
+    for (const client of [...names, ...names]) {
+      call(client, false)
+      await shop.pass(below(20))
+    }
+    disk.release()
+  }
+
   const steps: readonly (readonly [weight: number, step: (client: string) => unknown])[] = [
     [20, call],
     [2, reload],
     [2, restart],
     [2, loseResult],
+    [2, rush],
     [2, client => shop.hub.cut(client, 'server')],
     [5, client => shop.hub.heal(client, 'server')],
     [4, disk.hold],
@@ -142,7 +159,7 @@ async function race(shop: World, seed: number, served: Actions) {
   for (let i = 0; i < 100; i++) {
     const step = drawn[below(drawn.length)]!
     const done = step(names[below(names.length)]!)
-    if ([reload, restart, loseResult].includes(step as never)) await done
+    if ([reload, restart, loseResult, rush].includes(step as never)) await done
     await shop.pass([0, 1, 1, 2, 4, 15][below(6)]!)
   }
 
@@ -171,6 +188,7 @@ async function race(shop: World, seed: number, served: Actions) {
 
 type Ended = Awaited<ReturnType<typeof race>>
 const isOk = ({ outcomes }: Made) => outcomes.some(({ kind }) => kind === 'ok')
+const isRefused = ({ outcomes }: Made) => outcomes.some(each => each.kind === 'failed' && /overloaded/.test(each.reason))
 
 /** Each property returns its violations. */
 const properties = {
@@ -196,8 +214,9 @@ const properties = {
       if (results.size === 0) return !each.isLost || (count !== 0 && count !== whole)
       return results.size > 1 || count !== (isOk(each) ? whole : 0)
     }),
+  'overload drops no queued call': ({ made }: Ended) => made.filter(each => each.isQueued && isRefused(each)),
   'a call runs behind earlier changes': ({ made }: Ended) =>
-    made.filter(({ outcomes }) => outcomes.some(outcome => outcome.kind === 'ok' && outcome.value !== true)),
+    made.filter(({ outcomes, hasChange }) => outcomes.some(outcome => outcome.kind === 'ok' && outcome.value !== hasChange)),
 }
 type Property = keyof typeof properties
 
@@ -247,6 +266,17 @@ const withoutRecords = (pattern: RegExp) =>
       if (effect.kind === 'persist' && pattern.test(effect.key)) Object.assign(effect, { value: undefined })
   })
 
+/** Its timer sends the refusals, and leaves the calls in the queue. */
+const runsRefused: Actions = {
+  ...actions,
+  serve:
+    (instance): OwnPart =>
+    settings => {
+      const part = (actions.serve(instance) as OwnPart)(settings)
+      return { ...part, timer: (context, timer) => part.timer?.(timer[1] === 'expiry' ? { ...context } : context, timer) }
+    },
+}
+
 describe('the race catches a server that', () => {
   test.each<[string, Property, Actions]>([
     [
@@ -256,6 +286,7 @@ describe('the race catches a server that', () => {
     ],
     ['leaves causal edits out of its write', 'every sold seat has its order', withoutRecords(/^causal\//)],
     ['does not save results', 'every call has exactly one result', withoutRecords(/^actions\/result\//)],
+    ['runs a call that it has refused', 'every call has exactly one result', runsRefused],
     ['does not save follow-ups', 'every call has exactly one result', withoutRecords(/^actions\/later\//)],
   ])(
     '%s, by "%s"',
