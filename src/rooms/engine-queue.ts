@@ -5,7 +5,7 @@
 
 import { admit, afterRound, allowedMs, newPace, type Pace, type Timing } from '../core/base/admission'
 import { memoByIdentity } from '../core/base/memo'
-import type { Turn } from '../guarantees/actions/state'
+import type { Turn, TurnEnd } from '../guarantees/actions/state'
 import type { RelayEngine } from '../store/engine-adapter'
 import type { Clock } from '../store/platform'
 
@@ -99,7 +99,7 @@ export class EngineQueue {
     ticket.granted()
   }
 
-  #leave(ticket: Ticket, how: Parameters<Turn['end']>[0]): void {
+  #leave(ticket: Ticket, how: TurnEnd): void {
     const { round } = ticket
     this.#waiting.delete(ticket)
     if (round === undefined) return

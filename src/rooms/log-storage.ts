@@ -10,6 +10,7 @@
  */
 
 import { show } from '../core/base/error'
+import type { TurnEnd } from '../guarantees/actions/state'
 import { noDeadline } from '../guarantees/actions/rounds'
 import { type RecordChange, StorageError } from '../store/adapter'
 import { isVote } from '../store/persistence/disk'
@@ -153,6 +154,7 @@ function logSession(claim: Claim, first: Won): RoomSession {
   const batchTurn = queues.batches.newTurn()
   /** Ends the wait of a write for its turn. */
   let startWrite = ignore
+  let cancelLease = ignore
 
   function adopt(won: Won): void {
     ;({ log, self } = won)
@@ -168,8 +170,13 @@ function logSession(claim: Claim, first: Won): RoomSession {
     claim.lost(why)
   }
 
+  function endBatchTurn(how: TurnEnd): void {
+    cancelLease()
+    batchTurn.end(how)
+  }
+
   function leaveQueues(): void {
-    batchTurn.end('unused')
+    endBatchTurn('unused')
     startWrite()
   }
 
@@ -211,7 +218,7 @@ function logSession(claim: Claim, first: Won): RoomSession {
       const reason = await tryAppend(entry, withinMs)
       if (reason === undefined) return
       // The cause may be this stream alone, so other rooms get to run their batches.
-      if (batchTurn.isHeld()) batchTurn.end('failed')
+      if (batchTurn.isHeld()) endBatchTurn('failed')
       if (attempt > 0 || log.problem !== undefined) continue
       onError(storageFailure(`${engine.label} did not accept a write, which will be retried: ${reason}`))
     }
@@ -299,9 +306,12 @@ function logSession(claim: Claim, first: Won): RoomSession {
     isLive: true,
     batchTurn: {
       ...batchTurn,
+      end: endBatchTurn,
       request(timing, granted) {
         if (failure !== undefined) return
         batchTurn.request(timing, () => {
+          // A batch can be stuck before it reaches the engine, as while its room registers a follow-up.
+          cancelLease = clock.after(messageMs, () => endBatchTurn('failed'), false)
           startWrite()
           granted()
         })

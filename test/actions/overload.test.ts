@@ -5,9 +5,10 @@ import { failed, type Outcome } from 'meldkit'
 import { memoryEngine } from 'meldkit/engine/memory'
 import { rooms } from 'meldkit/rooms'
 import type { RelayEngine, Storage, StorageSession, StoreObserver } from 'meldkit/store'
-import { describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { actions, callsTo, queue, type Shop, schema, type World, withShop } from './shop'
 
+const loopback = { port: 0, host: '127.0.0.1' }
 const soon = { deadline: 1000 }
 const refused = { kind: 'failed', reason: expect.stringContaining('overloaded') }
 const sleep = (shop: World, ms: number) => new Promise<void>(resolve => shop.clock.after(ms, resolve, false))
@@ -58,6 +59,13 @@ function expectEffects(outcomes: readonly Outcome<unknown>[], stores: readonly S
   }
   expect(countOf(outcomes, 'unknown')).toBeLessThan(outcomes.length / 10)
 }
+
+// An import takes real time, during which virtual time would run ahead.
+beforeAll(async () => {
+  const server = await rooms(schema, { ...loopback, actions, engine: memoryEngine().relay() })
+  await callsTo(await server.open('first')).restock()
+  await server.close()
+}, 60_000)
 
 describe('a server on a slow disk', () => {
   test.each([0, 1, 8])(
@@ -181,6 +189,7 @@ describe('rooms on an engine with one connection', () => {
     const relay = memoryEngine().relay()
     const state = { freeAtMs: 0, most: 0 }
     let running = 0
+    let isStarted = false
     const publish: RelayEngine['publish'] = async (stream, message, options) => {
       const waitMs = Math.max(0, state.freeAtMs - shop.now()) + 100
       const isInTime = waitMs <= options.deadlineMs
@@ -190,14 +199,11 @@ describe('rooms on an engine with one connection', () => {
       running--
       return isInTime ? relay.publish(stream, message, options) : failed('No answer in time.')
     }
-    // Loads the code, which takes real time.
-    await shop.wait((await rooms(schema, { port: 0, host: '127.0.0.1', actions })).close())
     const starting = rooms(schema, {
-      ...{ port: 0, host: '127.0.0.1', clock: shop.clock, actions },
+      ...{ ...loopback, clock: shop.clock, actions },
       engine: { ...relay, publish: (...args) => (isStarted ? publish : relay.publish)(...args) },
       onError: error => void shop.errors.push(error),
     })
-    let isStarted = false
     const server = await shop.wait(starting)
     isStarted = true
     try {

@@ -65,6 +65,8 @@ export function isFullFor(
   return !isTrusted && results.bytes + followUps.bytes > replicated.limits.storeBytesMax / 2
 }
 
+export type TurnEnd = 'written' | 'failed' | 'unused'
+
 /** A room's turn to write to an engine that it shares with other rooms. Repeating a call is harmless. */
 export interface Turn {
   readonly isHeld: () => boolean
@@ -73,7 +75,7 @@ export interface Turn {
   /** Joins the queue, or updates the times of a room that is in it. */
   readonly request: (timing: Timing, granted: () => void) => void
   /** Ends the turn, or leaves the queue. */
-  readonly end: (how: 'written' | 'failed' | 'unused') => void
+  readonly end: (how: TurnEnd) => void
 }
 
 /** The store that runs actions. */
