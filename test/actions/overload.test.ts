@@ -102,6 +102,17 @@ describe('a server on a slow disk', () => {
   )
 })
 
+test(
+  'each batch takes one write, which also deletes the records that it replaces',
+  withShop(async shop => {
+    const server = await shop.wait(shop.server({ storage: slowStorage(shop, 100, 0) }))
+    await shop.pass(1000)
+    const elapsedMs = shop.stopwatch()
+    for (let i = 0; i < 10; i++) await shop.wait(callsTo(server).note(`${i}`, soon))
+    expect(elapsedMs()).toBe(1000)
+  }),
+)
+
 describe('a server whose disk has stalled', () => {
   async function stalled(shop: World) {
     const { seen, observer } = metrics()

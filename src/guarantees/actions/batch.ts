@@ -97,8 +97,11 @@ function writeStaged(
     const { record, bytes } = next
     const token = persist(context, recordKey(of, record.number, record.isWhole), bytes)
     const replaced = [...(earlier?.replaced ?? []), ...next.replaced]
-    const writing = { token, record, replaced, seen: after.seen, state: after.state }
-    context[of] = { ...context[of], disk: writingOf(disk, writing) }
+    // The write of a batch is atomic. Deleting these later would put another write before the next batch.
+    for (const { number, isWhole } of replaced) persist(context, recordKey(of, number, isWhole), undefined)
+    const records = disk.records.filter(each => !replaced.includes(each))
+    const writing = { token, record, replaced: [], seen: after.seen, state: after.state }
+    context[of] = { ...context[of], disk: writingOf({ ...disk, records }, writing) }
   }
   writeOutbox(context, settings)
 }
@@ -324,6 +327,7 @@ function shownTo(rights: CallerRights, { result, action, owner, read }: KeptResu
 export function publish(context: ActionsContext, settings: ActionsSettings, { deltas, replies, ended }: Staged): void {
   for (const of of classes) if (deltas[of] !== undefined) publishStaged(context, settings.replicated[of], deltas[of])
   const all = byClass(of => deltas[of]?.seen ?? emptyContext())
+  for (const [peer, { hasEdits }] of replies) if (hasEdits) settings.cork(peer)
   for (const [peer, { answers, hasEdits }] of replies)
     for (let from = 0; from < answers.length; from += answersMax) {
       const [some, dots] = [answers.slice(from, from + answersMax), hasEdits ? all : undefined]

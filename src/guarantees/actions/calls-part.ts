@@ -160,8 +160,11 @@ function addCall(context: CallsContext, options: NodeOptions, call: Call): void 
     setEntry(context, { ...known, timing: call.timing, ask: { ...call.ask, isQueued: false } })
 }
 
-const tabsOf = ({ outbox }: StepContext): readonly string[] =>
-  outbox.role === 'follower' ? [...outbox.contacts].flatMap(([name, { event }]) => (event.isTab ? [name] : [])) : []
+function tabsOf({ outbox }: StepContext): readonly string[] {
+  const tabs: string[] = []
+  if (outbox.role === 'follower') for (const [name, { event }] of outbox.contacts) if (event.isTab) tabs.push(name)
+  return tabs
+}
 
 function sendToTab(context: CallsContext, tab: string, { ask, result }: Entry): void {
   const answers = result === undefined ? [] : [{ operation: ask.operation, ...result }]

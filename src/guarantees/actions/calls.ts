@@ -198,10 +198,11 @@ export function storeEntry(context: CallsContext, entry: Entry): void {
 
 /** Appends a call. It is sent only after the changes that the store has now. */
 export function addEntry(context: CallsContext, call: Call, position = context.calls.end, token?: number): void {
-  const { ask, result } = call
+  const { ask, timeMs, isShared, isSent, result, timing } = call
   const after =
     result === undefined ? byClass(of => context.outbox[of].follower?.outbox.dots ?? emptyContext()) : undefined
-  setEntry(context, { ...call, position, after, token, weight: weightOf(ask), firstSend: undefined, isGivenUp: false })
+  // A spread with added properties is several times slower.
+  setEntry(context, { ask, timeMs, isShared, isSent, result, timing, position, after, token, weight: weightOf(ask), firstSend: undefined, isGivenUp: false })
   context.calls.positions = champSet(context.calls.positions, ask.operation as string, position)
   context.calls.end = position + 1
 }

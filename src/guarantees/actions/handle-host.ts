@@ -129,6 +129,11 @@ function serve(
     isStopped: () => context.isClosed || (options.storage !== undefined && disk.found === undefined),
     checkGrowth: bytes => options.rules?.checkGrowth?.(bytes),
     admit: peer => peers.links.to(peer)?.connection.intake?.admitWrite() ?? true,
+    cork(peer) {
+      const uncork = peers.links.to(peer)?.connection.cork?.()
+      // The effects of a step run in a microtask that is queued after this one.
+      if (uncork) soon(() => soon(uncork))
+    },
     turn: link?.turn,
     report: options.observer && reporterOf(context),
     notify() {

@@ -159,7 +159,8 @@ function add(draft: Draft, operation: OperationId, kept: KeptResult, recordBytes
   const { replica: name, number } = operationIdParts(operation)
   const { floor, results } = callerIn(draft, name)
   const bytes = entryBytes + Math.max(2 * recordBytes, heapSize(kept.result.value))
-  const caller = { floor, results: champSet(results, number, { ...kept, bytes }) }
+  const { result, action, owner, read } = kept
+  const caller = { floor, results: champSet(results, number, { result, action, owner, read, bytes }) }
   draft.callers = champSet(draft.callers, name, caller)
   draft.bytes += bytes
   return caller

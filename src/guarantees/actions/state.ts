@@ -96,6 +96,8 @@ export interface ActionsHost {
   readonly admit: (peer: string) => boolean
   /** Schedules a `RunMessage` and the delivery of outgoing follow-ups. Calling it twice is harmless. */
   readonly notify: () => void
+  /** Joins the messages of this step to a peer into one write of its socket. */
+  readonly cork: (peer: string) => void
   /** Set if batches take turns with those of other rooms. */
   readonly turn?: Turn | undefined
   /** Schedules a report of `heldCount` and `refusedCount` to the observer, if there is one. */
