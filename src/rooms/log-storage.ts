@@ -10,8 +10,8 @@
  */
 
 import { show } from '../core/base/error'
-import type { TurnEnd } from '../guarantees/actions/state'
 import { noDeadline } from '../guarantees/actions/rounds'
+import type { TurnEnd } from '../guarantees/actions/state'
 import { type RecordChange, StorageError } from '../store/adapter'
 import { isVote } from '../store/persistence/disk'
 import { queuesOf } from './engine-queue'
@@ -227,7 +227,8 @@ function logSession(claim: Claim, first: Won): RoomSession {
 
   async function appendAll(changes: readonly RecordChange[]): Promise<void> {
     const withinMs = changes.some(({ key }) => isVote(key)) ? voteMs : Infinity
-    for (const entry of entriesOf(self.key, log.state.number, changes, engine.messageBytesMax)) await append(entry, withinMs)
+    for (const entry of entriesOf(self.key, log.state.number, changes, engine.messageBytesMax))
+      await append(entry, withinMs)
   }
 
   /**

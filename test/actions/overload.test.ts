@@ -12,7 +12,8 @@ const loopback = { port: 0, host: '127.0.0.1' }
 const soon = { deadline: 1000 }
 const refused = { kind: 'failed', reason: expect.stringContaining('overloaded') }
 const sleep = (shop: World, ms: number) => new Promise<void>(resolve => shop.clock.after(ms, resolve, false))
-const countOf = (outcomes: readonly Outcome<unknown>[], kind: string) => outcomes.filter(each => each.kind === kind).length
+const countOf = (outcomes: readonly Outcome<unknown>[], kind: string) =>
+  outcomes.filter(each => each.kind === kind).length
 
 /** Each write takes `writeMs`, and `resultMs` more for each result in it. */
 function slowStorage(shop: World, writeMs: number, resultMs: number): Storage {
@@ -72,7 +73,9 @@ describe('a server on a slow disk', () => {
     'keeps its throughput at ten times the load of %i clients, and reports the surplus',
     withShop(async (shop, count) => {
       const { seen, observer } = metrics()
-      const server = await shop.wait(shop.server({ storage: slowStorage(shop, 5, 50), ...(count === 0 && { observer }) }))
+      const server = await shop.wait(
+        shop.server({ storage: slowStorage(shop, 5, 50), ...(count === 0 && { observer }) }),
+      )
       const stores = count === 0 ? [server] : []
       while (stores.length < count) stores.push(await shop.client(`c${stores.length}`, { observer }))
       await shop.pass(200)
@@ -196,7 +199,10 @@ describe('rooms on an engine with one connection', () => {
   const count = 60
 
   /** A write takes 100 ms, so one write of each room takes longer than the timeout of a message. */
-  async function served(shop: World, body: (stores: Shop[], engine: { freeAtMs: number; most: number }) => Promise<void>) {
+  async function served(
+    shop: World,
+    body: (stores: Shop[], engine: { freeAtMs: number; most: number }) => Promise<void>,
+  ) {
     const relay = memoryEngine().relay()
     const state = { freeAtMs: 0, most: 0 }
     let running = 0

@@ -188,7 +188,8 @@ async function race(shop: World, seed: number, served: Actions) {
 
 type Ended = Awaited<ReturnType<typeof race>>
 const isOk = ({ outcomes }: Made) => outcomes.some(({ kind }) => kind === 'ok')
-const isRefused = ({ outcomes }: Made) => outcomes.some(each => each.kind === 'failed' && /overloaded/.test(each.reason))
+const isRefused = ({ outcomes }: Made) =>
+  outcomes.some(each => each.kind === 'failed' && /overloaded/.test(each.reason))
 
 /** Each property returns its violations. */
 const properties = {
@@ -216,7 +217,9 @@ const properties = {
     }),
   'overload drops no queued call': ({ made }: Ended) => made.filter(each => each.isQueued && isRefused(each)),
   'a call runs behind earlier changes': ({ made }: Ended) =>
-    made.filter(({ outcomes, hasChange }) => outcomes.some(outcome => outcome.kind === 'ok' && outcome.value !== hasChange)),
+    made.filter(({ outcomes, hasChange }) =>
+      outcomes.some(outcome => outcome.kind === 'ok' && outcome.value !== hasChange),
+    ),
 }
 type Property = keyof typeof properties
 
@@ -273,7 +276,10 @@ const runsRefused: Actions = {
     (instance): OwnPart =>
     settings => {
       const part = (actions.serve(instance) as OwnPart)(settings)
-      return { ...part, timer: (context, timer) => part.timer?.(timer[1] === 'expiry' ? { ...context } : context, timer) }
+      return {
+        ...part,
+        timer: (context, timer) => part.timer?.(timer[1] === 'expiry' ? { ...context } : context, timer),
+      }
     },
 }
 

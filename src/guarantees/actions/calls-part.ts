@@ -373,7 +373,8 @@ function refuseLate(context: CallsContext, options: NodeOptions): void {
   const [first] = unsentTimings(context)
   const free = first === undefined ? 0 : freeFor(context, first.entry)
   const { started, refused } = admit(calls.rounds.pace, unsentTimings(context), free, moment.monotonicMs)
-  if (started.length > 0 || calls.isRefusing) for (const { entry } of refused) finish(context, options, entry, overloadedResult)
+  if (started.length > 0 || calls.isRefusing)
+    for (const { entry } of refused) finish(context, options, entry, overloadedResult)
 }
 
 /** Returns the time that the server has for a call: the rest of its deadline, without the time on the network. */

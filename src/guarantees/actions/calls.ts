@@ -202,7 +202,20 @@ export function addEntry(context: CallsContext, call: Call, position = context.c
   const after =
     result === undefined ? byClass(of => context.outbox[of].follower?.outbox.dots ?? emptyContext()) : undefined
   // A spread with added properties is several times slower.
-  setEntry(context, { ask, timeMs, isShared, isSent, result, timing, position, after, token, weight: weightOf(ask), firstSend: undefined, isGivenUp: false })
+  setEntry(context, {
+    ask,
+    timeMs,
+    isShared,
+    isSent,
+    result,
+    timing,
+    position,
+    after,
+    token,
+    weight: weightOf(ask),
+    firstSend: undefined,
+    isGivenUp: false,
+  })
   context.calls.positions = champSet(context.calls.positions, ask.operation as string, position)
   context.calls.end = position + 1
 }

@@ -79,7 +79,8 @@ function* timingsOf({ actions, voting, moment }: ActionsContext): Generator<Timi
 const calmMs = 5000
 
 /** Returns true if no call was refused lately. */
-export const isCalm = ({ actions, moment }: ActionsContext): boolean => moment.monotonicMs - actions.refusedAtMs > calmMs
+export const isCalm = ({ actions, moment }: ActionsContext): boolean =>
+  moment.monotonicMs - actions.refusedAtMs > calmMs
 
 /** Under overload there are always calls that would just fit a usual round. Half of them would end as `unknown`. */
 const withMargin = (pace: Pace): Pace => ({ ...pace, recentMs: pace.recentMs.map(ms => 1.5 * ms) })
