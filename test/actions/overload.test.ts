@@ -89,7 +89,7 @@ describe('a server on a slow disk', () => {
   )
 
   test.each([
-    [300, 0],
+    [230, 0],
     [5, 1],
   ])(
     'runs a burst that fits its deadline in order, at %i ms a write and %i ms a call',

@@ -6,6 +6,7 @@ import type { OperationId, Outcome } from 'meldkit'
 import { type Actions, action, actionsOf, callsOf, rulesOf } from 'meldkit/store'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { z } from 'zod'
+import type { WithActions } from '../../src/guarantees/actions/state'
 import type { OwnPart } from '../../src/node/node'
 import type { Part, StepContext } from '../../src/node/part'
 import { byDepth } from '../support/depth'
@@ -133,11 +134,14 @@ async function race(shop: World, seed: number, served: Actions) {
 
   /** More calls arrive than the disk saves in time. */
   async function rush(): Promise<void> {
+    disk.release()
+    await shop.pass(300)
     disk.hold()
     for (const client of [...names, ...names]) {
       call(client, false)
-      await shop.pass(below(20))
+      await shop.pass(below(10))
     }
+    await shop.pass(below(60))
     disk.release()
   }
 
@@ -278,7 +282,15 @@ const runsRefused: Actions = {
       const part = (actions.serve(instance) as OwnPart)(settings)
       return {
         ...part,
-        timer: (context, timer) => part.timer?.(timer[1] === 'expiry' ? { ...context } : context, timer),
+        // An acknowledgement of the refusal would stop the call too.
+        message: (context, from, message) => part.message?.(context, from, { ...message, acks: [] } as never),
+        timer(context, timer) {
+          const server = context as StepContext & WithActions
+          const before = server.actions
+          part.timer?.(context, timer)
+          if (timer[1] === 'expiry')
+            server.actions = { ...before, expiries: server.actions.expiries, expiryMs: Infinity }
+        },
       }
     },
 }
