@@ -30,9 +30,9 @@ const oldestEvery = 5
 const queuesByClock = /* @__PURE__ */ memoByIdentity((clock: Clock) =>
   memoByIdentity(
     (_: RelayEngine): EngineQueues => ({
-      batches: new EngineQueue(clock),
-      writes: new EngineQueue(clock),
-      claims: new EngineQueue(clock),
+      batches: engineQueue(clock),
+      writes: engineQueue(clock),
+      claims: engineQueue(clock),
     }),
   ),
 )
@@ -49,77 +49,79 @@ interface Ticket {
 }
 
 /** A room has at most one ticket in a queue, which bounds its length. */
-export class EngineQueue {
-  /** When the engine has last finished a round. */
-  advancedAtMs = -Infinity
-  #pace: Pace = newPace(firstLimit)
-  #running = 0
-  /** The turns that have passed the oldest ticket since one was the oldest. */
-  #passed = 0
-  readonly #waiting = new Set<Ticket>()
-  readonly #clock: Clock
-
-  constructor(clock: Clock) {
-    this.#clock = clock
-  }
-
+interface EngineQueue {
   /** Returns the handle with which one room takes its turns. */
-  newTurn(): Turn {
+  readonly newTurn: () => Turn
+  /** Returns when the engine has last finished a round. */
+  readonly advancedAtMs: () => number
+}
+
+function engineQueue(clock: Clock): EngineQueue {
+  const waiting = new Set<Ticket>()
+  let pace: Pace = newPace(firstLimit)
+  let running = 0
+  /** The number of turns in a row that have passed the oldest ticket. */
+  let passed = 0
+  let advancedAtMs = -Infinity
+
+  function newTurn(): Turn {
     let ticket: Ticket | undefined
     return {
       isHeld: () => ticket?.round !== undefined,
-      sharedPace: () => (ticket?.round?.hasWaited ? this.#pace : undefined),
+      sharedPace: () => (ticket?.round?.hasWaited ? pace : undefined),
       request: (timing, granted) => {
-        ticket = ticket === undefined ? this.#join(timing, granted) : Object.assign(ticket, timing)
+        ticket = ticket === undefined ? join(timing, granted) : Object.assign(ticket, timing)
       },
       end: how => {
         const ended = ticket
         ticket = undefined
-        if (ended !== undefined) this.#leave(ended, how)
+        if (ended !== undefined) leave(ended, how)
       },
     }
   }
 
-  #free(): number {
-    return Math.max(limitMin, this.#pace.limit) - this.#running
+  function free(): number {
+    return Math.max(limitMin, pace.limit) - running
   }
 
-  #join(timing: Timing, granted: () => void): Ticket {
+  function join(timing: Timing, granted: () => void): Ticket {
     const ticket: Ticket = { ...timing, granted }
-    if (this.#free() > 0) this.#start(ticket, false)
-    else this.#waiting.add(ticket)
+    if (free() > 0) start(ticket, false)
+    else waiting.add(ticket)
     return ticket
   }
 
-  #start(ticket: Ticket, hasWaited: boolean): void {
-    const [oldest = ticket] = this.#waiting
-    this.#passed = oldest === ticket ? 0 : this.#passed + 1
-    this.#waiting.delete(ticket)
-    ticket.round = { startMs: this.#clock.monotonicMs(), load: ++this.#running, hasWaited }
+  function start(ticket: Ticket, hasWaited: boolean): void {
+    const [oldest = ticket] = waiting
+    passed = oldest === ticket ? 0 : passed + 1
+    waiting.delete(ticket)
+    ticket.round = { startMs: clock.monotonicMs(), load: ++running, hasWaited }
     ticket.granted()
   }
 
-  #leave(ticket: Ticket, how: TurnEnd): void {
+  function leave(ticket: Ticket, how: TurnEnd): void {
     const { round } = ticket
-    this.#waiting.delete(ticket)
+    waiting.delete(ticket)
     if (round === undefined) return
-    const nowMs = this.#clock.monotonicMs()
+    const nowMs = clock.monotonicMs()
     const tookMs = nowMs - round.startMs
-    this.#running--
-    if (how === 'written') this.advancedAtMs = nowMs
-    // A quick failure says nothing about the speed of the engine.
+    running--
+    if (how === 'written') advancedAtMs = nowMs
+    // A quick failure does not show the speed of the engine.
     if (how === 'written' || (how === 'failed' && tookMs > roundMs)) {
       const measured = { tookMs, load: round.load, allowedMs: Math.min(roundMs, allowedMs([ticket])) }
-      this.#pace = afterRound(this.#pace, measured)
+      pace = afterRound(pace, measured)
     }
-    this.#startNext(nowMs)
+    startNext(nowMs)
   }
 
-  #startNext(nowMs: number): void {
-    const [oldest] = this.#waiting
-    if (oldest !== undefined && this.#free() > 0 && this.#passed >= oldestEvery - 1) this.#start(oldest, true)
+  function startNext(nowMs: number): void {
+    const [oldest] = waiting
+    if (oldest !== undefined && free() > 0 && passed >= oldestEvery - 1) start(oldest, true)
     // A room whose calls are short of time keeps its position for its next calls, and gets only a spare turn.
-    const { started, refused } = admit(this.#pace, this.#waiting, this.#free(), nowMs)
-    for (const next of [...started, ...refused]) if (this.#free() > 0) this.#start(next, true)
+    const { started, refused } = admit(pace, waiting, free(), nowMs)
+    for (const next of [...started, ...refused]) if (free() > 0) start(next, true)
   }
+
+  return { newTurn, advancedAtMs: () => advancedAtMs }
 }

@@ -127,7 +127,7 @@ async function publishInTurn(source: LogSource, entry: LogEntry): ReturnType<typ
   const granted = new Promise<void>(resolve => turn.request(noDeadline, resolve))
   try {
     while (!turn.isHeld() && !(await endsWithin(clock, messageMs, granted)))
-      if (clock.monotonicMs() - claims.advancedAtMs >= messageMs)
+      if (clock.monotonicMs() - claims.advancedAtMs() >= messageMs)
         return { kind: 'failed', reason: `It has not answered for ${messageMs} ms.` }
     const sent = await publish(source, entry)
     if (sent.kind === 'ok') turn.end('written')

@@ -192,7 +192,7 @@ function takeAnswers(context: CallsContext, options: NodeOptions, answers: reado
 
 /**
  * A refusal that is not saved binds only the server of this connection, and only until it crashes. If another copy of
- * the call may exist, asking again makes the server save it.
+ * the call may exist, a retry makes the server save it.
  */
 function takeRefusal(context: CallsContext, options: NodeOptions, entry: Entry): void {
   const { connection, unsent } = context.calls
@@ -367,7 +367,7 @@ function* unsentTimings({ calls, moment }: CallsContext): Generator<Timing & { r
   }
 }
 
-/** Refuses the waiting calls that are short of time. The rest of a burst is sent anyway, while the server takes calls. */
+/** Refuses waiting calls that are short of time. The rest of a burst is still sent while the server takes calls. */
 function refuseLate(context: CallsContext, options: NodeOptions): void {
   const { calls, moment } = context
   const [first] = unsentTimings(context)

@@ -82,7 +82,7 @@ const calmMs = 5000
 export const isCalm = ({ actions, moment }: ActionsContext): boolean =>
   moment.monotonicMs - actions.refusedAtMs > calmMs
 
-/** Under overload there are always calls that would just fit a usual round. Half of them would end as `unknown`. */
+/** Under overload there are always calls that would just fit a usual round. Half of them would be `unknown`. */
 const withMargin = (pace: Pace): Pace => ({ ...pace, recentMs: pace.recentMs.map(ms => 1.5 * ms) })
 
 /** The size of a batch, and the time that it should take. */
