@@ -14,6 +14,7 @@ export {
   joinDottedValues,
   writeDotted,
 } from '../clocks/dotted-values'
+export type { AdmissionObserver, CallKind } from '../core/base/admission'
 export type { Moment, Protocol, ProtocolEffect, ProtocolEvent, Self } from '../core/base/protocol'
 export { type Machine, runMachine, type Step } from '../core/base/protocol'
 export {

@@ -2,7 +2,6 @@
 
 import { postgresBackend, redisBackend } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { guardedBackend } from '../../src/quorum/kv/backend'
 
 test.each(['ioredis', 'node-redis'])('redisBackend sends raw commands through %s', async driver => {
   const replies = [null, 'text', 1, 0]
@@ -70,17 +69,4 @@ describe('postgresBackend', () => {
       expect(() => postgresBackend(pool, { table })).toThrow('table name')
     await expect(postgresBackend(pool, { table: 'x'.repeat(63) }).get('k')).rejects.toThrow('utf-8')
   })
-})
-
-test('a backend with 1,000 unanswered requests receives only one every 2 s', () => {
-  let [nowMs, received] = [5000, 0]
-  const hang = () => new Promise<never>(() => received++)
-  const backend = guardedBackend({ get: hang, compareAndSet: hang }, () => nowMs)
-  function receivedOf(count: number, afterMs: number) {
-    nowMs += afterMs
-    received = 0
-    for (let i = 0; i < count; i++) backend.get('k').catch(() => {})
-    return received
-  }
-  expect([receivedOf(999, 0), receivedOf(3, 2001), receivedOf(2, 1999), receivedOf(2, 1)]).toEqual([999, 2, 0, 1])
 })

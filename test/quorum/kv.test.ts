@@ -123,7 +123,7 @@ describe('with failing backends', () => {
       okValue(await time.wait(kv.put('k', 1)))
       await time.pass(3000)
       for (const _ of upTo(1500)) okValue(await kv.get('k'))
-      expect(hung).toBe(1001)
+      expect(hung).toBe(129)
       isBack = true
       await time.pass(3000)
       await kv.put('k', 2)
@@ -231,6 +231,7 @@ describe('bad input', () => {
     ['"a" and "b" are the same backend', () => quorumKv({ a: one, b: one })],
     ['Wrap a client in redisBackend', () => quorumKv({ a: { get: one.get } as KvBackend })],
     ['the deadline', () => quorumKv(inMemory(), { deadline: 0 })],
+    ['observer must be an object', () => quorumKv(inMemory(), { observer: never as never })],
     ['the plan needs 5 backends, got 3', () => quorumKv(inMemory(), { n: 5, read: 3, write: 3 })],
     ['a well-formed string', () => quorumKv(inMemory()).get('\ud800')],
     ['a well-formed string', () => quorumKv(inMemory()).get(1 as never)],

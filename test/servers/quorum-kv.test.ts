@@ -12,7 +12,7 @@ import type { ServerGroup } from '../../scripts/servers/group'
 import { startPostgres } from '../../scripts/servers/postgres'
 import type { ServerNode } from '../../scripts/servers/process'
 import { haveServers } from '../../scripts/servers/programs'
-import { type Backends, increment, okValue, seeded, upTo, workload } from '../quorum/support/kv'
+import { type Backends, increment, okValue, routed, seeded, upTo, wait, workload } from '../quorum/support/kv'
 import { comparesAndSets, keepsKeysAndValues, survivesEmptying } from '../quorum/support/kv-contract'
 
 const closing: (() => unknown)[] = []
@@ -67,6 +67,48 @@ async function survivesKills(nodes: readonly ServerNode[], connect: (client: num
   expect(okValue(await quorumKv(connected[0]!).get('n'))).toBe(counts.length)
 }
 
+/** Starts writes without waiting for their outcomes, before, during and after a pause of all servers. */
+async function recoversFromPause(backends: Backends, pause: () => Promise<() => unknown>) {
+  let sent = 0
+  const counted = routed(backends, (send, server) => {
+    if (server === 'a') sent++
+    return send()
+  })
+  const kv = quorumKv<number>(counted, { deadline: '1s' })
+  okValue(await kv.put('first', 0, { deadline: '30s' }))
+  const calls: Promise<unknown>[] = []
+  const written: number[] = []
+  const refused: number[] = []
+  async function write(number: number) {
+    const outcome = await kv.put(`order${number}`, number)
+    if (outcome.kind === 'ok') written.push(number)
+    if (outcome.kind === 'failed' && outcome.reason.includes('overloaded')) refused.push(number)
+  }
+  async function offerUntil(isDone: () => boolean) {
+    for (; !isDone(); await wait(10)) {
+      expect(calls.length).toBeLessThan(30_000)
+      for (const _ of upTo(10)) calls.push(write(calls.length))
+    }
+  }
+
+  await offerUntil(() => written.length >= 20)
+  const resume = await pause()
+  try {
+    const before = { sent, calls: calls.length, refused: refused.length }
+    await offerUntil(() => refused.length >= before.refused + 100 && calls.length >= before.calls + 1200)
+    // Without a limit, every write would send two requests.
+    expect(sent - before.sent).toBeLessThan(2 * (calls.length - before.calls))
+  } finally {
+    await resume()
+  }
+  const resumedAt = calls.length
+  await offerUntil(() => written.filter(number => number >= resumedAt).length >= 100)
+  await Promise.all(calls)
+  const read = async (number: number) => okValue(await kv.get(`order${number}`, { deadline: '30s' }))
+  expect(await Promise.all(written.slice(-100).map(read))).toEqual(written.slice(-100))
+  expect(new Set(await Promise.all(refused.slice(0, 200).map(read)))).toEqual(new Set([undefined]))
+}
+
 describe.skipIf(!haveServers('redis'))('on Redis', () => {
   let group: ServerGroup
   beforeAll(async () => {
@@ -117,6 +159,12 @@ describe.skipIf(!haveServers('redis'))('on Redis', () => {
     expect(door).toMatchObject({ kind: 'ok', value: 'open' })
   })
 
+  test('writes recover from a pause while the load continues', () =>
+    recoversFromPause(named(group.nodes.map(node => redisBackend(ioredis(node), { prefix: 'paused:' }))), async () => {
+      for (const node of group.nodes) node.pause()
+      return () => group.nodes.map(node => node.resume())
+    }))
+
   test('histories are linearizable and a counter is exact while servers are killed', () =>
     survivesKills(group.nodes, async client => {
       const clients = await Promise.all(group.nodes.map(async node => (client === 1 ? nodeRedis(node) : ioredis(node))))
@@ -165,6 +213,17 @@ describe.skipIf(!haveServers('postgres'))('on PostgreSQL', () => {
     const pools = servers.map(server => poolOf(server))
     const backends = pools.map(pool => postgresBackend(pool, { table: 'dropped' }))
     await survivesEmptying(backends, () => pools[0]!.query('DROP TABLE dropped'))
+  })
+
+  test('writes recover from a pause while the load continues', async () => {
+    const backends = servers.map(server => postgresBackend(poolOf(server), { table: 'paused' }))
+    await Promise.all(backends.map(backend => backend.get('creates the table')))
+    // A signal would stop only the main process, and not the sessions.
+    await recoversFromPause(named(backends), async () => {
+      const locks = servers.map(server => poolOf(server, { max: 1, idleTimeoutMillis: 0 }))
+      await Promise.all(locks.map(lock => lock.query('BEGIN; LOCK TABLE paused')))
+      return () => Promise.all(locks.map(lock => lock.query('COMMIT')))
+    })
   })
 
   test('the example of the guide runs', async () => {

@@ -44,6 +44,8 @@ export interface MeasuredRound {
   readonly load: number
   /** A time that is acceptable however fast an idle server is. See `allowedMs`. */
   readonly allowedMs: number
+  /** A time that is too long however slow the server seems. The base time can include the load of other clients. */
+  readonly targetMsMax?: number
 }
 
 const samplesMax = 8
@@ -58,10 +60,10 @@ export function allowedMs(calls: readonly Timing[]): number {
 }
 
 /** Adapts the limit to a round. By Little's law, the time of a saturated server is proportional to its load. */
-export function afterRound(pace: Pace, { tookMs, load, allowedMs }: MeasuredRound): Pace {
+export function afterRound(pace: Pace, { tookMs, load, allowedMs, targetMsMax = Infinity }: MeasuredRound): Pace {
   // A lone call shows the base time even if that has risen, as after a move to a distant server.
   const baseMs = load <= 1 ? tookMs : Math.min(pace.baseMs, tookMs)
-  const targetMs = Math.max(allowedMs, 2 * baseMs, 1)
+  const targetMs = Math.max(allowedMs, Math.min(2 * baseMs, targetMsMax), 1)
   const fitting = load * Math.min(growthMax, targetMs / tookMs)
   const limit = tookMs > targetMs ? Math.min(pace.limit, Math.floor(fitting)) : Math.max(pace.limit, Math.ceil(fitting))
   return { limit: Math.max(1, limit), recentMs: [...pace.recentMs.slice(1 - samplesMax), tookMs], baseMs }

@@ -10,8 +10,9 @@ import { type Ballot, ballotOf } from '../protocols/acceptor'
 import { casPrepared } from '../protocols/cas-paxos'
 import { type AbortSignalLike, runOperation } from '../protocols/run-operation'
 import { counts } from '../systems/standard'
-import type { KvBackend } from './backend'
-import { type Cluster, deferred, pause } from './backend'
+import { deferred, type KvBackend } from './backend'
+import { type BackendQueue, inspectMs, type Session, SkippedRequest } from './backend-queue'
+import { type Cluster, pause } from './cluster'
 import { type Markers, TooFewMarkers } from './markers'
 import { isConfirmed, type KvRecord, type Register, turnKey } from './record'
 import { type KeyServer, keyServer, type Seen } from './server'
@@ -33,7 +34,19 @@ export interface RoundOptions {
   readonly graceMs: number
 }
 
+export interface AttemptOptions {
+  /** The longest deadline of its calls. That of reads is scaled up, because they need fewer requests. */
+  readonly deadlineMs: number
+  /** The number of earlier attempts that were stuck. Each doubles the time for which this one hopes for a late answer. */
+  readonly timeouts: number
+}
+
 export interface Attempt {
+  readonly backendOf: (server: string) => KvBackend
+  /** Waits for requests to these servers that the attempt can do without, until they are overdue. */
+  readonly waitFor: (servers: readonly string[], roundTrips: number, until: Promise<unknown>) => Promise<void>
+  /** Lets the backends that have not begun this attempt skip it. */
+  readonly close: () => void
   /** Reads the key, and resolves once enough servers have answered. */
   readonly read: (withTickets: boolean) => Promise<ReadonlyMap<string, Seen> | Setback>
   /** Writes to emptied servers before the round, which `heal` needs as proof that they were emptied before it. */
@@ -44,8 +57,8 @@ export interface Attempt {
   readonly heal: (server: string) => Promise<boolean>
   /** Reports each server that does not count, once it has answered. */
   readonly findEmptied: (report: (server: string) => void) => void
-  /** Resolves after `ms`, or earlier when `until` does or the attempt is cancelled. */
-  readonly pause: (ms: number, until?: Promise<unknown>) => Promise<void>
+  /** Resolves after `ms`, or earlier when the attempt is cancelled. */
+  readonly pause: (ms: number) => Promise<void>
   /** Returns the servers with an unanswered request. */
   readonly silent: () => readonly string[]
   /** Ends all waiting. Requests that were sent continue. */
@@ -57,20 +70,22 @@ export interface Attempt {
 export interface AttemptListener {
   readonly onError: (server: string, error: unknown) => void
   readonly onRecord: (record: KvRecord) => void
+  /** Called when the attempt waits for an answer that will probably never arrive. */
+  readonly onStuck: () => void
 }
 
 const emptiedError = (): Error =>
   new Error('The backend has lost its data, and has no vote on this key yet. Start all backends, or call repair.')
 
-/** @param timeoutMs How long to wait for the answers of each phase. */
 export function startAttempt(
   cluster: Cluster,
   markers: Markers,
   key: string,
-  timeoutMs: number,
+  { deadlineMs, timeouts }: AttemptOptions,
   listener: AttemptListener,
 ): Attempt {
-  const { backends, needed, write, writer, now, random, sleep } = cluster
+  const { backends, needed, write, writer, now, random, monotonicMs } = cluster
+  const sessions = new Map([...backends].map(([server, backend]) => [server, backend.open(deadlineMs)]))
   const [cancelled, cancel] = deferred()
   let isCancelled = false
   let isRefused = false
@@ -88,12 +103,42 @@ export function startAttempt(
   const isUnreachable = (): boolean => failed.size > 0 && backends.size - new Set([...failed, ...emptied]).size < needed
   const wait = (ms: number, until: Promise<unknown> = cancelled): Promise<void> => pause(cluster, ms, until, cancelled)
 
+  const sessionOf = (server: string): Session => sessions.get(server) as Session
+  const queueOf = (server: string): BackendQueue => backends.get(server) as BackendQueue
+  const waitFor: Attempt['waitFor'] = (servers, roundTrips, until) =>
+    wait(roundTrips * Math.max(...servers.map(server => queueOf(server).overdueMs())), until)
+
+  /** Returns true if a new attempt may do better than waiting. A slow or paused backend is no reason for one. */
+  function isStuck(): boolean {
+    const all = [...sessions.values()]
+    if (all.some(session => session.hasLostRequest()) || !all.some(session => session.isPending())) return true
+    const isHopeless = [...silent].every(server => queueOf(server).isSilent())
+    const hasRecovered = [...failed].some(server => !queueOf(server).isFailing())
+    return hasRecovered || (isHopeless && failed.size + emptied.size > 0)
+  }
+
+  /** Resolves when a phase is over, stuck or cancelled. */
+  async function watch(over: Promise<unknown>): Promise<void> {
+    let isOver = false
+    const ended = over.then(() => (isOver = true))
+    for (let inspections = 1; ; inspections++) {
+      const dueMs = monotonicMs() + inspectMs
+      await wait(inspectMs, ended)
+      if (isOver || isCancelled) return
+      monotonicMs(dueMs)
+      for (const backend of backends.values()) backend.inspect()
+      if (inspections === 1 || !isStuck()) continue
+      listener.onStuck()
+      if (inspections >= 2 << Math.min(timeouts, 8)) return
+    }
+  }
+
   /** Runs the requests to one server in order. */
   function send<Result extends Seen>(
     server: string,
     request: (to: KeyServer, seen: Seen) => Promise<Result>,
   ): Promise<Result> {
-    const to = keyServer(server, backends.get(server) as KvBackend, markers, key)
+    const to = keyServer(server, sessionOf(server), markers, key)
     const note = (seen: Seen): Seen => {
       listener.onRecord(seen.record)
       return seen
@@ -111,7 +156,7 @@ export function startAttempt(
         return next
       } catch (error) {
         failed.add(server)
-        if (!(error instanceof TooFewMarkers)) listener.onError(server, error)
+        if (!(error instanceof TooFewMarkers || error instanceof SkippedRequest)) listener.onError(server, error)
         throw error
       } finally {
         silent.delete(server)
@@ -125,6 +170,11 @@ export function startAttempt(
   }
 
   return {
+    backendOf: sessionOf,
+    waitFor,
+    close() {
+      for (const session of sessions.values()) session.close()
+    },
     pause: wait,
     silent: () => [...silent].filter(server => !markers.isWaiting(server)),
     isCancelled: () => isCancelled,
@@ -137,7 +187,7 @@ export function startAttempt(
       const [decided, decide] = deferred()
       const hasQuorum = (): boolean => answers.size - emptied.size >= needed
       const isEnough = (): boolean => hasQuorum() || answers.size === backends.size
-      for (const [server, backend] of backends) {
+      for (const [server, backend] of sessions) {
         markers.refresh(server)
         const ticket = withTickets ? backend.get(turnKey(key)).catch(() => undefined) : undefined
         void send(server, async (_, seen) => ({ ...seen, ticket: await ticket }))
@@ -147,7 +197,7 @@ export function startAttempt(
           )
           .then(() => (isEnough() || isUnreachable()) && decide())
       }
-      await wait(timeoutMs, decided)
+      await watch(decided)
       needsAll = !hasQuorum()
       if (isEnough()) return answers
       return isUnreachable() ? 'unreachable' : 'timeout'
@@ -162,7 +212,7 @@ export function startAttempt(
           return next
         }),
       )
-      await wait(4 * timeoutMs, Promise.allSettled(touches))
+      await waitFor(servers, 4, Promise.allSettled(touches))
     },
     async round({ number, counter, newest, propose, graceMs }) {
       proposer = `${writer}/${number}`
@@ -174,7 +224,7 @@ export function startAttempt(
         hint: { counter },
         isPromising: false,
         attemptsMax: 1,
-        attemptMs: timeoutMs,
+        attemptMs: Infinity,
         backOffMs: graceMs,
       })
       const signal: AbortSignalLike = {
@@ -188,6 +238,7 @@ export function startAttempt(
         isRefused ||= reply.answer.kind === 'refused'
         return reply.answer
       }
+      const sleep: Cluster['sleep'] = (ms, over) => (ms === Infinity ? watch(over) : cluster.sleep(ms, over))
       const outcome = await runOperation(operation, { ask, now, random, sleep, signal })
       if (outcome.kind === 'ok') return outcome.by ?? []
       if (isUnreachable()) return 'unreachable'
@@ -202,7 +253,7 @@ export function startAttempt(
         isHealed = isConfirmed(next.text)
         return next
       })
-      await wait(4 * timeoutMs, Promise.allSettled([healing]))
+      await waitFor([server], 4, Promise.allSettled([healing]))
       return isHealed
     },
     findEmptied(report) {

@@ -5,6 +5,7 @@
 
 import { isWellFormed } from '../../clocks/replica-id'
 import type { Json } from '../../codec/value'
+import type { AdmissionObserver } from '../../core/base/admission'
 import { type Duration, duration } from '../../core/base/duration'
 import { invariant, show } from '../../core/base/error'
 import { escapeControls } from '../../core/base/log-text'
@@ -13,8 +14,9 @@ import { type AbortSignalLike, type RunOutcome, withErrors } from '../protocols/
 import { checkThat, checkWhole } from '../systems/checks'
 import { quorumMembersMax } from '../systems/quorums'
 import { majorityOf } from '../systems/standard'
-import { type Cluster, deferred, guardedBackend, type KvBackend, pause, timeoutError } from './backend'
+import { deferred, type KvBackend, timeoutError } from './backend'
 import { type BatchCall, type Verdict, writersMax } from './batch'
+import { type Cluster, newCluster, pause } from './cluster'
 import { type KeyQueue, keyQueue, type QueuedCall } from './key-queue'
 import { type Markers, markersOf } from './markers'
 import { decodeValue, encodeValue } from './record'
@@ -88,7 +90,9 @@ export interface QuorumKvOptions {
   readonly n?: number
   /** The time limit of each call. Default: `'10s'`. */
   readonly deadline?: Duration
-  /** Returns the wall-clock time in milliseconds. It affects only fairness and backoff. Default: `Date.now`. */
+  /** Receives the numbers of waiting and refused calls. Pass `telemetry()` to export them as metrics. */
+  readonly observer?: AdmissionObserver
+  /** Returns the wall-clock time in milliseconds. It affects only fairness and pacing. Default: `Date.now`. */
   readonly now?: () => number
   /** Returns a number from 0 up to but not including 1, for backoff. Default: `Math.random`. */
   readonly random?: () => number
@@ -181,7 +185,10 @@ export function kvClient<Value>(
       isRead: method === 'get' || method === 'repair',
       verdicts: new Map(),
       firstPlace: Infinity,
+      wallMs: 0,
       sinceMs: 0,
+      deadlineAtMs: 0,
+      hasWaited: false,
       misses: 0,
       errors: new Map(),
       settle(verdict, by) {
@@ -238,7 +245,9 @@ export function kvClient<Value>(
         resolve(as)
       },
     }
-    Object.assign(call, { running, sinceMs: cluster.now(), misses: 0, errors: new Map() })
+    const sinceMs = cluster.monotonicMs()
+    const times = { wallMs: cluster.now(), sinceMs, deadlineAtMs: sinceMs + deadlineMs }
+    Object.assign(call, times, { running, hasWaited: false, misses: 0, errors: new Map() })
     if (signal?.aborted) abort()
     else {
       signal?.addEventListener('abort', abort)
@@ -379,11 +388,11 @@ function clusterOf(
     return `quorumKv: read + write must exceed the ${n} backends, or a read can miss an acknowledged write. ${remedy}`
   })
   const { now = defaults.now, random = defaults.random, sleep = defaults.sleep, newId = defaults.newId } = options
-  const backends = new Map(entries.map(([name, backend]) => [name, guardedBackend(backend, now)]))
-  let number = 0
+  const { observer } = options
+  checkThat(observer === undefined || typeof observer === 'object', 'quorumKv: observer must be an object', observer)
   const writer = newId()
   operationId(writer, 1)
-  return { backends, write, needed: Math.max(read, write), writer, nextNumber: () => ++number, now, random, sleep }
+  return newCluster(entries, { write, needed: Math.max(read, write), writer, observer, now, random, sleep })
 }
 
 function deadlineOf(deadline: Duration): number {

@@ -1,82 +1,27 @@
-/** Runs one client's calls on one key: attempts, backoff and taking turns, until no call is waiting. */
+/** Runs one client's calls on one key: admission, attempts, backoff and taking turns, until no call is waiting. */
 
+import { overloaded, type Timing } from '../../core/base/admission'
 import { isBelow, isSameBallot, noBallot } from '../protocols/acceptor'
 import { type Attempt, type AttemptListener, type Setback, startAttempt } from './attempt'
-import type { KvBackend } from './backend'
-import { type Cluster, deferred, timeoutError } from './backend'
+import { deferred, timeoutError } from './backend'
 import { agree, type Batch, type BatchCall, propose, type Verdict } from './batch'
+import { type Cluster, notify } from './cluster'
+import type { Applicant, Work } from './gate'
 import type { Markers } from './markers'
 import { type Register, turnKey } from './record'
+import { requestsPerRead, requestsPerWrite } from './request-limit'
 import type { Seen } from './server'
+import { claimTurn, firstTicket, holdMsMax, isEarlier, releaseTurn } from './tickets'
 
-// Tickets, with which clients take turns on a contended key. They affect only fairness, never correctness.
-//
-// Backoff alone starves a distant client: a near one changes the record between each of its reads and writes. So a
-// client that keeps losing writes a ticket to a second key, and other clients wait until it is released or expires.
-
-export interface Ticket {
-  readonly writer: string
-  /** When the holder's oldest call began. The earliest ticket wins. */
-  readonly sinceMs: number
-  readonly untilMs: number
-}
-
-/** The maximum lifetime of a ticket. One that expires later comes from a wrong clock, and is ignored. */
-const holdMsMax = 3000
-
-/** Always the same text, so that a distant client's compare-and-set succeeds whenever no ticket is held. */
-const released = 'meldkit-turn-1'
-
-const ticketText = ({ writer, sinceMs, untilMs }: Ticket): string => `${released} ${sinceMs} ${untilMs} ${writer}`
-
-function parseTicket(text: string | undefined): Ticket | undefined {
-  const [, sinceMs, untilMs, writer] = /^meldkit-turn-1 (-?\d+) (-?\d+) (.+)$/s.exec(text ?? '') ?? []
-  return writer === undefined ? undefined : { writer, sinceMs: Number(sinceMs), untilMs: Number(untilMs) }
-}
-
-const isEarlier = (a: Ticket, b: Ticket): boolean =>
-  a.sinceMs < b.sinceMs || (a.sinceMs === b.sinceMs && a.writer < b.writer)
-
-/** Returns the earliest valid ticket among the texts that the servers hold. */
-function firstTicket(texts: readonly (string | undefined)[], nowMs: number): Ticket | undefined {
-  let first: Ticket | undefined
-  for (const ticket of texts.map(parseTicket)) {
-    if (ticket === undefined || ticket.untilMs <= nowMs || ticket.untilMs > nowMs + holdMsMax) continue
-    if (first === undefined || isEarlier(ticket, first)) first = ticket
-  }
-  return first
-}
-
-/** Writes a ticket over the text that was seen. Resolves to false if another client was faster, and never rejects. */
-async function claimTurn(backend: KvBackend, key: string, seen: string | undefined, ticket: Ticket): Promise<boolean> {
-  const isForeign = seen !== undefined && seen !== released && parseTicket(seen) === undefined
-  if (isForeign) return true
-  const text = ticketText(ticket)
-  try {
-    return (await backend.compareAndSet(key, seen, text)) || (await backend.compareAndSet(key, released, text))
-  } catch {
-    // The next read of the record reports what is wrong with this server.
-    return true
-  }
-}
-
-/** Releases a writer's ticket, if the server holds it. Never rejects. */
-async function releaseTurn(backend: KvBackend, key: string, writer: string): Promise<void> {
-  try {
-    const seen = await backend.get(key)
-    if (parseTicket(seen)?.writer === writer) await backend.compareAndSet(key, seen, released)
-  } catch {
-    // A ticket that is not released expires by itself.
-  }
-}
-
-export interface QueuedCall extends BatchCall {
+export interface QueuedCall extends BatchCall, Timing {
   /**
    * The server that lost its data, if this call restores (heals) the key there. Its result is true if that succeeded.
    */
   readonly heals: string | undefined
-  /** When the call joined the queue. */
-  sinceMs: number
+  /** True if other calls have delayed it. */
+  hasWaited: boolean
+  /** When the call joined the queue, by the clock that clients share. */
+  readonly wallMs: number
   /** The number of attempts since then that could not reach enough servers. */
   misses: number
   /** The last error of each server since then. */
@@ -97,8 +42,6 @@ export interface KeyQueue {
   readonly forget: (call: QueuedCall) => void
 }
 
-/** The time to wait for the answers of one phase. It doubles after each timeout. */
-const firstTimeoutMs = 500
 /** A call that certainly had no effect fails after this many attempts without enough reachable servers. */
 const missesMax = 6
 /** A client asks for a turn after losing this many attempts in a row. */
@@ -120,17 +63,20 @@ export function keyQueue(
   key: string,
   { onIdle, onEmptied }: QueueListener,
 ): KeyQueue {
-  const { backends, needed, writer, now, random } = cluster
+  const { backends, needed, writer, now, random, gate, monotonicMs } = cluster
   const batch: Batch<QueuedCall> = { waiting: new Set(), inDoubt: new Set() }
   const { waiting, inDoubt } = batch
   let attempt: Attempt | undefined
+  let isRunning = false
+  /** Present while the key waits at the gate. */
+  let queued: (Applicant & { sinceMs: number; deadlineAtMs: number; readonly cancel: () => void }) | undefined
   let counter = 0
   let newest = noBallot
   let roundTripMs = 1
   /** The failed attempts since the last success, counted by cause. */
   let setbacks = noSetbacks()
-  /** The latest attempt to write this client's ticket, by server. */
-  const claims = new Map<string, Promise<boolean>>()
+  /** For each server that was asked to hold this client's ticket, the function that releases it. */
+  const claims = new Map<string, () => unknown>()
   /** True if this client has asked for a turn, and has seen no earlier ticket. It then retries without backoff. */
   let isNext = false
 
@@ -138,34 +84,124 @@ export function keyQueue(
     for (const call of waiting) call.errors.set(server, error)
   }
 
-  function blameSilent(current: Attempt, calls: Iterable<QueuedCall>): void {
+  function blameSilent(calls: Iterable<QueuedCall>): void {
+    const silent = attempt?.silent() ?? [...backends.keys()].filter(server => backends.get(server)?.isSilent())
+    if (silent.length === 0) return
     const error = timeoutError()
-    for (const call of calls) {
-      for (const server of current.silent()) if (!call.errors.has(server)) call.errors.set(server, error)
+    for (const call of calls) for (const server of silent) if (!call.errors.has(server)) call.errors.set(server, error)
+  }
+
+  const isDelayed = (call: QueuedCall): boolean => call.hasWaited || gate.isBusy()
+  const countWaiting = (change: number): void => notify(cluster, observer => observer.waiting?.(change, 'kv'))
+
+  /** Ends a call as overloaded. A call in doubt continues, because only a successful round can decide it. */
+  function refuse(call: QueuedCall, reason = overloaded('quorumKv')): void {
+    if (inDoubt.has(call) || !waiting.has(call)) return
+    call.giveUp(reason)
+    notify(cluster, observer => observer.overloaded?.('kv'))
+    for (const backend of backends.values()) backend.onOverload()
+  }
+
+  /** Refuses the delayed writes whose proposal would be answered too late. They would otherwise end as `unknown`. */
+  function refuseLate(): void {
+    const answeredMs = monotonicMs() + Math.min(gate.roundTripMs(), roundTripMs)
+    for (const call of [...waiting])
+      if (call.deadlineAtMs <= answeredMs && !call.isRead && isDelayed(call)) refuse(call)
+  }
+
+  function nextWork(): Work {
+    const calls = [...waiting]
+    const hasFailed = setbacks.conflict + setbacks.timeout + setbacks.unreachable > 0
+    if (hasFailed || calls.some(call => call.heals !== undefined || inDoubt.has(call))) return 'retry'
+    return calls.every(isGet) ? 'read' : 'write'
+  }
+
+  function holdBack(call: QueuedCall): void {
+    if (queued === undefined) return
+    call.hasWaited = true
+    if (call.deadlineAtMs > queued.deadlineAtMs) {
+      queued.sinceMs = call.sinceMs
+      queued.deadlineAtMs = call.deadlineAtMs
     }
+    countWaiting(1)
+  }
+
+  /** Resolves to true when the key has a place, or to false when its calls were refused or have ended. */
+  function waitAtGate(): Promise<boolean> {
+    const [decided, decide] = deferred<boolean>()
+    function end(hasPlace: boolean): void {
+      gate.withdraw(applicant)
+      queued = undefined
+      for (let left = waiting.size; left > 0; left--) countWaiting(-1)
+      decide(hasPlace)
+    }
+    const work = nextWork()
+    const applicant = {
+      work,
+      sinceMs: 0,
+      deadlineAtMs: work === 'retry' ? Infinity : 0,
+      start: () => end(true),
+      cancel: () => end(false),
+      refuse() {
+        end(false)
+        for (const call of [...waiting]) if (call.heals === undefined) refuse(call)
+      },
+    }
+    queued = applicant
+    for (const call of [...waiting]) holdBack(call)
+    if (queued === applicant) gate.enqueue(applicant)
+    return decided
   }
 
   async function run(): Promise<void> {
+    isRunning = true
+    while (waiting.size > 0) {
+      try {
+        if (gate.tryEnter() || (await waitAtGate())) await runAttempt()
+      } catch (error) {
+        for (const call of [...waiting]) call.giveUp(String(error))
+      }
+      attempt = undefined
+    }
+    startAfresh()
+    isRunning = false
+    if (inDoubt.size === 0) onIdle()
+  }
+
+  /** Makes one attempt. A key that is stuck or backs off leaves its place to other keys. */
+  async function runAttempt(): Promise<void> {
+    if (waiting.size === 0) return gate.leave()
+    let hasPlace = true
+    function leave(): void {
+      if (!hasPlace) return
+      hasPlace = false
+      gate.leave()
+    }
     const listener: AttemptListener = {
       onError,
+      onStuck: leave,
       onRecord({ promised, accepted }) {
         counter = Math.max(counter, promised.counter)
         if (isBelow(newest, accepted)) newest = accepted
       },
     }
-    while (waiting.size > 0) {
-      try {
-        attempt = startAttempt(cluster, markers, key, firstTimeoutMs << Math.min(setbacks.timeout, 8), listener)
-        const setback = await tryOnce(attempt)
-        if (setback === undefined || attempt.isCancelled()) startAfresh()
-        else await backOff(attempt, setback)
-      } catch (error) {
-        for (const call of [...waiting]) call.giveUp(String(error))
-      }
+    const work = nextWork()
+    const startMs = monotonicMs()
+    const longestMs = [...waiting].reduce((ms, call) => Math.max(ms, call.deadlineAtMs - call.sinceMs), 1)
+    const deadlineMs = work === 'read' ? (longestMs * requestsPerWrite) / requestsPerRead : longestMs
+    const current = startAttempt(cluster, markers, key, { deadlineMs, timeouts: setbacks.timeout }, listener)
+    attempt = current
+    let setback: Setback | undefined
+    try {
+      setback = await tryOnce(current)
+      if (hasPlace) gate.record(work, monotonicMs() - startMs, setback === undefined)
+    } finally {
+      current.close()
+      leave()
     }
+    if (setback !== undefined && !current.isCancelled()) return backOff(current, setback)
+    if (setback === undefined) for (const call of waiting) call.hasWaited = true
     startAfresh()
-    attempt = undefined
-    if (inDoubt.size === 0) onIdle()
   }
 
   async function tryOnce(current: Attempt): Promise<Setback | undefined> {
@@ -202,7 +238,10 @@ export function keyQueue(
       counter: counter + setbacks.conflict,
       newest,
       graceMs: 4 * roundTripMs,
-      propose: found => propose(batch, found, writer, number),
+      propose(found) {
+        refuseLate()
+        return propose(batch, found, writer, number)
+      },
     })
     if (typeof by === 'string') return by
     for (const [call, verdict] of agree(batch, number)) if (call.heals === undefined) call.settle(verdict, by)
@@ -224,7 +263,7 @@ export function keyQueue(
     const isUncontested = first === undefined || first.writer === writer
     if (setbacks.conflict < lossesMax || oldest === undefined) return isUncontested
     const untilMs = nowMs + Math.min(100 + 16 * roundTripMs, holdMsMax / 2)
-    const ticket = { writer, sinceMs: Math.floor(oldest.sinceMs), untilMs }
+    const ticket = { writer, sinceMs: Math.floor(oldest.wallMs), untilMs }
     isNext = isUncontested || !isEarlier(first, ticket)
     if (!isNext) return false
 
@@ -232,30 +271,29 @@ export function keyQueue(
     const asked = [...answers]
     let [written, settled] = [0, 0]
     for (const [server, seen] of asked) {
-      const claim = claimTurn(backends.get(server) as KvBackend, turnKey(key), seen.ticket, ticket)
-      claims.set(server, claim)
+      const backend = current.backendOf(server)
+      const claim = claimTurn(backend, turnKey(key), seen.ticket, ticket)
+      claims.set(server, () => claim.then(() => releaseTurn(backend, turnKey(key), writer)))
       void claim.then(isWritten => {
         if (isWritten) written++
         if (++settled === asked.length || written === needed) decide()
       })
     }
-    await current.pause(firstTimeoutMs + 4 * roundTripMs, decided)
+    await current.waitFor([...answers.keys()], 2, decided)
     // Now and then the round runs without the ticket, so that progress never depends on tickets.
     return written >= needed || setbacks.conflict % 8 === 0
   }
 
   function startAfresh(): void {
     setbacks = noSetbacks()
-    for (const [server, backend] of backends) {
-      void claims.get(server)?.then(() => releaseTurn(backend, turnKey(key), writer))
-    }
+    for (const release of claims.values()) release()
     claims.clear()
     isNext = false
   }
 
   async function backOff(current: Attempt, setback: Setback): Promise<void> {
     const count = ++setbacks[setback]
-    if (setback === 'timeout') return blameSilent(current, waiting)
+    if (setback === 'timeout') return blameSilent(waiting)
     if (setback === 'conflict') return current.pause(isNext ? 1 : Math.ceil(random() * 8 * roundTripMs))
     for (const call of [...waiting]) {
       // A call in doubt continues until its deadline, because only a successful round can decide it.
@@ -269,10 +307,14 @@ export function keyQueue(
   return {
     add(call) {
       waiting.add(call)
-      if (attempt === undefined) void run()
+      holdBack(call)
+      if (!isRunning) void run()
     },
     remove(call) {
-      if (waiting.delete(call) && waiting.size === 0) attempt?.cancel()
+      if (waiting.delete(call)) {
+        if (queued !== undefined) countWaiting(-1)
+        if (waiting.size === 0) (queued ?? attempt)?.cancel()
+      }
       return inDoubt.has(call)
     },
     expire(call, deadlineMs) {
@@ -280,14 +322,18 @@ export function keyQueue(
       const cause = isContended ? 'Other clients kept changing the key' : `No agreement of ${quorumText}`
       let reason = `${cause} within the deadline of ${deadlineMs} ms.`
       try {
-        if (!isContended && attempt !== undefined) blameSilent(attempt, [call])
+        if (!isContended) blameSilent([call])
       } catch (error) {
         reason += ` ${error}`
       }
-      call.giveUp(reason)
+      const isFaulty = setbacks.timeout + setbacks.unreachable > 0
+      const isOverloaded = isContended || (isDelayed(call) && !isFaulty)
+      if (isOverloaded && !inDoubt.has(call))
+        refuse(call, isContended ? `${reason} ${overloaded('The key')}` : undefined)
+      else call.giveUp(reason)
     },
     forget(call) {
-      if (inDoubt.delete(call) && inDoubt.size === 0 && attempt === undefined) onIdle()
+      if (inDoubt.delete(call) && inDoubt.size === 0 && !isRunning) onIdle()
     },
   }
 }

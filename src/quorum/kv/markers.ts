@@ -6,8 +6,9 @@
  */
 
 import { show } from '../../core/base/error'
-import type { KvBackend } from './backend'
-import { type Cluster, deferred, pause } from './backend'
+import { deferred, type KvBackend } from './backend'
+import type { BackendQueue } from './backend-queue'
+import { type Cluster, pause } from './cluster'
 import { foreignDataError, markerKey } from './record'
 
 /** A marker starts as `undecided`, and becomes `original` or `emptied`. `repair` turns `emptied` into `restored`. */
@@ -22,7 +23,7 @@ export interface Marker {
 
 export interface Markers {
   /** Reads a server's marker, which is never `undecided`. The server joins first if it has to. */
-  readonly check: (server: string) => Promise<Marker>
+  readonly check: (server: string, through?: KvBackend) => Promise<Marker>
   /** Returns the id of the last `restored` marker that was read from a server. */
   readonly restoredId: (server: string) => string | undefined
   /** Brings a server's list up to date in the background, unless it is known to be. */
@@ -62,11 +63,13 @@ export function decodeMarker(text: string): Marker {
 }
 
 export function markersOf(cluster: Cluster): Markers {
-  const { backends, needed, now } = cluster
+  const { backends, needed, monotonicMs: now } = cluster
   /** For each server that has joined, the servers whose markers were seen to list it. */
   const listedBy = new Map<string, Set<string>>()
   const restoredIds = new Map<string, string>()
   const waiting = new Set<string>()
+
+  const backendOf = (server: string): KvBackend => (backends.get(server) as BackendQueue).shared
 
   function learn(server: string, marker: Marker): Marker {
     for (const name of marker.joined) listedBy.set(name, (listedBy.get(name) ?? new Set<string>()).add(server))
@@ -76,7 +79,7 @@ export function markersOf(cluster: Cluster): Markers {
 
   /** Atomically changes a marker, and adds all servers that are known to have joined. Creates it if it is missing. */
   async function update(server: string, change = (marker: Marker): Marker => marker): Promise<Marker> {
-    const backend = backends.get(server) as KvBackend
+    const backend = backendOf(server)
     for (let swaps = 0; swaps < swapsMax; swaps++) {
       const text = await backend.get(markerKey)
       const marker = change(text === undefined ? newMarker('undecided') : learn(server, decodeMarker(text)))
@@ -135,8 +138,8 @@ export function markersOf(cluster: Cluster): Markers {
     await Promise.all([...refreshed.add(server)].filter(isBehind).map(other => update(other)))
   })
 
-  async function readJoined(server: string): Promise<Marker | undefined> {
-    const text = await (backends.get(server) as KvBackend).get(markerKey)
+  async function readJoined(server: string, backend: KvBackend): Promise<Marker | undefined> {
+    const text = await backend.get(markerKey)
     const marker = text === undefined ? undefined : learn(server, decodeMarker(text))
     return marker !== undefined && hasJoined(server, marker) ? marker : undefined
   }
@@ -144,8 +147,9 @@ export function markersOf(cluster: Cluster): Markers {
   return {
     restoredId: server => restoredIds.get(server),
     isWaiting: server => waiting.has(server),
-    async check(server) {
-      const marker = (await readJoined(server)) ?? (await join(server).then(() => readJoined(server)))
+    async check(server, through = backendOf(server)) {
+      const read = () => readJoined(server, through)
+      const marker = (await read()) ?? (await join(server).then(read))
       if (marker === undefined) throw new Error(`The backend has lost the key ${show(markerKey)} again.`)
       return marker
     },
@@ -166,7 +170,7 @@ function shared(now: () => number, task: (server: string) => Promise<unknown>): 
   const runs = new Map<string, { readonly sinceMs: number; readonly result: Promise<unknown> }>()
   return server => {
     const run = runs.get(server)
-    if (run !== undefined && Math.abs(now() - run.sinceMs) < sharedMs) return run.result
+    if (run !== undefined && now() - run.sinceMs < sharedMs) return run.result
     const result: Promise<unknown> = task(server).finally(
       () => runs.get(server)?.result === result && runs.delete(server),
     )

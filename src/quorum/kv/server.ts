@@ -49,7 +49,7 @@ export function keyServer(server: string, backend: KvBackend, markers: Markers, 
     const text = await backend.get(recordKey(key))
     const record = decodeRecord(key, text)
     if (isConfirmed(text)) return { text, record, counts: true }
-    const { id, state } = await markers.check(server)
+    const { id, state } = await markers.check(server, backend)
     if (state === 'emptied') return { text, record, counts: false }
     // A restored server vouches only for what was read after its repair.
     return state === 'restored' && id !== restoredId ? load() : { text, record, counts: true, markerId: id }
@@ -65,7 +65,7 @@ export function keyServer(server: string, backend: KvBackend, markers: Markers, 
     }
     const ownSince = seen.ownSince ?? text
     if (confirms) return { text, record, counts: true, ownSince }
-    const counts = seen.counts && (await markers.check(server)).id === seen.markerId
+    const counts = seen.counts && (await markers.check(server, backend)).id === seen.markerId
     return { text, record, counts, markerId: seen.markerId, ownSince }
   }
 

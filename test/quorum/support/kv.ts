@@ -109,7 +109,7 @@ export interface Workload {
   readonly verdict: () => Verdict
 }
 
-export function workload(random: () => number, keys: readonly string[]): Workload {
+export function workload(random: () => number, keys: readonly string[], sleep = wait): Workload {
   const recorder = historyRecorder()
   const counts = { ok: 0, failed: 0, unknown: 0, resumed: 0 }
   const pick = <Item>(items: readonly Item[]) => items[Math.floor(random() * items.length)] as Item
@@ -128,7 +128,7 @@ export function workload(random: () => number, keys: readonly string[]): Workloa
         const call = recorder.invoke(who, { name, key, input })
         let outcome = await make(random() < 0.2 ? { deadline: 1 + Math.floor(random() * 40) } : {})
         while (outcome.kind === 'unknown' && random() < 0.8) {
-          await wait(random() * 50)
+          await sleep(random() * 50)
           outcome = await make({ operation: outcome.operation })
           if (outcome.kind === 'ok') counts.resumed++
         }

@@ -1,0 +1,65 @@
+/** The state that all keys of one `quorumKv` client share: its backends with their queues, the gate and the clocks. */
+
+import type { AdmissionObserver } from '../../core/base/admission'
+import type { RunOptions } from '../protocols/run-operation'
+import { checkedBackend, deferred, type KvBackend } from './backend'
+import { type BackendQueue, backendQueue } from './backend-queue'
+import { type Gate, gateOf } from './gate'
+
+interface ClusterOptions extends Pick<RunOptions<never, never, never>, 'now' | 'random' | 'sleep'> {
+  /** The number of servers that must accept a proposal. */
+  readonly write: number
+  /** The number of servers that an operation needs: the larger of the two quorums. */
+  readonly needed: number
+  readonly writer: string
+  readonly observer: AdmissionObserver | undefined
+}
+
+export interface Cluster extends ClusterOptions {
+  readonly backends: ReadonlyMap<string, BackendQueue>
+  readonly gate: Gate
+  /** Returns a time that never goes back. Pass a time that a timer has reached, in case the wall clock stands still. */
+  readonly monotonicMs: (reachedMs?: number) => number
+  /** Returns a number that this client has not used before. */
+  readonly nextNumber: () => number
+}
+
+export function newCluster(given: readonly (readonly [string, KvBackend])[], options: ClusterOptions): Cluster {
+  const monotonicMs = monotonicClock(options.now)
+  const backends = new Map<string, BackendQueue>()
+  const gate = gateOf(backends, options.needed, monotonicMs)
+  for (const [name, backend] of given)
+    backends.set(name, backendQueue(checkedBackend(backend), monotonicMs, gate.advance))
+  let number = 0
+  return { ...options, backends, gate, monotonicMs, nextNumber: () => ++number }
+}
+
+function monotonicClock(now: () => number): Cluster['monotonicMs'] {
+  let lastWallMs = Infinity
+  let timeMs = 0
+  return (reachedMs = 0) => {
+    try {
+      const wallMs = now()
+      if (wallMs > lastWallMs) timeMs += wallMs - lastWallMs
+      lastWallMs = wallMs
+    } catch {
+      // The queues must keep moving. Each call reads the wall clock too, and reports the error.
+    }
+    timeMs = Math.max(timeMs, reachedMs)
+    return timeMs
+  }
+}
+
+export function notify({ observer }: Cluster, report: (observer: AdmissionObserver) => void): void {
+  try {
+    if (observer !== undefined) report(observer)
+  } catch {
+    // Metrics must not change the outcome of a call.
+  }
+}
+
+/** Resolves after `ms`, or earlier when one of the promises does. */
+export async function pause({ sleep }: Cluster, ms: number, ...until: readonly Promise<unknown>[]): Promise<void> {
+  const [over, end] = deferred()
+  await Promise.race([sleep(ms, over), ...until]).finally(end)
+}
