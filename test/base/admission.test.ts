@@ -43,6 +43,12 @@ describe('admit', () => {
     expect(admit(pace, calls(left), 1, 0)).toEqual({ started: calls(started), refused: calls(refused) })
   })
 
+  test('with more caution, skips a call that a slow round would make late', () => {
+    const pace = { ...newPace(1), recentMs: [500, 100] }
+    const calls = [300, 0].map(waitedMs => ({ sinceMs: -waitedMs, deadlineAtMs: 1000 - waitedMs }))
+    expect([1, 4].map(caution => admit(pace, calls, 1, 0, caution).refused.length)).toEqual([0, 1])
+  })
+
   test('keeps the order, uses all places, and never refuses a new call or one without a deadline', () => {
     const timing = fc.record({
       sinceMs: fc.oneof(fc.constant(0), fc.integer({ min: -1000, max: 0 })),

@@ -34,6 +34,13 @@ describe('in a rush', slow, () => {
     expect(calls.filter(each => each.kind !== 'ok' && !isOverloaded(each)).length).toBeLessThan(calls.length / 100)
   })
 
+  test('a client that starts during a pause reaches the capacity', async () => {
+    const { client, offer, run, now, all } = await used()
+    for (const server of all) server.pausedUntilMs = now() + 4000
+    const kv = client({ deadline: '3s' })
+    expect(goodput(await run(offer(100, 25, at => kv.put(`${at}`, at))), 15, 25)).toBeGreaterThan(15)
+  })
+
   test('on one key, all calls of several clients succeed, in the order of each', async () => {
     const { client, offer, run } = await used()
     const kvs = upTo(3).map(() => client())
@@ -138,6 +145,12 @@ describe('under steady load', slow, () => {
     for (const at of upTo(200)) void kv.put(`stuck${at}`, at)
     const calls = await run(offer(10, 8, at => kv.put(`${at}`, at, { deadline: '4s' })))
     expect(calls.filter(({ kind }) => kind !== 'ok')).toEqual([])
+  })
+
+  test('jitter is not mistaken for overload', async () => {
+    const { client, offer, run } = await used({ roundTripMs: 300, jitter: 0.9, lanes: Infinity })
+    const kv = client({ deadline: '3s' })
+    expect((await run(offer(30, 20, at => kv.put(`${at}`, at)))).filter(isOverloaded)).toEqual([])
   })
 
   test('the limit opens again after the servers have moved far away', async () => {

@@ -81,12 +81,15 @@ export interface Admitted<Call> {
  *
  * A call that has waited until less than a round is left is refused. So is a call that is merely short of time, if
  * later calls with more time can use all of `free`. A burst therefore runs to its last possible call.
+ *
+ * @param caution The time that a call should have left for slow rounds is at most this multiple of its wait.
  */
 export function admit<Call extends Timing>(
   { recentMs }: Pace,
   waiting: Iterable<Call>,
   free: number,
   nowMs: number,
+  caution = 1,
 ): Admitted<Call> {
   if (free <= 0) return { started: [], refused: [] }
   const sorted = [...recentMs].sort((a, b) => a - b)
@@ -105,7 +108,7 @@ export function admit<Call extends Timing>(
       continue
     }
     possible.push(call)
-    const isRisky = waitedMs > 0 && leftMs < Math.max(1.25 * usualMs, Math.min(slowMs, waitedMs))
+    const isRisky = waitedMs > 0 && leftMs < Math.max(1.25 * usualMs, Math.min(slowMs, caution * waitedMs))
     if (isRisky) risky.push(call)
     else if (safe.push(call) >= free) return { started: safe, refused: late.concat(risky) }
   }

@@ -124,7 +124,7 @@ export function backendQueue(backend: KvBackend, now: () => number, onRoom: () =
       const nowMs = now()
       isFailing = false
       slowestMs[method] = Math.max(nowMs - sentMs, 0.9 * slowestMs[method])
-      record(sentMs, nowMs, load, deadlineMs)
+      record({ method, tookMs: nowMs - sentMs, load }, nowMs, deadlineMs)
     } catch (error) {
       isFailing = true
       request.reject(error)

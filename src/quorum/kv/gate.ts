@@ -38,11 +38,13 @@ interface WorkQueue {
   readonly waiting: Set<Applicant>
   /** Only its times are used. The backends set the limit. */
   pace: Pace
+  /** When the last key joined. */
+  joinedMs: number
   /** The most requests that an attempt usually sends to a backend. */
   readonly requests: number
 }
 
-const newQueue = (requests: number): WorkQueue => ({ requests, waiting: new Set(), pace: newPace(1) })
+const newQueue = (requests: number): WorkQueue => ({ requests, joinedMs: 0, waiting: new Set(), pace: newPace(1) })
 
 export function gateOf(backends: ReadonlyMap<string, BackendQueue>, needed: number, now: () => number): Gate {
   const queues: Record<Work, WorkQueue> = {
@@ -72,7 +74,10 @@ export function gateOf(backends: ReadonlyMap<string, BackendQueue>, needed: numb
   }
 
   function choose(queue: WorkQueue): Admitted<Applicant> {
-    const chosen = admit(queue.pace, queue.waiting, 1, now())
+    const [first] = queue.waiting
+    // The keys of a burst are all equally late, so skipping some gains nothing. A stream can spare a wide margin.
+    const isBurst = queue.joinedMs - (first as Applicant).sinceMs < (queue.pace.recentMs.at(-1) ?? 0) / 2
+    const chosen = admit(queue.pace, queue.waiting, 1, now(), isBurst ? 0 : 4)
     if (chosen.started.length > 0) return chosen
     // All keys seem too late. But the last attempts may have included a pause or the first use, which requests show sooner.
     const pace = { ...queue.pace, recentMs: [queue.requests * roundTripMs()] }
@@ -104,6 +109,7 @@ export function gateOf(backends: ReadonlyMap<string, BackendQueue>, needed: numb
     },
     enqueue(applicant) {
       queues[applicant.work].waiting.add(applicant)
+      queues[applicant.work].joinedMs = now()
       advance()
     },
     withdraw: applicant => void queues[applicant.work].waiting.delete(applicant),

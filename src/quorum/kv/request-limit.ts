@@ -3,7 +3,15 @@
  *
  * Single answers vary too much, so a round is one window of answers, with their mean time and mean load.
  */
-import { afterRound, allowedMs, newPace } from '../../core/base/admission'
+import { afterRound, allowedMs, newPace, type Pace } from '../../core/base/admission'
+import type { KvBackend } from './backend'
+
+export interface MeasuredRequest {
+  readonly method: keyof KvBackend
+  readonly tookMs: number
+  /** The number of requests in flight when it was sent, including itself. */
+  readonly load: number
+}
 
 export interface RequestLimit {
   readonly limit: () => number
@@ -12,10 +20,9 @@ export interface RequestLimit {
   /**
    * Takes an answer into account.
    *
-   * @param load The number of requests in flight when it was sent, including itself.
    * @param deadlineMs The usual time for `requestsPerWrite` requests, by the deadlines of the calls.
    */
-  readonly record: (sentMs: number, nowMs: number, load: number, deadlineMs: number) => void
+  readonly record: (request: MeasuredRequest, nowMs: number, deadlineMs: number) => void
   /** Called when calls are refused. */
   readonly onOverload: (nowMs: number) => void
 }
@@ -32,7 +39,7 @@ const limitMax = 16_384
 const lightLoad = 4
 /** The growth for a backend that serves half of `firstLimit` in parallel. A distant one has few round trips to spare. */
 const leap = 16
-/** During overload, a request may take this share of the deadline. A write then has time for twice its requests. */
+/** During overload, a request may take this share of the deadline. That of a distant backend may take more. */
 const deadlineShare = 1 / 16
 const distantShare = 1 / 10
 /** A request that takes longer than this multiple of the base time has waited in the server's queue. */
@@ -40,10 +47,10 @@ const queuedRatio = 1.4
 /** The lowest ceiling, as a multiple of the fastest answer. */
 const distantRatio = 1.2
 /** The number of slow windows in a row, at the smallest limit, before the first trial. */
-const firstPatience = 2
+const firstPatience = 4
 const patienceMax = 256
 
-const emptyWindow = () => ({ count: 0, totalMs: 0, totalLoad: 0, peak: 0 })
+const emptyWindow = () => ({ count: 0, totalMs: 0, totalLoad: 0, peak: 0, fastest: new Map<string, MeasuredRequest>() })
 
 export function requestLimit(): RequestLimit {
   let pace = newPace(firstLimit)
@@ -60,15 +67,20 @@ export function requestLimit(): RequestLimit {
   /** The time of a request when the current trial began. */
   let trialMs: number | undefined
 
+  const isOverloaded = (nowMs: number, deadlineMs: number): boolean => nowMs - overloadedMs <= deadlineMs
+
   /**
    * The base time may include the queue of other clients, and each would then aim for twice the delay that the others
    * cause. So overload puts a ceiling on the time of a request.
    */
   function ceilingMs(nowMs: number, deadlineMs: number): number {
-    if (trialMs !== undefined || nowMs - overloadedMs > deadlineMs) return Infinity
+    if (trialMs !== undefined || !isOverloaded(nowMs, deadlineMs)) return Infinity
     // A distant backend needs room for its jitter, and in any case more than its fastest answer.
     const withJitterMs = Math.min(2 * quietMs, 3 * fastestMs, distantShare * deadlineMs)
-    return Math.max(deadlineShare * deadlineMs, withJitterMs, distantRatio * fastestMs)
+    // A client that started during a pause may never have seen the backend without a queue.
+    const hasDrained = base.sinceMs > -Infinity
+    const lowestMs = Math.min(distantRatio * fastestMs, hasDrained ? Infinity : deadlineMs / 8)
+    return Math.max(deadlineShare * deadlineMs, withJitterMs, lowestMs)
   }
 
   /** A backend that stays slow may have moved away. A trial lifts the ceiling for as long as more load adds no delay. */
@@ -82,25 +94,33 @@ export function requestLimit(): RequestLimit {
   }
 
   function closeWindow(nowMs: number, deadlineMs: number): void {
-    const { count, totalMs, totalLoad, peak } = answers
+    const { count, totalMs, totalLoad, peak, fastest } = answers
     answers = emptyWindow()
     const tookMs = totalMs / count
-    if (nowMs - overloadedMs > deadlineMs) patience = firstPatience
+    if (!isOverloaded(nowMs, deadlineMs)) patience = firstPatience
     quietMs = Math.min(quietMs, tookMs)
     updateTrial(tookMs)
-    const targetMsMax = ceilingMs(nowMs, deadlineMs)
-    const next = afterRound(pace, {
-      tookMs,
-      load: Math.max(limitMin, totalLoad / count),
+    const targets = {
       allowedMs: allowedMs([{ sinceMs: 0, deadlineAtMs: deadlineMs }]) / requestsPerWrite,
-      targetMsMax,
-    })
-    const isParallel = peak >= firstLimit / 2 && tookMs <= queuedRatio * pace.baseMs && targetMsMax === Infinity
+      targetMsMax: ceilingMs(nowMs, deadlineMs),
+    }
+    const after = (from: Pace, ms: number, load: number): Pace =>
+      afterRound(from, { ...targets, tookMs: ms, load: Math.max(limitMin, load) })
+    const next = after(pace, tookMs, totalLoad / count)
+    // A queue delays every request. If a read and a write were both answered in time, a slow mean is only jitter.
+    const proven = Math.min(
+      ...[...fastest.values()].map(best => after({ ...next, limit: 1 }, best.tookMs, best.load).limit),
+    )
+    const fitting = Math.max(next.limit, Math.min(proven, Math.ceil(1.25 * peak)))
+    const isParallel =
+      peak >= Math.max(firstLimit, pace.limit) / 2 &&
+      tookMs <= queuedRatio * pace.baseMs &&
+      !isOverloaded(nowMs, deadlineMs)
     // A client that hardly uses the backend has not caused its delay.
     const isLight = peak <= lightLoad && pace.limit >= firstLimit
-    const limit = Math.max(next.limit, isParallel ? leap * peak : 0, isLight ? firstLimit : limitMin)
+    const limit = Math.max(fitting, isParallel ? leap * peak : 0, isLight ? firstLimit : limitMin)
     pace = { ...next, limit: Math.min(limit, limitMax), baseMs: isLight ? tookMs : next.baseMs }
-    if (next.limit >= limitMin || limit > limitMin) slowWindows = 0
+    if (fitting >= limitMin || limit > limitMin) slowWindows = 0
     else {
       slowWindows++
       overloadedMs = nowMs
@@ -111,9 +131,9 @@ export function requestLimit(): RequestLimit {
   return {
     limit: () => pace.limit,
     usualMs: () => pace.recentMs.at(-1) ?? 0,
-    record(sentMs, nowMs, load, deadlineMs) {
-      if (sentMs < base.sinceMs) return
-      const tookMs = nowMs - sentMs
+    record(request, nowMs, deadlineMs) {
+      const { method, tookMs, load } = request
+      if (nowMs - tookMs < base.sinceMs) return
       fastestMs = Math.min(fastestMs, tookMs)
       if (base.count === 0 || (load <= lightLoad && base.count < lightLoad)) {
         base.totalMs += tookMs
@@ -123,6 +143,7 @@ export function requestLimit(): RequestLimit {
       answers.totalMs += tookMs
       answers.totalLoad += load
       answers.peak = Math.max(answers.peak, load)
+      if (tookMs < (answers.fastest.get(method)?.tookMs ?? Infinity)) answers.fastest.set(method, request)
       const isComplete = answers.count >= pace.limit || nowMs - openedMs >= answers.totalMs / answers.count
       if (isComplete && answers.count >= lightLoad) closeWindow(nowMs, deadlineMs)
     },

@@ -8,6 +8,8 @@ export interface PoolOptions {
   readonly roundTripMs?: number
   /** The number of requests that a server works on at a time. */
   readonly lanes?: number
+  /** The share by which a round trip varies in either direction. */
+  readonly jitter?: number
 }
 
 export type Ended = Outcome<unknown> & { readonly endedMs: number }
@@ -40,7 +42,7 @@ function bulkTime() {
 }
 
 /** By default a server answers 100 requests a second. A write of a new key needs six, and a read of one needs two. */
-export function finiteServers({ roundTripMs = 40, lanes = 4 }: PoolOptions = {}, seed = 1) {
+export function finiteServers({ roundTripMs = 40, lanes = 4, jitter = 0 }: PoolOptions = {}, seed = 1) {
   const { now, sleep, run } = bulkTime()
   const random = seeded(seed)
 
@@ -61,7 +63,7 @@ export function finiteServers({ roundTripMs = 40, lanes = 4 }: PoolOptions = {},
       if (isWrite) state.writes++
       if (state.loses(key, isWrite)) return never()
       const freeMs = freeAtMs.length < lanes ? 0 : freeAtMs.shift()!
-      const endMs = Math.max(freeMs, now(), state.pausedUntilMs) + state.roundTripMs
+      const endMs = Math.max(freeMs, now(), state.pausedUntilMs) + state.roundTripMs * (1 + jitter * (2 * random() - 1))
       freeAtMs.push(endMs)
       await sleep(endMs - now())
       state.unanswered--
