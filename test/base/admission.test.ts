@@ -49,7 +49,7 @@ describe('admit', () => {
     expect([1, 4].map(caution => admit(pace, calls, 1, 0, caution).refused.length)).toEqual([0, 1])
   })
 
-  test('keeps the order, uses all places, and never refuses a new call or one without a deadline', () => {
+  test('keeps the order, uses all slots, and never refuses a new call or one without a deadline', () => {
     const timing = fc.record({
       sinceMs: fc.oneof(fc.constant(0), fc.integer({ min: -1000, max: 0 })),
       deadlineAtMs: fc.oneof(fc.constant(Infinity), fc.nat(1000)),

@@ -138,7 +138,7 @@ describe('under steady load', slow, () => {
     expect(okValue(await run(kv.get('1', { deadline: '2s' })))).toBe(401)
   })
 
-  test('keys that hang do not starve the others', async () => {
+  test('keys that hang do not starve other keys', async () => {
     const { client, offer, run, all } = await used({ roundTripMs: 2 })
     for (const server of all) server.loses = key => key.includes('stuck')
     const kv = client()

@@ -60,7 +60,7 @@ test.each([
   'histories are linearizable with %i backends, read %i and write %i',
   inVirtualTime(async (time, n, read, write) => {
     const total = { ok: 0, failed: 0, resumed: 0 }
-    // Few calls end as `unknown`, so a short search continues until one was resumed.
+    // Few calls are `unknown`, so a short search continues until one was resumed.
     for (let seed = 1; seed <= byDepth(total.resumed > 0 ? 6 : 30, 60, 1500); seed++) {
       const work = await simulate(time, seed, inMemory(n), { read, write })
       expect(verdictText(work.verdict()), `seed ${seed}`).toBe('linearizability: ok')

@@ -37,7 +37,7 @@ export interface RoundOptions {
 export interface AttemptOptions {
   /** The longest deadline of its calls. That of reads is scaled up, because they need fewer requests. */
   readonly deadlineMs: number
-  /** The number of earlier attempts that were stuck. Each doubles the time for which this one hopes for a late answer. */
+  /** The number of earlier attempts that were stuck. Each doubles the wait for a late answer. */
   readonly timeouts: number
 }
 

@@ -1,5 +1,5 @@
 /**
- * The requests of one client to one backend. A limited number is in flight, and the others wait, oldest attempt first.
+ * The requests of one client to one backend. A limited number is in flight, and the rest wait, oldest attempt first.
  *
  * A request counts until it is answered, even if its call has ended. Time alone never shows that it is lost: the
  * backend must have answered a later request. A silent backend gets an occasional read as a probe for that.
@@ -13,7 +13,7 @@ export interface Session extends KvBackend {
   /** Returns true if a request is unanswered, or was until just now. Work on markers counts for all sessions. */
   readonly isPending: () => boolean
   readonly hasLostRequest: () => boolean
-  /** Drops the waiting requests, unless one was sent. So a slow backend skips some attempts and completes the others. */
+  /** Drops the waiting requests, unless one was sent. A slow backend skips some attempts and completes the rest. */
   readonly close: () => void
 }
 
@@ -136,7 +136,7 @@ export function backendQueue(backend: KvBackend, now: () => number, onRoom: () =
     onSettled(number)
   }
 
-  /** Stops counting lost requests, and fills the free places. A lost request still delivers a late answer. */
+  /** Stops counting lost requests, and fills the free slots. A lost request still delivers a late answer. */
   function advance(): void {
     for (const [request, { number, sentMs }] of inFlight) {
       if (number > lastAnswered || now() - sentMs < overdueMsOf(request.method)) break

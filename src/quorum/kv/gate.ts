@@ -2,7 +2,7 @@
  * Decides which key may start its next attempt. Keys wait here until a quorum of backends has room.
  *
  * Reads and writes take different times, so each has its own queue and measurements. A third queue has retries and
- * healing, which run until their deadlines. The queues take turns, so that none starves the others.
+ * healing, which run until their deadlines. The queues take turns, so that none starves the rest.
  */
 import { type Admitted, admit, afterRound, newPace, type Pace, type Timing } from '../../core/base/admission'
 import type { BackendQueue } from './backend-queue'
@@ -13,13 +13,13 @@ export type Work = 'read' | 'write' | 'retry'
 /** A waiting key, with the times of the call whose deadline is last. Both functions must `withdraw` it. */
 export interface Applicant extends Timing {
   readonly work: Work
-  /** Receives a place, which it must return with `leave`. */
+  /** Receives a slot, which it must return with `leave`. */
   readonly start: () => void
   readonly refuse: () => void
 }
 
 export interface Gate {
-  /** Takes a place and returns true, if one is free and no key is waiting. */
+  /** Takes a slot and returns true, if one is free and no key is waiting. */
   readonly tryEnter: () => boolean
   /** Returns true if a new key would have to wait. */
   readonly isBusy: () => boolean
@@ -79,7 +79,7 @@ export function gateOf(backends: ReadonlyMap<string, BackendQueue>, needed: numb
     const isBurst = queue.joinedMs - (first as Applicant).sinceMs < (queue.pace.recentMs.at(-1) ?? 0) / 2
     const chosen = admit(queue.pace, queue.waiting, 1, now(), isBurst ? 0 : 4)
     if (chosen.started.length > 0) return chosen
-    // All keys seem too late. But the last attempts may have included a pause or the first use, which requests show sooner.
+    // All keys seem too late. But the last attempts may have included a pause or the first use.
     const pace = { ...queue.pace, recentMs: [queue.requests * roundTripMs()] }
     const second = admit(pace, queue.waiting, 1, now())
     if (second.started.length > 0) queue.pace = pace

@@ -94,7 +94,7 @@ export function keyQueue(
   const isDelayed = (call: QueuedCall): boolean => call.hasWaited || gate.isBusy()
   const countWaiting = (change: number): void => notify(cluster, observer => observer.waiting?.(change, 'kv'))
 
-  /** Ends a call as overloaded. A call in doubt continues, because only a successful round can decide it. */
+  /** Refuses a call as overloaded. A call in doubt continues, because only a successful round can decide it. */
   function refuse(call: QueuedCall, reason = overloaded('quorumKv')): void {
     if (inDoubt.has(call) || !waiting.has(call)) return
     call.giveUp(reason)
@@ -102,7 +102,7 @@ export function keyQueue(
     for (const backend of backends.values()) backend.onOverload()
   }
 
-  /** Refuses the delayed writes whose proposal would be answered too late. They would otherwise end as `unknown`. */
+  /** Refuses the delayed writes whose proposal would be answered too late. They would otherwise be `unknown`. */
   function refuseLate(): void {
     const answeredMs = monotonicMs() + Math.min(gate.roundTripMs(), roundTripMs)
     for (const call of [...waiting])
@@ -126,14 +126,14 @@ export function keyQueue(
     countWaiting(1)
   }
 
-  /** Resolves to true when the key has a place, or to false when its calls were refused or have ended. */
+  /** Resolves to true when the key has a slot, or to false when its calls were refused or have ended. */
   function waitAtGate(): Promise<boolean> {
     const [decided, decide] = deferred<boolean>()
-    function end(hasPlace: boolean): void {
+    function end(hasSlot: boolean): void {
       gate.withdraw(applicant)
       queued = undefined
       for (let left = waiting.size; left > 0; left--) countWaiting(-1)
-      decide(hasPlace)
+      decide(hasSlot)
     }
     const work = nextWork()
     const applicant = {
@@ -168,13 +168,13 @@ export function keyQueue(
     if (inDoubt.size === 0) onIdle()
   }
 
-  /** Makes one attempt. A key that is stuck or backs off leaves its place to other keys. */
+  /** Makes one attempt. A key that is stuck or backs off leaves its slot to other keys. */
   async function runAttempt(): Promise<void> {
     if (waiting.size === 0) return gate.leave()
-    let hasPlace = true
+    let hasSlot = true
     function leave(): void {
-      if (!hasPlace) return
-      hasPlace = false
+      if (!hasSlot) return
+      hasSlot = false
       gate.leave()
     }
     const listener: AttemptListener = {
@@ -194,7 +194,7 @@ export function keyQueue(
     let setback: Setback | undefined
     try {
       setback = await tryOnce(current)
-      if (hasPlace) gate.record(work, monotonicMs() - startMs, setback === undefined)
+      if (hasSlot) gate.record(work, monotonicMs() - startMs, setback === undefined)
     } finally {
       current.close()
       leave()

@@ -37,7 +37,7 @@ const limitMin = 2
 const limitMax = 16_384
 /** Up to this load, a request shows the base time. A window has at least as many answers. */
 const lightLoad = 4
-/** The growth for a backend that serves half of `firstLimit` in parallel. A distant one has few round trips to spare. */
+/** The growth for a backend that serves half of `firstLimit` in parallel. A distant one has no time to spare. */
 const leap = 16
 /** During overload, a request may take this share of the deadline. That of a distant backend may take more. */
 const deadlineShare = 1 / 16
@@ -70,7 +70,7 @@ export function requestLimit(): RequestLimit {
   const isOverloaded = (nowMs: number, deadlineMs: number): boolean => nowMs - overloadedMs <= deadlineMs
 
   /**
-   * The base time may include the queue of other clients, and each would then aim for twice the delay that the others
+   * The base time may include the queue of other clients, and each would then aim for twice the delay that the rest
    * cause. So overload puts a ceiling on the time of a request.
    */
   function ceilingMs(nowMs: number, deadlineMs: number): number {
@@ -83,7 +83,7 @@ export function requestLimit(): RequestLimit {
     return Math.max(deadlineShare * deadlineMs, withJitterMs, lowestMs)
   }
 
-  /** A backend that stays slow may have moved away. A trial lifts the ceiling for as long as more load adds no delay. */
+  /** A backend that stays slow may have moved away. A trial lifts the ceiling while more load adds no delay. */
   function updateTrial(tookMs: number): void {
     if (trialMs === undefined) {
       if (slowWindows >= patience) trialMs = tookMs

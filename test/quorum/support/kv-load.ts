@@ -20,6 +20,10 @@ function bulkTime() {
   let nowMs = 0
   return {
     now: () => nowMs,
+    stopwatch() {
+      const fromMs = nowMs
+      return () => nowMs - fromMs
+    },
     sleep: (ms: number) =>
       new Promise<void>(wake => {
         const atMs = nowMs + Math.max(1, Math.ceil(ms))
@@ -43,7 +47,7 @@ function bulkTime() {
 
 /** By default a server answers 100 requests a second. A write of a new key needs six, and a read of one needs two. */
 export function finiteServers({ roundTripMs = 40, lanes = 4, jitter = 0 }: PoolOptions = {}, seed = 1) {
-  const { now, sleep, run } = bulkTime()
+  const { now, stopwatch, sleep, run } = bulkTime()
   const random = seeded(seed)
 
   function pool() {
@@ -88,11 +92,11 @@ export function finiteServers({ roundTripMs = 40, lanes = 4, jitter = 0 }: PoolO
       quorumKv<Value>(servers, { now, sleep, random, newId: () => `${random()}`, ...options }),
     /** Starts calls at a steady rate. `endedMs` counts from the first. */
     async offer(perSecond: number, seconds: number, call: (at: number) => Promise<Outcome<unknown>>): Promise<Ended[]> {
-      const startMs = now()
+      const virtualMs = stopwatch()
       const calls: Promise<Ended>[] = []
       for (let ms = 0; ms < 1000 * seconds; ms += 20) {
         while (calls.length < (perSecond * ms) / 1000)
-          calls.push(call(calls.length).then(outcome => ({ ...outcome, endedMs: now() - startMs })))
+          calls.push(call(calls.length).then(outcome => ({ ...outcome, endedMs: virtualMs() })))
         await sleep(20)
       }
       return Promise.all(calls)
