@@ -50,3 +50,9 @@ export type MembersMessage =
   | { readonly to: 'members'; readonly epoch: number }
 
 export const classes: readonly DataClass[] = ['eventual', 'causal']
+
+/** The store adds this to a request that names its remaining time. It never travels. */
+export interface QueuedAtStorage {
+  /** How long an operation would wait for the writes of other rooms. */
+  queueMs?: number | undefined
+}

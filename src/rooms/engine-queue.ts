@@ -26,6 +26,10 @@ const firstLimit = 16
 const limitMin = 4
 /** One in so many turns goes to the room that has waited longest, however late it is. */
 const oldestEvery = 5
+/** A strong operation waits here up to three times, and should use half of its deadline for that. */
+const operationMargin = 6
+/** Operations that arrive this close together need no margin, since no later ones compete with them. */
+const burstMs = 50
 
 const queuesByClock = /* @__PURE__ */ memoByIdentity((clock: Clock) =>
   memoByIdentity(
@@ -54,6 +58,8 @@ interface EngineQueue {
   readonly newTurn: () => Turn
   /** Returns when the engine has last finished a round. */
   readonly advancedAtMs: () => number
+  /** Returns the time that a strong operation should have for waiting here. */
+  readonly waitMs: () => number
 }
 
 function engineQueue(clock: Clock): EngineQueue {
@@ -62,6 +68,7 @@ function engineQueue(clock: Clock): EngineQueue {
   let running = 0
   /** The number of turns in a row that have passed the oldest ticket. */
   let passed = 0
+  let queuedSinceMs = 0
   let advancedAtMs = -Infinity
 
   function newTurn(): Turn {
@@ -86,6 +93,7 @@ function engineQueue(clock: Clock): EngineQueue {
 
   function join(timing: Timing, granted: () => void): Ticket {
     const ticket: Ticket = { ...timing, granted }
+    if (waiting.size === 0) queuedSinceMs = clock.monotonicMs()
     if (free() > 0) start(ticket, false)
     else waiting.add(ticket)
     return ticket
@@ -123,5 +131,11 @@ function engineQueue(clock: Clock): EngineQueue {
     for (const next of [...started, ...refused]) if (free() > 0) start(next, true)
   }
 
-  return { newTurn, advancedAtMs: () => advancedAtMs }
+  function waitMs(): number {
+    const expectedMs = (waiting.size * (pace.recentMs.at(-1) ?? 0)) / Math.max(1, running)
+    const isBurst = clock.monotonicMs() - queuedSinceMs < burstMs
+    return isBurst ? expectedMs : operationMargin * expectedMs
+  }
+
+  return { newTurn, waitMs, advancedAtMs: () => advancedAtMs }
 }

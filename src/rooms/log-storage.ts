@@ -13,7 +13,6 @@ import { show } from '../core/base/error'
 import { noDeadline } from '../guarantees/actions/rounds'
 import type { TurnEnd } from '../guarantees/actions/state'
 import { type RecordChange, StorageError } from '../store/adapter'
-import { isVote } from '../store/persistence/disk'
 import { queuesOf } from './engine-queue'
 import { storageFailure } from './errors'
 import { type Records, replacing, revisionIn, revisionKey, revisionRecord } from './records'
@@ -54,11 +53,6 @@ export interface Claim extends LogSource {
 /** How long a message may take. */
 const messageMs = 5000
 const retryMs = 250
-/**
- * Calls of strong and quorum fields wait for the write of a vote. In a longer queue than this, new votes go first, so
- * that some rooms meet their deadlines instead of none.
- */
-const voteMs = 1000
 /** A snapshot is due after so many messages, or so many bytes and at least its own size. */
 const snapshotMessages = 500
 const snapshotBytes = 256 * 1024
@@ -181,12 +175,11 @@ function logSession(claim: Claim, first: Won): RoomSession {
   }
 
   /** A room that may run a batch also writes what precedes that batch. */
-  async function awaitTurn(withinMs: number): Promise<void> {
+  async function awaitTurn(): Promise<void> {
     if (batchTurn.isHeld()) return
-    const sinceMs = clock.monotonicMs()
     await new Promise<void>(resolve => {
       startWrite = resolve
-      writeTurn.request({ sinceMs, deadlineAtMs: sinceMs + withinMs }, resolve)
+      writeTurn.request(noDeadline, resolve)
     })
     if (!writeTurn.isHeld()) writeTurn.end('unused')
   }
@@ -194,10 +187,10 @@ function logSession(claim: Claim, first: Won): RoomSession {
   const release = ({ key }: Owner): Promise<unknown> => publishInTurn(claim, { kind: 'release', key })
 
   /** Makes one attempt to write an entry and read it back. Resolves to the reason if it fails. */
-  async function tryAppend(entry: WriteEntry, withinMs: number): Promise<string | undefined> {
+  async function tryAppend(entry: WriteEntry): Promise<string | undefined> {
     const isRead = (): boolean => log.state.number >= entry.number
     try {
-      await awaitTurn(withinMs)
+      await awaitTurn()
       if (log.problem !== undefined) return log.problem.message
       const sent = await publish(claim, entry)
       if (sent.kind !== 'ok') {
@@ -213,9 +206,9 @@ function logSession(claim: Claim, first: Won): RoomSession {
   }
 
   /** Repeats an entry until it has been read back. Its number keeps it from counting twice. */
-  async function append(entry: WriteEntry, withinMs: number): Promise<void> {
+  async function append(entry: WriteEntry): Promise<void> {
     for (let attempt = 0; log.problem === undefined; attempt++) {
-      const reason = await tryAppend(entry, withinMs)
+      const reason = await tryAppend(entry)
       if (reason === undefined) return
       // The cause may be this stream alone, so other rooms get to run their batches.
       if (batchTurn.isHeld()) endBatchTurn('failed')
@@ -226,9 +219,7 @@ function logSession(claim: Claim, first: Won): RoomSession {
   }
 
   async function appendAll(changes: readonly RecordChange[]): Promise<void> {
-    const withinMs = changes.some(({ key }) => isVote(key)) ? voteMs : Infinity
-    for (const entry of entriesOf(self.key, log.state.number, changes, engine.messageBytesMax))
-      await append(entry, withinMs)
+    for (const entry of entriesOf(self.key, log.state.number, changes, engine.messageBytesMax)) await append(entry)
   }
 
   /**
@@ -305,6 +296,7 @@ function logSession(claim: Claim, first: Won): RoomSession {
     },
     damaged: [],
     isLive: true,
+    queueMs: queues.writes.waitMs,
     batchTurn: {
       ...batchTurn,
       end: endBatchTurn,

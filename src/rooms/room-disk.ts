@@ -62,6 +62,10 @@ export class RoomDisk implements Storage {
     return this.#tail ? this.#enqueue(() => [start()]).then(([written]) => written) : start()
   }
 
+  queueMs(): number | undefined {
+    return this.session.queueMs?.()
+  }
+
   /** Delays the next writes until `ready` resolves, or the storage closes. */
   hold(ready: Promise<void>): void {
     this.#held ??= signal()

@@ -41,6 +41,8 @@ export interface RoomSession extends StorageSession {
   readonly purge?: () => Promise<void>
   /** Set if batches of actions take turns with those of other rooms. */
   readonly batchTurn?: Turn
+  /** Returns how long an operation would wait for the writes of other rooms. */
+  readonly queueMs?: () => number
 }
 
 /** Where and when rooms are saved. */

@@ -190,6 +190,8 @@ export interface Storage {
   readonly open: (whenFree?: (session: StorageSession) => void) => Promise<StorageSession | WaitingForLock>
   /** Waits until no store holds the storage, and deletes it. Without this, `signOut` deletes only its records. */
   readonly delete?: () => Promise<void>
+  /** Returns how long an operation would wait for the writes of other rooms. @internal */
+  readonly queueMs?: () => number | undefined
 }
 
 /** A pending request for a storage that another tab or process holds. */

@@ -255,4 +255,19 @@ describe('rooms on an engine with one connection', () => {
       }),
     ),
   )
+
+  test(
+    'keep their throughput of strong updates under a rush',
+    withShop(shop =>
+      served(shop, async stores => {
+        const sell = (store: Shop, options = {}) => store.stock.update(sold => sold + 1, options)
+        for (const store of stores) await shop.wait(sell(store))
+        const outcomes = await offer(shop, 500, 20, i => sell(stores[i % count]!, { deadline: 3000 }))
+        expect(countOf(outcomes.slice(-250), 'ok')).toBeGreaterThanOrEqual(40)
+        let sold = -count
+        for (const store of stores) sold += ((await shop.wait(store.stock.read())) as { value: number }).value
+        expect([sold, countOf(outcomes, 'unknown')]).toEqual([countOf(outcomes, 'ok'), 0])
+      }),
+    ),
+  )
 })

@@ -2,6 +2,7 @@
 
 import { operationId } from 'meldkit'
 import { describe, expect, test } from 'vitest'
+import { overloaded } from '../../src/core/base/admission'
 import { claimRegisters, holdsRegisters, releaseRegisters } from '../../src/guarantees/strong/direct'
 import type { StrongContext } from '../../src/guarantees/strong/state'
 import type { ChangeFilter } from '../../src/node/change-filter'
@@ -281,6 +282,14 @@ describe('a client', () => {
       ['refusal > b'],
     ])
     expect(kim.cancel()).toBe('failed')
+  })
+
+  test('is unknown if a late refusal for overload arrives after it has sent its value', () => {
+    const kim = scriptedNode('kim', 'a')
+    kim.request(add)
+    const prepare = kim.lastTo('a')
+    kim.respond('a', promised())
+    expect(kim.respond('a', { kind: 'denied', reason: overloaded('n') }, prepare)).toEqual(['unknown'])
   })
 
   test.each([

@@ -6,7 +6,7 @@
 import { overloaded, type Timing } from '../../core/base/admission'
 import { show } from '../../core/base/error'
 import { note } from '../../node/effects'
-import type { AskName } from '../../node/node-message'
+import type { AskName, QueuedAtStorage } from '../../node/node-message'
 import type { StepContext } from '../../node/part'
 import { connectionOf, deny, timeOf } from '../membership/operations'
 import { roundTripMs, type Timed } from '../membership/round-trips'
@@ -40,6 +40,12 @@ export const sweepMs = 50
 export function isExpiring(context: StepContext, { sinceMs, deadlineAtMs }: Timing): boolean {
   const leftMs = deadlineAtMs - timeOf(context)
   return leftMs <= Math.min(sweepMs, timeOf(context) - sinceMs)
+}
+
+/** Returns true if a client's new operation would miss its deadline behind the writes of other rooms. */
+export function isBehindStorage(message: StrongMessage & QueuedAtStorage): boolean {
+  const leftMs = 'leftMs' in message ? message.leftMs : undefined
+  return message.name.call === 1 && leftMs !== undefined && leftMs < (message.queueMs ?? 0)
 }
 
 export function refuseOverloaded(context: StepContext, peer: string, key: string, name: AskName): void {

@@ -73,36 +73,38 @@ function readStrong(from: BlobReader, _: unknown, kind: string | undefined): Str
     epoch: from.head.uint(),
     key: readText(from),
     name,
-    ...readAsk(from),
+    ...readAskBody(from),
   }
 }
 
 type AskBody = Pick<StrongAskMessage<unknown>, 'ask' | 'leftMs'>
 
-/** 0: prepare; 1: accept; 2: accept, with the next ballot promised; 3: prepare, with the time left. */
+/** 0: prepare; 1: accept; 2: accept, with the next ballot promised. A 3 with the time left may precede each. */
 function writeAsk(to: BlobWriter, { ask, leftMs }: AskBody): void {
-  if (ask.kind === 'prepare') {
-    to.head.uint(leftMs === undefined ? 0 : 3)
-    writeBallot(to, ask.ballot)
-    if (leftMs !== undefined) to.head.uint(leftMs)
-    return
+  if (leftMs !== undefined) {
+    to.head.uint(3)
+    to.head.uint(leftMs)
   }
-  to.head.uint(ask.next === undefined ? 1 : 2)
+  to.head.uint(ask.kind === 'prepare' ? 0 : ask.next === undefined ? 1 : 2)
   writeBallot(to, ask.ballot)
+  if (ask.kind === 'prepare') return
   writeCasState(to, ask.value)
   if (ask.next !== undefined) writeBallot(to, ask.next)
 }
 
-function readAsk(from: BlobReader): AskBody {
-  const kind = from.head.uint()
-  if (kind > 3) from.head.refuse('0, 1, 2 or 3', kind)
+function readAskBody(from: BlobReader): AskBody {
+  const first = from.head.uint()
+  return first === 3
+    ? { leftMs: from.head.uint(), ask: readAsk(from, from.head.uint()) }
+    : { ask: readAsk(from, first) }
+}
+
+function readAsk(from: BlobReader, kind: number): AskBody['ask'] {
+  if (kind > 2) from.head.refuse('0, 1 or 2', kind)
   const ballot = readBallot(from)
-  if (kind === 0) return { ask: { kind: 'prepare', ballot } }
-  if (kind === 3) return { ask: { kind: 'prepare', ballot }, leftMs: from.head.uint() }
+  if (kind === 0) return { kind: 'prepare', ballot }
   const value = readCasState(from) ?? from.head.refuse('a state to accept', undefined)
-  return {
-    ask: kind === 1 ? { kind: 'accept', ballot, value } : { kind: 'accept', ballot, value, next: readBallot(from) },
-  }
+  return kind === 1 ? { kind: 'accept', ballot, value } : { kind: 'accept', ballot, value, next: readBallot(from) }
 }
 
 const answerKinds = ['promised', 'accepted', 'refused', 'erased'] as const

@@ -13,6 +13,7 @@ import { receiveInWindow } from '../membership/send-window'
 import { dropLostVotes, isValidKey, loadAcceptors } from './acceptor'
 import { checkQueue, leaveQueues, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
+import { isBehindStorage, refuseOverloaded } from './deadlines'
 import { checkRelays } from './forward'
 import { strongCodec } from './message-codec'
 import type { StrongMessage, StrongRequest } from './messages'
@@ -80,6 +81,10 @@ export function agreedPart(
     cancel: (context, id) => cancelCall(context, settings, id) ?? cancelStrong(context, id),
     message(context, from, received) {
       if (receivesForCall(context, settings, from, received)) return
+      if ('key' in received && isBehindStorage(received)) {
+        refuseOverloaded(context, from, received.key, received.name)
+        return
+      }
       if (received.kind === 'refusal') leaveRows(context, settings, from, received.name.attempt)
       if (received.kind === 'rows ask') {
         settings.rowServer().receiveRowsAsk(context, settings, from, received)

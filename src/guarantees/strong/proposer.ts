@@ -4,6 +4,7 @@
  * A member proposes directly. A client has no vote, so it uses a member as its proxy (`clients.ts`).
  */
 
+import { isOverloaded } from '../../core/base/admission'
 import type { OperationId } from '../../core/base/outcome'
 import { failed, mapOutcome, type Outcome, ok, unknown } from '../../core/base/outcome'
 import { orderedMap } from '../../core/collections/ordered-map'
@@ -429,14 +430,11 @@ function receiveOffer(context: StrongContext, from: string, name: AskName): void
 
 /** All members have the same rules, so one rejection ends the change. It is `unknown` if it may have been accepted. */
 function denied(context: StrongContext, run: RunningOperation, reason: string): void {
-  const { isSent, round, phase } = run.state
+  const { isSent, round, phase, attempts } = run.state
   removeRun(context, run)
-  // A retry that is denied cannot know whether its earlier attempt took effect.
-  conclude(
-    context,
-    run,
-    isSent && (round.yes.length > 0 || phase === 'prepare') ? unknown(run.id, reason) : failed(reason),
-  )
+  // A retry that is denied cannot know whether its earlier attempt took effect. Overload refuses only one copy.
+  const mayHaveApplied = isOverloaded(reason) ? attempts > 0 : round.yes.length > 0 || phase === 'prepare'
+  conclude(context, run, isSent && mayHaveApplied ? unknown(run.id, reason) : failed(reason))
 }
 
 /** The timer may belong to an operation that has ended. */

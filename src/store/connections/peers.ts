@@ -7,7 +7,7 @@
 import { DecodeError, type Limits, sizeMaxDefault } from '../../codec/format'
 import { explained } from '../../core/base/error'
 import type { NodeEffect } from '../../node/node-event'
-import type { NodeMessage } from '../../node/node-message'
+import type { NodeMessage, QueuedAtStorage } from '../../node/node-message'
 import { heldLimits } from '../../node/node-state'
 import { limitsOf, type Room } from '../../node/sync/item-size'
 import type { ConnectionCodec } from '../../node/wire/connection-codec'
@@ -280,7 +280,9 @@ export class Peers implements LinkEvents, ShellPeers {
   /** Returns undefined for a kind of message that only a newer program knows. */
   #decode(bytes: Uint8Array, codec: ConnectionCodec): NodeMessage | undefined {
     try {
-      return codec.decode(bytes, limitsOf(this.#limits))
+      const message: NodeMessage & QueuedAtStorage = codec.decode(bytes, limitsOf(this.#limits))
+      if ('leftMs' in message) message.queueMs = this.#host.options.storage?.queueMs?.()
+      return message
     } catch (error) {
       if (error instanceof DecodeError && error.code === 'upgrade') return undefined
       throw error
