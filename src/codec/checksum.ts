@@ -7,13 +7,29 @@ import { mix } from '../core/collections/key'
 
 /** A 32-bit hash of `bytes[start … end)`; each seed is an independent function. O(length). */
 export function checksum(bytes: Uint8Array, start: number, end: number, seed: number): number {
-  let hash = mix(seed ^ (end - start))
+  return mix(absorbed(bytes, start, end, mix(seed ^ (end - start)))) >>> 0
+}
+
+const stepBytes = 16_384
+
+/** Computes the `checksum` of all bytes. It yields the cost of each step, as a number of bytes to decode. */
+export function* checksumInSteps(bytes: Uint8Array, seed: number): Generator<number, number> {
+  let hash = mix(seed ^ bytes.length)
+  for (let at = 0; at < bytes.length; at += stepBytes) {
+    hash = absorbed(bytes, at, Math.min(at + stepBytes, bytes.length), hash)
+    yield stepBytes / 32
+  }
+  return mix(hash) >>> 0
+}
+
+function absorbed(bytes: Uint8Array, start: number, end: number, before: number): number {
+  let hash = before
   for (let i = start; i < end; i++) {
     // One multiplication and rotation a byte: the step of MurmurHash3, at byte instead of word granularity.
     hash = Math.imul(hash ^ (bytes[i] as number), 0xcc9e2d51)
     hash = (hash << 13) | (hash >>> 19)
   }
-  return mix(hash) >>> 0
+  return hash
 }
 
 // These avoid `DataView`, because creating one takes longer than the rest of a small message.

@@ -9,17 +9,22 @@ import { checksum, putUint32, uint32At } from './checksum'
 import { DecodeError, type Limits, sizeMaxDefault } from './format'
 
 /** "M" in ASCII. */
-const magic = 0x4d
+export const magic = 0x4d
 /** Magic, version, 4 bytes of fingerprint, 4 bytes of checksum. */
-const headerSize = 10
+export const headerSize = 10
 
 /** Prepends the header to a body. `version` comes from `ByteWriter.version`. */
-export function seal(body: Uint8Array, fingerprint: number, version = 1): Uint8Array {
+export function seal(
+  body: Uint8Array,
+  fingerprint: number,
+  version = 1,
+  sum: number = checksum(body, 0, body.length, fingerprint),
+): Uint8Array {
   const bytes = new Uint8Array(headerSize + body.length)
   bytes[0] = magic
   bytes[1] = version
   putUint32(bytes, 2, fingerprint)
-  putUint32(bytes, 6, checksum(body, 0, body.length, fingerprint))
+  putUint32(bytes, 6, sum)
   bytes.set(body, headerSize)
   return bytes
 }

@@ -15,6 +15,7 @@ export const features = {
   observer: /* @__PURE__ */ lazy('observers', () => import('./observed')),
   rules: /* @__PURE__ */ lazy('authorize and canApply', () => import('./rules')),
   recovery: /* @__PURE__ */ lazy('members that lost data', () => import('../guarantees/recovery/part')),
+  slices: /* @__PURE__ */ lazy('large storages', () => import('./sliced-load')),
   // Loaded by their store method
   rows: rowsCode,
   backup: /* @__PURE__ */ lazy('backups', () => import('../store/persistence/backup')),

@@ -116,6 +116,7 @@ function codeFor({ guarantees, agreed, fields }: Plan, options: StoreOptions): r
     // Streams, recipes and `canApply` read records of other versions, and cannot wait for code.
     (isEager || engine?.relay || agreed.some(({ type }) => layoutOf(type)[1])) && everyType,
     isEager && features.offer,
+    isEager && options.storage && features.slices,
     ((isEager && options.peers?.length) || engine?.relay) && codeForPeers,
     agreed.length > 0 && features.recovery,
     engine !== undefined && features.engines,

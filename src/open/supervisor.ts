@@ -11,6 +11,7 @@ import { InvariantError, invariant, messageOf } from '../core/base/error'
 import type { NodeRequest } from '../node/node-event'
 import { classes } from '../node/node-message'
 import { heldElsewhere } from '../node/outbox/queries'
+import type { Load } from '../node/replicated/load'
 import { StorageError, type StorageSession, type WaitingForLock } from '../store/adapter'
 import type { NodeInstance } from '../store/context'
 import type { StoreHost } from '../store/host'
@@ -84,7 +85,9 @@ export class Supervisor implements OwnRoom {
   async begin(room?: string): Promise<void> {
     this.room = room
     const begun = this.#changing.then(async () => {
-      await this.#startOrClose(await this.#take())
+      // Only the first instance loads in slices. Nothing can use or close the store meanwhile.
+      const loader = features.slices.isLoaded() ? features.slices.get().slicedLoader(this.#host.clock) : undefined
+      await this.#startOrClose(await this.#take(), loader)
       await this.instance.peers.start()
     })
     this.#changing = begun.catch(nothing)
@@ -248,14 +251,14 @@ export class Supervisor implements OwnRoom {
   }
 
   /** Starts an instance, which replaces the current one. */
-  #start(found: StorageSession | undefined): void {
+  #start(found: StorageSession | undefined, loader?: Load): void {
     const { instance } = this
     const host = this.#host
     const stored = found && storedRoom(found, this.room, host.options)
     const claim = found && host.ownership?.claim(found)
     const session = claim?.session ?? found
     const name = this.#nameOf(session)
-    const next = startInstance(host, name, session, this, instance)
+    const next = startInstance(host, name, session, this, instance, loader)
     // This comes after the start, so that a storage with an incompatible schema stays untouched.
     claim?.commit(name)
     if (session !== undefined && this.#own !== undefined) keepName(session, this.#own)
@@ -291,12 +294,12 @@ export class Supervisor implements OwnRoom {
   }
 
   /** Releases the storage if the instance cannot start. */
-  async #startOrClose(session: StorageSession | undefined): Promise<void> {
+  async #startOrClose(session: StorageSession | undefined, loader?: Load): Promise<void> {
     try {
       await withCode(() => {
         // The store may have been closed while code was loaded for these records.
         invariant(!this.#isOver, 'closed', () => 'The store was closed before it could use its storage.')
-        this.#start(session)
+        this.#start(session, loader)
       })
     } catch (error) {
       if (!(error instanceof InvariantError || error instanceof StorageError))

@@ -18,6 +18,7 @@ import type { NodeMessage } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import type { Mutable, Part } from '../node/part'
 import type { PeerEvent } from '../node/peer-event'
+import type { Load } from '../node/replicated/load'
 import type { StoreHost } from './host'
 import { InboundQueue } from './inbound-queue'
 import { NotLoadedError, type Suspended, suspended } from './lazy'
@@ -43,6 +44,7 @@ export interface ShellPeers {
 }
 
 export interface ShellStart {
+  readonly loader?: Load | undefined
   readonly members: readonly string[]
   readonly epoch: number
   readonly records: ReadonlyMap<string, Uint8Array>

@@ -39,3 +39,20 @@ export function buildingBlock<State>(
   // Only an old `open` calls a type's `migration`. It could not rebase the changes of this type, and would lose edits.
   return markedAsOurs({ bottom, block: { kind, bottom }, migration: refuseOldStore })
 }
+
+/**
+ * Declares that the codec and the join of a type only combine those of its parts, so that a large state can be handled
+ * part by part. `keys` is a map without values.
+ */
+export interface Composite {
+  readonly kind: 'tuple' | 'struct' | 'map' | 'keys'
+  /** The declaration holds for each of these that a type has not replaced. */
+  readonly read: unknown
+  readonly write: unknown
+  readonly join: unknown
+}
+
+/** Adds that declaration to the members of a type, and returns them. */
+export function composite<Type extends Omit<Composite, 'kind'>>(kind: Composite['kind'], type: Type): Type {
+  return Object.assign(type, { composite: { ...type, kind } })
+}

@@ -14,7 +14,7 @@ import type { Reader, Writer } from '../codec/format'
 import { InvariantError, show } from '../core/base/error'
 import { checkSameBuild } from '../core/base/package-copy'
 import type { Scalar } from '../core/collections/key'
-import { type Block, type BlockKind, buildingBlock } from './block'
+import { type Block, type BlockKind, buildingBlock, type Composite } from './block'
 import type { Scope } from './scope'
 
 /** The optional members with which a custom type handles rejected changes. */
@@ -86,6 +86,8 @@ export interface Crdt<State, Value, Edit, K extends Kind = Kind> extends Rejecta
   readonly hasSlots?: true
   /** The form of the state, see `block.ts`. @internal */
   readonly block?: Block
+  /** Set if a large state can be read, written and joined in parts. @internal */
+  readonly composite?: Composite
   /** For a tuple of types (`productParts`): the type of each part of the state. @internal */
   readonly parts?: readonly AnyCrdt[]
   /** Splits long texts and lists for transfer. @internal */
@@ -207,6 +209,8 @@ export interface VersionReader {
 /** @internal */
 export interface FieldReader {
   readonly type: AnyCrdt
+  /** The `Layout` (`shape.ts`) with which the field was written. */
+  readonly layout: unknown
   read(reader: Reader): unknown
 }
 

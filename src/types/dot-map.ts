@@ -25,7 +25,7 @@ import {
 import { champFrom, eachSorted } from '../core/collections/champ-build'
 import { joinChamps } from '../core/collections/champ-join'
 import type { Scalar } from '../core/collections/key'
-import { buildingBlock } from './block'
+import { buildingBlock, composite } from './block'
 import { setView } from './champ-view'
 import {
   type AnyCausalCrdt,
@@ -86,7 +86,7 @@ function partsWith<Key extends Scalar, Child extends AnyCausalCrdt>(
   eachInOrder: typeof eachSorted,
 ): DotMapParts<Key, State<Child>> {
   type S = State<Child>
-  return {
+  return composite<DotMapParts<Key, S>>('map', {
     ...partsWithoutCodec<Key, Child>(child),
     write(writer, state) {
       let previous: Key | undefined
@@ -117,7 +117,7 @@ function partsWith<Key extends Scalar, Child extends AnyCausalCrdt>(
       )
       return champFrom(keys, parts)
     },
-  }
+  })
 }
 
 /** Returns the members of a map that has an encoding of its own. */

@@ -14,6 +14,7 @@ import {
 import { champFrom } from '../core/collections/champ-build'
 import { joinChamps } from '../core/collections/champ-join'
 import type { Scalar } from '../core/collections/key'
+import { composite } from './block'
 import { setView } from './champ-view'
 import { type Crdt, latticeParts } from './contract'
 import { checkElement, withSize } from './dot-map'
@@ -54,7 +55,7 @@ export interface GrowOnlySet<Element extends Scalar>
  */
 export function growOnlySet<Element extends Scalar>(): GrowOnlySet<Element> {
   const bottom = emptyChamp<Element, true>()
-  return {
+  return composite<GrowOnlySet<Element>>('keys', {
     ...latticeParts('growOnlySet', bottom),
     isKeyed: true,
     join(a, b, _seenByA, _seenByB, owner) {
@@ -104,7 +105,7 @@ export function growOnlySet<Element extends Scalar>(): GrowOnlySet<Element> {
         }),
       )
     },
-  }
+  })
 }
 
 function setOf<Element extends Scalar>(elements: readonly Element[]): GrowOnlySetState<Element> {

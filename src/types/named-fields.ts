@@ -62,30 +62,46 @@ export function namedRecords(): RecordWriter {
  * encoder restart.
  */
 export function writeByName(record: AnyCrdt, writer: Writer, state: ProductState, index?: Map<string, number>): void {
-  const { children } = record
   if (index === undefined) writer.needsForm = namedForm
+  writer.list(namedFields(record, state), field => {
+    writer.beginTuple()
+    writeName(writer, field, index)
+    field.type.write(writer, field.state)
+    writer.end()
+  })
+}
+
+interface NamedField extends FieldState {
+  /** True if the writer has two types under this name. */
+  readonly isShared: boolean
+}
+
+/** Returns the non-empty fields of a struct, in the order in which they are written. */
+export function namedFields(record: AnyCrdt, state: ProductState): readonly NamedField[] {
+  const { children } = record
   const carried = carriedIn(record, state)
   const fields: FieldState[] = [...carried]
   children.forEach(([name, type], i) => {
     if (state[i] !== type.bottom) fields.push({ name, type, state: state[i] })
   })
   if (carried.length > 0) fields.sort(compareFields)
-  writer.list(fields, ({ name, type, state: part }, i) => {
+  return fields.map(({ name, type, state }, i) => {
     const isShared =
       fields[i - 1]?.name === name ||
       fields[i + 1]?.name === name ||
       (carried.length > 0 && children.some(own => own[0] === name && own[1] !== type))
-    const outline = outlineOf(type)
-    const key = `${isShared ? 1 : 0}${name.length} ${name}${outline}`
-    const known = index?.get(key)
-    writer.beginTuple()
-    writer.uint(known ?? (isShared ? 1 : 0))
-    if (known === undefined) {
-      index?.set(key, 2 + index.size)
-      writer.value(name)
-      writer.value(outline)
-    }
-    type.write(writer, part)
-    writer.end()
+    return { name, type, state, isShared }
   })
+}
+
+/** Writes what precedes the state of a field. */
+export function writeName(writer: Writer, { name, type, isShared }: NamedField, index?: Map<string, number>): void {
+  const outline = outlineOf(type)
+  const key = `${isShared ? 1 : 0}${name.length} ${name}${outline}`
+  const known = index?.get(key)
+  writer.uint(known ?? (isShared ? 1 : 0))
+  if (known !== undefined) return
+  index?.set(key, 2 + index.size)
+  writer.value(name)
+  writer.value(outline)
 }

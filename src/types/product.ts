@@ -6,7 +6,7 @@
  */
 
 import type { CausalContext } from '../clocks/causal-context'
-import { buildingBlock } from './block'
+import { buildingBlock, composite } from './block'
 import { type AnyCrdt, type Crdt, keepsShared, type Scope, scopeAt } from './contract'
 
 /** The states of a product's children, in order. If all are empty, it is the product's `bottom` object. */
@@ -36,7 +36,7 @@ export function productParts(children: readonly AnyCrdt[]): ProductParts {
     const parts = children.map(next)
     return same(parts, keep) ? keep : same(parts, bottom) ? bottom : parts
   }
-  return {
+  return composite<ProductParts>('tuple', {
     parts: children,
     ...buildingBlock('product', bottom),
     join(a, b, seenByA, seenByB, owner) {
@@ -72,7 +72,7 @@ export function productParts(children: readonly AnyCrdt[]): ProductParts {
       writer.end()
     },
     read: reader => reader.tuple(() => build(bottom, child => child.read(reader))),
-  }
+  })
 }
 
 /**

@@ -5,6 +5,7 @@
 import type { Reader } from '../codec/format'
 import { invariant, show } from '../core/base/error'
 import { memoByIdentity } from '../core/base/memo'
+import { composite } from './block'
 import type { CarriedField } from './carried'
 import {
   admitCarried,
@@ -67,7 +68,7 @@ export function struct<const F extends Fields>(fields: F): Struct<F> {
     },
     read: reader => reader.readRecord?.(type as never) ?? parts.read(reader),
   }
-  return type
+  return composite('struct', type)
 }
 
 /** Creates the members that `struct` and `openStruct` share. The codec is the positional one of {@link struct}. */
@@ -132,8 +133,8 @@ export function editOf(
  * A reserved field name, and its encoding as a key. It precedes the fields if they contain a `Uint8Array`. Earlier
  * releases cannot read those: they see an unknown field, and wait for an upgrade.
  */
-const bytesField = '\0'
-const bytesMark = [0x11, 0] as const
+export const bytesField = '\0'
+export const bytesMark = [0x11, 0] as const
 
 /** The type that {@link openStruct} returns. */
 export interface OpenStruct<F extends Fields> extends Crdt<StructState, StructValue<F>, StructEdit<F>, StructKind<F>> {}
@@ -196,7 +197,7 @@ export function openStruct<const F extends Fields>(fields: F): OpenStruct<F> {
     },
     read: reader => reader.readRecord?.(type as never) ?? readOpen(type, reader),
   }
-  return type
+  return composite('struct', type)
 }
 
 const slotsOf = /* @__PURE__ */ memoByIdentity(({ children }: AnyCrdt) => {
@@ -258,7 +259,7 @@ export function readOpen(record: AnyCrdt, reader: Reader): StructState {
 }
 
 /** Identifies a child's type with 28 bits, which fit in a varint of 4 bytes. */
-function identityOf(child: AnyCrdt): number {
+export function identityOf(child: AnyCrdt): number {
   return fingerprintOf(child) >>> 4
 }
 

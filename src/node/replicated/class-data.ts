@@ -9,6 +9,7 @@ import type { StructState } from '../../types/struct'
 import { note, persist, send, setTimer } from '../effects'
 import { withoutFields } from '../field-set'
 import { votersOf } from '../members'
+import type { NodeStart } from '../node-event'
 import type { DataClass } from '../node-message'
 import { confirmedOf, isServer, markDirty, setFollower } from '../outbox/context'
 import { outboxSaved, writeOutbox } from '../outbox/records'
@@ -18,7 +19,7 @@ import type { SyncEffect, SyncEvent, SyncView } from '../sync/sync'
 import type { ClassSettings } from './class-settings'
 import type { ClassState } from './disk'
 import { emptyDisk, gather, nextRecord, recordKey, rewritten, savedAt, writingOf, written } from './disk'
-import { load } from './load'
+import { load, recordsMax } from './load'
 import { lacksOf, partialWith } from './partial-state'
 
 /** A sync event without its clock readings and random number. */
@@ -29,15 +30,11 @@ export type SyncInput =
       : never
     : never
 
-/** A start that finds more records than this replaces them with a snapshot. */
-const recordsMax = 64
-
 /** Loads the stored data, and starts the sync machine with a new writer id. */
 export function startClass(
   context: StepContext,
   settings: ClassSettings,
-  records: ReadonlyMap<string, Uint8Array>,
-  damaged: readonly string[],
+  { records, damaged, loader = load }: NodeStart,
 ): void {
   const { of, type } = settings
   const { members } = context
@@ -48,10 +45,11 @@ export function startClass(
     start(replica(type, writer))
     return
   }
-  const loaded = load(type, of, records, damaged, schemasOf(context), settings.isOrdered)
+  const loaded = loader(type, of, records, damaged, schemasOf(context), settings.isOrdered)
   const own = replica(type, writer, withoutFields(type, loaded.version, lacksOf(context, settings)))
   const isScattered = loaded.disk.records.length > recordsMax
-  const disk = isScattered ? rewritten(loaded.disk, own) : loaded.disk
+  const snapshot = own.state === loaded.version.state ? loaded.snapshot : undefined
+  const disk = isScattered ? rewritten(loaded.disk, own, snapshot) : loaded.disk
   context[of] = { ...emptyClass(settings), disk }
   for (const key of loaded.marks) persist(context, key, new Uint8Array())
   for (const key of loaded.useless) persist(context, key, undefined)

@@ -201,8 +201,8 @@ export function written<T extends AnyCrdt>(
 }
 
 /** Queues a snapshot that will replace all records. */
-export function rewritten<T extends AnyCrdt>(disk: ClassDisk<T>, version: Delta<T>): ClassDisk<T> {
-  const gathered = { delta: deltaOf(version), bytes: undefined, older: undefined }
+export function rewritten<T extends AnyCrdt>(disk: ClassDisk<T>, version: Delta<T>, bytes?: Uint8Array): ClassDisk<T> {
+  const gathered = { delta: deltaOf(version), bytes, older: undefined }
   return { ...disk, gathered, records: disk.records.map(withoutContent) }
 }
 

@@ -15,6 +15,7 @@ import type { AnyCrdt, Schemas } from '../../types/contract'
 import type { DataClass } from '../node-message'
 import type { ClassDisk, DiskRecord } from './disk'
 import { diskOf, emptyDisk, recordKey, recordOf, weightOf } from './disk'
+import type { Steps } from './stepwise/steps'
 
 export interface Loaded<T extends AnyCrdt> {
   readonly version: Delta<T>
@@ -27,6 +28,30 @@ export interface Loaded<T extends AnyCrdt> {
   readonly useless: readonly string[]
   /** Keys of markers to write (see `markKey`). */
   readonly marks: readonly string[]
+  /** The encoded `version`, if it was prepared to replace the records. */
+  readonly snapshot?: Uint8Array
+}
+
+/** A start that finds more records than this replaces them with a snapshot. */
+export const recordsMax = 64
+
+/** The stored records of one class of data, and how to read them. */
+export type Stored<T extends AnyCrdt> = [
+  type: T,
+  of: DataClass,
+  records: ReadonlyMap<string, Uint8Array>,
+  torn: readonly string[],
+  schemas?: Schemas | undefined,
+  isOrdered?: boolean,
+]
+
+export type Load = (...stored: Stored<AnyCrdt>) => Loaded<AnyCrdt>
+
+/** The long parts of loading, as work that can pause. */
+interface Stepwise<T extends AnyCrdt> {
+  /** Returns undefined for a record that it cannot read. */
+  readonly decode: (bytes: Uint8Array) => Steps<Delta<T> | undefined>
+  readonly merge: (version: Delta<T>, delta: Delta<T>) => Steps<Delta<T>>
 }
 
 /**
@@ -40,14 +65,15 @@ export interface Loaded<T extends AnyCrdt> {
  *
  * @throws InvariantError `schema` when a record is of another type.
  */
-export function load<T extends AnyCrdt>(
-  type: T,
-  of: DataClass,
-  records: ReadonlyMap<string, Uint8Array>,
-  torn: readonly string[],
-  schemas?: Schemas,
-  isOrdered = of === 'causal',
-): Loaded<T> {
+export function load<T extends AnyCrdt>(...stored: Stored<T>): Loaded<T> {
+  return loading(stored).next().value as Loaded<T>
+}
+
+/** Does the work of `load`. It yields only inside `stepwise`. */
+export function* loading<T extends AnyCrdt>(
+  [type, of, records, torn, schemas, isOrdered = of === 'causal']: Stored<T>,
+  stepwise?: Stepwise<T>,
+): Steps<Loaded<T>> {
   const keys = [...records.keys(), ...torn]
   const wholes = numbersOf(recordKey(of, '', true), keys)
   const all = [...numbersOf(recordKey(of, ''), keys), ...wholes].sort((a, b) => a - b)
@@ -72,11 +98,11 @@ export function load<T extends AnyCrdt>(
     else if (bytes === undefined) damaged.push(key)
     else if (isOrdered && damaged.length > 0) useless.push(key)
     else {
-      const delta = read(type, key, bytes, schemas)
+      const delta = (stepwise && (yield* stepwise.decode(bytes))) ?? read(type, key, bytes, schemas)
       if (delta === 'damaged') damaged.push(key)
       else if (delta === 'kept') kept.push(number)
       else {
-        version = merge(type, version, delta)
+        version = stepwise ? yield* stepwise.merge(version, delta) : merge(type, version, delta)
         found.push(recordOf(number, weightOf(type, delta, bytes), delta, wholes.includes(number)))
       }
     }

@@ -158,10 +158,10 @@ export function permittedEffects(context: StepContext, { groups }: Replicated): 
 }
 
 export function loadClasses(context: StepContext, settings: Replicated, event: NodeStart): void {
-  const { records, damaged } = event
+  const { records } = event
   context.partial = { ...emptyPartial(), lacks: decodeLacks(records.get(lacksRecord)) }
   for (const of of classes) {
-    startClass(context, settings[of], records, damaged)
+    startClass(context, settings[of], event)
     if ([...records.keys()].some(key => key.startsWith(`${of}/aside/`)))
       settings.oldStorage().loadDeferred(context, settings[of], event)
   }

@@ -192,7 +192,7 @@ export function translatorOf(code: TypeCode, types: readonly AnyCrdt[]): Transla
         (own && narrowerLayouts(own).get(identity))
       const type = layout && (own ?? carrierOf(layout[0]))
       if (type === undefined || outlineOf(type) !== layout?.[0]) return undefined
-      return { type, read: reader => readAs(type, layout, reader) }
+      return { type, layout, read: reader => readAs(type, layout, reader) }
     },
   }
 }

@@ -1,0 +1,47 @@
+/** Work on a large state that can pause between the entries of its maps and sets, at any depth. */
+
+import { memoByIdentity } from '../../../core/base/memo'
+import type { Composite } from '../../../types/block'
+import type { AnyCrdt } from '../../../types/contract'
+
+/** Yields the cost of each step, and returns the result. Decoding one byte costs 1. */
+export type Steps<Result> = Generator<number, Result>
+
+/** The cost of finding or adding one entry of a map. */
+export const entryCost = 16
+
+export function atOnce<Result>(steps: Steps<Result>): Result {
+  for (;;) {
+    const step = steps.next()
+    if (step.done) return step.value
+  }
+}
+
+/** Returns how a method of a type combines those of its parts, or undefined if it must be called as a whole. */
+export function compositionOf(type: AnyCrdt, method: 'read' | 'write' | 'join'): Composite['kind'] | undefined {
+  return type.composite?.[method] === type[method] ? type.composite.kind : undefined
+}
+
+/** Returns the types of a tuple's parts, or of a struct's declared fields. */
+export const partsOf = (type: AnyCrdt): readonly AnyCrdt[] => (type.composite as unknown as Parts).parts
+
+/** Returns the type of a map's values. */
+export const cellOf = (type: AnyCrdt): AnyCrdt => (type.composite as unknown as Parts).cell ?? present
+
+interface Parts {
+  readonly parts: readonly AnyCrdt[]
+  readonly cell?: AnyCrdt
+}
+
+/** The values of a map that has only keys. */
+const present = { bottom: false, read: () => true, write() {}, join: () => true } as unknown as AnyCrdt
+
+/** Returns true if a type is or contains a map. The entries of other types take one step each. */
+export const hasMaps: (type: AnyCrdt) => boolean = /* @__PURE__ */ memoByIdentity((type: AnyCrdt): boolean => {
+  const kind = type.composite?.kind
+  return kind === 'tuple' || kind === 'struct' ? partsOf(type).some(hasMaps) : kind !== undefined
+})
+
+/** Returns the state of a tuple. An empty one must be the type's own `bottom`. */
+export const tupleOf = ({ bottom }: AnyCrdt, parts: readonly unknown[]): unknown =>
+  parts.every((part, i) => part === bottom[i]) ? bottom : parts.slice()

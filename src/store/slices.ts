@@ -1,0 +1,43 @@
+/** Runs long work in slices, with a turn of the event loop between them. */
+
+import type { Steps } from '../node/replicated/stepwise/steps'
+import { afterTurn, type Clock } from './platform'
+
+/** A slice ends at this cost (see `Steps`), even if the clock stands still. */
+export const sliceCost = 65_536
+/** It also ends after this time, because compressed text takes longer than its size suggests. */
+const sliceMs = 10
+/** The cost between two readings of the clock. */
+const checkCost = 1024
+
+/** The last turn that was asked for. All work on one clock shares one slice a turn. */
+const turns = /* @__PURE__ */ new WeakMap<Clock, Promise<void>>()
+
+function nextTurn(clock: Clock): Promise<void> {
+  const turn = Promise.resolve(turns.get(clock)).then(() => new Promise<void>(clock.afterTurn ?? afterTurn))
+  turns.set(clock, turn)
+  return turn
+}
+
+/** Resolves to the result of `steps`. It sets no timer, so it also ends in virtual time. */
+export async function inSlices<Result>(clock: Clock, steps: Steps<Result>): Promise<Result> {
+  for (;;) {
+    await nextTurn(clock)
+    const step = runSlice(clock, steps)
+    if (step !== undefined) return step.value
+  }
+}
+
+function runSlice<Result>(clock: Clock, steps: Steps<Result>): IteratorReturnResult<Result> | undefined {
+  const endMs = clock.monotonicMs() + sliceMs
+  let checkAt = checkCost
+  for (let cost = 0; cost < sliceCost; ) {
+    const step = steps.next()
+    if (step.done) return step
+    cost += step.value
+    if (cost < checkAt) continue
+    if (clock.monotonicMs() >= endMs) break
+    checkAt = cost + checkCost
+  }
+  return undefined
+}
