@@ -16,7 +16,7 @@ import type { NodeState } from './node-state'
 import type { Exported } from './outbox/entry'
 import type { Notice } from './outbox/messages'
 import type { PeerEvent } from './peer-event'
-import type { Load } from './replicated/load'
+import type { Slicer } from './replicated/stepwise/steps'
 import type { Broadcast } from './sync/sync'
 
 /** An input of a node. */
@@ -31,8 +31,7 @@ export type NodeStart = Extract<ProtocolEvent<never, never, Uint8Array>, { reado
   readonly uncopiedId?: string | undefined
   /** The last state of the node that this one replaces in the same store. */
   readonly previous?: NodeState | undefined
-  /** Replaces `load`. It may throw until its result is ready, and the start is then repeated. */
-  readonly loader?: Load | undefined
+  readonly slicer?: Slicer | undefined
 }
 
 /** An action that a node requests from its host. */

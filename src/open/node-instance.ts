@@ -9,7 +9,7 @@ import type { OwnPart } from '../node/node'
 import { classes } from '../node/node-message'
 import { savedOf, shownOf } from '../node/outbox/context'
 import { awaitsServer, heldElsewhere } from '../node/outbox/queries'
-import type { Load } from '../node/replicated/load'
+import type { Slicer } from '../node/replicated/stepwise/steps'
 import { namesHeld } from '../node/sync/leaf-fields'
 import { connectionCodec, lastShort } from '../node/wire/connection-codec'
 import type { Codecs } from '../node/wire/wire'
@@ -110,7 +110,7 @@ export function startInstance(
   session: StorageSession | undefined,
   supervisor: DiskHost & OwnRoom,
   replaced?: NodeInstance,
-  loader?: Load,
+  slicer?: Slicer,
 ): NodeInstance {
   const { options, plan } = host
   const shell = new Shell(host)
@@ -124,7 +124,7 @@ export function startInstance(
   peers.links = new NodeLinks(linkSetup(host, name, shell, peers, codecs, supervisor))
   const members = membersFor(plan, options, name)
   const actions = options.actions?.serve({ host, name, shell, peers, disk }) as OwnPart | undefined
-  shell.start(node({ id: name }, actions), peers, disk, { members, epoch: 0, previous, loader, ...recordsOf(session) })
+  shell.start(node({ id: name }, actions), peers, disk, { members, epoch: 0, previous, slicer, ...recordsOf(session) })
   peers.access?.start(disk, earlier?.privateMaps)
   return { name, shell, peers, disk }
 }

@@ -1,40 +1,49 @@
 /** Loads large stored data in slices, so that the other stores of the process keep running while one opens. */
 
-import type { DataClass } from '../node/node-message'
-import { type Load, type Loaded, load } from '../node/replicated/load'
-import { loadInSteps } from '../node/replicated/stepwise/load'
+import { decodeInSteps } from '../node/replicated/stepwise/decode'
+import { loadInSteps, measureInSteps } from '../node/replicated/stepwise/load'
+import type { Slicer, Steps } from '../node/replicated/stepwise/steps'
 import { NotLoadedError } from '../store/lazy'
 import type { Clock } from '../store/platform'
 import { inSlices, sliceCost } from '../store/slices'
-import type { AnyCrdt } from '../types/contract'
 
 type Records = ReadonlyMap<string, Uint8Array>
 
 /**
- * Returns the `load` for one start of a node. Large data is treated like code that is not loaded yet: the start ends
+ * Returns the slicer for one start of a node. Large data is treated like code that is not loaded yet: the start ends
  * without an effect, and `withCode` repeats it when the data is there.
  */
-export function slicedLoader(clock: Clock): Load {
-  const ready = new Map<DataClass, { readonly records: Records; readonly loaded: Loaded<AnyCrdt> }>()
-  return (...stored) => {
-    const [, of, records] = stored
-    const known = ready.get(of)
-    if (known !== undefined && areSame(known.records, records)) return known.loaded
-    if (known !== undefined || bytesOfClass(of, records) <= sliceCost) return load(...stored)
-    throw new NotLoadedError(`the stored ${of} data`, async () => {
+export function slicerOf(clock: Clock): Slicer {
+  const ready = new Map<string, { readonly records: Records; readonly result: unknown }>()
+
+  function prepare<Result>(prefix: string, records: Records, steps: Steps<Result>): Result | undefined {
+    const known = ready.get(prefix)
+    if (known !== undefined) return areSame(known.records, records) ? (known.result as Result) : undefined
+    if (bytesUnder(prefix, records) <= sliceCost) return undefined
+    throw new NotLoadedError(`the records ${prefix}`, async () => {
       try {
-        ready.set(of, { records, loaded: await inSlices(clock, loadInSteps(stored)) })
+        ready.set(prefix, { records, result: await inSlices(clock, steps) })
       } catch (error) {
         if (!(error instanceof NotLoadedError)) throw error
         await error.load()
       }
     })
   }
+
+  return {
+    prepare,
+    load(stored) {
+      const [, of, records] = stored
+      return prepare(`${of}/`, records, loadInSteps(stored))
+    },
+    decode: decodeInSteps,
+    measure: measureInSteps,
+  }
 }
 
-function bytesOfClass(of: DataClass, records: Records): number {
+function bytesUnder(prefix: string, records: Records): number {
   let bytes = 0
-  for (const [key, { length }] of records) if (key.startsWith(`${of}/`)) bytes += length
+  for (const [key, { length }] of records) if (key.startsWith(prefix)) bytes += length
   return bytes
 }
 

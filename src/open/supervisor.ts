@@ -11,7 +11,7 @@ import { InvariantError, invariant, messageOf } from '../core/base/error'
 import type { NodeRequest } from '../node/node-event'
 import { classes } from '../node/node-message'
 import { heldElsewhere } from '../node/outbox/queries'
-import type { Load } from '../node/replicated/load'
+import type { Slicer } from '../node/replicated/stepwise/steps'
 import { StorageError, type StorageSession, type WaitingForLock } from '../store/adapter'
 import type { NodeInstance } from '../store/context'
 import type { StoreHost } from '../store/host'
@@ -86,8 +86,8 @@ export class Supervisor implements OwnRoom {
     this.room = room
     const begun = this.#changing.then(async () => {
       // Only the first instance loads in slices. Nothing can use or close the store meanwhile.
-      const loader = features.slices.isLoaded() ? features.slices.get().slicedLoader(this.#host.clock) : undefined
-      await this.#startOrClose(await this.#take(), loader)
+      const slicer = features.slices.isLoaded() ? features.slices.get().slicerOf(this.#host.clock) : undefined
+      await this.#startOrClose(await this.#take(), slicer)
       await this.instance.peers.start()
     })
     this.#changing = begun.catch(nothing)
@@ -251,14 +251,14 @@ export class Supervisor implements OwnRoom {
   }
 
   /** Starts an instance, which replaces the current one. */
-  #start(found: StorageSession | undefined, loader?: Load): void {
+  #start(found: StorageSession | undefined, slicer?: Slicer): void {
     const { instance } = this
     const host = this.#host
     const stored = found && storedRoom(found, this.room, host.options)
     const claim = found && host.ownership?.claim(found)
     const session = claim?.session ?? found
     const name = this.#nameOf(session)
-    const next = startInstance(host, name, session, this, instance, loader)
+    const next = startInstance(host, name, session, this, instance, slicer)
     // This comes after the start, so that a storage with an incompatible schema stays untouched.
     claim?.commit(name)
     if (session !== undefined && this.#own !== undefined) keepName(session, this.#own)
@@ -294,12 +294,12 @@ export class Supervisor implements OwnRoom {
   }
 
   /** Releases the storage if the instance cannot start. */
-  async #startOrClose(session: StorageSession | undefined, loader?: Load): Promise<void> {
+  async #startOrClose(session: StorageSession | undefined, slicer?: Slicer): Promise<void> {
     try {
       await withCode(() => {
         // The store may have been closed while code was loaded for these records.
         invariant(!this.#isOver, 'closed', () => 'The store was closed before it could use its storage.')
-        this.#start(session, loader)
+        this.#start(session, slicer)
       })
     } catch (error) {
       if (!(error instanceof InvariantError || error instanceof StorageError))

@@ -18,7 +18,7 @@ import type { NodeMessage } from '../node/node-message'
 import type { NodeState } from '../node/node-state'
 import type { Mutable, Part } from '../node/part'
 import type { PeerEvent } from '../node/peer-event'
-import type { Load } from '../node/replicated/load'
+import type { Slicer } from '../node/replicated/stepwise/steps'
 import type { StoreHost } from './host'
 import { InboundQueue } from './inbound-queue'
 import { NotLoadedError, type Suspended, suspended } from './lazy'
@@ -44,7 +44,7 @@ export interface ShellPeers {
 }
 
 export interface ShellStart {
-  readonly loader?: Load | undefined
+  readonly slicer?: Slicer | undefined
   readonly members: readonly string[]
   readonly epoch: number
   readonly records: ReadonlyMap<string, Uint8Array>

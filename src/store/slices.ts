@@ -21,10 +21,12 @@ function nextTurn(clock: Clock): Promise<void> {
 
 /** Resolves to the result of `steps`. It sets no timer, so it also ends in virtual time. */
 export async function inSlices<Result>(clock: Clock, steps: Steps<Result>): Promise<Result> {
+  let last: IteratorReturnResult<Result> | undefined
   for (;;) {
+    // The caller's own work, before and after, gets other turns than the slices.
     await nextTurn(clock)
-    const step = runSlice(clock, steps)
-    if (step !== undefined) return step.value
+    if (last !== undefined) return last.value
+    last = runSlice(clock, steps)
   }
 }
 

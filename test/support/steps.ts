@@ -12,7 +12,7 @@ session.post('Profiler.enable')
 session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
 
 /** Returns the steps since the last call. */
-function taken(): number {
+export function stepsSinceLastCount(): number {
   let scripts: readonly Profiler.ScriptCoverage[] = []
   session.post('Profiler.takePreciseCoverage', (error, { result }) => {
     if (error !== null) throw error
@@ -26,16 +26,16 @@ function taken(): number {
 
 /** How many steps of src/ the work takes. */
 export function stepsOf(work: () => unknown): number {
-  taken()
+  stepsSinceLastCount()
   work()
-  return taken()
+  return stepsSinceLastCount()
 }
 
 /** The same for work that is awaited; nothing else may run meanwhile. */
 export async function stepsOfAsync(work: () => Promise<unknown>): Promise<number> {
-  taken()
+  stepsSinceLastCount()
   await work()
-  return taken()
+  return stepsSinceLastCount()
 }
 
 /** Returns the factor by which the steps grow when the size doubles: 2 for linear work, 4 for quadratic. */

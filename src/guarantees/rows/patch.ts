@@ -14,12 +14,13 @@ import { type AnyChamp, champEach, champGet, champOf, champSingle, champUpdate }
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Scalar } from '../../core/collections/key'
 import { sizeOfPart } from '../../node/replicated/memory-limits'
-import { type BlobReader, readBlobs, withBlobs } from '../../node/wire/blobs'
+import type { Slicer, Steps } from '../../node/replicated/stepwise/steps'
+import { type BlobReader, readBlobs, tryDecode, withBlobs } from '../../node/wire/blobs'
 import { encode } from '../../replica/encode'
 import { type Delta, makeDelta, withoutHistory } from '../../replica/replica'
-import type { AnyCrdt } from '../../types/contract'
+import type { AnyCrdt, Schemas } from '../../types/contract'
 import { namedRecords } from '../../types/named-fields'
-import { appended, newestPatches, type Patch, type RowLog, withoutNewest, withSnapshot } from './row-log'
+import { appended, newestPatches, ownTail, type Patch, type RowLog, withoutNewest, withSnapshot } from './row-log'
 
 /** One version of a map or set. */
 export type Rows = Delta<AnyCrdt>
@@ -28,6 +29,7 @@ export type Rows = Delta<AnyCrdt>
 export interface RowType {
   readonly type: AnyCrdt
   readonly layout: unknown
+  readonly schemas?: Schemas | undefined
   readonly decode: (bytes: Uint8Array) => Rows
 }
 
@@ -93,9 +95,11 @@ export interface RowChanges {
   readonly written: Rows
 }
 
+const partsOfPatch = (patch: Uint8Array) => readBlobs(patch, {}, from => [readKeys(from), from.blob()] as const)
+
 /** Throws `DecodeError`. */
 export function decodePatch({ decode }: RowType, patch: Uint8Array): RowChanges {
-  const [deleted, bytes] = readBlobs(patch, {}, from => [readKeys(from), from.blob()] as const)
+  const [deleted, bytes] = partsOfPatch(patch)
   return { deleted, written: decode(bytes) }
 }
 
@@ -148,21 +152,44 @@ export function rowsOfLog(rowType: RowType, log: RowLog): Rows {
   let patchMemory = known?.patchMemory ?? 0
   const owner = {}
   for (const patch of patches.reverse()) {
-    const { deleted, written } = decodePatch(rowType, patch)
-    patchMemory += heapSize(written.state)
-    let state: AnyChamp = rows.state
-    for (const key of deleted) state = champUpdate(state, key, () => undefined, owner)
-    if (state.size === 0) state = written.state
-    else
-      champEach(written.state as AnyChamp, (row, key) => {
-        state = champUpdate(state, key, () => row, owner)
-      })
-    rows = withState(state, rows, written)
+    const changes = decodePatch(rowType, patch)
+    patchMemory += heapSize(changes.written.state)
+    rows = patched(rows, changes, owner)
   }
   const age = ((known?.age ?? 0) + 1) % decodedMin
   decoded.set(log.last, { type: rowType.type, layout: rowType.layout, rows, age, first, patchMemory })
   if (age === 0) releaseOld(log.last)
   return rows
+}
+
+function patched(rows: Rows, { deleted, written }: RowChanges, owner: object): Rows {
+  let state: AnyChamp = rows.state
+  for (const key of deleted) state = champUpdate(state, key, () => undefined, owner)
+  if (state.size === 0) state = written.state
+  else
+    champEach(written.state as AnyChamp, (row, key) => {
+      state = champUpdate(state, key, () => row, owner)
+    })
+  return withState(state, rows, written)
+}
+
+/** Decodes a stored log in steps, for `rowsOfLog` to find. It leaves a log that it cannot read to that function. */
+export function* prepareRows({ type, layout, schemas }: RowType, log: RowLog, slicer: Slicer): Steps<void> {
+  const first = yield* slicer.decode(type, log.snapshot, schemas)
+  if (first === undefined) return
+  yield* slicer.measure(type, first.state)
+  const owner = {}
+  let rows = first
+  let patchMemory = 0
+  for (const patch of ownTail(log).patches) {
+    const [deleted, bytes] = tryDecode(() => partsOfPatch(patch)) ?? []
+    const written = bytes && (yield* slicer.decode(type, bytes, schemas))
+    if (deleted === undefined || written === undefined) return
+    yield* slicer.measure(type, written.state)
+    patchMemory += heapSize(written.state)
+    rows = patched(rows, { deleted, written }, owner)
+  }
+  decoded.set(log.last, { type, layout, rows, age: 1, first, patchMemory })
 }
 
 function cacheRows({ type, layout }: RowType, log: RowLog, rows: Rows): void {

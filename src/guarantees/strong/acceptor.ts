@@ -9,14 +9,20 @@ import { isWellFormed } from '../../clocks/replica-id'
 import { answerWhenSaved, persist, persistVote } from '../../node/effects'
 import { membersKey } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
+import type { Slicer, Steps } from '../../node/replicated/stepwise/steps'
+import { tryDecode } from '../../node/wire/blobs'
 import { unlessDamaged } from '../../node/wire/members-codec'
 import { acceptor } from '../../quorum/protocols/acceptor'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import { majorityOf } from '../../quorum/systems/standard'
 import { abstains, dropDamaged, hasVote, isDeferred, noteDamaged, rejectsOtherEpoch } from '../membership/operations'
-import { conflictIn, versionsKnownTo } from './field-data'
+import { prepareRows } from '../rows/patch'
+import { logOf } from '../rows/row-log'
+import { hasRows } from '../rows/used-keys'
+import { conflictIn, rowTypeOf, versionsKnownTo } from './field-data'
 import { answerMessage, type StrongMessage, signal } from './messages'
 import type { RegisterValue } from './register-value'
+import { entryIn, isBytesOrLog } from './register-value'
 import { shortPromise } from './short-votes'
 import {
   acceptorOf,
@@ -99,16 +105,18 @@ function isKept({ acceptors, lost }: StrongState, keys: readonly string[], key: 
 export function loadAcceptors(
   context: StrongContext,
   { fields }: StrongSettings,
-  { records, damaged }: NodeStart,
+  { records, damaged, slicer }: NodeStart,
 ): void {
   let {
     acceptors,
     rows: { saved },
   } = context.strong
   const lost: string[] = []
+  const prepared = slicer?.prepare(votePrefix, records, prepareRegisters(context, fields, records, slicer))
   noteDamaged(context, votePrefix, damaged)
   for (const [key, found] of recordsByKey(votePrefix, records)) {
-    const [state, onDisk] = unlessDamaged(context, votePrefix + key, () => readRegister(found)) ?? []
+    const [state, onDisk] =
+      prepared?.get(key) ?? unlessDamaged(context, votePrefix + key, () => readRegister(found)) ?? []
     saved = saved.with(key, onDisk ?? { ...nothingSaved, top: topOf(found) })
     if (state === undefined) lost.push(key)
     else acceptors = acceptors.with(key, state)
@@ -120,6 +128,28 @@ export function loadAcceptors(
   if (saved.size === 0) return
   setStrong(context, { acceptors, lost })
   setRows(context, { saved })
+}
+
+/** Reads the intact registers, and decodes their maps and sets. */
+function* prepareRegisters(
+  context: StrongContext,
+  fields: StrongSettings['fields'],
+  records: NodeStart['records'],
+  slicer: Slicer,
+): Steps<ReadonlyMap<string, ReturnType<typeof readRegister>>> {
+  const registers = new Map<string, ReturnType<typeof readRegister>>()
+  for (const [key, found] of recordsByKey(votePrefix, records)) {
+    const register = tryDecode(() => readRegister(found))
+    if (register !== undefined) registers.set(key, register)
+    yield found.whole?.length ?? 0
+  }
+  for (const field of fields) {
+    const data = registers.get(field.key)?.[0].value?.value ?? {}
+    const content = entryIn(data, field.name)
+    if (hasRows(field.type) && isBytesOrLog(content))
+      yield* prepareRows(rowTypeOf(field, data, versionsKnownTo(context)), logOf(content), slicer)
+  }
+  return registers
 }
 
 /** Deletes the records of damaged registers, so that this member can vote on them again. */

@@ -120,12 +120,14 @@ export function rowTypeOf(field: TypedField, data: RegisterValue, versions: Othe
     const layouts = [...(versions?.layouts?.(name) ?? []), recordedLayout(data, name) ?? layoutOf(type)]
     return schemasWith(layouts, (versions as OtherVersions).translator)()
   })
+  const limits = versions !== undefined && hasRecords(type) ? { schemas } : {}
   return {
     type,
+    schemas: limits.schemas,
     layout: data[layoutEntry(name)],
     decode(bytes) {
       try {
-        return decode(type, bytes, versions !== undefined && hasRecords(type) ? { schemas } : {})
+        return decode(type, bytes, limits)
       } catch (error) {
         if (!(error instanceof DecodeError && error.code === 'type')) throw error
         throw new InvariantError('schema', `${typeConflict(field, 'it is stored as another type')} ${error.message}`)

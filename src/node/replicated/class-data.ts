@@ -19,7 +19,7 @@ import type { SyncEffect, SyncEvent, SyncView } from '../sync/sync'
 import type { ClassSettings } from './class-settings'
 import type { ClassState } from './disk'
 import { emptyDisk, gather, nextRecord, recordKey, rewritten, savedAt, writingOf, written } from './disk'
-import { load, recordsMax } from './load'
+import { load, recordsMax, type Stored } from './load'
 import { lacksOf, partialWith } from './partial-state'
 
 /** A sync event without its clock readings and random number. */
@@ -34,7 +34,7 @@ export type SyncInput =
 export function startClass(
   context: StepContext,
   settings: ClassSettings,
-  { records, damaged, loader = load }: NodeStart,
+  { records, damaged, slicer }: NodeStart,
 ): void {
   const { of, type } = settings
   const { members } = context
@@ -45,7 +45,8 @@ export function startClass(
     start(replica(type, writer))
     return
   }
-  const loaded = loader(type, of, records, damaged, schemasOf(context), settings.isOrdered)
+  const stored: Stored<AnyCrdt> = [type, of, records, damaged, schemasOf(context), settings.isOrdered]
+  const loaded = slicer?.load(stored) ?? load(...stored)
   const own = replica(type, writer, withoutFields(type, loaded.version, lacksOf(context, settings)))
   const isScattered = loaded.disk.records.length > recordsMax
   const snapshot = own.state === loaded.version.state ? loaded.snapshot : undefined

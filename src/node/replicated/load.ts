@@ -45,8 +45,6 @@ export type Stored<T extends AnyCrdt> = [
   isOrdered?: boolean,
 ]
 
-export type Load = (...stored: Stored<AnyCrdt>) => Loaded<AnyCrdt>
-
 /** The long parts of loading, as work that can pause. */
 interface Stepwise<T extends AnyCrdt> {
   /** Returns undefined for a record that it cannot read. */

@@ -24,13 +24,14 @@ import { atOnce, cellOf, compositionOf, entryCost, hasMaps, partsOf, type Steps,
 
 /** Returns undefined for a record that it cannot read. `decode` then finds the reason. */
 export function* decodeInSteps(type: AnyCrdt, bytes: Uint8Array, schemas?: Schemas): Steps<Delta<AnyCrdt> | undefined> {
-  const fingerprint = fingerprintOf(type)
-  if (bytes.length < headerSize || bytes[0] !== magic || uint32At(bytes, 2) !== fingerprint) return undefined
+  if (bytes.length < headerSize || bytes[0] !== magic) return undefined
+  const fingerprint = uint32At(bytes, 2)
   if (uint32At(bytes, 6) !== (yield* checksumInSteps(bytes.subarray(headerSize), fingerprint))) return undefined
   const reader = byteReader(bytes, headerSize, bytes.length, { ...noLimits, schemas })
   try {
     const head = readDelta({ ...type, read: () => type.bottom }, reader)
-    const state = yield* readState(type, reader, undefined)
+    const form = fingerprint === fingerprintOf(type) ? undefined : otherVersion(type, fingerprint >>> 4, reader).form
+    const state = yield* readState(type, reader, form)
     if (+reader.takeBytes(0, 2) + 1 !== bytes[1] || reader.offset() < bytes.length) return undefined
     return deltaOf<AnyCrdt>({ ...head, state, ahead: subtractContexts(reader.ahead(), head.seen) })
   } catch (error) {
@@ -61,7 +62,14 @@ function* readState(type: AnyCrdt, reader: ByteReader, form: Form): Steps<unknow
   if (kind === 'struct' && (form || type.isOpen))
     return yield* readFields(type, reader, form?.(type) ?? openFields(type, reader))
   const parts: unknown[] = []
-  for (const part of partsOf(type)) parts.push(yield* readState(part, reader, form))
+  let cost = 0
+  for (const part of partsOf(type)) {
+    const start = reader.offset()
+    // A step for each register of a row would be slow.
+    parts.push(part.composite ? yield* readState(part, reader, form) : readWhole(part, reader, form))
+    if (!part.composite) cost += reader.offset() - start
+  }
+  yield cost
   return tupleOf(type, parts)
 }
 
@@ -126,12 +134,14 @@ function* openFields(record: AnyCrdt, reader: ByteReader): Iterable<Field> {
     const own = declaredField(record, name)?.type
     const identity = reader.uint()
     if (own !== undefined && identity === identityOf(own)) yield { name, type: own, form: undefined }
-    else {
-      const { type, layout } = versionsOf(reader).fieldReader(own, identity) ?? refuse(reader)
-      yield { name, type, form: byLayout(layout as Layout, reader) }
-    }
+    else yield { name, ...otherVersion(own, identity, reader) }
   }
   if (reader.takeBytes(start, dateField) !== mark) refuse(reader)
+}
+
+function otherVersion(own: AnyCrdt | undefined, identity: number, reader: ByteReader): Omit<Field, 'name'> {
+  const { type, layout } = versionsOf(reader).fieldReader(own, identity) ?? refuse(reader)
+  return { type, form: byLayout(layout as Layout, reader) }
 }
 
 /** The form in which another schema version wrote its structs. */

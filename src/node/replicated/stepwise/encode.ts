@@ -12,7 +12,7 @@ import { dateMark, namedFields, namedForm, namedMark, writeByName, writeName } f
 import type { ProductState } from '../../../types/product'
 import { fingerprintOf, outlineOf } from '../../../types/shape'
 import { bytesMark, identityOf } from '../../../types/struct'
-import { cellOf, compositionOf, entryCost, hasMaps, partsOf, type Steps } from './steps'
+import { cellOf, compositionOf, entriesIn, entryCost, fewEntries, hasMaps, partsOf, type Steps } from './steps'
 
 export function* encodeInSteps(type: AnyCrdt, version: Delta<AnyCrdt>, isNamed = false): Steps<Uint8Array> {
   const writer = quickWriter()
@@ -92,7 +92,7 @@ function* writeMap(cell: AnyCrdt, writer: ByteWriter, map: AnyChamp, names?: Nam
   for (const [key, value] of yield* sorted(champEntries(map), map.size)) {
     writer.key(key, previous)
     previous = key
-    if (isNested) yield* writeState(cell, writer, value, names)
+    if (isNested && entriesIn(cell, value) > fewEntries) yield* writeState(cell, writer, value, names)
     else yield entryCost + writeWhole(cell, writer, value)
   }
 }

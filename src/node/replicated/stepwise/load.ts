@@ -1,7 +1,7 @@
 /** Does in steps all that the start of a node needs for eventual or causal data and that takes O(state). */
 
 import { heapSize } from '../../../core/base/heap-size'
-import { type AnyChamp, dataLength } from '../../../core/collections/champ'
+import { type AnyChamp, champEntries, dataLength } from '../../../core/collections/champ'
 import { carriedIn } from '../../../types/carried'
 import type { AnyCrdt } from '../../../types/contract'
 import type { ProductState } from '../../../types/product'
@@ -10,7 +10,7 @@ import { type Loaded, loading, recordsMax, type Stored } from '../load'
 import { decodeInSteps } from './decode'
 import { encodeInSteps } from './encode'
 import { mergeInSteps } from './merge'
-import { cellOf, compositionOf, hasMaps, partsOf, type Steps } from './steps'
+import { cellOf, compositionOf, entriesIn, fewEntries, hasMaps, partsOf, type Steps } from './steps'
 
 export function* loadInSteps(stored: Stored<AnyCrdt>): Steps<Loaded<AnyCrdt>> {
   const [type, , , , schemas] = stored
@@ -27,7 +27,7 @@ export function* loadInSteps(stored: Stored<AnyCrdt>): Steps<Loaded<AnyCrdt>> {
 }
 
 /** Fills the cache of `heapSize`, which a server's memory budget or the first change would do at once. */
-function* measureInSteps(type: AnyCrdt, state: unknown): Steps<void> {
+export function* measureInSteps(type: AnyCrdt, state: unknown): Steps<void> {
   const kind = compositionOf(type, 'read')
   if (kind === undefined) yield measure(state)
   else if (kind === 'map' || kind === 'keys') yield* measureNode(cellOf(type), state as AnyChamp)
@@ -42,13 +42,13 @@ function* measureInSteps(type: AnyCrdt, state: unknown): Steps<void> {
 const measuredMax = 128
 
 function* measureNode(cell: AnyCrdt, node: AnyChamp): Steps<void> {
-  const isNested = hasMaps(cell)
-  if (!isNested && node.size <= measuredMax) {
+  const isLarge = ([, value]: readonly unknown[]): boolean => entriesIn(cell, value) > fewEntries
+  if (node.size <= measuredMax && !(hasMaps(cell) && [...champEntries(node)].some(isLarge))) {
     yield measure(node)
     return
   }
   const data = dataLength(node)
-  if (isNested) for (let i = 1; i < data; i += 2) yield* measureInSteps(cell, node.slots[i])
+  for (let i = 1; i < data; i += 2) yield* measureInSteps(cell, node.slots[i])
   for (const child of node.slots.slice(data)) yield* measureNode(cell, child as AnyChamp)
   heapSize(node)
 }

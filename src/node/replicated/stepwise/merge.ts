@@ -7,7 +7,7 @@ import { type Delta, deltaOf } from '../../../replica/replica'
 import { carriedIn, combineCarried, withCarried } from '../../../types/carried'
 import { type AnyCrdt, type Seen, touchesOnlyNamed } from '../../../types/contract'
 import type { ProductState } from '../../../types/product'
-import { cellOf, compositionOf, entryCost, hasMaps, partsOf, type Steps, tupleOf } from './steps'
+import { cellOf, compositionOf, entriesIn, entryCost, fewEntries, hasMaps, partsOf, type Steps, tupleOf } from './steps'
 
 /** The cost of joining one entry, or one state without entries. */
 const joinCost = 2 * entryCost
@@ -77,11 +77,15 @@ function* joinMaps(cell: AnyCrdt, a: AnyChamp, b: AnyChamp, join: Join): Steps<A
   for (const entries of [onlyInA, champEntries(b)])
     for (const [key, theirs] of entries) {
       const ours: unknown = champGet(map, key) ?? cell.bottom
+      const inner = isNested ? entriesIn(cell, ours) + entriesIn(cell, theirs) : 0
       let value = theirs
       if (!keepsB || ours !== cell.bottom)
-        value = isNested ? yield* joinStates(cell, ours, theirs, join) : cell.join(ours, theirs, seenByA, seenByB, null)
+        value =
+          inner > fewEntries
+            ? yield* joinStates(cell, ours, theirs, join)
+            : cell.join(ours, theirs, seenByA, seenByB, null)
       map = champUpdate(map, key, () => (value === cell.bottom ? undefined : value), owner)
-      yield joinCost
+      yield joinCost * (1 + Math.min(inner, fewEntries))
     }
   return map
 }

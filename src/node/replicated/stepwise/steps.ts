@@ -1,11 +1,27 @@
 /** Work on a large state that can pause between the entries of its maps and sets, at any depth. */
 
 import { memoByIdentity } from '../../../core/base/memo'
+import { type AnyChamp, champEach } from '../../../core/collections/champ'
+import type { Delta } from '../../../replica/replica'
 import type { Composite } from '../../../types/block'
-import type { AnyCrdt } from '../../../types/contract'
+import type { AnyCrdt, Schemas } from '../../../types/contract'
+import type { Loaded, Stored } from '../load'
 
 /** Yields the cost of each step, and returns the result. Decoding one byte costs 1. */
 export type Steps<Result> = Generator<number, Result>
+
+/** Lets the start of a node do long work in slices. A browser has none, and so loads none of this folder. */
+export interface Slicer {
+  /**
+   * Returns the result of `steps`, which reads the records under `prefix`, or undefined if the caller should read them
+   * at once. It throws until the result is ready, and the start is then repeated.
+   */
+  prepare<Result>(prefix: string, records: ReadonlyMap<string, Uint8Array>, steps: Steps<Result>): Result | undefined
+  /** Prepares eventual or causal data. */
+  load(stored: Stored<AnyCrdt>): Loaded<AnyCrdt> | undefined
+  decode(type: AnyCrdt, bytes: Uint8Array, schemas?: Schemas): Steps<Delta<AnyCrdt> | undefined>
+  measure(type: AnyCrdt, state: unknown): Steps<void>
+}
 
 /** The cost of finding or adding one entry of a map. */
 export const entryCost = 16
@@ -41,6 +57,24 @@ export const hasMaps: (type: AnyCrdt) => boolean = /* @__PURE__ */ memoByIdentit
   const kind = type.composite?.kind
   return kind === 'tuple' || kind === 'struct' ? partsOf(type).some(hasMaps) : kind !== undefined
 })
+
+/** A value with at most this many entries takes one step, which is faster than several. */
+export const fewEntries = 32
+
+/** Counts the entries of all maps in a state. It may stop above `fewEntries`. */
+export function entriesIn(type: AnyCrdt, state: unknown): number {
+  const kind = compositionOf(type, 'read')
+  if (kind === undefined || state === type.bottom) return 0
+  if (kind === 'tuple' || kind === 'struct')
+    return partsOf(type).reduce((sum, part, i) => sum + entriesIn(part, (state as readonly unknown[])[i]), 0)
+  const cell = cellOf(type)
+  let count = (state as AnyChamp).size
+  if (count <= fewEntries && cell.composite !== undefined)
+    champEach(state as AnyChamp, value => {
+      if (count <= fewEntries) count += entriesIn(cell, value)
+    })
+  return count
+}
 
 /** Returns the state of a tuple. An empty one must be the type's own `bottom`. */
 export const tupleOf = ({ bottom }: AnyCrdt, parts: readonly unknown[]): unknown =>
