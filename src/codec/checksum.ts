@@ -3,6 +3,7 @@
  *
  * A checksum detects corruption, not attacks. Against those, authenticate connections or sign messages.
  */
+import type { Steps } from '../core/base/steps'
 import { mix } from '../core/collections/key'
 
 /** A 32-bit hash of `bytes[start … end)`; each seed is an independent function. O(length). */
@@ -12,8 +13,8 @@ export function checksum(bytes: Uint8Array, start: number, end: number, seed: nu
 
 const stepBytes = 16_384
 
-/** Computes the `checksum` of all bytes. It yields the cost of each step, as a number of bytes to decode. */
-export function* checksumInSteps(bytes: Uint8Array, seed: number): Generator<number, number> {
+/** Computes the `checksum` of all bytes. */
+export function* checksumInSteps(bytes: Uint8Array, seed: number): Steps<number> {
   let hash = mix(seed ^ bytes.length)
   for (let at = 0; at < bytes.length; at += stepBytes) {
     hash = absorbed(bytes, at, Math.min(at + stepBytes, bytes.length), hash)

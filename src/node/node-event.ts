@@ -16,7 +16,7 @@ import type { NodeState } from './node-state'
 import type { Exported } from './outbox/entry'
 import type { Notice } from './outbox/messages'
 import type { PeerEvent } from './peer-event'
-import type { Slicer } from './replicated/stepwise/steps'
+import type { Slicer } from './replicated/slicer'
 import type { Broadcast } from './sync/sync'
 
 /** An input of a node. */

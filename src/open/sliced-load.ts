@@ -1,8 +1,9 @@
 /** Loads large stored data in slices, so that the other stores of the process keep running while one opens. */
 
+import type { Steps } from '../core/base/steps'
+import type { Slicer } from '../node/replicated/slicer'
 import { decodeInSteps } from '../node/replicated/stepwise/decode'
 import { loadInSteps, measureInSteps } from '../node/replicated/stepwise/load'
-import type { Slicer, Steps } from '../node/replicated/stepwise/steps'
 import { NotLoadedError } from '../store/lazy'
 import type { Clock } from '../store/platform'
 import { inSlices, sliceCost } from '../store/slices'

@@ -1,6 +1,6 @@
 /** Runs long work in slices, with a turn of the event loop between them. */
 
-import type { Steps } from '../node/replicated/stepwise/steps'
+import type { Steps } from '../core/base/steps'
 import { afterTurn, type Clock } from './platform'
 
 /** A slice ends at this cost (see `Steps`), even if the clock stands still. */

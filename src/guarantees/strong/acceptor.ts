@@ -6,10 +6,11 @@
  */
 
 import { isWellFormed } from '../../clocks/replica-id'
+import type { Steps } from '../../core/base/steps'
 import { answerWhenSaved, persist, persistVote } from '../../node/effects'
 import { membersKey } from '../../node/members'
 import type { NodeStart } from '../../node/node-event'
-import type { Slicer, Steps } from '../../node/replicated/stepwise/steps'
+import type { Slicer } from '../../node/replicated/slicer'
 import { tryDecode } from '../../node/wire/blobs'
 import { unlessDamaged } from '../../node/wire/members-codec'
 import { acceptor } from '../../quorum/protocols/acceptor'

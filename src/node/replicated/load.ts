@@ -7,6 +7,7 @@ import { isWhole } from '../../codec/envelope'
 import type { Limits } from '../../codec/format'
 import { DecodeError } from '../../codec/format'
 import { invariant, show } from '../../core/base/error'
+import type { Steps } from '../../core/base/steps'
 import { findLast } from '../../core/collections/arrays'
 import { decode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
@@ -15,7 +16,6 @@ import type { AnyCrdt, Schemas } from '../../types/contract'
 import type { DataClass } from '../node-message'
 import type { ClassDisk, DiskRecord } from './disk'
 import { diskOf, emptyDisk, recordKey, recordOf, weightOf } from './disk'
-import type { Steps } from './stepwise/steps'
 
 export interface Loaded<T extends AnyCrdt> {
   readonly version: Delta<T>

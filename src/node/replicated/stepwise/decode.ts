@@ -10,6 +10,7 @@ import { type ByteReader, byteReader } from '../../../codec/byte-reader'
 import { checksumInSteps, uint32At } from '../../../codec/checksum'
 import { headerSize, magic } from '../../../codec/envelope'
 import { DecodeError } from '../../../codec/format'
+import type { Steps } from '../../../core/base/steps'
 import { type AnyChamp, champUpdate, emptyChamp } from '../../../core/collections/champ'
 import type { Scalar } from '../../../core/collections/key'
 import { readDelta } from '../../../replica/encode'
@@ -20,7 +21,7 @@ import { dateField, namedMark } from '../../../types/named-fields'
 import { type FieldLayout, fingerprintOf, type Layout, outlineOf } from '../../../types/shape'
 import { bytesField, declaredField, identityOf } from '../../../types/struct'
 import { noLimits } from '../load'
-import { atOnce, cellOf, compositionOf, entryCost, hasMaps, partsOf, type Steps, tupleOf } from './steps'
+import { atOnce, cellOf, compositionOf, entryCost, hasMaps, partsOf, tupleOf } from './steps'
 
 /** Returns undefined for a record that it cannot read. `decode` then finds the reason. */
 export function* decodeInSteps(type: AnyCrdt, bytes: Uint8Array, schemas?: Schemas): Steps<Delta<AnyCrdt> | undefined> {

@@ -3,6 +3,7 @@
 import { type ByteWriter, quickWriter } from '../../../codec/byte-writer'
 import { checksumInSteps } from '../../../codec/checksum'
 import { seal } from '../../../codec/envelope'
+import type { Steps } from '../../../core/base/steps'
 import { type AnyChamp, champEntries } from '../../../core/collections/champ'
 import { compareKeys, type Scalar } from '../../../core/collections/key'
 import { writeDelta } from '../../../replica/encode'
@@ -12,7 +13,7 @@ import { dateMark, namedFields, namedForm, namedMark, writeByName, writeName } f
 import type { ProductState } from '../../../types/product'
 import { fingerprintOf, outlineOf } from '../../../types/shape'
 import { bytesMark, identityOf } from '../../../types/struct'
-import { cellOf, compositionOf, entriesIn, entryCost, fewEntries, hasMaps, partsOf, type Steps } from './steps'
+import { cellOf, compositionOf, entriesIn, entryCost, fewEntries, hasMaps, partsOf } from './steps'
 
 export function* encodeInSteps(type: AnyCrdt, version: Delta<AnyCrdt>, isNamed = false): Steps<Uint8Array> {
   const writer = quickWriter()

@@ -1,6 +1,7 @@
 /** Does in steps all that the start of a node needs for eventual or causal data and that takes O(state). */
 
 import { heapSize } from '../../../core/base/heap-size'
+import type { Steps } from '../../../core/base/steps'
 import { type AnyChamp, champEntries, dataLength } from '../../../core/collections/champ'
 import { carriedIn } from '../../../types/carried'
 import type { AnyCrdt } from '../../../types/contract'
@@ -10,7 +11,7 @@ import { type Loaded, loading, recordsMax, type Stored } from '../load'
 import { decodeInSteps } from './decode'
 import { encodeInSteps } from './encode'
 import { mergeInSteps } from './merge'
-import { cellOf, compositionOf, entriesIn, fewEntries, hasMaps, partsOf, type Steps } from './steps'
+import { cellOf, compositionOf, entriesIn, fewEntries, hasMaps, partsOf } from './steps'
 
 export function* loadInSteps(stored: Stored<AnyCrdt>): Steps<Loaded<AnyCrdt>> {
   const [type, , , , schemas] = stored

@@ -1,5 +1,6 @@
 /** Merges two versions in steps, to the same state as `merge`. */
 
+import type { Steps } from '../../../core/base/steps'
 import { type AnyChamp, champEntries, champGet, champUpdate } from '../../../core/collections/champ'
 import type { Scalar } from '../../../core/collections/key'
 import { merge } from '../../../replica/merge'
@@ -7,7 +8,7 @@ import { type Delta, deltaOf } from '../../../replica/replica'
 import { carriedIn, combineCarried, withCarried } from '../../../types/carried'
 import { type AnyCrdt, type Seen, touchesOnlyNamed } from '../../../types/contract'
 import type { ProductState } from '../../../types/product'
-import { cellOf, compositionOf, entriesIn, entryCost, fewEntries, hasMaps, partsOf, type Steps, tupleOf } from './steps'
+import { cellOf, compositionOf, entriesIn, entryCost, fewEntries, hasMaps, partsOf, tupleOf } from './steps'
 
 /** The cost of joining one entry, or one state without entries. */
 const joinCost = 2 * entryCost

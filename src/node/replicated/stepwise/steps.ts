@@ -1,27 +1,10 @@
 /** Work on a large state that can pause between the entries of its maps and sets, at any depth. */
 
 import { memoByIdentity } from '../../../core/base/memo'
+import type { Steps } from '../../../core/base/steps'
 import { type AnyChamp, champEach } from '../../../core/collections/champ'
-import type { Delta } from '../../../replica/replica'
 import type { Composite } from '../../../types/block'
-import type { AnyCrdt, Schemas } from '../../../types/contract'
-import type { Loaded, Stored } from '../load'
-
-/** Yields the cost of each step, and returns the result. Decoding one byte costs 1. */
-export type Steps<Result> = Generator<number, Result>
-
-/** Lets the start of a node do long work in slices. A browser has none, and so loads none of this folder. */
-export interface Slicer {
-  /**
-   * Returns the result of `steps`, which reads the records under `prefix`, or undefined if the caller should read them
-   * at once. It throws until the result is ready, and the start is then repeated.
-   */
-  prepare<Result>(prefix: string, records: ReadonlyMap<string, Uint8Array>, steps: Steps<Result>): Result | undefined
-  /** Prepares eventual or causal data. */
-  load(stored: Stored<AnyCrdt>): Loaded<AnyCrdt> | undefined
-  decode(type: AnyCrdt, bytes: Uint8Array, schemas?: Schemas): Steps<Delta<AnyCrdt> | undefined>
-  measure(type: AnyCrdt, state: unknown): Steps<void>
-}
+import type { AnyCrdt } from '../../../types/contract'
 
 /** The cost of finding or adding one entry of a map. */
 export const entryCost = 16
