@@ -1,4 +1,4 @@
-// What happens while a large room opens in slices.
+// A server keeps working while a large room opens in slices.
 // @module-tag slow
 
 import { addWinsSet, causal, eventual, lwwMap, strong } from 'meldkit'
@@ -132,7 +132,7 @@ test('several openings share one slice a turn, in rotation', async () => {
   expect(order.join('')).toBe('abab')
 })
 
-test('large rooms of a similar size take turns, and others do not wait for them', async () => {
+test('large rooms of a similar size take turns, and smaller ones do not wait for them', async () => {
   const shared = lanes()
   const end = await turnToLoad(shared, 5e6)
   const began = vi.fn()
