@@ -27,6 +27,7 @@ import type { StructState } from '../types/struct'
 import { type FeedsHost, hasFeedRecords, type RoomFeeds, roomFeeds } from './feeds/room-feeds'
 import { type FollowUpsHost, type RoomFollowUps, roomFollowUps } from './follow-ups'
 import type { ServerIntake } from './intake'
+import { turnToLoad } from './large-rooms'
 import { type MemoryBudget, outOfMemory } from './memory-budget'
 import { checkRoomName } from './names'
 import type { RoomServerOptions } from './options'
@@ -70,6 +71,7 @@ export async function openRoom(
   evict: () => void,
 ): Promise<Room> {
   const session = await openSession(storage, kind.clock)
+  const endTurn = await turnToLoad(kind.lanes, storedBytes(session))
   try {
     const stored = identityIn(session.records)
     // A server that has lost its disk learns the generation (a suffix that changes when a room is deleted) from its
@@ -78,14 +80,16 @@ export async function openRoom(
     const isDeleted = isTombstone(session.records) && session.exported === undefined
     const isRefused = isDeleted && wanted !== undefined && wanted !== identity
     if (isRefused || (isClient && (kind.budget.isFull() || !kind.intake.hasRoomFor(storedBytes(session))))) {
+      endTurn()
       await session.close()
       return { ...unopened, identity, lacksMemory: !isRefused }
     }
     if (isDeleted) await kind.revived?.(name)
     const room = new LocalRoom(kind, name, identity, storage, session, evict)
-    await room.open()
+    await room.open(endTurn)
     return room
   } catch (error) {
+    endTurn()
     await session.close().catch(ignore)
     throw error
   }
@@ -135,7 +139,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
     this.#disk = new RoomDisk(storage, session, this)
   }
 
-  async open(): Promise<void> {
+  async open(onCounted: () => void): Promise<void> {
     const [kind, name, disk] = [this.#kind, this.#name, this.#disk]
     const { onOpen, onChange, feeds, followUps, inMemorySinceMs: sinceMs } = kind
     const { session } = disk
@@ -161,6 +165,7 @@ class LocalRoom implements Room, Transport, DiskOwner {
       if (sinceMs !== undefined && context.plan.agreed.length > 0)
         (context as StoreContext).take<RecoveryRequest>({ kind: 'inMemory', sinceMs })
       this.#uncount = kind.budget.follow(context, () => this.#shed())
+      onCounted()
       if (feeds && (feeds.all.length > 0 || hasFeedRecords(session.records)))
         this.feeds = roomFeeds(feeds, name, disk, context)
       if (followUps) this.followUps = roomFollowUps(followUps, name, disk, context)
