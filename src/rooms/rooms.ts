@@ -40,6 +40,7 @@ import { type ClientFilter, checkedFilter, type RoomServerOptions, storeOptionsO
 import { limiter } from './rate-limits'
 import { type Registry, registry } from './registry'
 import type { Room } from './room'
+import { roomCopies } from './room-copies'
 import { endsWithin, lanes as newLanes, within } from './scheduling'
 import type { ManagedRoomServer } from './server'
 import { nameSet, nameSetSchema, serverStores } from './server-stores'
@@ -174,13 +175,18 @@ export async function serve<S>(
     }
   }
 
+  function closeUnused(): void {
+    void copies?.closeUnused()
+    open.closeUnused()
+  }
+
   // 1. Configure the stores of the rooms.
   const memory = memoryOf(options)
   const budget = memoryBudget({
     bytesMax: memory.bytesMax,
     clock,
     keptBytes: own.bytes ?? (() => 0),
-    closeUnused: () => open.closeUnused(),
+    closeUnused,
   })
   const intake = serverIntake({
     gauge: heapGauge(),
@@ -188,7 +194,7 @@ export async function serve<S>(
     plan,
     clock,
     onError,
-    closeUnused: () => open.closeUnused(),
+    closeUnused,
   })
   const limits = { ...linkLimits, connectionsMax, ...options.connections }
   const { rules = rulesOf({}, {}), ...given } = storeOptionsOf(options)
@@ -245,6 +251,7 @@ export async function serve<S>(
       },
     }),
   }
+  const copies = engine && sockets.cluster && roomCopies(lobby, kindOf)
   const reauthorizeHere = (filter: ClientFilter): void => {
     for (const each of [...lobby.visits]) each.reauthorize(filter)
   }
@@ -264,7 +271,7 @@ export async function serve<S>(
 
   // 3. Start the server's own work on rooms.
   const backend = processes ?? own
-  const stores = serverStores(lobby, kindOf, processes !== undefined)
+  const stores = serverStores(lobby, copies)
   const namesIn = (room: string) => nameSet(room, stores.lend, processes !== undefined)
   const [entries, deleted] = [namesIn(dueRoom), backend.removes ? undefined : namesIn(deletedRoom)]
   const followUpTargets = targets(lobby, stores.lend)

@@ -3,112 +3,19 @@
  * Each keeps its room open until it is closed.
  */
 
-import { highestOf } from '../clocks/causal-context'
-import { operationId } from '../core/base/outcome'
-import { classes } from '../node/node-message'
-import { shownOf } from '../node/outbox/context'
-import { type Opened, openWithParts } from '../open/open'
+import { once } from '../core/base/memo'
 import type { Store } from '../open/store'
 import { eventual } from '../schema/fields/eventual'
-import {
-  type CloseCode,
-  type Connection,
-  type ConnectionHandlers,
-  StorageError,
-  type Transport,
-} from '../store/adapter'
-import type { StoreContext } from '../store/context'
-import { propertiesOf } from '../store/made-when-read'
-import { afterTurn } from '../store/platform'
+import { StorageError } from '../store/adapter'
+import { contextBehind, type StoreContext } from '../store/context'
 import { type AddWinsSetEdit, addWinsSet } from '../types/add-wins-set'
 import { storageFailure } from './errors'
-import type { RoomKind } from './local-room'
+import type { RoomCopies } from './room-copies'
+import { type Lent, RoomHandle, saveMs } from './room-handle'
 import { ignore, within } from './scheduling'
-import type { Ticket } from './visit'
-import { type Lobby, visit } from './visit'
+import type { Lobby } from './visit'
 
-/** `forward` exempts its changes from the rules. */
-const trusted: Ticket = { permissions: { write: true, strong: true, forward: true }, isServer: true }
-const retryMs = 200
-/** How long opening may take. */
-const deadline = 15_000
-
-/**
- * Opens a trusted client of a room, which follows the room between the processes of a cluster. Resolves once it has
- * synced.
- */
-async function openInnerClient(lobby: Lobby, kind: RoomKind, room: string): Promise<Opened> {
-  // Errors of the engine are thrown here, not only reported.
-  const held = await lobby.registry.hold(room)
-  const { replica: _, members: __, rules: ___, actions: ____, ...options } = kind.options
-  const opened = await openWithParts(kind.schema, {
-    ...options,
-    peers: [innerTransport(lobby, room)],
-    onError: error => kind.onError(error, room),
-    onRefused() {},
-  }).finally(() => held.release())
-  const synced = await opened.store.synced({ deadline })
-  if (synced.kind !== 'ok') {
-    await opened.store.close()
-    throw storageFailure(`rooms: the room ${room} cannot be opened. ${synced.reason}`)
-  }
-  return opened
-}
-
-/** Resolves to true once its changes are in the engine, and to false when it is closed before. */
-async function hasSaved({ store, context }: Opened): Promise<boolean> {
-  const outcomes = classes.flatMap(of => {
-    const { id, seen } = shownOf(context.state(), of)
-    const last = highestOf(seen, id)
-    return last === 0 ? [] : store.receipt(operationId(id, last)).reached('majority')
-  })
-  return (await Promise.all(outcomes)).every(({ kind }) => kind === 'ok')
-}
-
-/** Keeps one in-process connection to this server. */
-function innerTransport(lobby: Lobby, room: string): Transport {
-  return {
-    label: `room ${room}`,
-    role: 'client',
-    async start(host) {
-      let cancelRetry = ignore
-      let isStopped = false
-      const connect = (): void =>
-        connectionPair(
-          `room ${room}`,
-          connection => host.connected(connection),
-          connection => visit(lobby, connection, room, trusted),
-          code => {
-            if (!isStopped && code !== 'final') cancelRetry = lobby.clock.after(retryMs, connect, false)
-          },
-        )
-      connect()
-      return async () => {
-        isStopped = true
-        cancelRetry()
-      }
-    },
-  }
-}
-
-type Accept = (connection: Connection) => ConnectionHandlers
-
-/** Connects a client and a server in this process. */
-function connectionPair(label: string, client: Accept, server: Accept, ended: (code: CloseCode) => void): void {
-  const handlers: ConnectionHandlers[] = []
-  let isOver = false
-  const close = (reason: string, code: CloseCode = 'ended'): void =>
-    afterTurn(() => {
-      if (isOver) return
-      isOver = true
-      for (const each of handlers) each.closed(reason, code)
-      ended(code)
-    })
-  for (const [side, accept] of [server, client].entries()) {
-    const send = (frame: Uint8Array): void => afterTurn(() => void (isOver || handlers[1 - side]?.frame(frame)))
-    handlers.push(accept({ label, info: {}, isIncoming: side === 0, send, bufferedBytes: () => 0, close }))
-  }
-}
+export type { Lent }
 
 export interface ServerStores {
   readonly open: <S>(room: string) => Promise<Store<S>>
@@ -118,24 +25,11 @@ export interface ServerStores {
   readonly close: () => Promise<void>
 }
 
-/** A store that the caller must release. */
-export interface Lent {
-  readonly opened: Opened
-  /** Resolves to false if its changes could not be saved. */
-  readonly save: () => Promise<boolean>
-  readonly release: () => unknown
-}
-
-/** How long `close` waits for a storage. */
-const saveMs = 15_000
-
-const contexts = /* @__PURE__ */ new WeakMap<object, StoreContext>()
-
 /** Returns the context of a store from `open`. */
-export const contextOf = (store: object): StoreContext => contexts.get(store) as StoreContext
+export const contextOf = (store: object): StoreContext => contextBehind(store) as StoreContext
 
-/** @param isCluster true if a room may be in another process, or move there. */
-export function serverStores(lobby: Lobby, kindOf: (room: string) => RoomKind, isCluster: boolean): ServerStores {
+/** @param copies is given if a room may be in another process, or move there. */
+export function serverStores(lobby: Lobby, copies: RoomCopies | undefined): ServerStores {
   const closers = new Set<() => Promise<void>>()
 
   /** A hook may have closed the room's store, or the room may be in another process. */
@@ -146,11 +40,6 @@ export function serverStores(lobby: Lobby, kindOf: (room: string) => RoomKind, i
       if (opened && !held.room.isGone()) return { opened, save: () => held.room.save(), release: () => held.release() }
       await held.evict()
     }
-  }
-
-  async function lendClient(room: string): Promise<Lent> {
-    const opened = await openInnerClient(lobby, kindOf(room), room)
-    return { opened, save: () => hasSaved(opened), release: opened.store.close }
   }
 
   async function end(room: string, { save, release }: Lent): Promise<void> {
@@ -165,28 +54,26 @@ export function serverStores(lobby: Lobby, kindOf: (room: string) => RoomKind, i
     await lent.opened.store.members.acceptLoss().finally(() => end(room, lent))
   }
 
-  const lend = isCluster ? lendClient : lendOwn
+  const lend = copies?.lend ?? lendOwn
   return {
     lend,
     async open(room) {
       const lent = await lend(room)
-      let closing: Promise<void> | undefined
-      const close = (): Promise<void> => (closing ??= end(room, lent).finally(() => closers.delete(close)))
+      const close: () => Promise<void> = once(async () => {
+        try {
+          handle.end()
+        } finally {
+          await end(room, lent).finally(() => closers.delete(close))
+        }
+      })
+      const members = copies && Object.freeze({ ...lent.opened.store.members, acceptLoss: () => acceptLoss(room) })
+      const handle = new RoomHandle(lent.opened, { close, ...(members && { members }) }, copies !== undefined)
       closers.add(close)
-      const properties: PropertyDescriptorMap = {
-        ...propertiesOf(lent.opened.store),
-        close: { value: close, enumerable: true },
-      }
-      if (isCluster) {
-        const members = Object.freeze({ ...lent.opened.store.members, acceptLoss: () => acceptLoss(room) })
-        properties.members = { value: members, enumerable: true }
-      }
-      const store = Object.freeze(Object.create(Object.prototype, properties))
-      contexts.set(store, lent.opened.context)
-      return store
+      return handle.store as never
     },
     async close() {
       await Promise.all(Array.from(closers, close => close()))
+      await copies?.closeUnused()
     },
   }
 }

@@ -132,9 +132,17 @@ export interface Visit extends ConnectionHandlers {
   readonly reauthorize: (filter: ClientFilter) => void
 }
 
-/** @param ticket is given for a connection that a server has authorized already. */
-export const visit = (lobby: Lobby, connection: Connection, room: string, ticket?: Ticket): Visit =>
-  new RoomVisit(lobby, connection, room, ticket)
+/**
+ * @param ticket is given for a connection that a server has authorized already.
+ * @param hold opens the room, and keeps it open for the connection.
+ */
+export const visit = (
+  lobby: Lobby,
+  connection: Connection,
+  room: string,
+  ticket?: Ticket,
+  hold: Registry<Room>['hold'] = lobby.registry.hold,
+): Visit => new RoomVisit(lobby, connection, room, ticket, hold)
 
 /** The attempts to connect to a room that has moved or does not answer. */
 const attemptsMax = 3
@@ -154,12 +162,20 @@ class RoomVisit implements Visit {
   readonly #lobby: Lobby
   readonly #connection: Connection
   readonly #room: string
+  readonly #hold: Registry<Room>['hold']
   #ticket: Ticket | undefined
 
-  constructor(lobby: Lobby, connection: Connection, room: string, ticket: Ticket | undefined) {
+  constructor(
+    lobby: Lobby,
+    connection: Connection,
+    room: string,
+    ticket: Ticket | undefined,
+    hold: Registry<Room>['hold'],
+  ) {
     this.#lobby = lobby
     this.#connection = connection
     this.#room = room
+    this.#hold = hold
     this.#ticket = ticket
     const { clock, limits, strangers, visits } = lobby
     this.#cancelTimer = clock.after(
@@ -260,7 +276,7 @@ class RoomVisit implements Visit {
 
   /** Keeps the room only if it takes the connection. @param identity the room and generation of the client's data. */
   async #connect(connection: Admitted, identity: string | undefined): Promise<void> {
-    const held = await this.#lobby.registry.hold(this.#room, { isClient: !connection.isServer, identity })
+    const held = await this.#hold(this.#room, { isClient: !connection.isServer, identity })
     const { room } = held
     try {
       if (identity !== undefined && identity !== (room.identity ?? identity))

@@ -7,7 +7,8 @@
 
 import { subtractContexts } from '../../clocks/causal-context'
 import { readContext, writeContext } from '../../codec/replica-map'
-import { note, send, setTimer } from '../../node/effects'
+import { ok } from '../../core/base/outcome'
+import { note, reply, send, setTimer } from '../../node/effects'
 import type { NodeRequest } from '../../node/node-event'
 import type { DataClass } from '../../node/node-message'
 import { classes } from '../../node/node-message'
@@ -36,12 +37,17 @@ import {
 /** The longest polling interval while the data is stale. */
 const stalePollMs = 1000
 
-/** Makes the part. Without bounds it only answers other nodes. */
+/** Makes the part. Without bounds it answers other nodes, and polls only on request. */
 export function agePart(bounds: Bounds): Part<WithAges, AgeMessage, NodeRequest, readonly ['age', DataClass]> {
   return {
     name: 'age',
     initial: { ages: { eventual: emptyAge(), causal: emptyAge() } },
     codec: ageCodec,
+    requests: ['poll'],
+    request(context, { operation }) {
+      for (const of of classes) sendPoll(context, of)
+      reply(context, operation, ok({ kind: 'said' }))
+    },
     start(context) {
       for (const of of classes) schedulePoll(context, of, bounds[of])
     },

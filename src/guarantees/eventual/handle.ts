@@ -115,7 +115,7 @@ export interface StoreField {
  * The field behind each handle, for `meldkit/edit`. The key is its `subscribe`, which copies and proxies of the handle
  * share.
  */
-const storeFields = /* @__PURE__ */ new WeakMap<object, StoreField>()
+export const storeFields: WeakMap<object, StoreField> = /* @__PURE__ */ new WeakMap()
 
 /** Returns the field behind an eventual or causal handle. Throws for that of another version of Meldkit. */
 export function fieldBehind(handle: unknown): StoreField | undefined {

@@ -1,0 +1,290 @@
+/**
+ * The copies through which the server's own code uses rooms in a cluster. A *copy* is a trusted client, which follows
+ * its room between the processes. All users of a room in this process share one.
+ *
+ * An unused copy stays while its connection lasts, but does not keep the room open. It never reconnects, because it
+ * would open the room again, and return its data to a room that was restored from a backup.
+ */
+
+import {
+  type CausalContext,
+  contextsDisjoint,
+  emptyContext,
+  highestOf,
+  subtractContexts,
+} from '../clocks/causal-context'
+import { once } from '../core/base/memo'
+import { failed, ok, operationId } from '../core/base/outcome'
+import { callerFor } from '../guarantees/actions/handle-caller'
+import { othersIn, type WithAges } from '../guarantees/bounded/age'
+import { runtimes } from '../guarantees/runtimes'
+import { classes, type DataClass } from '../node/node-message'
+import { shownOf } from '../node/outbox/context'
+import { type Opened, openWithParts } from '../open/open'
+import type { CloseCode, Connection, ConnectionHandlers, Transport, TransportHost } from '../store/adapter'
+import type { StoreContext } from '../store/context'
+import { afterTurn } from '../store/platform'
+import { storageFailure } from './errors'
+import type { RoomKind } from './local-room'
+import type { Held, Opener } from './registry'
+import type { Room } from './room'
+import { type Lent, saveMs } from './room-handle'
+import { ignore } from './scheduling'
+import { type Lobby, type Ticket, visit } from './visit'
+
+export interface RoomCopies {
+  /** Resolves to a copy with all changes that the room had at the time of the call. */
+  readonly lend: (room: string) => Promise<Lent>
+  readonly closeUnused: () => Promise<unknown>
+}
+
+/** `forward` exempts its changes from the rules. */
+const trusted: Ticket = { permissions: { write: true, strong: true, forward: true }, isServer: true }
+const retryMs = 200
+/** A poll can be lost while the copy reconnects. */
+const repollMs = 1000
+const openMs = 15_000
+/** How long a user that leaves waits for the results of running calls. */
+const callsMs = 3000
+
+export function roomCopies(lobby: Lobby, kindOf: (room: string) => RoomKind): RoomCopies {
+  const copies = new Map<string, RoomCopy>()
+  return {
+    async lend(room) {
+      const endMs = lobby.clock.monotonicMs() + openMs
+      do {
+        // Errors of the engine are thrown here, not only reported.
+        const held = await lobby.registry.hold(room)
+        const known = copies.get(room)
+        const lent = await (known
+          ? known.join(held, endMs)
+          : new RoomCopy(lobby, room, copies).open(held, kindOf(room)))
+        if (lent !== undefined) return lent
+      } while (lobby.clock.monotonicMs() < endMs)
+      throw storageFailure(`rooms: the room ${room} cannot be opened. Its owner has not answered within ${openMs} ms.`)
+    },
+    closeUnused: () => Promise.all(Array.from(copies.values(), copy => copy.closeIfUnused())),
+  }
+}
+
+class RoomCopy implements Transport {
+  readonly role = 'client'
+  readonly label: string
+  #opening!: Promise<Opened>
+  #opened: Opened | undefined
+  #users = 0
+  /** Keeps the room open while there are users. */
+  #held: Held<Room> | undefined
+  #isConnected = false
+  /** False until this connection has carried a poll. Those of an earlier one get no answer. */
+  #hasPolled = false
+  #uncount = ignore
+  readonly #lobby: Lobby
+  readonly #room: string
+  readonly #copies: Map<string, RoomCopy>
+
+  constructor(lobby: Lobby, room: string, copies: Map<string, RoomCopy>) {
+    this.label = `room ${room}`
+    this.#lobby = lobby
+    this.#room = room
+    this.#copies = copies
+    copies.set(room, this)
+  }
+
+  /** Loads the room for the first user. Takes over `held`. */
+  async open(held: Held<Room>, kind: RoomKind): Promise<Lent> {
+    this.#users++
+    this.#keep(held)
+    this.#opening = this.#load(kind)
+    try {
+      return this.#lend(await this.#opening)
+    } catch (error) {
+      this.#unlist()
+      await this.#leave()
+      throw error
+    }
+  }
+
+  /** Adds a user. Takes over `held`. Resolves to undefined if this copy has ended, or has not caught up in time. */
+  async join(held: Held<Room>, endMs: number): Promise<Lent | undefined> {
+    let isTaken = false
+    try {
+      const opened = await this.#opening
+      const isCurrent = await this.#catchUp(opened.context, endMs)
+      if (!isCurrent || !this.#isListed()) return undefined
+      this.#users++
+      isTaken = this.#held === undefined
+      this.#held ??= held
+      return this.#lend(opened)
+    } finally {
+      if (!isTaken) held.release()
+    }
+  }
+
+  async closeIfUnused(): Promise<void> {
+    if (this.#users > 0) return
+    this.#unlist()
+    this.#uncount()
+    await this.#opened?.store.close()
+  }
+
+  /** Keeps one in-process connection to this server. */
+  async start(host: TransportHost): Promise<() => Promise<void>> {
+    let cancelRetry = ignore
+    const ended = (code: CloseCode): void => {
+      this.#isConnected = false
+      this.#hasPolled = false
+      this.#keep(undefined)
+      if (this.#users === 0) void this.closeIfUnused()
+      else if (code === 'final') this.#unlist()
+      else cancelRetry = this.#lobby.clock.after(retryMs, connect, false)
+    }
+    const hold = async (room: string, opener?: Opener): Promise<Held<Room>> => {
+      const held = await this.#lobby.registry.hold(room, opener)
+      this.#keep(held)
+      return { room: held.room, evict: () => held.evict(), release: ignore }
+    }
+    const connect = (): void => {
+      this.#isConnected = true
+      connectionPair(
+        this.label,
+        connection => host.connected(connection),
+        connection => visit(this.#lobby, connection, this.#room, trusted, hold),
+        ended,
+      )
+    }
+    connect()
+    return async () => cancelRetry()
+  }
+
+  async #load(kind: RoomKind): Promise<Opened> {
+    const { replica: _, members: __, rules: ___, actions: ____, ...options } = kind.options
+    await runtimes.bounded.code.load()
+    this.#opened = await openWithParts(kind.schema, {
+      ...options,
+      peers: [this],
+      onError: error => kind.onError(error, this.#room),
+      onRefused: ignore,
+    })
+    const synced = await this.#opened.store.synced({ deadline: openMs })
+    if (synced.kind !== 'ok') throw storageFailure(`rooms: the room ${this.#room} cannot be opened. ${synced.reason}`)
+    this.#uncount = kind.budget.follow(this.#opened.context, ignore)
+    return this.#opened
+  }
+
+  /**
+   * Asks the owner which changes it has, and waits for them. It uses the poll of bounded fields, which every store
+   * answers. Callers that come during a poll share the next one.
+   */
+  async #catchUp(context: StoreContext, endMs: number): Promise<boolean> {
+    const earlier = classes.map(of => pollsSent(context, of))
+    const isCurrent = (): boolean => classes.every((of, i) => pollsProven(context, of) > (earlier[i] as number))
+    const canPoll = (): boolean =>
+      this.#isConnected &&
+      othersIn(context.state()).some(name => name === context.state().outbox.upstream) &&
+      (!this.#hasPolled || classes.every(of => pollsProven(context, of) === pollsSent(context, of)))
+    while (this.#isListed() && !isCurrent() && context.clock.monotonicMs() < endMs) {
+      if (canPoll()) {
+        this.#hasPolled = true
+        context.take({ kind: 'poll', to: 'age' })
+      }
+      const isWoken = await until(context, repollMs, () => !this.#isListed() || isCurrent() || canPoll())
+      if (!isWoken) this.#hasPolled = false
+    }
+    return isCurrent()
+  }
+
+  #lend(opened: Opened): Lent {
+    return { opened, save: saverOf(opened), release: once(() => this.#leave()) }
+  }
+
+  async #leave(): Promise<void> {
+    if (--this.#users > 0) return
+    this.#keep(undefined)
+    if (!this.#isConnected || !this.#isListed() || this.#lobby.isClosing) await this.closeIfUnused()
+  }
+
+  /** Replaces the hold on the room. Without users, it releases the new one too. */
+  #keep(held: Held<Room> | undefined): void {
+    this.#held?.release()
+    this.#held = this.#users > 0 ? held : undefined
+    if (this.#users === 0) held?.release()
+  }
+
+  /** Returns true if new users get this copy. */
+  #isListed(): boolean {
+    return this.#copies.get(this.#room) === this
+  }
+
+  #unlist(): void {
+    if (this.#isListed()) this.#copies.delete(this.#room)
+    this.#opened?.context.changed()
+  }
+}
+
+const pollsSent = (context: StoreContext, of: DataClass): number =>
+  context.state<Partial<WithAges>>().ages?.[of].count ?? 0
+
+/** Returns the number of the last poll whose changes have all arrived. A room has one member. */
+function pollsProven(context: StoreContext, of: DataClass): number {
+  const [owner] = context.state<Partial<WithAges>>().ages?.[of].members.values() ?? []
+  return owner?.proven?.number ?? 0
+}
+
+/** Resolves to true once a condition on a store holds, and to false at the deadline or when the store closes. */
+async function until({ waiters }: StoreContext, deadline: number, holds: () => boolean): Promise<boolean> {
+  const outcome = await waiters.wait({ check: () => (holds() ? ok(true) : undefined), over: failed, deadline })
+  return outcome.kind === 'ok'
+}
+
+/** Returns the `save` of a new user. It waits for the changes from now on, and for the calls that are running. */
+function saverOf({ store, context }: Opened): Lent['save'] {
+  const caller = callerFor(context)
+  const savers = classes.map(of => {
+    const earlier = shownOf(context.state(), of).seen
+    const unsaved = (): CausalContext => {
+      const { follower } = context.state().outbox[of]
+      return follower ? subtractContexts(follower.outbox.dots, follower.durable) : emptyContext()
+    }
+    return async (): Promise<boolean> => {
+      const { id, seen } = shownOf(context.state(), of)
+      const last = highestOf(seen, id)
+      // The last receipt is not enough: another user's change may be rejected before this one's is saved.
+      const dots = subtractContexts(unsaved(), earlier)
+      const [isSettled, outcome] = await Promise.all([
+        until(context, saveMs, () => contextsDisjoint(dots, unsaved())),
+        last > highestOf(earlier, id)
+          ? store.receipt(operationId(id, last)).reached('majority', { deadline: saveMs })
+          : ok(undefined),
+      ])
+      return isSettled && outcome.kind === 'ok'
+    }
+  })
+  return async () => {
+    const calls = new Set(caller.pending())
+    const [saved] = await Promise.all([
+      Promise.all(savers.map(save => save())),
+      until(context, callsMs, () => !caller.pending().some(call => calls.has(call))),
+    ])
+    return !saved.includes(false)
+  }
+}
+
+type Accept = (connection: Connection) => ConnectionHandlers
+
+/** Connects a client and a server in this process. */
+function connectionPair(label: string, client: Accept, server: Accept, ended: (code: CloseCode) => void): void {
+  const handlers: ConnectionHandlers[] = []
+  let isOver = false
+  const close = (reason: string, code: CloseCode = 'ended'): void =>
+    afterTurn(() => {
+      if (isOver) return
+      isOver = true
+      for (const each of handlers) each.closed(reason, code)
+      ended(code)
+    })
+  for (const [side, accept] of [server, client].entries()) {
+    const send = (frame: Uint8Array): void => afterTurn(() => void (isOver || handlers[1 - side]?.frame(frame)))
+    handlers.push(accept({ label, info: {}, isIncoming: side === 0, send, bufferedBytes: () => 0, close }))
+  }
+}

@@ -1,0 +1,111 @@
+/** The object that `server.open` returns: a view of a shared store, whose subscriptions end when it is closed. */
+
+import { invariant } from '../core/base/error'
+import { memoByIdentity } from '../core/base/memo'
+import { markedAsOurs } from '../core/base/package-copy'
+import { storeFields } from '../guarantees/eventual/handle'
+import type { WeakRequest } from '../guarantees/weak/codec'
+import type { Opened } from '../open/open'
+import type { StoreContext } from '../store/context'
+import { propertiesOf } from '../store/made-when-read'
+import { type Field, shownFields } from '../store/plan'
+import { ignore } from './scheduling'
+
+/** A store that the caller must release. */
+export interface Lent {
+  readonly opened: Opened
+  /** Resolves to false if its changes could not be saved. */
+  readonly save: () => Promise<boolean>
+  readonly release: () => unknown
+}
+
+/** How long `close` waits for a storage. */
+export const saveMs = 15_000
+
+type Method = (...args: unknown[]) => unknown
+
+/** The methods of stores and fields that a closed store refuses. */
+const writes = ['change', 'transaction', 'import', 'offer']
+const requests = ['read', 'readCopy', 'fresh', 'write', 'update', 'synced', 'backup']
+
+/** The handle that has set each weak field of a store last. */
+const publishersOf = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<string, RoomHandle>())
+
+export class RoomHandle {
+  readonly store: object
+  #isEnded = false
+  readonly #subscriptions = new Set<() => void>()
+  readonly #context: StoreContext
+  readonly #isCopy: boolean
+
+  /**
+   * @param replaced the properties that differ from those of the shared store.
+   * @param isCopy true if the store is a client of the room. The handle then ends like a client: it withdraws its weak
+   * values, and refuses further changes, which an unused copy could lose.
+   */
+  constructor({ store, context }: Opened, replaced: Readonly<Record<string, unknown>>, isCopy: boolean) {
+    this.#context = context
+    this.#isCopy = isCopy
+    const fields = new Map(shownFields(context.plan.fields).map(field => [field.label, field]))
+    this.store = mapped(store, (name, value) => {
+      if (Object.hasOwn(replaced, name)) return replaced[name]
+      return fields.has(name) ? this.#view(value, fields.get(name)) : this.#method(name, value)
+    })
+  }
+
+  end(): void {
+    this.#isEnded = true
+    for (const unsubscribe of this.#subscriptions) unsubscribe()
+    const publishers = publishersOf(this.#context)
+    for (const [datum, handle] of publishers) {
+      if (handle !== this) continue
+      publishers.delete(datum)
+      this.#context.take<WeakRequest>({ kind: 'say', datum, content: undefined })
+    }
+  }
+
+  #view(target: object, field?: Field): object {
+    return mapped(target, (name, method) => this.#method(name, method, field))
+  }
+
+  #method(name: string, method: Method, field?: Field): Method {
+    if (name === 'subscribe' || name === 'subscribeStatus') return this.#subscriber(method)
+    if (name === 'rows') {
+      const viewOf = memoByIdentity((rows: object) => this.#view(rows))
+      return filter => viewOf(method(filter) as object)
+    }
+    if (!this.#isCopy) return method
+    const checked: Method = (...args) => {
+      invariant(!this.#isEnded, 'closed', () => 'This store is closed. Call server.open() for a new one.')
+      const result = method(...args)
+      if (field?.datum.guarantee === 'weak') publishersOf(this.#context).set(field.name, this)
+      return result
+    }
+    const isAgreed = this.#context.plan.agreed.some(each => each === field)
+    if (requests.includes(name) || (name === 'change' && isAgreed)) return async (...args) => checked(...args)
+    return writes.includes(name) ? checked : method
+  }
+
+  #subscriber(shared: Method): Method {
+    const subscribe: Method = (...args) => {
+      if (this.#isEnded) return ignore
+      const stop = shared(...args) as () => void
+      const unsubscribe = (): void => {
+        if (this.#subscriptions.delete(unsubscribe)) stop()
+      }
+      this.#subscriptions.add(unsubscribe)
+      return unsubscribe
+    }
+    const field = storeFields.get(shared)
+    if (field !== undefined) storeFields.set(markedAsOurs(subscribe), field)
+    return subscribe
+  }
+}
+
+/** Returns a frozen copy of an object, with each data property passed through `replace`. Getters stay getters. */
+function mapped(target: object, replace: (name: string, value: Method) => unknown): object {
+  const properties = propertiesOf(target)
+  for (const [name, property] of Object.entries(properties))
+    if ('value' in property) property.value = replace(name, property.value)
+  return Object.freeze(Object.defineProperties({}, properties))
+}
