@@ -166,11 +166,13 @@ export interface RelayEngine {
    * The store may resend after `unknown`, so a message can appear twice.
    *
    * @param stream Any string that is a valid key.
+   * @param deadline With `isQuiet`, only the followers on this engine object need the message at once. The rest may
+   * receive it later. An engine can ignore this hint.
    */
   readonly publish: (
     stream: string,
     message: Uint8Array,
-    deadline: EngineDeadline,
+    deadline: EngineDeadline & { readonly isQuiet?: boolean },
   ) => Promise<EngineOutcome<EnginePosition>>
   /**
    * Delivers each message after a position, in order and without gaps, including this engine's own.

@@ -165,7 +165,8 @@ test.each([
     ]
     const follower = recorder()
     await postgresRelay(poolWith({ next }), { listen: false }).follow('s', undefined, follower)
-    for (const ms of [1, 2000]) {
+    // The stream changes after the first read, so the next poll finds that.
+    for (const ms of [1001, 2000]) {
       await pass(ms)
       expect(follower.events).toEqual(['up', 7, ...events])
     }

@@ -6,7 +6,7 @@ import { eventual, pnCounter, register, strong } from 'meldkit'
 import { type PostgresInProcess, postgresRelay, postgresStrong } from 'meldkit/engine/postgres'
 import { engineLaws } from 'meldkit/laws'
 import { open } from 'meldkit/store'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { EngineEntry } from '../../src/store/engine-adapter'
 
 const database = new PGlite()
@@ -22,6 +22,24 @@ describe('PGlite keeps the laws of engines', () => {
   }
   for (const { name, run } of engineLaws(subject)) test(name, run, 300_000)
 })
+
+test('a quiet message notifies no other engine, and its own follower reads it with one query', async () => {
+  const relay = postgresRelay(database, { lookMs: 3_600_000 })
+  const notified = vi.fn()
+  const message = vi.fn()
+  const unlisten = await database.listen('meldkit', notified)
+  await relay.follow('quiet', undefined, { message, gap() {}, connected() {} })
+  async function publish(isQuiet: boolean, count: number) {
+    await relay.publish('quiet', Uint8Array.of(count), { deadlineMs: 20_000, isQuiet })
+    await vi.waitFor(() => expect(message).toHaveBeenCalledTimes(count), 20_000)
+  }
+  await publish(false, 1)
+  const query = vi.spyOn(database, 'query')
+  await publish(true, 2)
+  expect([notified.mock.calls.length, query.mock.calls.length]).toEqual([1, 2])
+  query.mockRestore()
+  await Promise.all([relay.close(), unlisten()])
+}, 120_000)
 
 test('strong data in PostgreSQL survives reopening the store', async () => {
   const schema = { stock: strong(register(10)), likes: eventual(pnCounter()) }

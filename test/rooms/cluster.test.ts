@@ -71,6 +71,14 @@ test('a forwarded request needs the signature of a live process, for this room a
   ]).toEqual(['403', '403', '403', '503', '421', '503'])
 })
 
+test('the entries of a room are quiet, and notices are not', async () => {
+  const relay = memoryEngine().relay()
+  const publish = vi.fn(relay.publish)
+  await (await member({ relay: () => ({ ...relay, publish }) })).join('a')
+  const kinds = publish.mock.calls.map(([stream, , { isQuiet = false }]) => `${stream.endsWith('~notices')} ${isQuiet}`)
+  expect(new Set(kinds)).toEqual(new Set(['true false', 'false true']))
+})
+
 test('a process that forwards does not load the room', async () => {
   const engine = memoryEngine()
   await (await member(engine)).join('a')

@@ -17,13 +17,20 @@ const messageBytesMax = 8 * 1024 * 1024
 /** The timeout of one poll. */
 const pollTimeoutMs = 10_000
 
+const insert = `WITH next AS (INSERT INTO meldkit_stream (name, last) VALUES ($1, 1)
+      ON CONFLICT (name) DO UPDATE SET last = meldkit_stream.last + 1 RETURNING last),
+    done AS (INSERT INTO meldkit_message (stream, position, message) SELECT $1, last, $2 FROM next RETURNING position)`
 const append: Statement = {
   name: 'meldkit_append',
   isWrite: true,
-  text: `WITH next AS (INSERT INTO meldkit_stream (name, last) VALUES ($1, 1)
-      ON CONFLICT (name) DO UPDATE SET last = meldkit_stream.last + 1 RETURNING last),
-    done AS (INSERT INTO meldkit_message (stream, position, message) SELECT $1, last, $2 FROM next RETURNING position)
+  text: `${insert}
     SELECT position::text, pg_notify('${channel}', $3)::text FROM done`,
+}
+/** A notification wakes every listening process, and makes commits wait for each other. */
+const appendQuietly: Statement = {
+  name: 'meldkit_append_quietly',
+  isWrite: true,
+  text: `${insert} SELECT position::text FROM done`,
 }
 /**
  * Selects the next messages: about 4 MiB, and at least one. To detect gaps, it adds the stream's bounds and the digest
@@ -102,8 +109,11 @@ export function relayOver(label: string, executor: Executor, wake: Wake, ignored
       return (
         oversizedMessage(message, messageBytesMax) ??
         write(async ({ query }) => {
-          const [row] = await query(append, [bytesOfName(stream), message, hexOfName(stream)])
-          wake.wrote(hexOfName(stream))
+          const { isQuiet } = deadline
+          const name = hexOfName(stream)
+          const values = [bytesOfName(stream), message]
+          const [row] = await (isQuiet ? query(appendQuietly, values) : query(append, [...values, name]))
+          wake.wrote(name, isQuiet)
           return String(row?.position)
         }, deadline)
       )
@@ -162,7 +172,7 @@ function follow(
       known = digest
       await listener.message(plainBytes(message), last)
     }
-    return true
+    return last !== bounds.last
   }
 
   const { wake, end, isOver } = poller(

@@ -12,8 +12,8 @@ import { addTo, callAll, removeFrom } from './requests'
 export interface Wake {
   /** Calls the listener when a key or stream may have changed. Returns an unsubscribe function. */
   readonly on: (name: string, poll: () => void) => () => void
-  /** Reports the engine's own write. Without notifications, its subscribers would wait for the next poll. */
-  readonly wrote: (name: string) => void
+  /** Reports the engine's own write. Without a notification, its subscribers would wait for the next poll. */
+  readonly wrote: (name: string, isQuiet?: boolean) => void
   readonly close: () => void
 }
 
@@ -40,13 +40,14 @@ export function notificationsOf(pool: object, database: Database): Notifications
 /** Wakes the subscribers of one engine: on a notification, and every `everyMs`. */
 export function wake(source: Notifications | undefined, everyMs: number): Wake {
   /** Each subscription, by its unsubscribe function. */
-  const subscriptions = new Map<() => void, { readonly name: string; readonly poll: () => void }>()
+  const subscriptions = new Map<() => void, () => void>()
+  const byName = new Map<string, Set<() => void>>()
   let isClosed = false
   let every: ReturnType<typeof setTimeout> | undefined
 
   function tick(): void {
     every = setTimeout(tick, everyMs)
-    for (const { poll } of [...subscriptions.values()]) poll()
+    for (const poll of [...subscriptions.values()]) poll()
     source?.check()
   }
 
@@ -58,13 +59,15 @@ export function wake(source: Notifications | undefined, everyMs: number): Wake {
       const end = () => {
         if (!subscriptions.delete(end)) return
         off?.()
+        removeFrom(byName, name, poll)
         if (subscriptions.size === 0) clearTimeout(every)
       }
-      subscriptions.set(end, { name, poll })
+      subscriptions.set(end, poll)
+      addTo(byName, name, poll)
       return end
     },
-    wrote(name) {
-      if (source === undefined) for (const each of [...subscriptions.values()]) if (each.name === name) each.poll()
+    wrote(name, isQuiet) {
+      if (source === undefined || isQuiet) callAll(byName.get(name))
     },
     close() {
       isClosed = true
