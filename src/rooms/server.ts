@@ -13,7 +13,8 @@ import type { RoomVersions } from './versions'
  */
 export interface RoomServer<S> extends Pick<WebSocketServerTransport, 'address'> {
   /**
-   * Opens a room on the server and resolves to its store. Closing that store saves your changes and releases the room.
+   * Opens a room on the server and resolves to its store. Closing that store ends its subscriptions, saves your
+   * changes and releases the room.
    *
    * @example
    * ```ts
