@@ -19,10 +19,11 @@ const parts = {
   load: ['load'],
   rooms: ['rooms'],
   tickets: ['tickets'],
+  scale: ['scale'],
   growth: ['growth'],
 }
 /** These have a fixed order, and take no `--seed`. */
-const unshuffled = ['summary', 'engines', 'tickets']
+const unshuffled = ['summary', 'engines', 'tickets', 'scale']
 const flags = { write: { type: 'boolean' }, scale: { type: 'string' }, seed: { type: 'string' } }
 
 /** Runs all parts with these options, and returns an exit code. */

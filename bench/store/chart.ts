@@ -27,8 +27,8 @@ export interface Chart {
   readonly label: string
   /** Shown side by side. */
   readonly panels: readonly Panel[]
-  /** The legend of the bold and the thin curves. */
-  readonly lines: readonly [bold: string, thin: string]
+  /** The legend of the bold and the thin curves. Omit it if there are no thin ones. */
+  readonly lines?: readonly [bold: string, thin: string]
 }
 
 const [height, left, right, top, bottom] = [420, 64, 164, 24, 48]
@@ -93,13 +93,15 @@ function drawn({ x, y, curves }: Panel, from: number, wide: number): string[] {
   ]
 }
 
-function legend(title: string, i: number, x: number, [bold, thin]: Chart['lines']): string[] {
+function legend(title: string, i: number, x: number, lines: Chart['lines']): string[] {
   const y = top + 18 + i * 44
   return [
     `<g class="curve${i}">`,
     `${mark(i, x + 8, y - 4)}<text class="name" x="${x + 22}" y="${y}">${title}</text>`,
-    `<path class="bold" d="M${x} ${y + 14}h16"/><text x="${x + 22}" y="${y + 18}">${bold}</text>` +
-      `<path class="thin" d="M${x + 54} ${y + 14}h16"/><text x="${x + 76}" y="${y + 18}">${thin}</text>`,
+    lines === undefined
+      ? ''
+      : `<path class="bold" d="M${x} ${y + 14}h16"/><text x="${x + 22}" y="${y + 18}">${lines[0]}</text>` +
+        `<path class="thin" d="M${x + 54} ${y + 14}h16"/><text x="${x + 76}" y="${y + 18}">${lines[1]}</text>`,
     '</g>',
   ]
 }

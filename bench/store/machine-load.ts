@@ -1,9 +1,13 @@
 import { cpus, loadavg } from 'node:os'
 
-/** A benchmark runs at most three processes. A much higher load comes from other programs, and distorts the figures. */
-export function machineLoad(): string {
-  const [load = 0] = loadavg()
+/**
+ * Most benchmarks run at most three processes. A much higher load comes from other programs, and distorts the figures.
+ *
+ * @param before the load average at the start, for a benchmark whose own processes raise it.
+ */
+export function machineLoad(before?: number): string {
+  const load = before ?? loadavg()[0] ?? 0
   const cores = cpus().length
   const warning = load > 2 * cores ? ' **The machine was busy, so only bytes and round trips are reliable.**' : ''
-  return `Final load average: ${load.toFixed(1)}.${warning}`
+  return `${before === undefined ? 'Final' : 'Initial'} load average: ${load.toFixed(1)}.${warning}`
 }

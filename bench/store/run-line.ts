@@ -5,15 +5,22 @@ import { machineLoad } from './machine-load'
 export interface RunInfo {
   readonly seed?: number
   readonly minutes: number
+  readonly loadBefore?: number | undefined
   readonly versions?: ReadonlyMap<string, string>
 }
 
 /** The day, the machine and the command of a run, and the versions of the other libraries. */
-export function runLine({ part, seed, minutes, versions = new Map() }: RunInfo & { readonly part: string }): string {
+export function runLine({
+  part,
+  seed,
+  minutes,
+  loadBefore,
+  versions = new Map(),
+}: RunInfo & { readonly part: string }): string {
   const command = ['npm run bench --', part, seed === undefined ? '' : `--seed ${seed}`]
   const libraries = [...versions].map(([name, version]) => `${name}@${version}`)
   const took = `\`${command.filter(Boolean).join(' ')}\`, about ${Math.ceil(minutes)} min.`
-  return [machine(), took, machineLoad(), libraries.length > 0 ? `Versions: ${libraries.join(', ')}.` : '']
+  return [machine(), took, machineLoad(loadBefore), libraries.length > 0 ? `Versions: ${libraries.join(', ')}.` : '']
     .join(' ')
     .trim()
 }

@@ -1,0 +1,110 @@
+/** The two measurements. `scale` shortens their times. */
+import pg from 'pg'
+import { startPostgres } from '../../scripts/servers/postgres'
+import { startChild, withStarted } from '../store/children'
+import type { Actions } from './actions'
+import { startNginx } from './nginx'
+import { deadlineMs, type Rates } from './open-loop'
+import { type SystemName, systems } from './systems'
+
+export interface OverloadRow extends Rates {
+  readonly system: SystemName
+  readonly capacity: number
+  /** The planned load, as a multiple of the capacity. */
+  readonly load: number
+}
+
+/** Times are processor time in microseconds, divided by the changes of all rooms. */
+export interface ProcessesRow {
+  readonly processes: number
+  readonly isRouted: boolean
+  readonly changes: number
+  readonly totalUs: number
+  /** The part of the total that the main threads took. It is 0 if the system does not report it. */
+  readonly mainUs: number
+  readonly busiestUs: number
+  readonly busiestRooms: number
+}
+
+export const loads = [0.5, 1, 2, 5, 10]
+export const fillMs = 1.5 * deadlineMs
+export const countedMs = 3000
+
+export const processCounts = [1, 2, 4, 8]
+export const roomCount = 120
+export const changesPerSecond = 120
+export const warmMs = 8000
+export const editMs = 8000
+
+const startSide = () => startChild<Actions>(process.argv[1] as string, ['--side'])
+
+function logged<Row>(row: Row): Row {
+  console.error(JSON.stringify(row))
+  return row
+}
+
+export async function overload(scale: number, names = Object.keys(systems)): Promise<readonly OverloadRow[]> {
+  const servers = await Promise.all([1, 2, 3].map(() => startPostgres({ isSynced: true })))
+  const postgres = servers.map(({ url }) => url)
+  const rows: OverloadRow[] = []
+  try {
+    for (const system of names as SystemName[])
+      await withStarted([startSide(), startSide()], async (server, clients) => {
+        const shop = system === 'tickets' ? await server.call('serveShop', postgres[0] as string) : ''
+        const addresses = { postgres, shop }
+        const capacity = await clients.call('capacity', system, addresses, countedMs * scale)
+        if (capacity === 0) throw new Error(`${system}: no call has succeeded.`)
+        for (const load of loads) {
+          const rates = await clients.call('offer', system, addresses, load * capacity, fillMs, countedMs * scale)
+          rows.push(logged({ system, capacity, load, ...rates }))
+        }
+      })
+    return rows
+  } finally {
+    await Promise.all(servers.map(server => server.stop()))
+  }
+}
+
+export async function processes(scale: number): Promise<readonly ProcessesRow[]> {
+  const postgres = await startPostgres({ isSynced: true })
+  const admin = new pg.Pool({ connectionString: postgres.url, max: 1 })
+  const rows: ProcessesRow[] = []
+  try {
+    for (const count of processCounts)
+      for (const isRouted of count === 1 ? [true] : [true, false]) {
+        const database = `run${rows.length}`
+        await admin.query(`CREATE DATABASE ${database}`)
+        rows.push(logged(await cluster(new URL(database, postgres.url).href, count, isRouted, scale)))
+      }
+    return rows
+  } finally {
+    await admin.end()
+    await postgres.stop()
+  }
+}
+
+function cluster(postgres: string, count: number, isRouted: boolean, scale: number): Promise<ProcessesRow> {
+  return withStarted(Array.from({ length: count + 1 }, startSide), async (clients, ...servers) => {
+    const addresses = await Promise.all(servers.map(server => server.call('serveBoards', postgres)))
+    const proxy = await startNginx(addresses, isRouted)
+    const usage = () => Promise.all(servers.map(server => server.call('usage')))
+    try {
+      await clients.call('join', `ws://${proxy.nodes[0]?.address}/rooms`, roomCount)
+      await clients.call('edit', changesPerSecond, warmMs * scale)
+      const before = await usage()
+      const changes = await clients.call('edit', changesPerSecond, editMs * scale)
+      const after = await usage()
+      if (after.some(({ takeovers }) => takeovers > 0)) throw new Error('Rooms have moved. The machine is too busy.')
+      const times = after.map(({ cpuUs }, i) => Math.round((cpuUs - (before[i]?.cpuUs as number)) / changes))
+      const busiestUs = Math.max(...times)
+      const totalUs = times.reduce((sum, time) => sum + time)
+      const mainUs = Math.round(
+        after.reduce((sum, each, i) => sum + each.mainUs - (before[i]?.mainUs as number), 0) / changes,
+      )
+      const busiestRooms = after[times.indexOf(busiestUs)]?.rooms as number
+      return { processes: count, isRouted, changes, totalUs, mainUs, busiestUs, busiestRooms }
+    } finally {
+      await Promise.all([clients.end(), proxy.stop()])
+    }
+  })
+}
