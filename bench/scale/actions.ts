@@ -17,11 +17,11 @@ type Board = Store<typeof board>
 export const clientsPerRoom = 3
 const patient = { deadline: 60_000 }
 
-const serverOptions = (connectionString: string) => ({
+const serverOptions = (pool: pg.Pool) => ({
   port: 0,
   host: '127.0.0.1',
   path: '/rooms',
-  engine: postgresRelay(new pg.Pool({ connectionString })),
+  engine: postgresRelay(pool),
 })
 
 /** Only Linux has this file. It starts with the nanoseconds of the main thread. */
@@ -48,11 +48,12 @@ async function checked<T>(name: SystemName, addresses: Addresses, load: (call: C
 export function newActions() {
   const boards: Board[][] = []
   let status = () => ({ rooms: 0, takeovers: 0 })
+  let stop = async (): Promise<void> => {}
   let version = 0
   return {
     async serveShop(postgres: string): Promise<string> {
       const server = await rooms(shop.schema, {
-        ...serverOptions(postgres),
+        ...serverOptions(new pg.Pool({ connectionString: postgres })),
         idle: 0,
         actions: shop.actions,
         authorize: ({ name: id }) => ({ user: { id }, read: ['seats'], actions: ['buy'] }),
@@ -70,10 +71,20 @@ export function newActions() {
       checked(name, addresses, call => openLoop(call, perSecond, fillMs, countedMs)),
 
     async serveBoards(postgres: string): Promise<string> {
-      const server = await rooms(board, serverOptions(postgres))
+      const pool = new pg.Pool({ connectionString: postgres })
+      const server = await rooms(board, serverOptions(pool))
+      stop = () => server.close().then(() => pool.end())
       status = server.status
       return `127.0.0.1:${server.address()?.port}`
     },
+    stopServing: () => stop(),
+    leave: () =>
+      Promise.all(
+        boards
+          .splice(0)
+          .flat()
+          .map(client => client.close()),
+      ),
     usage() {
       const { user, system } = process.cpuUsage()
       return { ...status(), cpuUs: user + system, mainUs: mainThreadUs() }

@@ -1,8 +1,10 @@
 /** The two measurements. `scale` shortens their times. */
+import { randomUUID } from 'node:crypto'
 import pg from 'pg'
 import { startPostgres } from '../../scripts/servers/postgres'
-import { startChild, withStarted } from '../store/children'
-import type { Actions } from './actions'
+import { type Child, startChild, withStarted } from '../store/children'
+import { nowMs } from '../store/clock'
+import { type Actions, clientsPerRoom } from './actions'
 import { startNginx } from './nginx'
 import { deadlineMs, type Rates } from './open-loop'
 import { type SystemName, systems } from './systems'
@@ -33,7 +35,7 @@ export const countedMs = 3000
 export const processCounts = [1, 2, 4, 8]
 export const roomCount = 120
 export const changesPerSecond = 120
-export const warmMs = 8000
+export const warmMs = 60_000
 export const editMs = 8000
 
 const startSide = () => startChild<Actions>(process.argv[1] as string, ['--side'])
@@ -65,46 +67,72 @@ export async function overload(scale: number, names = Object.keys(systems)): Pro
   }
 }
 
+type Side = Child<Actions>
+
+/** All rows use the same processes. New ones would mostly measure V8's compiler, and eight of them eight times. */
 export async function processes(scale: number): Promise<readonly ProcessesRow[]> {
   const postgres = await startPostgres({ isSynced: true })
-  const admin = new pg.Pool({ connectionString: postgres.url, max: 1 })
-  const rows: ProcessesRow[] = []
-  try {
+  const starting = Array.from({ length: Math.max(...processCounts) + 1 }, startSide)
+  return withStarted(starting, async (clients, ...all) => {
+    const rows: ProcessesRow[] = []
+    await inCluster(postgres.url, { clients, servers: all, isRouted: false }, async () => {
+      const endMs = nowMs() + warmMs * scale
+      while (nowMs() < endMs) await clients.call('edit', 10 * roomCount, 100)
+    })
     for (const count of processCounts)
       for (const isRouted of count === 1 ? [true] : [true, false]) {
-        const database = `run${rows.length}`
-        await admin.query(`CREATE DATABASE ${database}`)
-        rows.push(logged(await cluster(new URL(database, postgres.url).href, count, isRouted, scale)))
+        // The processes take turns, so that none gets much warmer than the rest.
+        const servers = all.splice(0, count)
+        all.push(...servers)
+        const cluster = { clients, servers, isRouted }
+        rows.push(logged(await inCluster(postgres.url, cluster, () => measure(cluster, scale))))
       }
     return rows
+  }).finally(postgres.stop)
+}
+
+interface Cluster {
+  readonly clients: Side
+  readonly servers: readonly Side[]
+  readonly isRouted: boolean
+}
+
+/** Runs `work` while the clients are connected to new servers, which have an empty database. */
+async function inCluster<T>(
+  postgres: string,
+  { clients, servers, isRouted }: Cluster,
+  work: () => Promise<T>,
+): Promise<T> {
+  const database = randomUUID()
+  const admin = new pg.Pool({ connectionString: postgres })
+  await admin.query(`CREATE DATABASE "${database}"`).finally(() => admin.end())
+  const url = new URL(database, postgres).href
+  const proxy = await startNginx(await Promise.all(servers.map(server => server.call('serveBoards', url))), isRouted)
+  try {
+    await clients.call('join', `ws://${proxy.nodes[0]?.address}/rooms`, roomCount)
+    const result = await work()
+    await clients.call('leave')
+    await Promise.all(servers.map(server => server.call('stopServing')))
+    return result
   } finally {
-    await admin.end()
-    await postgres.stop()
+    await proxy.stop()
   }
 }
 
-function cluster(postgres: string, count: number, isRouted: boolean, scale: number): Promise<ProcessesRow> {
-  return withStarted(Array.from({ length: count + 1 }, startSide), async (clients, ...servers) => {
-    const addresses = await Promise.all(servers.map(server => server.call('serveBoards', postgres)))
-    const proxy = await startNginx(addresses, isRouted)
-    const usage = () => Promise.all(servers.map(server => server.call('usage')))
-    try {
-      await clients.call('join', `ws://${proxy.nodes[0]?.address}/rooms`, roomCount)
-      await clients.call('edit', changesPerSecond, warmMs * scale)
-      const before = await usage()
-      const changes = await clients.call('edit', changesPerSecond, editMs * scale)
-      const after = await usage()
-      if (after.some(({ takeovers }) => takeovers > 0)) throw new Error('Rooms have moved. The machine is too busy.')
-      const times = after.map(({ cpuUs }, i) => Math.round((cpuUs - (before[i]?.cpuUs as number)) / changes))
-      const busiestUs = Math.max(...times)
-      const totalUs = times.reduce((sum, time) => sum + time)
-      const mainUs = Math.round(
-        after.reduce((sum, each, i) => sum + each.mainUs - (before[i]?.mainUs as number), 0) / changes,
-      )
-      const busiestRooms = after[times.indexOf(busiestUs)]?.rooms as number
-      return { processes: count, isRouted, changes, totalUs, mainUs, busiestUs, busiestRooms }
-    } finally {
-      await Promise.all([clients.end(), proxy.stop()])
-    }
-  })
+async function measure({ clients, servers, isRouted }: Cluster, scale: number): Promise<ProcessesRow> {
+  const usage = () => Promise.all(servers.map(server => server.call('usage')))
+  // The first change of each client costs more.
+  await clients.call('edit', roomCount, 1000 * clientsPerRoom * scale)
+  const before = await usage()
+  const changes = await clients.call('edit', changesPerSecond, editMs * scale)
+  const after = await usage()
+  if (after.some(({ takeovers }) => takeovers > 0)) throw new Error('Rooms have moved. The machine is too busy.')
+  const times = after.map(({ cpuUs }, i) => Math.round((cpuUs - (before[i]?.cpuUs as number)) / changes))
+  const busiestUs = Math.max(...times)
+  const totalUs = times.reduce((sum, time) => sum + time)
+  const mainUs = Math.round(
+    after.reduce((sum, each, i) => sum + each.mainUs - (before[i]?.mainUs as number), 0) / changes,
+  )
+  const busiestRooms = after[times.indexOf(busiestUs)]?.rooms as number
+  return { processes: servers.length, isRouted, changes, totalUs, mainUs, busiestUs, busiestRooms }
 }

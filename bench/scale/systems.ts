@@ -24,7 +24,7 @@ export interface System {
   readonly close: () => Promise<unknown>
 }
 
-export const buyers = 50
+export const buyers = 10
 export const connections = 32
 export const keys = 1000
 const patient = { deadline: '60s' } as const

@@ -113,7 +113,8 @@ eventual maps. Each change is saved in PostgreSQL and reaches the other clients 
 each connection, [by room](../deployment.md#route-by-room) or at random.
 
 A figure is the processor time of room processes, divided by the changes of all rooms. It includes all their threads, \
-but not PostgreSQL, nginx or the clients. Each row counts ${seconds(editMs)}, after ${seconds(warmMs)} of warm-up. \
+but not PostgreSQL, nginx or the clients. Each row counts ${seconds(editMs)}. All rows use the same processes, \
+which first warm up for ${seconds(warmMs)}. \
 The threads beside the main one compile code and collect garbage. The rooms have numbered names, which nginx spreads \
 more evenly than random ones.
 
