@@ -18,6 +18,7 @@ import { failed, ok, operationId } from '../core/base/outcome'
 import { callerFor } from '../guarantees/actions/handle-caller'
 import { othersIn, type WithAges } from '../guarantees/bounded/age'
 import { runtimes } from '../guarantees/runtimes'
+import type { NodeRequest } from '../node/node-event'
 import { classes, type DataClass } from '../node/node-message'
 import { shownOf } from '../node/outbox/context'
 import { type Opened, openWithParts } from '../open/open'
@@ -186,7 +187,7 @@ class RoomCopy implements Transport {
     while (this.#isListed() && !isCurrent() && context.clock.monotonicMs() < endMs) {
       if (canPoll()) {
         this.#hasPolled = true
-        context.take({ kind: 'poll', to: 'age' })
+        context.take<NodeRequest>({ kind: 'poll', to: 'age' })
       }
       const isWoken = await until(context, repollMs, () => !this.#isListed() || isCurrent() || canPoll())
       if (!isWoken) this.#hasPolled = false
