@@ -22,7 +22,7 @@ import type { NodeRequest } from '../node/node-event'
 import { classes, type DataClass } from '../node/node-message'
 import { shownOf } from '../node/outbox/context'
 import { type Opened, openWithParts } from '../open/open'
-import type { CloseCode, Connection, ConnectionHandlers, Transport, TransportHost } from '../store/adapter'
+import type { CloseCode, Connection, ConnectionHandlers, TransportHost } from '../store/adapter'
 import type { StoreContext } from '../store/context'
 import { afterTurn } from '../store/platform'
 import { storageFailure } from './errors'
@@ -57,9 +57,7 @@ export function roomCopies(lobby: Lobby, kindOf: (room: string) => RoomKind): Ro
         // Errors of the engine are thrown here, not only reported.
         const held = await lobby.registry.hold(room)
         const known = copies.get(room)
-        const lent = await (known
-          ? known.join(held, endMs)
-          : new RoomCopy(lobby, room, copies).open(held, kindOf(room)))
+        const lent = await (known ? known.join(held, endMs) : addCopy(lobby, room, copies).open(held, kindOf(room)))
         if (lent !== undefined) return lent
       } while (lobby.clock.monotonicMs() < endMs)
       throw storageFailure(`rooms: the room ${room} cannot be opened. Its owner has not answered within ${openMs} ms.`)
@@ -68,89 +66,84 @@ export function roomCopies(lobby: Lobby, kindOf: (room: string) => RoomKind): Ro
   }
 }
 
-class RoomCopy implements Transport {
-  readonly role = 'client'
-  readonly label: string
-  #opening!: Promise<Opened>
-  #opened: Opened | undefined
-  #users = 0
-  /** Keeps the room open while there are users. */
-  #held: Held<Room> | undefined
-  #isConnected = false
-  /** False until this connection has carried a poll. Those of an earlier one get no answer. */
-  #hasPolled = false
-  #uncount = ignore
-  readonly #lobby: Lobby
-  readonly #room: string
-  readonly #copies: Map<string, RoomCopy>
+interface RoomCopy {
+  readonly open: (held: Held<Room>, kind: RoomKind) => Promise<Lent>
+  readonly join: (held: Held<Room>, endMs: number) => Promise<Lent | undefined>
+  readonly closeIfUnused: () => Promise<void>
+}
 
-  constructor(lobby: Lobby, room: string, copies: Map<string, RoomCopy>) {
-    this.label = `room ${room}`
-    this.#lobby = lobby
-    this.#room = room
-    this.#copies = copies
-    copies.set(room, this)
-  }
+/** Adds a new copy to `copies`. It removes itself when it ends. */
+function addCopy(lobby: Lobby, room: string, copies: Map<string, RoomCopy>): RoomCopy {
+  const label = `room ${room}`
+  let opening: Promise<Opened>
+  let loaded: Opened | undefined
+  let users = 0
+  /** Keeps the room open while there are users. */
+  let kept: Held<Room> | undefined
+  let isConnected = false
+  /** False until this connection has carried a poll. Those of an earlier one get no answer. */
+  let hasPolled = false
+  let uncount = ignore
 
   /** Loads the room for the first user. Takes over `held`. */
-  async open(held: Held<Room>, kind: RoomKind): Promise<Lent> {
-    this.#users++
-    this.#keep(held)
-    this.#opening = this.#load(kind)
+  async function open(held: Held<Room>, kind: RoomKind): Promise<Lent> {
+    users++
+    keep(held)
+    opening = load(kind)
     try {
-      return this.#lend(await this.#opening)
+      return lend(await opening)
     } catch (error) {
-      this.#unlist()
-      await this.#leave()
+      unlist()
+      await leave()
       throw error
     }
   }
 
   /** Adds a user. Takes over `held`. Resolves to undefined if this copy has ended, or has not caught up in time. */
-  async join(held: Held<Room>, endMs: number): Promise<Lent | undefined> {
+  async function join(held: Held<Room>, endMs: number): Promise<Lent | undefined> {
     let isTaken = false
     try {
-      const opened = await this.#opening
-      const isCurrent = await this.#catchUp(opened.context, endMs)
-      if (!isCurrent || !this.#isListed()) return undefined
-      this.#users++
-      isTaken = this.#held === undefined
-      this.#held ??= held
-      return this.#lend(opened)
+      const opened = await opening
+      const isCurrent = await catchUp(opened.context, endMs)
+      if (!isCurrent || !isListed()) return undefined
+      users++
+      isTaken = kept === undefined
+      kept ??= held
+      return lend(opened)
     } finally {
       if (!isTaken) held.release()
     }
   }
 
-  async closeIfUnused(): Promise<void> {
-    if (this.#users > 0) return
-    this.#unlist()
-    this.#uncount()
-    await this.#opened?.store.close()
+  async function closeIfUnused(): Promise<void> {
+    if (users > 0) return
+    unlist()
+    uncount()
+    await loaded?.store.close()
   }
 
   /** Keeps one in-process connection to this server. */
-  async start(host: TransportHost): Promise<() => Promise<void>> {
+  async function start(host: TransportHost): Promise<() => Promise<void>> {
     let cancelRetry = ignore
     const ended = (code: CloseCode): void => {
-      this.#isConnected = false
-      this.#hasPolled = false
-      this.#keep(undefined)
-      if (this.#users === 0) void this.closeIfUnused()
-      else if (code === 'final') this.#unlist()
-      else cancelRetry = this.#lobby.clock.after(retryMs, connect, false)
+      isConnected = false
+      hasPolled = false
+      keep(undefined)
+      if (users === 0) void closeIfUnused()
+      else if (code === 'final') unlist()
+      else cancelRetry = lobby.clock.after(retryMs, connect, false)
     }
     const hold = async (room: string, opener?: Opener): Promise<Held<Room>> => {
-      const held = await this.#lobby.registry.hold(room, opener)
-      this.#keep(held)
+      const held = await lobby.registry.hold(room, opener)
+      keep(held)
       return { room: held.room, evict: () => held.evict(), release: ignore }
     }
     const connect = (): void => {
-      this.#isConnected = true
+      isConnected = true
       connectionPair(
-        this.label,
+        label,
         connection => host.connected(connection),
-        connection => visit(this.#lobby, connection, this.#room, trusted, hold),
+        connection => visit(lobby, connection, room, trusted, hold),
         ended,
       )
     }
@@ -158,69 +151,73 @@ class RoomCopy implements Transport {
     return async () => cancelRetry()
   }
 
-  async #load(kind: RoomKind): Promise<Opened> {
+  async function load(kind: RoomKind): Promise<Opened> {
     const { replica: _, members: __, rules: ___, actions: ____, ...options } = kind.options
     await runtimes.bounded.code.load()
-    this.#opened = await openWithParts(kind.schema, {
+    loaded = await openWithParts(kind.schema, {
       ...options,
-      peers: [this],
-      onError: error => kind.onError(error, this.#room),
+      peers: [{ label, role: 'client', start }],
+      onError: error => kind.onError(error, room),
       onRefused: ignore,
     })
-    const synced = await this.#opened.store.synced({ deadline: openMs })
-    if (synced.kind !== 'ok') throw storageFailure(`rooms: the room ${this.#room} cannot be opened. ${synced.reason}`)
-    this.#uncount = kind.budget.follow(this.#opened.context, ignore)
-    return this.#opened
+    const synced = await loaded.store.synced({ deadline: openMs })
+    if (synced.kind !== 'ok') throw storageFailure(`rooms: the room ${room} cannot be opened. ${synced.reason}`)
+    uncount = kind.budget.follow(loaded.context, ignore)
+    return loaded
   }
 
   /**
    * Asks the owner which changes it has, and waits for them. It uses the poll of bounded fields, which every store
    * answers. Callers that come during a poll share the next one.
    */
-  async #catchUp(context: StoreContext, endMs: number): Promise<boolean> {
+  async function catchUp(context: StoreContext, endMs: number): Promise<boolean> {
     const earlier = classes.map(of => pollsSent(context, of))
     const isCurrent = (): boolean => classes.every((of, i) => pollsProven(context, of) > (earlier[i] as number))
     const canPoll = (): boolean =>
-      this.#isConnected &&
+      isConnected &&
       othersIn(context.state()).some(name => name === context.state().outbox.upstream) &&
-      (!this.#hasPolled || classes.every(of => pollsProven(context, of) === pollsSent(context, of)))
-    while (this.#isListed() && !isCurrent() && context.clock.monotonicMs() < endMs) {
+      (!hasPolled || classes.every(of => pollsProven(context, of) === pollsSent(context, of)))
+    while (isListed() && !isCurrent() && context.clock.monotonicMs() < endMs) {
       if (canPoll()) {
-        this.#hasPolled = true
+        hasPolled = true
         context.take<NodeRequest>({ kind: 'poll', to: 'age' })
       }
-      const isWoken = await until(context, repollMs, () => !this.#isListed() || isCurrent() || canPoll())
-      if (!isWoken) this.#hasPolled = false
+      const isWoken = await until(context, repollMs, () => !isListed() || isCurrent() || canPoll())
+      if (!isWoken) hasPolled = false
     }
     return isCurrent()
   }
 
-  #lend(opened: Opened): Lent {
-    return { opened, save: saverOf(opened), release: once(() => this.#leave()) }
+  function lend(opened: Opened): Lent {
+    return { opened, save: saverOf(opened), release: once(() => leave()) }
   }
 
-  async #leave(): Promise<void> {
-    if (--this.#users > 0) return
-    this.#keep(undefined)
-    if (!this.#isConnected || !this.#isListed() || this.#lobby.isClosing) await this.closeIfUnused()
+  async function leave(): Promise<void> {
+    if (--users > 0) return
+    keep(undefined)
+    if (!isConnected || !isListed() || lobby.isClosing) await closeIfUnused()
   }
 
   /** Replaces the hold on the room. Without users, it releases the new one too. */
-  #keep(held: Held<Room> | undefined): void {
-    this.#held?.release()
-    this.#held = this.#users > 0 ? held : undefined
-    if (this.#users === 0) held?.release()
+  function keep(held: Held<Room> | undefined): void {
+    kept?.release()
+    kept = users > 0 ? held : undefined
+    if (users === 0) held?.release()
   }
 
   /** Returns true if new users get this copy. */
-  #isListed(): boolean {
-    return this.#copies.get(this.#room) === this
+  function isListed(): boolean {
+    return copies.get(room) === copy
   }
 
-  #unlist(): void {
-    if (this.#isListed()) this.#copies.delete(this.#room)
-    this.#opened?.context.changed()
+  function unlist(): void {
+    if (isListed()) copies.delete(room)
+    loaded?.context.changed()
   }
+
+  const copy: RoomCopy = { open, join, closeIfUnused }
+  copies.set(room, copy)
+  return copy
 }
 
 const pollsSent = (context: StoreContext, of: DataClass): number =>

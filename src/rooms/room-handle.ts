@@ -31,75 +31,76 @@ const requests = ['read', 'readCopy', 'fresh', 'write', 'update', 'synced', 'bac
 /** The handle that has set each weak field of a store last. */
 const publishersOf = /* @__PURE__ */ memoByIdentity((_: StoreContext) => new Map<string, RoomHandle>())
 
-export class RoomHandle {
+export interface RoomHandle {
   readonly store: object
-  #isEnded = false
-  readonly #subscriptions = new Set<() => void>()
-  readonly #context: StoreContext
-  readonly #isCopy: boolean
+  readonly end: () => void
+}
 
-  /**
-   * @param replaced the properties that differ from those of the shared store.
-   * @param isCopy true if the store is a client of the room. The handle then ends like a client: it withdraws its weak
-   * values, and refuses further changes, which an unused copy could lose.
-   */
-  constructor({ store, context }: Opened, replaced: Readonly<Record<string, unknown>>, isCopy: boolean) {
-    this.#context = context
-    this.#isCopy = isCopy
-    const fields = new Map(shownFields(context.plan.fields).map(field => [field.label, field]))
-    this.store = mapped(store, (name, value) => {
-      if (Object.hasOwn(replaced, name)) return replaced[name]
-      return fields.has(name) ? this.#view(value, fields.get(name)) : this.#method(name, value)
-    })
-  }
+/**
+ * @param replaced the properties that differ from those of the shared store.
+ * @param isCopy true if the store is a client of the room. The handle then ends like a client: it withdraws its weak
+ * values, and refuses further changes, which an unused copy could lose.
+ */
+export function roomHandle(opened: Opened, replaced: Readonly<Record<string, unknown>>, isCopy: boolean): RoomHandle {
+  const context: StoreContext = opened.context
+  const subscriptions = new Set<() => void>()
+  let isEnded = false
 
-  end(): void {
-    this.#isEnded = true
-    for (const unsubscribe of this.#subscriptions) unsubscribe()
-    const publishers = publishersOf(this.#context)
-    for (const [datum, handle] of publishers) {
-      if (handle !== this) continue
+  function end(): void {
+    isEnded = true
+    for (const unsubscribe of subscriptions) unsubscribe()
+    const publishers = publishersOf(context)
+    for (const [datum, publisher] of publishers) {
+      if (publisher !== handle) continue
       publishers.delete(datum)
-      this.#context.take<WeakRequest>({ kind: 'say', datum, content: undefined })
+      context.take<WeakRequest>({ kind: 'say', datum, content: undefined })
     }
   }
 
-  #view(target: object, field?: Field): object {
-    return mapped(target, (name, method) => this.#method(name, method, field))
+  function view(target: object, field?: Field): object {
+    return mapped(target, (name, method) => wrap(name, method, field))
   }
 
-  #method(name: string, method: Method, field?: Field): Method {
-    if (name === 'subscribe' || name === 'subscribeStatus') return this.#subscriber(method)
+  function wrap(name: string, method: Method, field?: Field): Method {
+    if (name === 'subscribe' || name === 'subscribeStatus') return subscriber(method)
     if (name === 'rows') {
-      const viewOf = memoByIdentity((rows: object) => this.#view(rows))
+      const viewOf = memoByIdentity((rows: object) => view(rows))
       return filter => viewOf(method(filter) as object)
     }
-    if (!this.#isCopy) return method
+    if (!isCopy) return method
     const checked: Method = (...args) => {
-      invariant(!this.#isEnded, 'closed', () => 'This store is closed. Call server.open() for a new one.')
+      invariant(!isEnded, 'closed', () => 'This store is closed. Call server.open() for a new one.')
       const result = method(...args)
-      if (field?.datum.guarantee === 'weak') publishersOf(this.#context).set(field.name, this)
+      if (field?.datum.guarantee === 'weak') publishersOf(context).set(field.name, handle)
       return result
     }
-    const isAgreed = this.#context.plan.agreed.some(each => each === field)
+    const isAgreed = context.plan.agreed.some(each => each === field)
     if (requests.includes(name) || (name === 'change' && isAgreed)) return async (...args) => checked(...args)
     return writes.includes(name) ? checked : method
   }
 
-  #subscriber(shared: Method): Method {
+  function subscriber(shared: Method): Method {
     const subscribe: Method = (...args) => {
-      if (this.#isEnded) return ignore
+      if (isEnded) return ignore
       const stop = shared(...args) as () => void
       const unsubscribe = (): void => {
-        if (this.#subscriptions.delete(unsubscribe)) stop()
+        if (subscriptions.delete(unsubscribe)) stop()
       }
-      this.#subscriptions.add(unsubscribe)
+      subscriptions.add(unsubscribe)
       return unsubscribe
     }
     const field = storeFields.get(shared)
     if (field !== undefined) storeFields.set(markedAsOurs(subscribe), field)
     return subscribe
   }
+
+  const fields = new Map(shownFields(context.plan.fields).map(field => [field.label, field]))
+  const store = mapped(opened.store, (name, value) => {
+    if (Object.hasOwn(replaced, name)) return replaced[name]
+    return fields.has(name) ? view(value, fields.get(name)) : wrap(name, value)
+  })
+  const handle: RoomHandle = { store, end }
+  return handle
 }
 
 /** Returns a frozen copy of an object, with each data property passed through `replace`. Getters stay getters. */

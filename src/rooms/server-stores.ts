@@ -11,7 +11,7 @@ import { contextBehind, type StoreContext } from '../store/context'
 import { type AddWinsSetEdit, addWinsSet } from '../types/add-wins-set'
 import { storageFailure } from './errors'
 import type { RoomCopies } from './room-copies'
-import { type Lent, RoomHandle, saveMs } from './room-handle'
+import { type Lent, roomHandle, saveMs } from './room-handle'
 import { ignore, within } from './scheduling'
 import type { Lobby } from './visit'
 
@@ -67,7 +67,7 @@ export function serverStores(lobby: Lobby, copies: RoomCopies | undefined): Serv
         }
       })
       const members = copies && Object.freeze({ ...lent.opened.store.members, acceptLoss: () => acceptLoss(room) })
-      const handle = new RoomHandle(lent.opened, { close, ...(members && { members }) }, copies !== undefined)
+      const handle = roomHandle(lent.opened, { close, ...(members && { members }) }, copies !== undefined)
       closers.add(close)
       return handle.store as never
     },
