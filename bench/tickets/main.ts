@@ -230,7 +230,8 @@ ${rowsOf(costJobs, costs)}
 ## Sales per second
 
 ${buyers} buyers of different seats each make one sale after another. Plain PostgreSQL gets the same writes as one \
-prepared statement, over 32 connections and without an application server. Every write is synced to disk.
+prepared statement, over 32 connections and without an application server. Every write is synced.
+PostgreSQL has its files in memory if there is space, where a sync costs almost nothing.
 
 | | first ${shown(durationMs / 2000)} s | next ${shown(durationMs / 1000)} s | server's CPU per sale, µs |
 |---|--:|--:|--:|

@@ -7,8 +7,8 @@ import { entryOf, type WithCalls } from '../guarantees/actions/calls'
 import { callerFor } from '../guarantees/actions/handle-caller'
 import { failure } from '../guarantees/actions/messages'
 import type { FollowUpsHost } from './follow-ups'
+import type { Lent } from './room-handle'
 import { ignore } from './scheduling'
-import type { Lent } from './server-stores'
 import type { Lobby } from './visit'
 
 export interface Targets extends Pick<FollowUpsHost, 'deliver'> {

@@ -110,8 +110,9 @@ async function win(
   }
 }
 
+/** Only the writer waits for the entries of a room. Waking all processes would add to the cost of each. */
 const publish = ({ engine, stream }: LogSource, entry: LogEntry) =>
-  engine.publish(stream, encodeEntry(entry), { deadlineMs: messageMs })
+  engine.publish(stream, encodeEntry(entry), { deadlineMs: messageMs, isQuiet: true })
 
 /** Publishes a claim or a release. It waits behind those of other rooms while the engine accepts them. */
 async function publishInTurn(source: LogSource, entry: LogEntry): ReturnType<typeof publish> {

@@ -15,8 +15,6 @@ import { type Lent, roomHandle, saveMs } from './room-handle'
 import { ignore, within } from './scheduling'
 import type { Lobby } from './visit'
 
-export type { Lent }
-
 export interface ServerStores {
   readonly open: <S>(room: string) => Promise<Store<S>>
   /** Opens a room for the server itself, which has to release it. */

@@ -22,7 +22,7 @@ export interface Wait<T> {
   /** A separate limit, for waits that remote clients can cause. */
   readonly bound?: Bound
   /** The operation, if it may have an effect. Should `over` throw, the outcome is then `unknown`, and else `failed`. */
-  readonly operation?: OperationId | undefined
+  readonly operation?: OperationId | undefined | (() => OperationId | undefined)
   /** True if it may rightly wait for days, so that a single exception does not limit it. */
   readonly isQueued?: boolean
   /** False if its owner calls `settle` itself. Thousands of waits then cost nothing per event. Default: true. */
@@ -69,6 +69,8 @@ const holdMs = 0x3fffffff
 export class Waiters {
   /** The latest argument of `limit`, in a new object for each call. */
   lastFault: { readonly cause: string } | undefined
+  /** Lets the calls of actions, which are not polled, find those of their waits that may have ended. */
+  onSettle: (() => void) | undefined
   readonly #all = new FewSet<Waiting>()
   #polled: FewSet<Waiting> | undefined
   #byBound: FewMap<Bound, FewSet<Waiting>> | undefined
@@ -90,7 +92,8 @@ export class Waiters {
         return wait.over(this.withFaultSince(faultBefore, reason))
       } catch (error) {
         this.#onError(error)
-        return notStarted(wait.operation, faultReason(error))
+        const { operation } = wait
+        return notStarted(typeof operation === 'function' ? operation() : operation, faultReason(error))
       }
     }
     const check = (): Outcome<T> | undefined => {
@@ -122,7 +125,7 @@ export class Waiters {
       let cancelGrace: (() => void) | undefined
       let isSpared = wait.isQueued
       const waiting: Waiting = {
-        settle: () => done(check()),
+        settle: () => all.has(waiting) && done(check()),
         end: reason => done(over(reason)),
         limit: cause => {
           if (isSpared) isSpared = false
@@ -152,6 +155,7 @@ export class Waiters {
 
   /** Checks all waits again. */
   settle(): void {
+    this.onSettle?.()
     if (this.#polled?.size) for (const waiting of [...this.#polled]) waiting.settle()
   }
 

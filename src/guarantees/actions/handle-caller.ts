@@ -19,6 +19,7 @@ import { alarm } from '../../store/timers'
 import { checkDeadline, faultReason, notStarted } from '../../store/waiters'
 import { type Calls, type Entry, entriesFrom, entryOf, routeOf, type WithCalls } from './calls'
 import { absentPart, type CallsRequest, callsPart } from './calls-part'
+import { callWaits } from './handle-waits'
 import { bytesIn, type CallRequest, callerMs, callerOf, isCallId, outcomeOf, valueBytesMax } from './messages'
 import { overloadedReason } from './rounds'
 
@@ -57,6 +58,7 @@ function newCaller(context: StoreContext): Caller {
   /** Transports emit no event for a failed connection attempt, so waiting calls poll them on one shared timer. */
   const recheck = alarm(clock, () => waiters.settle())
 
+  const waitFor = callWaits(context)
   const callsNow = (): Calls | undefined => context.state<Partial<WithCalls>>().calls
   const request = (asked: CallsRequest): void =>
     void context.currentNode().shell.request({ ...asked, to: 'calls' } as CallsRequest)
@@ -164,7 +166,7 @@ function newCaller(context: StoreContext): Caller {
       const isSurplus = deadline !== undefined && !isQueued && !hasOtherCause && isHeld(entryNow(operation))
       return giveUp(ask, isSurplus ? overloadedReason : why)
     }
-    return waiters.wait({ check, over, deadline, signal, operation, isQueued })
+    return waitFor(operation, { check, over, deadline, signal, operation, isQueued })
   }
 
   return {

@@ -83,7 +83,6 @@ export function cluster(host: ClusterHost): Cluster {
   const { engine, clock, entrance, onError } = host
   const prefix = streamPrefix(host.options.path)
   const sourceOf = (name: string): LogSource => ({ engine, clock, stream: prefix + name })
-  const quiet = withQuietWrites(engine)
   const self = randomBytes(12).toString('hex')
   const keys = createECDH('prime256v1')
   const profile = profileOf(host.options, host.plan, clock.wallMs(), keys.generateKeys().toString('base64url'))
@@ -223,7 +222,6 @@ export function cluster(host: ClusterHost): Cluster {
     const revision = known.revisionOf(room)
     const won = await claimRoom({
       ...sourceOf(room),
-      engine: quiet,
       revision,
       replaces: hint ?? '',
       next() {
@@ -310,20 +308,6 @@ export function cluster(host: ClusterHost): Cluster {
     },
   }
 }
-
-/** Only the writer waits for the entries of a room. Waking all processes would add to the cost of each. */
-const withQuietWrites = (engine: RelayEngine): RelayEngine => ({
-  capability: 'relay',
-  label: engine.label,
-  get messageBytesMax() {
-    return engine.messageBytesMax
-  },
-  publish: (stream, message, deadline) => engine.publish(stream, message, { ...deadline, isQuiet: true }),
-  follow: (...args) => engine.follow(...args),
-  saveSnapshot: (...args) => engine.saveSnapshot(...args),
-  loadSnapshot: (...args) => engine.loadSnapshot(...args),
-  close: () => engine.close(),
-})
 
 /** Returns undefined for the key of release 0.1, which cannot serve today's clients. */
 const processOf = (key: string): string | undefined => (key.includes('.') ? key.split('.')[0] : undefined)

@@ -62,6 +62,8 @@ interface Queue {
   callBytes: number
   /** When a call succeeded last. */
   advancedMs: number
+  /** When a call was last refused for lack of time. */
+  refusedMs: number
 }
 
 /** The limit of calls in a store, separately for those with and without a deadline. */
@@ -74,6 +76,9 @@ const unbounded: Bound = { what: 'calls', most: Infinity }
 const freeBytes = 1024
 /** Larger rounds are allowed while they take at most this long, or twice as long as the quickest. */
 const allowedMs = 100
+const longQueue = 256
+/** Overload counts as lasting for this long after a refusal. */
+const lastingMs = 500
 /** A queue that has not advanced for this long is stuck. */
 const stuckMs = 10_000
 
@@ -95,12 +100,23 @@ export class CallQueues {
     const group = isDisconnected ? kind : deadlineAtMs === Infinity ? 'patient' : 'timed'
     const max = isDisconnected ? watchedMax : callsMax
     if (this.#counts[group] >= max) return refusal(request, `${max} operations are in progress`)
+    if (this.#isHopeless(request)) return this.#refuse(request)
     this.#counts[group]++
     try {
       return await this.#enter(request)
     } finally {
       this.#counts[group]--
     }
+  }
+
+  /** Under lasting overload, a long queue refuses on arrival. Waiting takes nearly as much processor time as running. */
+  #isHopeless({ keys, deadlineAtMs }: CallRequest): boolean {
+    const queue = this.#queues.get(keys[0] as string)
+    if (queue?.turn === undefined || queue.waiting.size < longQueue) return false
+    const nowMs = this.#store.clock.monotonicMs()
+    const leftMs = deadlineAtMs - nowMs
+    const waitMs = (queue.waiting.size / queue.turn.calls.length) * Math.min(...queue.pace.recentMs)
+    return nowMs - queue.refusedMs < lastingMs && waitMs > leftMs / 2
   }
 
   async #enter(request: CallRequest): Promise<Reply> {
@@ -121,7 +137,7 @@ export class CallQueues {
       deadline: deadlineAtMs === Infinity ? undefined : Math.max(0, deadlineAtMs - sinceMs),
       signal,
       isQueued,
-      get operation() {
+      operation() {
         if (isRead) return undefined
         const { stage } = call
         return stage.is === 'running' ? stage.turn.round.idOf(stage.index) : operation
@@ -181,6 +197,11 @@ export class CallQueues {
     call.wait?.settle()
   }
 
+  #refuse(call: CallRequest): Reply {
+    this.#queueOf(call.keys[0] as string).refusedMs = this.#store.clock.monotonicMs()
+    return refusal(call)
+  }
+
   /** Ends a call at its deadline, or for another outside reason. */
   #giveUp(call: Call, reason: string): Reply {
     const { stage } = call
@@ -227,7 +248,7 @@ export class CallQueues {
     const limit = Math.min(sharesMax, Math.max(1, Math.floor(Math.max(pace.limit, freeBytes) / queue.callBytes)))
     const free = second !== undefined && canCombine(oldest, second) ? limit : 1
     const refused = oldest.isReachable() ? admit(pace, waiting, free, this.#store.clock.monotonicMs()).refused : []
-    for (const call of refused) this.#end(call, refusal(call))
+    for (const call of refused) this.#end(call, this.#refuse(call))
 
     const [first] = waiting
     if (first === undefined || !first.queues.every(each => isNextIn(each, first))) return
@@ -306,6 +327,7 @@ const newQueue = (): Queue => ({
   pace: newPace(freeBytes),
   callBytes: freeBytes / 2,
   advancedMs: -Infinity,
+  refusedMs: -Infinity,
 })
 
 function measure(queue: Queue, calls: readonly Call[], round: Round, tookMs: number): void {
