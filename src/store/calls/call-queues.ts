@@ -109,7 +109,7 @@ export class CallQueues {
     }
   }
 
-  /** Under lasting overload, a long queue refuses on arrival. Waiting takes nearly as much processor time as running. */
+  /** Under lasting overload, a long queue refuses on arrival. Waiting costs nearly as much as running. */
   #isHopeless({ keys, deadlineAtMs }: CallRequest): boolean {
     const queue = this.#queues.get(keys[0] as string)
     if (queue?.turn === undefined || queue.waiting.size < longQueue) return false
