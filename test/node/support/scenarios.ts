@@ -413,13 +413,12 @@ const unlimitedScenarios: readonly TriedScenario[] = [
   ...triedBy('age-cluster.ts', agingCluster, ageScenarios),
 ]
 
-/** Small enough for bursts to overflow buffers and inboxes. The third node is slower. */
+/** Small enough for bursts to overflow buffers. The third node is slower. */
 const capacity: Capacity = {
   bytesPerSecond: 50_000,
   bufferBytes: 1000,
   messageMs: 1,
   requestMs: 1,
-  inboxMax: 24,
   writeMs: 3,
   nodes: { n3: { messageMs: 4, writeMs: 12 } },
 }
@@ -437,7 +436,9 @@ const finiteScenarios = [
 ].map((original): TriedScenario => {
   const { judged: _, scenario, ...about } = unlimitedScenarios.find(({ name }) => name === original)!
   const name = `${original}, with finite capacity`
-  return { ...about, name, share: 0.1, scenario: { ...scenario, name, capacity } }
+  // A full inbox drops requests too, so only a scenario that allows unanswered ones can have a limit.
+  const limits = about.mayStall ? { ...capacity, inboxMax: 24 } : capacity
+  return { ...about, name, share: 0.1, scenario: { ...scenario, name, capacity: limits } }
 })
 
 /** All scenarios of whole nodes. */
