@@ -9,7 +9,7 @@ test(
     const [a, b] = await stores.openMembers()
     await stores.wait(a.orders.update(count => count + 1))
     await stores.pass(10)
-    for (const other of ['b', 'c']) stores.hub.stall('a', other)
+    for (const other of ['b', 'c']) stores.hub.cut('a', other)
     const lost = a.orders.update(count => count + 1)
     await stores.pass(5)
     for (const other of ['b', 'c']) stores.hub.heal('a', other)

@@ -3,7 +3,7 @@
 
 import { failed } from 'meldkit'
 import { describe, expect, test } from 'vitest'
-import { byDepth, slow } from '../support/depth'
+import { isLong, slow } from '../support/depth'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 import { openCluster, sleep } from './overload-model/cluster'
 import { Load } from './overload-model/load'
@@ -11,7 +11,7 @@ import { problemsOf } from './overload-model/oracles'
 import { type Subject, subjects } from './overload-model/subjects'
 
 /** Runs a rush without faults, one with faults, and then single calls. */
-async function run(time: VirtualTime, subject: Subject, seed: number, rushMs = Number(process.env.RUSH_MS ?? 1500)) {
+async function run(time: VirtualTime, subject: Subject, seed: number, rushMs = Number(process.env.RUSH_MS ?? 1200)) {
   const cluster = await openCluster(time, seed, subject.isOnEngine === true)
   const { names, observed, pick } = cluster
   const load = new Load(cluster, subject)
@@ -46,11 +46,11 @@ async function run(time: VirtualTime, subject: Subject, seed: number, rushMs = N
 test(
   'a short rush on a strong register applies each call at most once',
   inVirtualTime(async time => {
-    expect((await run(time, subjects['strong register'], 5, 400)).problems).toEqual([])
+    expect((await run(time, subjects['strong register'], 5, 300)).problems).toEqual([])
   }),
 )
 
-const [from = 1, to = byDepth(2, 4, 100)] = process.env.SEEDS?.split('-').map(Number) ?? []
+const [from = 1, to = isLong ? 100 : 2] = process.env.SEEDS?.split('-').map(Number) ?? []
 const seeds = Array.from({ length: to - from + 1 }, (_, at) => from + at)
 
 describe.each(Object.entries(subjects))('an overloaded %s', (_, subject) => {

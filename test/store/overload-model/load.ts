@@ -106,7 +106,9 @@ export class Load {
     if (kind === 1) return { signal: AbortSignal.timeout(ms) }
     if (kind > 3) return { deadline: ms }
     const control = new AbortController()
-    this.#onRun.set(control.signal, () => setTimeout(() => control.abort(), ms % 40))
+    // A quorum register takes a value, so its timer starts with the call.
+    const abortMs = ms % (this.subject.kind === 'register' ? 250 : 40)
+    this.#onRun.set(control.signal, () => setTimeout(() => control.abort(), abortMs))
     return { deadline: 2 * ms, signal: control.signal }
   }
 

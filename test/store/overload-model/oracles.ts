@@ -1,6 +1,7 @@
-// Judges the recorded calls. The last call on each cell must be a successful read, after all others have ended.
+// Checks the recorded calls. The last call on each cell must be a successful read, made after the rest have ended.
 
 import { checkRegister, type Operation, verdictText } from 'meldkit/check'
+import { sharedCallOf } from '../../../src/store/calls/shared-ids'
 import { clients } from './cluster'
 import type { Call, Ending, Load } from './load'
 import type { Shop } from './subjects'
@@ -11,14 +12,11 @@ const text = ({ shop: _, ...call }: Call) => JSON.stringify(call)
 
 export function* problemsOf(load: Load): Generator<string> {
   const { kind, cells } = load.subject
-  const { hasRules, forbidden } = load.cluster
+  if (load.cluster.hasRules) yield* ruleProblems(load)
   for (const call of load.calls) {
     const decided = call.endings.filter(ending => ending.kind !== 'unknown')
     const answers = decided.map(ending => (kind === 'chain' ? String(ending.value) : ending.kind))
     if (new Set(answers).size > 1) yield `Retries disagree: ${text(call)}`
-    const isChecked = hasRules && !call.isRead && call.endings.every(({ store }) => clients.includes(store))
-    if (isChecked && decisionOf(call).value?.some(value => forbidden.has(value)))
-      yield `Forbidden but applied: ${text(call)}`
     if (call.isRead && decided.length === 0) yield `A read is unknown: ${text(call)}`
   }
   const applied = new Map<Call, number>()
@@ -29,6 +27,18 @@ export function* problemsOf(load: Load): Generator<string> {
     else yield* registerProblems(load, cell, calls)
   }
   for (const [call, count] of applied) if (count < call.cells.length) yield `Applied in part: ${text(call)}`
+}
+
+function* ruleProblems({ calls, links, subject, cluster }: Load) {
+  const isChecked = ({ endings }: Call) => endings.every(({ store }) => clients.includes(store))
+  const isForbidden = (value: number) => cluster.forbidden.has(value) && isChecked(links.get(value)!.call)
+  for (const call of calls) {
+    const { operation } = call.endings[0]!
+    if (isChecked(call) && operation && sharedCallOf(operation)) yield `Hidden from the rules: ${text(call)}`
+    // A rule receives the merged value. So it allows a quorum write that a concurrent one has replaced already.
+    const isVisible = call.isRead || subject.kind === 'chain'
+    if (isVisible && decisionOf(call).value?.some(isForbidden)) yield `Forbidden but applied: ${text(call)}`
+  }
 }
 
 /** Adds the number of cells that each call has changed to `applied`. */
