@@ -196,7 +196,7 @@ test(
   withStores(async stores => {
     const [shop, other] = (await cluster(stores)).servers
     const control = new AbortController()
-    const [x, y] = ['x'.repeat(900), 'y'.repeat(900)]
+    const [x, y] = ['x'.repeat(1500), 'y'.repeat(1500)]
     function leave() {
       control.abort()
       return x
@@ -213,6 +213,24 @@ test(
       x,
       expect.stringMatching(/was applied/),
     ])
+  }),
+)
+
+test(
+  'any store recovers the last large result of a shared round from the value',
+  withStores(async stores => {
+    const [shop, other] = (await cluster(stores)).servers
+    const control = new AbortController()
+    const value = 'x'.repeat(1500)
+    function leave() {
+      control.abort()
+      return value
+    }
+    const calls = [...times(2, () => shop!.note.update(() => '')), shop!.note.update(leave, { signal: control.signal })]
+    const [, , left]: Result[] = await stores.wait(Promise.all(calls))
+    expect(await stores.wait(other!.note.update(() => 'again', { operation: left!.operation! }))).toMatchObject({
+      value,
+    })
   }),
 )
 

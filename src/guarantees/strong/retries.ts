@@ -113,7 +113,9 @@ function isRivalMidway(context: StrongContext, { key, proxies, state, retries }:
 }
 
 /** Returns true if this member's own acceptor will refuse its value. Sending it would only waste bandwidth. */
-export function isOutbid(context: StrongContext, { key, proxies, state }: RunningOperation): boolean {
+export function isOutbid(context: StrongContext, { key, proxies, state, retries }: RunningOperation): boolean {
+  // After a timeout its own acceptor may have answered already, and only the other members can end the round.
+  if (retries.misses > 0) return false
   const held = proxies === undefined && state.phase === 'accept' ? acceptorOf(context, key) : undefined
   return held !== undefined && isBelow(state.ballot, held.promised) && !isSameBallot(state.ballot, held.accepted)
 }

@@ -7,10 +7,12 @@
 
 import { isBytes } from '../../codec/byte-values'
 import { sizeOfValue } from '../../codec/size-writer'
+import { findLast } from '../../core/collections/arrays'
 import type { NodeReply } from '../../node/node-event'
 import { RowLog } from '../rows/row-log'
 import type { RegisterChange } from './messages'
 import { checkResult, entryIn, layoutEntry, type RegisterValue } from './register-value'
+import { digestOf } from './results'
 
 /**
  * The stored result of a shared operation. `since` is a position of the register from before it began. A call whose
@@ -34,7 +36,7 @@ export interface SharedRun {
 }
 
 /** The bytes for the results of all calls. They travel with later rounds too, so larger ones stay in memory. */
-const resultBytesMax = 1024
+const resultBytesMax = 2048
 
 /** Runs the calls in order, each on the data that the one before it has left. */
 export function runShared(
@@ -55,8 +57,13 @@ export function runShared(
     data = changed.data
     return { kind: 'updated', result: checkResult(changed.result), version }
   })
-  const stored = (result: unknown) => (sizeOfValue(result) * steps.length > resultBytesMax ? true : result)
-  const results = replies.map(reply => reply?.kind === 'updated' && stored(reply.result))
+  const last = findLast(replies, reply => reply?.kind === 'updated')
+  const results = replies.map(reply => {
+    if (reply?.kind !== 'updated') return false
+    if (sizeOfValue(reply.result) * steps.length <= resultBytesMax) return reply.result
+    // The last result may be the value itself, from which any store can recover it by its digest.
+    return reply === last ? digestOf(reply.result) : true
+  })
   return { data, replies, bytes, record: [run, since, ...results] }
 }
 
