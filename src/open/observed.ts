@@ -77,7 +77,7 @@ export function observedOptions(options: StoreOptions, onError: (error: unknown)
     if (message.to === 'strong' && message.kind === 'denied' && isOverloaded(message.reason))
       quiet.overloaded?.('strong')
   }
-  const observer: OwnObserver = { ...quiet, sending }
+  const observer: OwnObserver = { ...quiet, sending: (quiet.round ?? quiet.overloaded) && sending }
   return { ...options, observer, ...(engine && { engine: observedEngines(engine, observer) }) }
 }
 

@@ -63,9 +63,12 @@ export function namedRecords(): RecordWriter {
  */
 export function writeByName(record: AnyCrdt, writer: Writer, state: ProductState, index?: Map<string, number>): void {
   if (index === undefined) writer.needsForm = namedForm
-  writer.list(namedFields(record, state), field => {
+  const named = namedFields(record, state)
+  // The writer of `replica/settle.ts` needs the carried fields themselves.
+  const fields = named.map(({ original }) => original)
+  writer.list(fields, (field, i) => {
     writer.beginTuple()
-    writeName(writer, field, index)
+    writeName(writer, named[i] as NamedField, index)
     field.type.write(writer, field.state)
     writer.end()
   })
@@ -74,6 +77,7 @@ export function writeByName(record: AnyCrdt, writer: Writer, state: ProductState
 interface NamedField extends FieldState {
   /** True if the writer has two types under this name. */
   readonly isShared: boolean
+  readonly original: FieldState
 }
 
 /** Returns the non-empty fields of a struct, in the order in which they are written. */
@@ -85,12 +89,13 @@ export function namedFields(record: AnyCrdt, state: ProductState): readonly Name
     if (state[i] !== type.bottom) fields.push({ name, type, state: state[i] })
   })
   if (carried.length > 0) fields.sort(compareFields)
-  return fields.map(({ name, type, state }, i) => {
+  return fields.map((original, i) => {
+    const { name, type } = original
     const isShared =
       fields[i - 1]?.name === name ||
       fields[i + 1]?.name === name ||
       (carried.length > 0 && children.some(own => own[0] === name && own[1] !== type))
-    return { name, type, state, isShared }
+    return { name, type, state: original.state, isShared, original }
   })
 }
 

@@ -124,8 +124,8 @@ describe('an operation', () => {
 describe('after a conflict, an operation', () => {
   test.each([
     [{}, {}, 10],
-    [{ nowMs: 157 }, {}, 3],
-    [{ nowMs: 170 }, {}, 0],
+    [{ nowMs: 317 }, {}, 3],
+    [{ nowMs: 330 }, {}, 0],
     [{ accepted: 'rival' }, {}, 0],
     [{ promised: 'own' }, {}, 0],
     [{}, { proxies: 'b' }, 0],

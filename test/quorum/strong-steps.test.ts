@@ -162,7 +162,7 @@ describe('a member that proposes', () => {
   })
 
   test.each([
-    [true, 160],
+    [true, 320],
     [false, 0],
   ])('after a conflict (a rival has prepared here: %s), waits %i ms', (isMidway, ms) => {
     const a = scriptedNode('a', 'abc', { peers: '' })
@@ -171,7 +171,7 @@ describe('a member that proposes', () => {
     a.wait(80)
     if (isMidway) rivalPrepares(a, 'b', 9)
     a.respond('b', refused(9))
-    expect([...at(0, a.respond('c', refused(9))), ...a.wait(170)]).toEqual(at(ms, prepares))
+    expect([...at(0, a.respond('c', refused(9))), ...a.wait(isMidway ? 330 : 170)]).toEqual(at(ms, prepares))
   })
 
   test('continues among new members, and ends all operations once it is removed', () => {

@@ -69,6 +69,16 @@ export function afterRound(pace: Pace, { tookMs, load, allowedMs, targetMsMax = 
   return { limit: Math.max(1, limit), recentMs: [...pace.recentMs.slice(1 - samplesMax), tookMs], baseMs }
 }
 
+/**
+ * Like `afterRound`, but remembers at most four times the previous time, or 400 ms. A single slow round may have waited
+ * for a snapshot, code or a connection. Only a series of them should make calls fail.
+ */
+export function afterUnevenRound(pace: Pace, round: MeasuredRound): Pace {
+  const next = afterRound(pace, round)
+  const trustedMs = Math.min(round.tookMs, 4 * Math.max(100, pace.recentMs.at(-1) ?? 0))
+  return { ...next, recentMs: [...next.recentMs.slice(0, -1), trustedMs] }
+}
+
 export interface Admitted<Call> {
   /** The calls to start, in their order. */
   readonly started: readonly Call[]

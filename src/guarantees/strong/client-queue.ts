@@ -7,7 +7,7 @@
  * `clients.ts` checks the requests.
  */
 
-import { admit, afterRound } from '../../core/base/admission'
+import { admit, afterUnevenRound } from '../../core/base/admission'
 import { findLast } from '../../core/collections/arrays'
 import { note, send, setTimer } from '../../node/effects'
 import { type Members, membersKey } from '../../node/members'
@@ -262,7 +262,7 @@ function refuseWaiting(context: StrongContext, key: string, refused: readonly Qu
 function measureWrite(context: StrongContext, key: string, { sinceMs }: QueuedClient): void {
   const { pace, tookMs: turnMs } = queueOf(context, key)
   const tookMs = turnMs + timeOf(context) - sinceMs
-  setQueue(context, key, { pace: afterRound(pace, { tookMs, load: 1, allowedMs: tookMs }) })
+  setQueue(context, key, { pace: afterUnevenRound(pace, { tookMs, load: 1, allowedMs: tookMs }) })
 }
 
 /**

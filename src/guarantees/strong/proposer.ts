@@ -50,7 +50,6 @@ import {
   beforeRefusal,
   holdBackMs,
   isBackingOff,
-  isOutbid,
   newRetryState,
   outbidding,
   queuedMs,
@@ -222,7 +221,7 @@ function step(context: StrongContext, run: RunningOperation, event: CasEvent<Reg
     part: 'strong',
     timerMs: drawnMs => (isBackingOff(next) ? backOffMs(context, next, drawnMs) : attemptMs(context, next)),
     ask(to, name, asked) {
-      if ((proxy ?? to) !== to || (to !== context.self && isOutbid(context, next))) return
+      if ((proxy ?? to) !== to) return
       const ask: StrongAsk = proxy !== undefined && work.kind === 'read' ? { kind: 'prepare', ballot: noBallot } : asked
       const request: StrongMessage = { to: 'strong', kind: 'ask', epoch, key, name, ask }
       if (proxy === undefined) sendInWindow(context, to, `ask ${key}`, request)

@@ -4,7 +4,6 @@
  */
 
 import { votersOf } from '../../node/members'
-import { isBelow, isSameBallot } from '../../quorum/protocols/acceptor'
 import { casStateWith } from '../../quorum/protocols/cas-operation'
 import { majorityOf } from '../../quorum/systems/standard'
 import { timeOf, withRun } from '../membership/operations'
@@ -110,14 +109,6 @@ function isRivalMidway(context: StrongContext, { key, proxies, state, retries }:
   const held = acceptorOf(context, key)
   if (held === undefined || proxies !== undefined || held.promised === retries.sentBallot) return false
   return held.promised.proposer !== held.accepted.proposer && held.promised.proposer !== state.ballot.proposer
-}
-
-/** Returns true if this member's own acceptor will refuse its value. Sending it would only waste bandwidth. */
-export function isOutbid(context: StrongContext, { key, proxies, state, retries }: RunningOperation): boolean {
-  // After a timeout its own acceptor may have answered already, and only the other members can end the round.
-  if (retries.misses > 0) return false
-  const held = proxies === undefined && state.phase === 'accept' ? acceptorOf(context, key) : undefined
-  return held !== undefined && isBelow(state.ballot, held.promised) && !isSameBallot(state.ballot, held.accepted)
 }
 
 /** A rival's value has arrived, but this member lacks its base. Waiting for the repetition would cost it its turn. */

@@ -6,7 +6,7 @@
  * retry.
  */
 
-import { admit, afterRound, allowedMs, newPace } from '../../core/base/admission'
+import { admit, afterUnevenRound, allowedMs, newPace } from '../../core/base/admission'
 import { send, setTimer } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import { votersOf } from '../../node/members'
@@ -60,6 +60,8 @@ export interface WithRowGuard {
 
 /** A round applies at most this many writes, so that one step stays short. */
 const writesMax = 128
+/** A snapshot makes even a round of one write slow, which is no reason for smaller rounds than this. */
+const writesMin = 8
 /** A round may always take this long, so that one client's tiny deadline cannot shrink the rounds of all. */
 const roundMsMin = 100
 /** The interval for expiring turns and for heartbeats to waiting clients. */
@@ -145,7 +147,7 @@ function startBatch(context: StrongContext & WithRowGuard, settings: StrongSetti
   )
   const startMs = timeOf(context)
   const others = queue.waiting.filter(each => !hasTurn(each) && !mustWait(each, turns))
-  const free = Math.min(writesMax, queue.pace.limit) - first.length
+  const free = Math.min(writesMax, Math.max(writesMin, queue.pace.limit)) - first.length
   const { started, refused } = admit(
     queue.pace,
     others.filter(each => each.write),
@@ -222,7 +224,7 @@ function batchEnded(context: StrongContext & WithRowGuard, settings: StrongSetti
     waiting: [...again.filter(isWanted), ...waiting],
     batch: [],
     turns,
-    pace: afterRound(pace, round),
+    pace: afterUnevenRound(pace, round),
   })
   startBatch(context, settings, key)
 }

@@ -5,7 +5,7 @@
  * ones together, in their order (docs/internals/admission.md).
  */
 
-import { admit, afterRound, newPace, overloaded, type Pace } from '../../core/base/admission'
+import { admit, afterUnevenRound, newPace, overloaded, type Pace } from '../../core/base/admission'
 import { show } from '../../core/base/error'
 import type { OperationId } from '../../core/base/outcome'
 import type { StoreContext } from '../context'
@@ -247,7 +247,11 @@ export class CallQueues {
     if (oldest === undefined || turn !== undefined) return
     const limit = Math.min(sharesMax, Math.max(1, Math.floor(Math.max(pace.limit, freeBytes) / queue.callBytes)))
     const free = second !== undefined && canCombine(oldest, second) ? limit : 1
-    const refused = oldest.isReachable() ? admit(pace, waiting, free, this.#store.clock.monotonicMs()).refused : []
+    // With more calls than the next rounds can take, a wide margin costs no throughput.
+    const caution = waiting.size > 4 * free ? 3 : 1
+    const refused = oldest.isReachable()
+      ? admit(pace, waiting, free, this.#store.clock.monotonicMs(), caution).refused
+      : []
     for (const call of refused) this.#end(call, this.#refuse(call))
 
     const [first] = waiting
@@ -333,14 +337,12 @@ const newQueue = (): Queue => ({
 function measure(queue: Queue, calls: readonly Call[], round: Round, tookMs: number): void {
   if (!calls[0]?.isReachable()) return
   queue.callBytes = Math.max(freeBytes / sharesMax, round.callBytes ?? queue.callBytes)
-  const pace = afterRound(queue.pace, { tookMs, load: calls.length * queue.callBytes, allowedMs })
+  const pace = afterUnevenRound(queue.pace, { tookMs, load: calls.length * queue.callBytes, allowedMs })
   // Reads and failures show nothing about the cost of a write.
   const hasWritten = calls.some(
     ({ isRead, stage }) => !isRead && stage.is === 'ended' && stage.outcome.kind !== 'failed',
   )
-  // A single slow round may have waited for code or a connection. Only a series of them makes calls be refused.
-  const trustedMs = Math.min(tookMs, 4 * Math.max(allowedMs, queue.pace.recentMs.at(-1) ?? 0))
-  queue.pace = { ...(hasWritten ? pace : queue.pace), recentMs: [...pace.recentMs.slice(0, -1), trustedMs] }
+  queue.pace = hasWritten ? pace : { ...queue.pace, recentMs: pace.recentMs }
 }
 
 const notBegun = ({ isRead, operation }: CallRequest, reason: string): Reply =>
