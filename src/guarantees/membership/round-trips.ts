@@ -17,8 +17,8 @@ import { connectionOf, isVoter, setVoting, timeOf } from './operations'
 export interface Timed {
   /** The monotonic time of the caller's deadline. Silence does not end the operation before it. */
   readonly deadlineAtMs?: number | undefined
-  /** True if it also serves a caller without a deadline. */
-  readonly isPatient?: boolean
+  /** A member refuses it as overloaded unless it can answer by then. */
+  readonly answerByMs?: number | undefined
 }
 
 type Node = Pick<NodeState, 'self' | 'members' | 'voting' | 'outbox'>

@@ -17,13 +17,13 @@ export function withDeadline<Request extends StrongMessage>(
   context: StepContext,
   member: string,
   request: Request,
-  { deadlineAtMs = Infinity, isPatient }: Timed,
+  { answerByMs = Infinity }: Timed,
 ): Request {
-  if (deadlineAtMs > Number.MAX_SAFE_INTEGER || isPatient) return request
+  if (answerByMs > Number.MAX_SAFE_INTEGER) return request
   const { level = 0, roundTripMs: handshakeMs = 0 } = connectionOf(context, member) ?? {}
   // Answers include the member's queue, and the handshake includes `authorize`.
   const travelMs = Math.min(handshakeMs, roundTripMs(context, member))
-  const leftMs = Math.max(0, Math.floor(deadlineAtMs - timeOf(context) - travelMs))
+  const leftMs = Math.max(0, Math.floor(answerByMs - timeOf(context) - travelMs))
   return { ...request, leftMs: level >= 5 ? leftMs : undefined }
 }
 

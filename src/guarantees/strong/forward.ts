@@ -77,7 +77,7 @@ export function forwardsRequest(
   }
   setStrong(context, { relays, avoided })
   if (typeof passed === 'object') {
-    sendNow(context, to, withDeadline(context, to, passed, { deadlineAtMs: deadlineOf(context, passed) }))
+    sendNow(context, to, withDeadline(context, to, passed, { answerByMs: deadlineOf(context, passed) }))
     scheduleCheck(context)
   } else if (before !== undefined) withdraw(context, before)
   return true

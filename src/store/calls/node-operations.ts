@@ -34,12 +34,12 @@ export class NodeOperations {
   }
 
   start(untimed: NodeRequest, attempt: Attempt, { isRead, isQueued }: OperationKind): Started {
-    const { isRetry, deadlineAtMs, isPatient } = attempt
+    const { isRetry, deadlineAtMs, answerByMs } = attempt
     const { self, life } = this.#store.state()
     // A register remembers one result per writer. After an unknown outcome a new writer id is used, so a retry still
     // finds that result.
     const operation = attempt.operation ?? operationId(`${self}:${life + this.#unknowns}`, ++this.#asked)
-    const request = deadlineAtMs === undefined ? untimed : { ...untimed, deadlineAtMs, isPatient }
+    const request = deadlineAtMs === undefined ? untimed : { ...untimed, deadlineAtMs, answerByMs }
     let resolve!: Slot['resolve']
     const outcome = new Promise<Reply>(given => (resolve = given))
     const slot: Slot = { operation, request, isRead, isQueued, resolve, outcome: undefined }

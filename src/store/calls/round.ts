@@ -30,6 +30,8 @@ export interface Attempt {
   readonly deadlineAtMs: number | undefined
   /** True if one of its calls has no deadline. */
   readonly isPatient: boolean
+  /** A member should refuse it unless it can answer by then. Default: never. */
+  readonly answerByMs?: number | undefined
 }
 
 /** One call's part in a shared operation. */
@@ -86,7 +88,14 @@ export interface Round {
 function attemptFor(calls: readonly Timing[], operation: OperationId | undefined): Attempt {
   const deadlinesMs = calls.map(call => call.deadlineAtMs).filter(Number.isFinite)
   const deadlineAtMs = deadlinesMs.length === 0 ? undefined : deadlinesMs.reduce((a, b) => Math.max(a, b))
-  return { operation, isRetry: operation !== undefined, deadlineAtMs, isPatient: deadlinesMs.length < calls.length }
+  const isPatient = deadlinesMs.length < calls.length
+  return {
+    operation,
+    isRetry: operation !== undefined,
+    deadlineAtMs,
+    isPatient,
+    answerByMs: isPatient ? undefined : deadlineAtMs,
+  }
 }
 
 /** Starts one call, or equal reads, which all receive the same outcome. */
@@ -113,9 +122,13 @@ export function combinedRound(calls: readonly RoundCall[], id: OperationId): Rou
     }
     return { request, id: idOfCall(id, index), enter }
   })
+  const attempt = attemptFor(calls, undefined)
+  // A change that leaves while it waits at a member is `unknown`, so the refusal must come before the first one does.
+  const answerByMs = attempt.isPatient ? undefined : Math.min(...calls.map(call => call.deadlineAtMs))
   const combined = ((calls[0] as RoundCall).protocol as Required<Protocol>).combine(shares, {
-    ...attemptFor(calls, undefined),
+    ...attempt,
     operation: id,
+    answerByMs,
   })
 
   let callBytes: number | undefined
@@ -125,8 +138,8 @@ export function combinedRound(calls: readonly RoundCall[], id: OperationId): Rou
       return combined.split(whole.value, left.size === 0).map(own => (own?.kind === 'ok' ? { ...whole, ...own } : own))
     return shares.map((share, index) => {
       if (whole.kind === 'unknown' && entered.has(index)) return { ...whole, operation: share.id }
-      // Any other failure may be the fault of a single call, such as a value that is too large.
-      return isOverloaded(whole.reason) ? failed(whole.reason) : undefined
+      // The failure may be due to a single call: its deadline, or a value that is too large.
+      return isOverloaded(whole.reason) && calls[index]?.deadlineAtMs === answerByMs ? failed(whole.reason) : undefined
     })
   }
 
