@@ -4,8 +4,7 @@
  * Each call has its own outcome. It can leave at its deadline, and is `unknown` only if its function has run.
  */
 
-import type { Timing } from '../../core/base/admission'
-import { isOverloaded } from '../../core/base/admission'
+import { isOverloaded, type Timing } from '../../core/base/admission'
 import { failed, type OperationId, type Outcome, unknown } from '../../core/base/outcome'
 import type { NodeReply, NodeRequest } from '../../node/node-event'
 import { idOfCall } from './shared-ids'
@@ -133,9 +132,10 @@ export function combinedRound(calls: readonly RoundCall[], id: OperationId): Rou
 
   let callBytes: number | undefined
   function outcomesOf(whole: Reply): readonly (Reply | undefined)[] {
-    if (whole.kind === 'ok') callBytes = combined.bytesIn(whole.value) / calls.length
-    if (whole.kind === 'ok')
+    if (whole.kind === 'ok') {
+      callBytes = combined.bytesIn(whole.value) / calls.length
       return combined.split(whole.value, left.size === 0).map(own => (own?.kind === 'ok' ? { ...whole, ...own } : own))
+    }
     return shares.map((share, index) => {
       if (whole.kind === 'unknown' && entered.has(index)) return { ...whole, operation: share.id }
       // The failure may be due to a single call: its deadline, or a value that is too large.
