@@ -33,6 +33,7 @@ import type { ReplicatedSettings } from './replicated/settings'
 import { settingsOf } from './replicated/settings'
 import { clockAt, rightClock } from './steady-clock'
 import { none } from './sync/sync-state'
+import { noTraffic, type Traffic } from './traffic'
 import { loadMembers } from './wire/members-codec'
 
 /**
@@ -177,7 +178,7 @@ function followUp(context: StepContext): boolean {
 function beginStep(
   self: string,
   state: NodeState,
-  { wallMs, monotonicMs, random }: Moment,
+  { wallMs, monotonicMs, random, traffic = noTraffic }: Moment & { readonly traffic?: Traffic },
   parts: readonly Part[],
   findPart: StepContext['findPart'],
 ): StepContext {
@@ -186,6 +187,7 @@ function beginStep(
   return {
     self,
     moment,
+    traffic,
     parts,
     findPart,
     effects: [],

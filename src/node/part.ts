@@ -14,6 +14,7 @@ import type { NodeEffect, NodeReply, NodeRequest, NodeStart, RequestEvent } from
 import type { DataClass, NodeMessage } from './node-message'
 import type { NodeState } from './node-state'
 import type { PeerEvent } from './peer-event'
+import type { Traffic } from './traffic'
 import type { BlobReader, BlobWriter } from './wire/blobs'
 
 /**
@@ -114,6 +115,7 @@ export type Mutable<T> = { -readonly [Name in keyof T]: T[Name] }
 /** A step in progress: the next state, and the effects so far. It is the only mutable thing of a node. */
 export interface StepContext extends Mutable<Omit<NodeState, 'aheadMs'>> {
   moment: Moment
+  readonly traffic: Traffic
   parts: readonly Part[]
   /**
    * Returns a part that the schema does not need; undefined for an unknown name. Throws while its code is not loaded.

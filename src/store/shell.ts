@@ -19,6 +19,7 @@ import type { NodeState } from '../node/node-state'
 import type { Mutable, Part } from '../node/part'
 import type { PeerEvent } from '../node/peer-event'
 import type { Slicer } from '../node/replicated/slicer'
+import type { Traffic } from '../node/traffic'
 import type { StoreHost } from './host'
 import { InboundQueue } from './inbound-queue'
 import { NotLoadedError, type Suspended, suspended } from './lazy'
@@ -29,7 +30,7 @@ import { Timers } from './timers'
 import { faultReason, notStarted } from './waiters'
 
 /** Runs the effects that concern peers. */
-export interface ShellPeers {
+export interface ShellPeers extends Traffic {
   readonly send: (to: string, message: NodeMessage) => void
   readonly broadcast: (effect: Extract<NodeEffect, { kind: 'broadcast' }>) => void
   readonly disconnect: (peer: string, reason: string) => void
@@ -122,7 +123,17 @@ export class Shell {
   request(request: NodeRequest, wallMs: number = this.#host.clock.wallMs()): Outcome<NodeReply> | undefined {
     const { clock, random } = this.#host
     const monotonicMs = clock.monotonicMs()
-    const effects = this.#step({ kind: 'request', operation: atOnce, request, wallMs, monotonicMs, random: random() })
+    const traffic = this.#peers
+    const event = {
+      kind: 'request',
+      operation: atOnce,
+      request,
+      wallMs,
+      monotonicMs,
+      random: random(),
+      traffic,
+    } as const
+    const effects = this.#step(event)
     this.#schedule()
     for (const effect of effects) if (effect.kind === 'reply' && effect.operation === atOnce) return effect.outcome
     return undefined
@@ -178,10 +189,11 @@ export class Shell {
   /** Completes the event in place, which is safe because each caller creates its own object. */
   #stepNow(untimed: UntimedEvent): void {
     const { clock, random } = this.#host
-    const event = untimed as Mutable<NodeEvent>
+    const event = untimed as Mutable<NodeEvent> & { traffic: Traffic }
     event.wallMs = clock.wallMs()
     event.monotonicMs = clock.monotonicMs()
     event.random = random()
+    event.traffic = this.#peers
     this.#step(event)
   }
 

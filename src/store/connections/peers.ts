@@ -10,6 +10,7 @@ import type { NodeEffect } from '../../node/node-event'
 import type { NodeMessage, QueuedAtStorage } from '../../node/node-message'
 import { heldLimits } from '../../node/node-state'
 import { limitsOf, type Room } from '../../node/sync/item-size'
+import type { Lane } from '../../node/traffic'
 import type { ConnectionCodec } from '../../node/wire/connection-codec'
 import { type Access, deniedBy, hiddenOf } from '../access/access'
 import type { Connection, Intake, TransportHost } from '../adapter'
@@ -125,6 +126,14 @@ export class Peers implements LinkEvents, ShellPeers {
 
   isUnmet(peer: string): boolean {
     return (this.known.get(peer)?.unmet ?? 0) > 0
+  }
+
+  isBusy(peer: string, lane: Lane): boolean {
+    return this.isFull(peer, lane)
+  }
+
+  isFull(peer: string, _lane: Lane): boolean {
+    return this.links.to(peer)?.outbound.isSlow === true
   }
 
   // The effects of the node

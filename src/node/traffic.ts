@@ -1,0 +1,29 @@
+/** The load of a node's connections. Like the time, it is an argument of each step (docs/internals/transfers.md). */
+
+/**
+ * Messages keep their order within a lane, and the lanes of a connection take turns.
+ *
+ * - `data`: eventual and causal data, the outbox protocol and rows.
+ * - `calls`: the calls of actions, and their results.
+ * - `votes`: strong and quorum data. A short message also passes the long ones of this lane.
+ * - `weak`: weak values.
+ */
+export type Lane = 'data' | 'calls' | 'votes' | 'weak'
+
+export interface Traffic {
+  /**
+   * Returns true while a transfer in this lane travels to or from a peer, and shortly after it. A missing answer is
+   * then late and not lost. A dead connection closes, so this cannot last without progress.
+   */
+  readonly isBusy: (peer: string, lane: Lane) => boolean
+  /** Returns true if a message to a peer would wait behind another one of its lane. */
+  readonly isFull: (peer: string, lane: Lane) => boolean
+}
+
+export const noTraffic: Traffic = { isBusy: () => false, isFull: () => false }
+
+/** A message that is one of several in a transfer may have this, for the progress in `status()`. It is not encoded. */
+export interface PartOfTransfer {
+  /** The estimated bytes of the messages that are still to be made. The last one has 0. */
+  readonly bytesAfter?: number | undefined
+}
