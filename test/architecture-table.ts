@@ -119,6 +119,8 @@ export const folders: Readonly<Record<string, Folder>> = {
     impure: true,
     classes: [
       ...['access', 'collections', 'disk', 'frame', 'link', 'links', 'outbound-queue', 'peers', 'pending-peers'],
+      ...['framing', 'kept-bytes', 'lanes', 'offered-blocks', 'progress', 'report', 'resume-budget'],
+      ...['transfers', 'window'],
       ...[
         'call-queues',
         'inbound-queue',

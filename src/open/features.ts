@@ -5,6 +5,7 @@
 
 import { rowsCode } from '../guarantees/eventual/handle'
 import { callsCode } from '../guarantees/runtimes'
+import { transfersCode } from '../store/connections/framing'
 import { lazy } from '../store/lazy'
 
 const settling = /* @__PURE__ */ lazy('rejected changes', () => import('../store/rejected-change'))
@@ -34,5 +35,6 @@ export const features = {
     settling.load().then(() => settling.get().loadDeciding()),
   ),
   settling,
+  transfers: transfersCode,
   oldStorage: /* @__PURE__ */ lazy('storages of release 0.1', () => import('../node/old-storage/old-storage')),
 } as const

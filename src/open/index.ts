@@ -116,6 +116,7 @@ export type {
   ServerStatus,
   StorageStatus,
   StoreStatus,
+  TransferProgress,
   UserMismatch,
 } from '../store/status'
 export type { Subscribe, SubscribeOptions } from '../store/watchers'

@@ -18,8 +18,8 @@ import { loggedDeltas } from '../replica/replica'
 import { privateMapsIn } from '../store/access/private-maps'
 import { type Connection, StorageError, type StorageSession } from '../store/adapter'
 import { protocol } from '../store/connections/handshake'
-import type { LinkSetup } from '../store/connections/link'
 import { linkLimits } from '../store/connections/link-options'
+import type { LinkSetup } from '../store/connections/link-setup'
 import { NodeLinks } from '../store/connections/links'
 import { Peers } from '../store/connections/peers'
 import type { NodeInstance } from '../store/context'
@@ -142,6 +142,7 @@ function linkSetup(host: StoreHost, name: string, shell: Shell, peers: Peers, co
     // The random part distinguishes two stores that share a name by mistake and start in the same millisecond.
     self: { protocol, store, name, life: clock.wallMs() * 1024 + (random() % 1024) },
     own,
+    host,
     ownership: host.ownership,
     events: peers,
     gate: peers.access?.gate,

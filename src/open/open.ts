@@ -104,6 +104,7 @@ export const codeForPeers: readonly Loadable[] = [
   features.serving,
   features.deciding,
   features.settling,
+  features.transfers,
 ]
 
 /** The code that a store needs from its start. */

@@ -25,6 +25,7 @@ import { schemaStatus } from '../node/schema/status'
 import { type NodeStatus, status as nodeStatus } from '../node/status'
 import { namesHeld } from '../node/sync/leaf-fields'
 import { byClass } from '../schema/schema'
+import { loadedTransfers } from '../store/connections/framing'
 import { contextBehind, type StoreContext } from '../store/context'
 import { labelOf, shownFields } from '../store/plan'
 import type { FieldStatus, FirstSync, PeerStatus, RelayStatus, StorageStatus, StoreStatus } from '../store/status'
@@ -262,6 +263,7 @@ function statusOf(
     storage: source.supervisor.storage(),
     firstSync: source.firstSync(),
     server: { isConnected: reachesServer(state), pending: countPending(state, plan) },
+    ...loadedTransfers()?.progressOf(source.currentNode().peers.links.setup),
     members,
     isMember,
     isRemoved,

@@ -15,6 +15,10 @@ export interface StoreStatus {
   readonly firstSync: FirstSync
   /** The connection to the server, and the changes that wait for it. */
   readonly server: ServerStatus
+  /** Set while this store sends its server more than a few kilobytes, such as offline work. */
+  readonly upload?: TransferProgress
+  /** Set while this store receives more than a few kilobytes, as in a first sync. */
+  readonly download?: TransferProgress
   /** The replicas that vote on strong and quorum data. */
   readonly members: readonly string[]
   /** True if this store is a member, or is becoming one. */
@@ -73,6 +77,18 @@ export interface FirstSync {
   readonly missing: number
   /** True once the store has all data that the peer or engine had on connecting. */
   readonly isDone: boolean
+}
+
+/**
+ * The progress of an upload or download. It continues after a reconnect.
+ *
+ * @see docs/slow-connections.md#show-progress
+ */
+export interface TransferProgress {
+  /** The bytes that have arrived. The number never falls during a transfer. */
+  readonly doneBytes: number
+  /** An estimate of all bytes, at least `doneBytes`. */
+  readonly totalBytes: number
 }
 
 /** The state of a store's sync with its server. Another tab does not count as one. */

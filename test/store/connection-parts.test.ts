@@ -346,7 +346,6 @@ describe('the peers of a node', () => {
       codec,
       send: vi.fn(),
       setup: { limits: { messageBytesMax: 10 } },
-      outbound: { isDue: () => true },
     }
     const peers = new Peers(host as never, { inbound: [] } as never)
     peers.links = { to: () => link, open: new Map() } as never

@@ -55,22 +55,11 @@ test('queued frames are flushed before a connection closes, and dropped when it 
   expect([closed.sent.length, lost.sent.length]).toEqual([9, 2])
 })
 
-test('a long message is not repeated while most of it still waits', () => {
-  const changes = (to: 'eventual' | 'causal') =>
-    ({ to, sync: { kind: 'changes', session: 1, to: 2, from: 0, upTo: 1, bytes: new Uint8Array() } }) as const
-  const long = 10 * mebi
-  let waiting = 0
-  const connection = { label: 'slow', info: {}, send() {}, close() {}, bufferedBytes: () => waiting }
-  const [queue, other] = [0, 1].map(() => new OutboundQueue(connection, testTimers(), () => {})) as [
-    OutboundQueue,
-    OutboundQueue,
-  ]
-  expect(queue.isDue(changes('eventual'), long)).toBe(true)
-  waiting = 9 * mebi
-  expect(queue.isDue(changes('eventual'), long)).toBe(false)
-  expect(queue.isDue(changes('eventual'), 100)).toBe(true)
-  expect(queue.isDue(changes('causal'), long)).toBe(true)
-  expect(other.isDue(changes('eventual'), long)).toBe(true)
-  waiting = mebi
-  expect(queue.isDue(changes('eventual'), long)).toBe(true)
+test('messages that wait to be framed count, except for the longest', () => {
+  const connection = { label: 'fast', info: {}, send() {}, close() {}, bufferedBytes: () => 0 }
+  const queue = new OutboundQueue(connection, testTimers(), () => {})
+  for (const bytes of [10 * mebi, mebi]) queue.hold(bytes)
+  expect([queue.waitingBytes(), queue.isOver(mebi), queue.isOver(mebi - 1)]).toEqual([11 * mebi, false, true])
+  queue.hold(-11 * mebi)
+  expect(queue.waitingBytes()).toBe(0)
 })

@@ -5,6 +5,8 @@
  * checksum also covers the number and the length, so it detects lost, duplicated, reordered and truncated frames
  * without sending either. A long message is sent as `part` frames and a final `message` frame. The checksum is not a
  * signature, and does not stop attackers.
+ *
+ * From handshake level 6 on, a long message is sent as `piece` frames instead, between which other frames may travel.
  */
 import { isBytes, partOfBytes } from '../../codec/byte-values'
 import { checksum, putUint32, uint32At } from '../../codec/checksum'
@@ -24,6 +26,11 @@ const frameKinds = [
   'room',
   'owner',
   'rules',
+  'piece',
+  'copy',
+  'progress',
+  'received',
+  'kept',
 ] as const
 
 const frameVersion = 2
@@ -78,20 +85,33 @@ const sumOf = (frame: Uint8Array, number: number): number =>
 
 /** A complete message or a control frame. */
 export interface Received {
-  readonly kind: Exclude<FrameKind, 'part'>
+  readonly kind: FrameKind
   /** May share its buffer with the frame. */
   readonly body: Uint8Array
+  /** True for a message that its sender may repeat after a break. */
+  readonly isKept?: boolean
+}
+
+/** The first byte of a piece has the number of its lane, and two flags. */
+const lanesMax = 4
+export const isLastPiece = 4
+export const isKeptPiece = 8
+
+/** The first `length` bytes of a message. A list of tiny parts would cost a hundred times their size. */
+interface Unfinished {
+  readonly buffer: Uint8Array
+  readonly length: number
 }
 
 /**
- * Reads the frames of one direction of one connection. Memory: twice the bytes of the parts, so at most twice
- * `messageBytesMax`.
+ * Reads the frames of one direction of one connection. Memory: twice the bytes of the unfinished messages, so at most
+ * twice `messageBytesMax`.
  */
 export class FrameReader {
   #next = 0
-  /** The buffer of an unfinished message. */
-  parts: Uint8Array = nothing
-  #partsLength = 0
+  /** By lane. The message of `part` frames comes after the last lane. */
+  readonly unfinished: (Unfinished | undefined)[] = []
+  #unfinishedBytes = 0
   readonly #limits: FrameLimits
 
   constructor(limits: FrameLimits) {
@@ -107,24 +127,43 @@ export class FrameReader {
     const kind = checkFrame(frame, this.#next, this.#limits.frameBytesMax)
     this.#next = (this.#next + 1) >>> 0
     const body = partOfBytes(frame, frameHeaderBytes)
-    const { messageBytesMax } = this.#limits
-    const length = this.#partsLength + body.length
+    const hasParts = this.unfinished[lanesMax] !== undefined
     const isPart = kind === 'part'
-    if (isPart && body.length === 0) throw new DecodeError('malformed', frameHeaderBytes, 'a part that is not empty', 0)
-    if (this.#partsLength > 0 && !isPart && kind !== 'message')
-      throw new DecodeError('malformed', 0, 'the rest of a message', kind)
+    if (hasParts && !isPart && kind !== 'message') throw new DecodeError('malformed', 0, 'the rest of a message', kind)
+    if (kind === 'piece') return this.addPiece(body[0] as number, body.subarray(1))
+    if (isPart || hasParts) return this.#append(lanesMax, body, isPart ? 0 : isLastPiece)
+    this.#checkLength(body.length)
+    return { kind, body }
+  }
+
+  /** Returns the message if the piece is its last. Throws `DecodeError`. */
+  addPiece(flags: number, bytes: Uint8Array): Received | undefined {
+    return this.#append(flags % lanesMax, bytes, flags)
+  }
+
+  #append(lane: number, bytes: Uint8Array, flags: number): Received | undefined {
+    const isLast = (flags & isLastPiece) !== 0
+    if (!isLast && bytes.length === 0)
+      throw new DecodeError('malformed', frameHeaderBytes, 'a part that is not empty', 0)
+    this.#checkLength(this.#unfinishedBytes + bytes.length)
+    const before = this.unfinished[lane] ?? { buffer: nothing, length: 0 }
+    const length = before.length + bytes.length
+    let { buffer } = before
+    if (length > buffer.length) {
+      buffer = new Uint8Array(Math.min(Math.max(length, 2 * buffer.length), this.#limits.messageBytesMax))
+      buffer.set(before.buffer)
+    }
+    buffer.set(bytes, before.length)
+    this.#unfinishedBytes += isLast ? -before.length : bytes.length
+    this.unfinished[lane] = isLast ? undefined : { buffer, length }
+    if (!isLast) return undefined
+    return { kind: 'message', body: buffer.subarray(0, length), ...(flags & isKeptPiece && { isKept: true }) }
+  }
+
+  #checkLength(length: number): void {
+    const { messageBytesMax } = this.#limits
     if (length > messageBytesMax)
       throw new DecodeError('limit', frameHeaderBytes, `a message of at most ${messageBytesMax} bytes`, length)
-    if (this.#partsLength === 0 && !isPart) return { kind, body }
-    let { parts } = this
-    if (length > parts.length) {
-      parts = new Uint8Array(Math.min(Math.max(length, 2 * parts.length), messageBytesMax))
-      parts.set(this.parts)
-    }
-    parts.set(body, this.#partsLength)
-    this.parts = isPart ? parts : nothing
-    this.#partsLength = isPart ? length : 0
-    return isPart ? undefined : { kind, body: parts.subarray(0, length) }
   }
 }
 

@@ -53,6 +53,8 @@ export const linkLimits: LinksLimits = {
 /** The reason with which a connection is closed after an exception. It reveals nothing about that to the peer. */
 export const internalError = 'an internal error'
 
+export const isTabLabel = (label: string): boolean => label.startsWith('broadcast-channel ')
+
 export interface LinkClock extends Later {
   /** Calls `run` every `ms` milliseconds, on a timer that all connections share. Returns a function that stops it. */
   readonly every: (ms: number, run: () => void) => () => void

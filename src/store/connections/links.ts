@@ -8,8 +8,10 @@
 
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
 import { FewMap, FewSet } from '../collections'
-import { Link, type LinkOwner, type LinkSetup } from './link'
+import { loadedTransfers } from './framing'
+import { Link } from './link'
 import { internalError, type LinkEnd, type LinkedPeer } from './link-options'
+import type { LinkOwner, LinkSetup } from './link-setup'
 import { PendingPeers } from './pending-peers'
 
 /** Processes the input of links round robin. Together they get `bytesMax` per turn of the event loop. */
@@ -137,6 +139,7 @@ export class NodeLinks implements LinkOwner {
   close(reason: string): void {
     this.#isClosed = true
     for (const link of [...this.all]) link.close(reason)
+    loadedTransfers()?.dropKept(this.setup)
   }
 
   refusalOf({ name, life, connection, stage }: Link): string | undefined {
@@ -175,6 +178,7 @@ export class NodeLinks implements LinkOwner {
     const peer = this.peerOf(name)
     events.opened?.(link.connection)
     events.connected(peer)
+    loadedTransfers()?.resumeOn(link)
     if (same.length >= connectionsPerPeerMax) same[0]?.close('too many connections to one peer')
   }
 

@@ -2,10 +2,8 @@
  * The send queue of a connection. It releases frames gradually, so that a long message does not overfill the
  * transport's buffer.
  *
- * A connection that cannot keep up is reported as slow, and its peer then receives merged changes (backpressure). Sync
- * resends unacknowledged messages. A duplicate of a long message is dropped while the first copy is still queued.
+ * A connection that cannot keep up is reported as slow, and its peer then receives merged changes (backpressure).
  */
-import type { NodeMessage } from '../../node/node-message'
 import type { Connection } from '../adapter'
 import { Queue } from '../collections'
 
@@ -20,8 +18,6 @@ const bufferedBytesMax = 1024 * 1024
 /** The polling intervals for a full and for a slow connection. Transports have no drain event. */
 const pollMs = 5
 const lookMs = 20
-/** Duplicates of shorter messages are too cheap to track. */
-const longBytes = 256 * 1024
 
 /**
  * A connection is slow from this many unsent bytes until it is down to half. The half must be at least 64 KiB, because
@@ -34,8 +30,7 @@ export class OutboundQueue {
   readonly #frames = new Queue<Uint8Array>()
   #bytes = 0
   #longest = 0
-  /** The sizes of the long messages that are being sent. */
-  #leaving: Map<string, number> | undefined
+  #heldBytes = 0
   #cancelPoll: (() => void) | undefined
   #cancelLook: (() => void) | undefined
   readonly #connection: Connection
@@ -68,14 +63,19 @@ export class OutboundQueue {
     this.hand(false)
   }
 
+  /** Counts a message that waits to be framed. A negative number takes bytes back. */
+  hold(bytes: number): void {
+    this.#heldBytes += bytes
+    this.#longest = Math.max(this.#longest, bytes)
+  }
+
   /** Returns the bytes that have not left yet, including those in the connection's own buffer. */
   waitingBytes(): number {
-    return this.#bytes + this.#connection.bufferedBytes()
+    return this.#heldBytes + this.#bytes + this.#connection.bufferedBytes()
   }
 
   /**
-   * Returns true if too much waits. The longest message of several frames does not count: it may be longer than the
-   * limit.
+   * Returns true if too much waits. The longest message does not count: it may be longer than the limit.
    */
   isOver(bytesMax: number): boolean {
     return this.waitingBytes() > bytesMax + this.#longest
@@ -98,23 +98,16 @@ export class OutboundQueue {
 
   /** Starts backpressure, which then ends by itself. */
   setSlow(isSlow: boolean): void {
-    if (isSlow) this.#cancelLook = this.#timers.after(lookMs, () => this.setSlow(this.waitingBytes() > slowBytes / 2))
+    if (isSlow) this.#cancelLook = this.#timers.after(lookMs, () => this.checkSlow())
     if (isSlow === this.isSlow) return
     this.isSlow = isSlow
     this.#pressed(isSlow)
   }
 
-  /** Returns false for a long message while most of its first copy still waits. */
-  isDue(message: NodeMessage, bytes: number): boolean {
-    if (bytes < longBytes || !('sync' in message)) return true
-    const { sync, to } = message
-    if (sync.kind !== 'changes' && sync.kind !== 'fragment') return true
-    const name = sync.kind === 'changes' ? to : `${to} ${sync.number}`
-    const waitingBytes = this.waitingBytes()
-    if (waitingBytes === 0 || this.#leaving === undefined) this.#leaving = new Map()
-    if (waitingBytes > (this.#leaving.get(name) ?? Infinity) / 2) return false
-    this.#leaving.set(name, bytes)
-    return true
+  /** Ends backpressure if enough has left. */
+  checkSlow(): void {
+    this.#cancelLook?.()
+    this.setSlow(this.waitingBytes() > slowBytes / 2)
   }
 
   clear(): void {

@@ -23,7 +23,14 @@ import type { OutsideEvent, Shell, ShellPeers } from '../shell'
 import { faultReason } from '../waiters'
 import { includes } from './handshake'
 import type { Link } from './link'
-import { internalError, type LinkEnd, type LinkEvents, type LinkedPeer, type NamedConnection } from './link-options'
+import {
+  internalError,
+  isTabLabel,
+  type LinkEnd,
+  type LinkEvents,
+  type LinkedPeer,
+  type NamedConnection,
+} from './link-options'
 import type { NodeLinks } from './links'
 
 /** The end of the last connection to a peer. */
@@ -103,6 +110,7 @@ export class Peers implements LinkEvents, ShellPeers {
 
   /** Closes all connections until the next start. Messages that were already sent are still delivered. */
   async pause(): Promise<void> {
+    for (const link of this.links.all) quietly(() => link.flush(), this.#host.onError)()
     const stops = this.#stops
     this.#stops = []
     await Promise.allSettled(stops.map(stop => stop()))
@@ -129,11 +137,13 @@ export class Peers implements LinkEvents, ShellPeers {
   }
 
   isBusy(peer: string, lane: Lane): boolean {
-    return this.isFull(peer, lane)
+    const link = this.links.to(peer)
+    return link?.framing.transfers?.isBusy(lane) ?? link?.outbound.isSlow === true
   }
 
-  isFull(peer: string, _lane: Lane): boolean {
-    return this.links.to(peer)?.outbound.isSlow === true
+  isFull(peer: string, lane: Lane): boolean {
+    const link = this.links.to(peer)
+    return link?.framing.transfers?.lanes.isFull(lane) ?? link?.outbound.isSlow === true
   }
 
   // The effects of the node
@@ -154,15 +164,16 @@ export class Peers implements LinkEvents, ShellPeers {
       // data.
       if (!this.#hasReportedLong) onError(new Error(tooLong(message, bytes.length, messageBytesMax)))
       this.#hasReportedLong = true
-    } else if (link.outbound.isDue(message, bytes.length)) {
+    } else {
       observer?.transferred?.('sent', bytes.length)
       observer?.sending?.(message)
-      link.send(bytes)
+      link.send(bytes, message)
     }
   }
 
   broadcast({ of, to, lives, message }: Extract<NodeEffect, { kind: 'broadcast' }>): void {
     const { observer } = this.#host
+    const sent = { to: of, sync: message }
     for (let i = 0; i < to.length; i++) {
       this.#reached ??= new Array(to.length)
       const reached = this.#reached
@@ -171,7 +182,7 @@ export class Peers implements LinkEvents, ShellPeers {
       if (link === undefined) continue
       const bytes = link.codec.changes(of, message, lives[i] as number)
       observer?.transferred?.('sent', bytes.length)
-      link.send(bytes)
+      link.send(bytes, sent)
     }
   }
 
@@ -338,7 +349,7 @@ export class Peers implements LinkEvents, ShellPeers {
     }
     const writable = plan.written.filter(field => includes(received?.write ?? true, field.name)).length
     const { roundTripMs, level } = this.links.to(name) ?? {}
-    const isTab = peer.label.startsWith('broadcast-channel ')
+    const isTab = isTabLabel(peer.label)
     // Nothing may throw between counting this connection and queuing it, or the peer would stay unmet.
     const unmet = (last?.unmet ?? 0) + 1
     this.known.set(name, { isClient: role === 'client', unmet, view, ended: undefined })

@@ -1,0 +1,147 @@
+/** The receiver's side of resuming: it keeps the bytes of an unfinished transfer for the peer's next connection. */
+
+import { concatBytes } from '../../../codec/byte-values'
+import { putUint32, uint32At } from '../../../codec/checksum'
+import { memoByIdentity } from '../../../core/base/memo'
+import { longBytesOf } from '../framing'
+import type { Link } from '../link'
+import type { LinkSetup, TransferHost } from '../link-setup'
+import { blockEnd, blockHash, hashBytes, offerHeaderBytes } from './blocks'
+import { budgetOf, type Holder, overheadBytes } from './resume-budget'
+
+/** Bytes are dropped this long after their connection has ended. */
+export const keepMs = 600_000
+
+interface Block {
+  readonly bytes: Uint8Array
+  readonly hash: Uint8Array
+}
+
+/** The kept bytes of a node, by `resumeKey`. */
+export const keptBy: (setup: LinkSetup) => Map<string, KeptBytes> = /* @__PURE__ */ memoByIdentity(() => new Map())
+
+/**
+ * Names a peer and the permissions in both directions. Anyone can claim the name of a client without a user, so it must
+ * also be the same instance.
+ */
+export function resumeKey({ name, life, given, received, isIncoming }: Link): string {
+  const instance = isIncoming && given?.user === undefined ? life : 0
+  return JSON.stringify([name, instance, given, received && { ...received, privateMaps: undefined }])
+}
+
+const sizeOf = (all: readonly Uint8Array[]): number => all.reduce((sum, { length }) => sum + length + overheadBytes, 0)
+
+export class KeptBytes implements Holder {
+  /** The connection that adds messages and uses blocks. */
+  link: Link | undefined
+  /** The messages of the last connection. They are cut and hashed only if another one follows. */
+  #messages: Uint8Array[] = []
+  /** The blocks that were offered, by their number. A used one is part of a message again. */
+  #blocks: (Block | undefined)[] = []
+  #salt: Uint8Array | undefined
+  #cancelExpiry: (() => void) | undefined
+  readonly #key: string
+  readonly #all: Map<string, KeptBytes>
+  readonly #host: TransferHost
+
+  constructor(link: Link, host: TransferHost) {
+    this.link = link
+    this.#key = resumeKey(link)
+    this.#host = host
+    this.#all = keptBy(link.setup)
+    this.#all.get(this.#key)?.drop()
+    this.#all.set(this.#key, this)
+  }
+
+  add(message: Uint8Array): void {
+    this.#messages.push(message)
+    this.#count(sizeOf([message]))
+  }
+
+  /** Frees the messages of a transfer that is complete. Another one may still use the blocks. */
+  finish(): void {
+    if (this.#blocks.length === 0) this.drop()
+    else this.#count(-sizeOf(this.#messages.splice(0)))
+  }
+
+  /** Keeps the unfinished messages of the link too, and waits for the next one. */
+  suspend(): void {
+    const { link } = this
+    if (link === undefined) return
+    const unfinished = link.framing.reader.unfinished.flatMap(each => each?.buffer.slice(0, each.length) ?? [])
+    this.link = undefined
+    this.#messages.push(...unfinished)
+    this.#cancelExpiry?.()
+    this.#cancelExpiry = this.#host.clock.after(keepMs, () => this.drop(), false)
+    if (resumeKey(link) === this.#key) this.#count(sizeOf(unfinished))
+    else this.drop()
+  }
+
+  /** Sends the hashes of all blocks on a new link. */
+  offerTo(link: Link): void {
+    this.#salt ??= Uint8Array.from({ length: hashBytes }, () => this.#host.random())
+    const salt = this.#salt
+    const messages = this.#messages.splice(0)
+    const added = messages.flatMap(message => blocksOf(message, salt))
+    const blocks = this.#blocks.filter(block => block !== undefined).concat(added)
+    this.link = link
+    this.#blocks = blocks
+    this.#cancelExpiry?.()
+    this.#cancelExpiry = this.#host.clock.after(keepMs, () => this.#dropBlocks(), false)
+    this.#count((added.length - messages.length) * overheadBytes)
+    const perFrame = Math.ceil(longBytesOf(link) / hashBytes)
+    for (let first = 0; first < this.#blocks.length; first += perFrame) {
+      const header = new Uint8Array(offerHeaderBytes)
+      header.set(salt)
+      putUint32(header, hashBytes, first)
+      link.framing.write(
+        'kept',
+        concatBytes([header, ...blocks.slice(first, first + perFrame).map(({ hash }) => hash)]),
+      )
+      // On a slow line, the answers show that the connection is alive.
+      if (first > 0) link.framing.write('ping')
+    }
+  }
+
+  /** Removes the blocks that a `copy` frame names, and returns their bytes. Returns undefined if one is gone. */
+  take(numbers: Uint8Array): Uint8Array | undefined {
+    const found: Uint8Array[] = []
+    for (let at = 0; at < numbers.length; at += 4) {
+      const number = uint32At(numbers, at)
+      const block = this.#blocks[number]
+      if (block === undefined) break
+      this.#blocks[number] = undefined
+      found.push(block.bytes)
+    }
+    this.#count(-sizeOf(found))
+    return 4 * found.length === numbers.length ? concatBytes(found) : undefined
+  }
+
+  drop(): void {
+    this.link = undefined
+    this.#messages = []
+    this.#blocks = []
+    this.#cancelExpiry?.()
+    this.#all.delete(this.#key)
+    budgetOf(this.#host.clock).release(this)
+  }
+
+  #dropBlocks(): void {
+    this.#count(-sizeOf(this.#blocks.splice(0).flatMap(block => block?.bytes ?? [])))
+  }
+
+  #count(bytes: number): void {
+    budgetOf(this.#host.clock).add(this, bytes)
+  }
+}
+
+/** Copies the bytes, or one unused block would keep its whole message in memory. */
+function blocksOf(message: Uint8Array, salt: Uint8Array): Block[] {
+  const blocks: Block[] = []
+  for (let start = 0; start < message.length; ) {
+    const bytes = message.slice(start, blockEnd(message, start))
+    blocks.push({ bytes, hash: blockHash(bytes, salt) })
+    start += bytes.length
+  }
+  return blocks
+}

@@ -1,0 +1,45 @@
+/** Decides how each kind of message travels. */
+
+import type { ClassMessage, NodeMessage } from '../../../node/node-message'
+import type { OutboxMessage } from '../../../node/outbox/messages'
+import type { Lane, PartOfTransfer } from '../../../node/traffic'
+
+/** Returns undefined for a message that passes all lanes, so that no later message arrives before it. */
+export function laneOf({ to }: NodeMessage, isLong: boolean): Lane | undefined {
+  switch (to) {
+    case 'schema':
+    case 'members':
+    case 'recovery':
+      return undefined
+    case 'strong':
+    case 'quorum':
+    case 'live':
+    case 'age':
+      return isLong ? 'votes' : undefined
+    case 'actions':
+    case 'calls':
+      return 'calls'
+    case 'weak':
+      return 'weak'
+    default:
+      return 'data'
+  }
+}
+
+type AnyMessage = NodeMessage & PartOfTransfer & Partial<Pick<ClassMessage, 'sync'> & Pick<OutboxMessage, 'body'>>
+
+/** Returns true if a message may be sent again after a break, although all of it has arrived. */
+export function mayRepeat({ to, sync, body }: AnyMessage): boolean {
+  return to !== 'weak' && sync?.kind !== 'changes' && body?.kind !== 'submit'
+}
+
+/** Returns the transfer that a message is part of, and the bytes of its later messages. */
+export function estimateIn({
+  to,
+  sync,
+  bytesAfter,
+}: AnyMessage): readonly [transfer: string, bytes: number] | undefined {
+  if (bytesAfter !== undefined) return [sync === undefined ? to : 'outbox', bytesAfter]
+  const ofSync = (sync as PartOfTransfer | undefined)?.bytesAfter
+  return ofSync === undefined ? undefined : [to, ofSync]
+}

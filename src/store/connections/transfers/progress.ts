@@ -1,0 +1,48 @@
+/** Turns the reports of connections into the `upload` and `download` of a store's status. */
+
+import { memoByIdentity } from '../../../core/base/memo'
+import type { TransferProgress } from '../../status'
+import type { Link } from '../link'
+import type { LinkSetup } from '../link-setup'
+import type { Report } from './report'
+
+/** The progress in one direction. It follows one link at a time, and continues on the next one after a break. */
+export class ProgressBar {
+  value: TransferProgress | undefined
+  #link: Link | undefined
+  /** The bytes of earlier links that this one does not repeat. */
+  #earlierBytes = 0
+
+  /** Returns true if the value has changed. */
+  update(link: Link, { sentBytes, leftBytes }: Report): boolean {
+    const last = this.value
+    const { doneBytes = 0, totalBytes = 0 } = last ?? {}
+    if (link !== this.#link) {
+      if (this.#link !== undefined || leftBytes === 0) return false
+      this.#link = link
+      this.#earlierBytes = Math.max(0, Math.min(doneBytes, totalBytes - sentBytes - leftBytes))
+    }
+    const reached = this.#earlierBytes + sentBytes
+    const done = Math.max(doneBytes, reached)
+    this.value = leftBytes === 0 ? undefined : { doneBytes: done, totalBytes: Math.max(done, reached + leftBytes) }
+    if (leftBytes === 0) this.#link = undefined
+    return true
+  }
+
+  /** Keeps the value for the next link. */
+  leave(link: Link): void {
+    if (link === this.#link) this.#link = undefined
+  }
+
+  /** Removes the value of a transfer that no link has continued. */
+  dropIfLeft(): void {
+    if (this.#link === undefined) this.value = undefined
+  }
+}
+
+export type ProgressBars = Readonly<Record<'upload' | 'download', ProgressBar>>
+
+export const barsOf: (setup: LinkSetup) => ProgressBars = /* @__PURE__ */ memoByIdentity(() => ({
+  upload: new ProgressBar(),
+  download: new ProgressBar(),
+}))
