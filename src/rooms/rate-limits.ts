@@ -7,11 +7,12 @@
 
 import type { Connection } from '../store/adapter'
 import { Queue } from '../store/collections'
+import { isWithinTransfer } from '../store/connections/frame'
 import type { Clock } from '../store/platform'
 
 /** A sustained rate. One second's worth may arrive at once. */
 export interface RateLimit {
-  /** The WebSocket messages per second, at least 5. A client that types sends about one per keystroke. */
+  /** The messages per second, at least 5. A client that types sends about one per keystroke. */
   readonly messages?: number
   /** The bytes per second, at least 16,384. */
   readonly bytes?: number
@@ -36,7 +37,7 @@ export interface RateLimits {
 export const ratesMin: Required<RateLimit> = { messages: 5, bytes: 16_384 }
 
 /** Charges a frame to the bucket, and returns the milliseconds that it has to wait. */
-type Bucket = (bytes: number) => number
+type Bucket = (bytes: number, messages?: number) => number
 
 export interface Limiter {
   /** Returns the bucket of a user. Undefined gets one of its own. */
@@ -45,6 +46,8 @@ export interface Limiter {
 }
 
 const burstMs = 1000
+/** A long message takes many frames, which cost little. Each counts as this share of a message. */
+const pieceShare = 1 / 16
 
 export function limiter(limits: RateLimits, clock: Clock): Limiter {
   const [users, rooms] = [limits.user && buckets(limits.user, clock), limits.room && buckets(limits.room, clock)]
@@ -63,17 +66,21 @@ export function limiter(limits: RateLimits, clock: Clock): Limiter {
 function buckets({ messages = Infinity, bytes = Infinity }: RateLimit, clock: Clock): (key: string | number) => Bucket {
   const paid = new Map<string | number, readonly [messagesMs: number, bytesMs: number]>()
   let sizeMax = 1000
-  return key => size => {
-    const nowMs = clock.monotonicMs()
-    if (paid.size > sizeMax) {
-      for (const [other, times] of paid) if (Math.max(...times) <= nowMs) paid.delete(other)
-      sizeMax = 1000 + 2 * paid.size
+  return key =>
+    (size, count = 1) => {
+      const nowMs = clock.monotonicMs()
+      if (paid.size > sizeMax) {
+        for (const [other, times] of paid) if (Math.max(...times) <= nowMs) paid.delete(other)
+        sizeMax = 1000 + 2 * paid.size
+      }
+      const [first, second] = paid.get(key) ?? [nowMs, nowMs]
+      const next = [
+        Math.max(first, nowMs) + (1000 * count) / messages,
+        Math.max(second, nowMs) + (1000 * size) / bytes,
+      ] as const
+      paid.set(key, next)
+      return Math.max(...next) - burstMs - nowMs
     }
-    const [first, second] = paid.get(key) ?? [nowMs, nowMs]
-    const next = [Math.max(first, nowMs) + 1000 / messages, Math.max(second, nowMs) + (1000 * size) / bytes] as const
-    paid.set(key, next)
-    return Math.max(...next) - burstMs - nowMs
-  }
 }
 
 /** Passes on the frames of one connection at the rate of its buckets. */
@@ -123,7 +130,7 @@ export class Throttle {
     const wasWaiting = this.#cancel !== undefined
     for (let frame = this.#frames.first(); frame !== undefined; frame = this.#frames.first()) {
       while (this.#passed < this.#buckets.length) {
-        const waitMs = (this.#buckets[this.#passed++] as Bucket)(frame.length)
+        const waitMs = (this.#buckets[this.#passed++] as Bucket)(frame.length, isWithinTransfer(frame) ? pieceShare : 1)
         if (waitMs <= 0) continue
         this.#cancel = this.#host.clock.after(Math.ceil(waitMs), () => this.#run(), false)
         this.#host.counts.throttled++

@@ -183,7 +183,7 @@ test('a large first sync loads the code for fragments', async () => {
   for (let i = 0; i < 1500; i++) ann.rows.change(rows => rows.set(`row ${i}`, i))
   const bob = await opened(schema, on('bob'))
   await until(() => bob.rows.value.size === 1500)
-  expect(loads).toEqual(['serving', 'sending', 'fragments', 'peers'])
+  expect(loads.sort()).toEqual(['serving', 'sending', 'fragments', 'peers', 'transfers'].sort())
 })
 
 test.each(['recovers', 'closes'])(

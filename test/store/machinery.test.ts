@@ -320,7 +320,18 @@ describe('a shell', () => {
     step.mockClear()
     clock.forward(9)
     expect(step.mock.calls).toEqual([
-      [undefined, { kind: 'timer', timer: 'b', detail: 7, wallMs: 1_000_009, monotonicMs: 9, random: 0 }],
+      [
+        undefined,
+        {
+          kind: 'timer',
+          timer: 'b',
+          detail: 7,
+          wallMs: 1_000_009,
+          monotonicMs: 9,
+          random: 0,
+          traffic: expect.any(Object),
+        },
+      ],
     ])
   })
 

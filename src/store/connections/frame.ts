@@ -167,6 +167,13 @@ export class FrameReader {
   }
 }
 
+/** Returns true if a frame only continues or acknowledges a transfer, so that the node gets no message from it. */
+export function isWithinTransfer(frame: Uint8Array): boolean {
+  const kind = frameKinds[(frame[0] ?? 0) % kindsMax]
+  const isLast = ((frame[frameHeaderBytes] ?? 0) & isLastPiece) !== 0
+  return kind === 'progress' || kind === 'received' || (kind === 'piece' && !isLast)
+}
+
 /** Validates a frame and its sequence number, and returns its kind. */
 function checkFrame(frame: Uint8Array, number: number, frameBytesMax: number): FrameKind {
   if (!isBytes(frame)) throw new DecodeError('malformed', 0, 'a frame of bytes', frame)

@@ -7,8 +7,8 @@ import { putUint32 } from '../../codec/checksum'
 import type { NodeMessage } from '../../node/node-message'
 import { lazy } from '../lazy'
 import { type FrameKind, FrameReader, FrameWriter, type Received } from './frame'
+import { type FramedLink, longBytesOf } from './framed-link'
 import { transfersLevel } from './handshake'
-import type { Link } from './link'
 import { slowBytes } from './outbound-queue'
 import type { Transfers } from './transfers/transfers'
 
@@ -17,9 +17,6 @@ export const transfersCode = /* @__PURE__ */ lazy('slow connections', () => impo
 /** Returns undefined if no store has had a transfer yet. */
 export const loadedTransfers = (): typeof import('./transfers/transfers') | undefined =>
   transfersCode.isLoaded() ? transfersCode.get() : undefined
-
-/** Returns the size from which a message is long. Tests scale all sizes down through `frameBytesMax`. */
-export const longBytesOf = ({ setup }: Link): number => Math.min(4096, setup.limits.frameBytesMax >> 2)
 
 /** Work that waits for the code of transfers. Without the argument, it must do without. */
 type Work = (transfers?: Transfers) => void
@@ -31,13 +28,13 @@ export class Framing {
   readonly reader: FrameReader
   transfers: Transfers | undefined
   readonly #writer: FrameWriter
-  readonly #link: Link
+  readonly #link: FramedLink
   #sentBytes = 0
   /** Set while the code loads. */
   #waiting: Work[] | undefined
   #lacksCode = false
 
-  constructor(link: Link) {
+  constructor(link: FramedLink) {
     const { limits } = link.setup
     this.#link = link
     this.#writer = new FrameWriter(limits.frameBytesMax)

@@ -10,9 +10,8 @@ import { isThenable } from '../context'
 import { roomNameIn } from '../persistence/identity'
 import type { Hello } from './handshake'
 import { encodeGrant, everything, type Grant, grantOf, isRefusal } from './handshake'
-import type { Link } from './link'
+import type { Gate, Link } from './link'
 import type { Admission } from './link-options'
-import type { Gate } from './link-setup'
 import type { NodeLinks } from './links'
 
 /** Without `authorize`, every peer is accepted, and only `permit` restricts it. */

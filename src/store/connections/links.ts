@@ -9,9 +9,9 @@
 import type { CloseCode, Connection, ConnectionHandlers } from '../adapter'
 import { FewMap, FewSet } from '../collections'
 import { loadedTransfers } from './framing'
+import type { LinkOwner, LinkSetup } from './link'
 import { Link } from './link'
 import { internalError, type LinkEnd, type LinkedPeer } from './link-options'
-import type { LinkOwner, LinkSetup } from './link-setup'
 import { PendingPeers } from './pending-peers'
 
 /** Processes the input of links round robin. Together they get `bytesMax` per turn of the event loop. */
@@ -178,7 +178,7 @@ export class NodeLinks implements LinkOwner {
     const peer = this.peerOf(name)
     events.opened?.(link.connection)
     events.connected(peer)
-    loadedTransfers()?.resumeOn(link)
+    if (loadedTransfers()?.isResumable(link)) link.framing.withTransfers(transfers => transfers?.resume())
     if (same.length >= connectionsPerPeerMax) same[0]?.close('too many connections to one peer')
   }
 

@@ -3,9 +3,8 @@
 import { concatBytes } from '../../../codec/byte-values'
 import { putUint32, uint32At } from '../../../codec/checksum'
 import { memoByIdentity } from '../../../core/base/memo'
-import { longBytesOf } from '../framing'
-import type { Link } from '../link'
-import type { LinkSetup, TransferHost } from '../link-setup'
+import type { FramedLink, FramingSetup, TransferHost } from '../framed-link'
+import { longBytesOf } from '../framed-link'
 import { blockEnd, blockHash, hashBytes, offerHeaderBytes } from './blocks'
 import { budgetOf, type Holder, overheadBytes } from './resume-budget'
 
@@ -18,13 +17,13 @@ interface Block {
 }
 
 /** The kept bytes of a node, by `resumeKey`. */
-export const keptBy: (setup: LinkSetup) => Map<string, KeptBytes> = /* @__PURE__ */ memoByIdentity(() => new Map())
+export const keptBy: (setup: FramingSetup) => Map<string, KeptBytes> = /* @__PURE__ */ memoByIdentity(() => new Map())
 
 /**
  * Names a peer and the permissions in both directions. Anyone can claim the name of a client without a user, so it must
  * also be the same instance.
  */
-export function resumeKey({ name, life, given, received, isIncoming }: Link): string {
+export function resumeKey({ name, life, given, received, isIncoming }: FramedLink): string {
   const instance = isIncoming && given?.user === undefined ? life : 0
   return JSON.stringify([name, instance, given, received && { ...received, privateMaps: undefined }])
 }
@@ -33,7 +32,7 @@ const sizeOf = (all: readonly Uint8Array[]): number => all.reduce((sum, { length
 
 export class KeptBytes implements Holder {
   /** The connection that adds messages and uses blocks. */
-  link: Link | undefined
+  link: FramedLink | undefined
   /** The messages of the last connection. They are cut and hashed only if another one follows. */
   #messages: Uint8Array[] = []
   /** The blocks that were offered, by their number. A used one is part of a message again. */
@@ -44,7 +43,7 @@ export class KeptBytes implements Holder {
   readonly #all: Map<string, KeptBytes>
   readonly #host: TransferHost
 
-  constructor(link: Link, host: TransferHost) {
+  constructor(link: FramedLink, host: TransferHost) {
     this.link = link
     this.#key = resumeKey(link)
     this.#host = host
@@ -78,7 +77,7 @@ export class KeptBytes implements Holder {
   }
 
   /** Sends the hashes of all blocks on a new link. */
-  offerTo(link: Link): void {
+  offerTo(link: FramedLink): void {
     this.#salt ??= Uint8Array.from({ length: hashBytes }, () => this.#host.random())
     const salt = this.#salt
     const messages = this.#messages.splice(0)

@@ -7,8 +7,8 @@ import type { NodeMessage } from '../../../node/node-message'
 import type { Lane } from '../../../node/traffic'
 import { Queue } from '../../collections'
 import { frameHeaderBytes, isKeptPiece, isLastPiece } from '../frame'
-import { longBytesOf } from '../framing'
-import type { Link } from '../link'
+import type { FramedLink } from '../framed-link'
+import { longBytesOf } from '../framed-link'
 import { estimateIn, laneOf, mayRepeat } from './message-lanes'
 import type { Cursor, OfferedBlocks } from './offered-blocks'
 import { BusyTime, encodeReport, laneNames, type Report } from './report'
@@ -33,7 +33,7 @@ export class Lanes {
   /** The lanes that were used, in the order of their next turn. */
   readonly #lanes: LaneQueue[] = []
   readonly #window: ByteWindow<Report>
-  readonly #link: Link
+  readonly #link: FramedLink
   readonly #offered: OfferedBlocks
   readonly #onReport: (report: Report) => void
   #reports = 0
@@ -47,7 +47,7 @@ export class Lanes {
   #isSending = false
 
   /** @param onReport is called when the peer has received everything before a report. */
-  constructor(link: Link, offered: OfferedBlocks, onReport: (report: Report) => void) {
+  constructor(link: FramedLink, offered: OfferedBlocks, onReport: (report: Report) => void) {
     this.#link = link
     this.#offered = offered
     this.#onReport = onReport
@@ -61,6 +61,7 @@ export class Lanes {
     const lane = name && (this.#find(name) ?? this.#add(name))
     const estimate = estimateIn(message)
     if (estimate) this.#estimates = (this.#estimates ?? new Map()).set(...estimate)
+    this.#window.shrinkIfUnused(link.setup.timers)
     const mustQueue = isLong || (lane !== undefined && hasWaiting(lane))
     // Admission bounds the short calls in flight, so they need no window.
     if (lane === undefined || (name === 'calls' && !mustQueue)) link.framing.write('message', bytes)
@@ -114,11 +115,10 @@ export class Lanes {
   }
 
   #queue(lane: LaneQueue, bytes: Uint8Array, message: NodeMessage): void {
-    const { outbound, framing, setup } = this.#link
+    const { outbound, framing } = this.#link
     outbound.hold(bytes.length)
     if (lane.name !== 'weak') this.#waitingBytes += bytes.length
     lane.messages.push({ bytes, offset: 0, newUpTo: 0, mayRepeat: mayRepeat(message) })
-    this.#window.shrinkIfUnused(setup.timers.nowMs())
     this.#sendMore()
     framing.checkQueue()
   }
@@ -193,7 +193,6 @@ export class Lanes {
     const report = { waiting, sentBytes: this.#sentBytes, leftBytes }
     this.#hasAnnounced = leftBytes > 0
     this.#reports++
-    this.#window.shrinkIfUnused(nowMs)
     this.#window.endGroup(nowMs, waiting > 0, report)
     this.#markBusy()
     this.#link.framing.write('progress', encodeReport(report))

@@ -2,26 +2,25 @@
 
 import { memoByIdentity } from '../../../core/base/memo'
 import type { TransferProgress } from '../../status'
-import type { Link } from '../link'
-import type { LinkSetup } from '../link-setup'
+import type { FramedLink, FramingSetup } from '../framed-link'
 import type { Report } from './report'
 
 /** The progress in one direction. It follows one link at a time, and continues on the next one after a break. */
 export class ProgressBar {
   value: TransferProgress | undefined
-  #link: Link | undefined
+  #link: FramedLink | undefined
   /** The bytes of earlier links that this one does not repeat. */
   #earlierBytes = 0
 
   /** Returns true if the value has changed. */
-  update(link: Link, { sentBytes, leftBytes }: Report): boolean {
-    const last = this.value
-    const { doneBytes = 0, totalBytes = 0 } = last ?? {}
+  update(link: FramedLink, { sentBytes, leftBytes }: Report): boolean {
+    const { doneBytes = 0, totalBytes = 0 } = this.value ?? {}
     if (link !== this.#link) {
       if (this.#link !== undefined || leftBytes === 0) return false
       this.#link = link
-      this.#earlierBytes = Math.max(0, Math.min(doneBytes, totalBytes - sentBytes - leftBytes))
+      this.#earlierBytes = doneBytes
     }
+    this.#earlierBytes = Math.max(0, Math.min(this.#earlierBytes, totalBytes - sentBytes - leftBytes))
     const reached = this.#earlierBytes + sentBytes
     const done = Math.max(doneBytes, reached)
     this.value = leftBytes === 0 ? undefined : { doneBytes: done, totalBytes: Math.max(done, reached + leftBytes) }
@@ -30,7 +29,7 @@ export class ProgressBar {
   }
 
   /** Keeps the value for the next link. */
-  leave(link: Link): void {
+  leave(link: FramedLink): void {
     if (link === this.#link) this.#link = undefined
   }
 
@@ -42,7 +41,7 @@ export class ProgressBar {
 
 export type ProgressBars = Readonly<Record<'upload' | 'download', ProgressBar>>
 
-export const barsOf: (setup: LinkSetup) => ProgressBars = /* @__PURE__ */ memoByIdentity(() => ({
+export const barsOf: (setup: FramingSetup) => ProgressBars = /* @__PURE__ */ memoByIdentity(() => ({
   upload: new ProgressBar(),
   download: new ProgressBar(),
 }))

@@ -3,9 +3,8 @@
 import type { Lane } from '../../../node/traffic'
 import type { StoreStatus } from '../../status'
 import type { Received } from '../frame'
-import type { Link } from '../link'
+import type { FramedLink, FramingSetup, TransferHost } from '../framed-link'
 import { isTabLabel } from '../link-options'
-import type { LinkSetup, TransferHost } from '../link-setup'
 import { KeptBytes, keptBy, resumeKey } from './kept-bytes'
 import { Lanes } from './lanes'
 import { OfferedBlocks } from './offered-blocks'
@@ -19,7 +18,7 @@ const idleMs = 5000
 const offerMs = 300_000
 
 /** The nodes that have had a transfer. A server's other rooms need no memory for this. */
-const used = /* @__PURE__ */ new WeakSet<LinkSetup>()
+const used = /* @__PURE__ */ new WeakSet<FramingSetup>()
 
 export class Transfers {
   readonly lanes: Lanes
@@ -31,10 +30,10 @@ export class Transfers {
   readonly #bars: ProgressBars | undefined
   #cancelIdle: (() => void) | undefined
   #cancelOffer: (() => void) | undefined
-  readonly #link: Link
+  readonly #link: FramedLink
   readonly #host: TransferHost
 
-  constructor(link: Link, host: TransferHost) {
+  constructor(link: FramedLink, host: TransferHost) {
     used.add(link.setup)
     this.#link = link
     this.#host = host
@@ -68,9 +67,13 @@ export class Transfers {
   }
 
   /** Continues the transfers of an earlier link. */
-  resume(kept: KeptBytes | undefined): void {
-    this.#kept = kept
-    kept?.offerTo(this.#link)
+  resume(): void {
+    const link = this.#link
+    const find = (): KeptBytes | undefined => keptBy(link.setup).get(resumeKey(link))
+    // This end may not have noticed yet that the earlier connection is dead. Suspending can drop the bytes.
+    find()?.suspend()
+    this.#kept = find()
+    this.#kept?.offerTo(link)
     this.#watchIdle()
   }
 
@@ -129,24 +132,18 @@ export class Transfers {
   }
 }
 
-/** Called when a link has opened, before its first message. */
-export function resumeOn(link: Link): void {
+/** Returns true if an earlier link has left a transfer that a new one may continue. */
+export function isResumable(link: FramedLink): boolean {
   const { setup } = link
-  if (!used.has(setup)) return
-  const key = resumeKey(link)
-  // This end may not have noticed yet that the earlier connection is dead.
-  keptBy(setup).get(key)?.suspend()
-  const kept = keptBy(setup).get(key)
-  const { upload, download } = progressOf(setup)
-  if (kept || upload || download) link.framing.withTransfers(transfers => transfers?.resume(kept))
+  return used.has(setup) && (keptBy(setup).has(resumeKey(link)) || Object.keys(progressOf(setup)).length > 0)
 }
 
 /** Frees what a node has kept, once its links are closed for good. */
-export function dropKept(setup: LinkSetup): void {
+export function dropKept(setup: FramingSetup): void {
   if (used.has(setup)) for (const kept of keptBy(setup).values()) kept.drop()
 }
 
-export function progressOf(setup: LinkSetup): Pick<StoreStatus, 'upload' | 'download'> {
+export function progressOf(setup: FramingSetup): Pick<StoreStatus, 'upload' | 'download'> {
   if (!used.has(setup)) return {}
   const { upload, download } = barsOf(setup)
   return { ...(upload.value && { upload: upload.value }), ...(download.value && { download: download.value }) }

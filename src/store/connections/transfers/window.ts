@@ -8,14 +8,12 @@
 
 import { Queue } from '../../collections'
 
-/** The time that bytes should wait in the queues of the line. */
-const targetMs = 300
+/** Bytes should wait this long in the queues of the line, or half a round trip if that is longer. */
+const targetMsMin = 300
 /** The most that a window grows in one round trip. */
 const growthMax = 8
-/** A window shrinks to what was sent in this time, because an unused line may have become slower. */
-const periodMs = 2000
-/** A line that never runs empty is measured again after this time. */
-const measureMs = 30_000
+/** A window that is hardly used for this long starts small again, because the line may have become slower. */
+const unusedMs = 2000
 
 /** Bytes that wait for their answer. */
 interface Group<Report> {
@@ -40,8 +38,9 @@ export class ByteWindow<Report> {
   /** The largest size since that measurement. */
   #peak = 0
   #isDraining = false
-  #periodStartMs = -Infinity
-  #periodBytes = 0
+  /** Until a queue has formed, the window at least doubles in each round trip. */
+  #isOpening = true
+  #answeredMs = 0
   readonly #unit: number
 
   /** @param unit is the size of the first pieces. */
@@ -58,22 +57,17 @@ export class ByteWindow<Report> {
     return !this.#isDraining && this.#load < this.size
   }
 
-  isAnswered(): boolean {
-    return this.#groups.first() === undefined
-  }
-
   add(bytes: number): void {
     this.#load += bytes
     this.openBytes += bytes
-    this.#periodBytes += bytes
   }
 
-  shrinkIfUnused(nowMs: number): void {
-    const elapsedMs = nowMs - this.#periodStartMs
-    if (elapsedMs < periodMs || !this.isAnswered()) return
-    this.size = Math.min(this.size, Math.max(4 * this.#unit, (this.#periodBytes * periodMs) / elapsedMs))
-    this.#periodStartMs = nowMs
-    this.#periodBytes = 0
+  shrinkIfUnused(clock: { readonly nowMs: () => number }): void {
+    const isIdle = this.#groups.first() === undefined
+    if (this.size <= 4 * this.#unit || !isIdle || clock.nowMs() - this.#answeredMs < unusedMs) return
+    this.size = 4 * this.#unit
+    this.#load = this.openBytes = 0
+    this.#isOpening = true
   }
 
   endGroup(sentMs: number, hasMore: boolean, report: Report): void {
@@ -92,19 +86,29 @@ export class ByteWindow<Report> {
       this.#peak = this.size
     }
     // The peer's time has 32 bits.
-    const queueMs = Math.max(0, (arrivedMs - group.sentMs - this.#emptyMs) | 0)
-    this.#resize(group, Math.max(1, nowMs - group.sentMs, queueMs), queueMs)
-    // A delay that a much smaller window does not end may be that of the line itself.
-    const isDoubtful = queueMs > targetMs && this.size <= Math.max(this.#peak, this.#unit) / 2
-    this.#isDraining = this.#load > 0 && (this.#isDraining || isDoubtful || nowMs - this.#measuredMs > measureMs)
+    const extraMs = (arrivedMs - group.sentMs - this.#emptyMs) | 0
+    // The measurement may have met a spike. Taking the lowest delay at once would count jitter as a queue.
+    this.#emptyMs += Math.min(0, extraMs) / 4
+    this.#answeredMs = nowMs
+    this.#resize(group, nowMs, Math.max(0, extraMs))
+    this.#isDraining &&= this.#load > 0
     return group.report
   }
 
-  #resize({ load, hasMore }: Group<Report>, roundTripMs: number, queueMs: number): void {
-    const factor = (roundTripMs - queueMs + targetMs) / roundTripMs
-    if (factor < 1) this.size = Math.max(this.#unit / 2, Math.min(this.size, load * factor))
-    else if (hasMore) {
-      const growth = Math.min(growthMax, queueMs < targetMs / 4 ? Math.max(2, factor) : factor)
+  #resize({ load, hasMore, sentMs }: Group<Report>, nowMs: number, queueMs: number): void {
+    const roundTripMs = Math.max(1, nowMs - sentMs, queueMs)
+    const travelMs = roundTripMs - queueMs
+    const wantedMs = travelMs + Math.max(targetMsMin, travelMs / 2)
+    if (roundTripMs > wantedMs) {
+      // After an empty line, the load was delivered in less than a round trip.
+      const bytesPerMs = load / Math.max(1, Math.min(roundTripMs, nowMs - this.#measuredMs))
+      this.size = Math.max(this.#unit / 2, Math.min(this.size, bytesPerMs * wantedMs))
+      this.#isOpening = false
+      // A delay that a much smaller window does not end may be that of the line itself.
+      this.#isDraining ||= this.size <= Math.max(this.#peak, this.#unit) / 2
+    } else if (hasMore) {
+      const leastGrowth = this.#isOpening && queueMs < targetMsMin / 4 ? 2 : 1
+      const growth = Math.min(growthMax, Math.max(leastGrowth, wantedMs / roundTripMs))
       this.size = Math.min(1024 * this.#unit, Math.max(this.size, load * growth))
       this.#peak = Math.max(this.#peak, this.size)
     }
