@@ -50,6 +50,8 @@ interface Known {
   ended: Ended | undefined
 }
 
+/** If a member falls silent during a transfer, another one may take over after this time. */
+const silentMemberMs = 10_000
 /** How many disconnected peers are remembered. */
 const disconnectedMax = 1000
 /** The allowance for the envelope of a message. */
@@ -138,7 +140,10 @@ export class Peers implements LinkEvents, ShellPeers {
 
   isBusy(peer: string, lane: Lane): boolean {
     const link = this.links.to(peer)
-    return link?.framing.transfers?.isBusy(lane) ?? link?.outbound.isSlow === true
+    if (link === undefined) return false
+    const isReplaceable = lane === 'votes' && this.members().length > 1
+    if (isReplaceable && this.#host.clock.monotonicMs() - link.heardMs > silentMemberMs) return false
+    return link.framing.transfers?.isBusy(lane) ?? link.outbound.isSlow
   }
 
   isFull(peer: string, lane: Lane): boolean {

@@ -118,7 +118,10 @@ export class Lanes {
     const { outbound, framing } = this.#link
     outbound.hold(bytes.length)
     if (lane.name !== 'weak') this.#waitingBytes += bytes.length
+    const isFirst = !hasWaiting(lane)
     lane.messages.push({ bytes, offset: 0, newUpTo: 0, mayRepeat: mayRepeat(message) })
+    // The peer's timeout may be shorter than the time of one piece.
+    if (isFirst && lane.name === 'votes') this.#report()
     this.#sendMore()
     framing.checkQueue()
   }

@@ -10,6 +10,7 @@ export function laneOf({ to }: NodeMessage, isLong: boolean): Lane | undefined {
     case 'schema':
     case 'members':
     case 'recovery':
+    case 'strong rows':
       return undefined
     case 'strong':
     case 'quorum':
