@@ -6,16 +6,19 @@ import type { NodeState } from '../../src/node/node-state'
 import {
   contactOf,
   ledgerIn,
+  moveLink,
+  noteOnLink,
   setClass,
   setContact,
   setDisk,
   setFollower,
-  setLink,
   setOutbox,
   syncedOf,
 } from '../../src/node/outbox/context'
 import { endLink, endLinksAndResets, receiveAnswer, requestSavedReports } from '../../src/node/outbox/follow'
 import { emptyLedger } from '../../src/node/outbox/ledger'
+import { opened } from '../../src/node/outbox/link-receiving'
+import { skippedTo, split } from '../../src/node/outbox/link-sending'
 import type { Verdict } from '../../src/node/outbox/messages'
 import { allEntries, emptyOutbox, joinOf, withPage } from '../../src/node/outbox/pages'
 import { fateIn, isConfirmedSynced } from '../../src/node/outbox/queries'
@@ -93,18 +96,25 @@ describe('a rejection', () => {
     const { context, settings, follower, enqueue, connect, sent, effects } = client()
     enqueue(first, second, third)
     connect('tab', 'follower')
-    for (const name of ['server', 'tab']) setLink(context, name, of, { next: 2, isBlocked: false, received: dots(1) })
+    for (const name of ['server', 'tab']) {
+      moveLink(context, name, of, link => opened(skippedTo(link, 2)))
+      noteOnLink(context, name, of, { received: dots(1) })
+    }
     setClass(context, of, { ledger: rejecting(2), reasons: [{ ...reasonFor(2), data: ['other'] }] })
     for (const next of [5, 8]) {
       settleOutbox(context, settings, of)
-      expect(contactOf(context, 'server')[of].next).toBe(next)
+      expect(contactOf(context, 'server')[of].sending.next).toBe(next)
     }
     expect(follower()).toMatchObject({
       outbox: { dots: dots(1, 3), voids: dots(2) },
       reported: dots(2),
       isExact: false,
     })
-    expect(contactOf(context, 'tab')[of]).toMatchObject({ next: undefined, isBlocked: true, received: none })
+    expect(contactOf(context, 'tab')[of]).toMatchObject({
+      sending: { state: 'starting', next: 0 },
+      receiving: { state: 'blocked' },
+      received: none,
+    })
     expect(sent()).toEqual(Array(2).fill({ to: 'tab', kind: 'resend', of, isSplit: true }))
     expect(effects('rejected')).toMatchObject([{ peer: 'server', reason: 'No.', data: ['other'] }])
     expect(context.outbox[of]).toMatchObject({ reasons: [{ reason: 'No.' }], disk: { isLedgerDirty: true } })
@@ -178,15 +188,15 @@ describe('a refusal that the server does not record', () => {
 
   test.each([
     ['no change', none, 1],
-    ['an unknown change', dots(2), undefined],
+    ['an unknown change', dots(2), 0],
   ])('of %s at most restarts the upload', (_, dots, next) => {
     const { context, settings, follower, enqueue } = client()
     enqueue(first)
-    setLink(context, 'server', of, { next: 1 })
+    moveLink(context, 'server', of, skippedTo, 1)
     const before = follower()
     dropEntry(context, settings, 'server', { kind: 'drop', of, reason: { ...reasonFor(1), dots } })
     expect(follower()).toBe(before)
-    expect(contactOf(context, 'server')[of].next).toBe(next)
+    expect(contactOf(context, 'server')[of].sending.next).toBe(next)
   })
 })
 
@@ -265,7 +275,7 @@ describe('a reset, which fetches the whole state again,', () => {
     const { context, settings, follower, confirm, connect, sent } = client()
     confirm(...[first, second].slice(0, kept))
     connect('tab', 'follower')
-    for (const name of ['server', 'tab']) setLink(context, name, of, { next: 4 })
+    for (const name of ['server', 'tab']) moveLink(context, name, of, skippedTo, 4)
     setFollower(context, of, { reset, unverified: dots(1), isOffering: true })
     setDisk(context, of, { writing: { token: -1, seen: none, voids: none, holds: none } })
     context.past = dots(1)
@@ -277,7 +287,7 @@ describe('a reset, which fetches the whole state again,', () => {
       shown: { seen: dots(1, kept) },
     })
     expect([follower().shown.id === ann, context.past]).toEqual([kept === 2, none])
-    expect(['server', 'tab'].map(name => contactOf(context, name)[of].next)).toEqual([4, undefined])
+    expect(['server', 'tab'].map(name => contactOf(context, name)[of].sending.next)).toEqual([4, 0])
     expect([context[of].disk.writing, context.outbox[of].disk.writing]).toMatchObject(
       Array(2).fill({ seen: dots(1, kept) }),
     )
@@ -382,13 +392,14 @@ test.each([
 ] as const)('ending the sync with %s (%s) clears its state', (name, role, contact, kinds) => {
   const { context, settings, connect, sent } = client()
   connect(name, role, contact)
-  setLink(context, name, of, { next: 1, isSplit: true, awaits: dots(1), accepted: dots(1) })
+  moveLink(context, name, of, link => split(skippedTo(link, 1)))
+  noteOnLink(context, name, of, { awaits: dots(1), accepted: dots(1) })
   endLink(context, settings, name)
   expect(sent().map(({ kind }) => kind)).toEqual(kinds)
   expect(contactOf(context, name)).toMatchObject({
     source: undefined,
     isSink: false,
-    causal: { next: undefined, isSplit: false, awaits: none, accepted: none },
+    causal: { sending: { state: 'starting', next: 0, isSplit: false }, awaits: none, accepted: none },
   })
 })
 

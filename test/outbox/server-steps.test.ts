@@ -8,11 +8,11 @@ import { replicaId } from '../../src/clocks/replica-id'
 import { mayVoid } from '../../src/node/outbox/checks'
 import {
   contactOf,
+  moveLink,
   serversOf,
   setClass,
   setContact,
   setDisk,
-  setLink,
   setOutbox,
   setServers,
 } from '../../src/node/outbox/context'
@@ -27,6 +27,8 @@ import {
   repeatHolds,
   requestHolds,
 } from '../../src/node/outbox/holds'
+import { newLink } from '../../src/node/outbox/link'
+import { parked } from '../../src/node/outbox/link-receiving'
 import { stopAwaitingAuthors } from '../../src/node/outbox/lost-entries'
 import type { Held, Hold } from '../../src/node/outbox/messages'
 import { assumedHello } from '../../src/node/outbox/roles'
@@ -90,7 +92,7 @@ describe('a hold, the promise of a server not to decide about a change alone,', 
     const { inbound, context, sync, moment, sent, advance, decide } = server()
     requestHolds(inbound, [entry])
     expect(sent()).toEqual(['a', 'c'].map(to => ({ to, ...hold('b', { asked: ['a', 'c'] }) })))
-    expect(contactOf(context, 'ann')[of].isBlocked).toBe(true)
+    expect(contactOf(context, 'ann')[of].receiving.state).toBe('holding')
     moment.monotonicMs += 60_000
     for (const answer of [held('a'), held('c', { round: 0 }), held('c', { dots: dots(1) })]) {
       receiveHeld(context, answer)
@@ -137,7 +139,9 @@ describe('a hold, the promise of a server not to decide about a change alone,', 
         expect(sent()).toEqual([])
         setDisk(context, of, { holds: now === 'its write' ? none : dots(1) })
         setClass(context, of, { unsavedVoids: dots(now === 'an unsaved rejection' ? 1 : 2) })
-        setLink(context, 'ann', of, { parked: { changes: now === 'a waiting change' ? [entry] : [] } as never })
+        moveLink(context, 'ann', of, () =>
+          parked(newLink, { changes: now === 'a waiting change' ? [entry] : [] } as never, false),
+        )
         while (advance());
       }
       expect(sent()).toMatchObject([

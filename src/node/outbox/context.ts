@@ -21,6 +21,7 @@ import type { Mutable, StepContext } from '../part'
 import type { ClassSettings } from '../replicated/class-settings'
 import type { Ledger } from './ledger'
 import { commonDots, hasDots, withVoids } from './ledger'
+import { type Link, type LinkNotes, linkWith } from './link'
 import type { Body, ByClass, OutboxMessage, Reason } from './messages'
 import { pageEntries, withEntry } from './pages'
 import type { ServerCoordination } from './state'
@@ -30,7 +31,6 @@ import {
   type Contacted,
   contactLevels,
   type Follower,
-  type Link,
   type OutboxDisk,
   type OutboxState,
   type TimerName,
@@ -252,9 +252,20 @@ export function setContact(context: StepContext, name: string, parts: Partial<Co
   })
 }
 
-export function setLink(context: StepContext, name: string, of: DataClass, parts: Partial<Link>): void {
-  const link = Object.assign({}, contactOf(context, name)[of], parts)
+/** Applies a transition of `link-sending.ts` or `link-receiving.ts`. */
+export function moveLink<More extends unknown[]>(
+  context: StepContext,
+  name: string,
+  of: DataClass,
+  transition: (link: Link, ...more: More) => Link,
+  ...more: More
+): void {
+  const link = transition(contactOf(context, name)[of], ...more)
   setContact(context, name, of === 'causal' ? { causal: link } : { eventual: link })
+}
+
+export function noteOnLink(context: StepContext, name: string, of: DataClass, notes: Partial<LinkNotes>): void {
+  moveLink(context, name, of, linkWith, notes)
 }
 
 export function post(context: StepContext, to: string, body: Body): void {

@@ -38,11 +38,13 @@ import type { MessageOf } from '../sync/sync-message'
 import { markedDots, markersOf, namesAny } from './agreement'
 import { isCostly } from './author-versions'
 import { mayVoid, permissionProblem, problemOf, safeBlank, withValidStamps } from './checks'
-import { addVoids, contactOf, keepReasons, ledgerIn, post, reasonsMax, setClass, setLink, syncedOf } from './context'
+import { addVoids, contactOf, keepReasons, ledgerIn, moveLink, post, reasonsMax, setClass, syncedOf } from './context'
 import { dotsOf, dotsOfAll, type Entry } from './entry'
 import { hasEqualServers, requestHolds } from './holds'
 import { checkedDots, limitsFor, refuseForged, requestResend, sendDrop, submittedEntries, typeOf } from './incoming'
 import { hasDots, missingAnywhere, unionOf } from './ledger'
+import type { Checked, Link, Parked } from './link'
+import { blocked, ignored, isBusy, opened, owesResend, parked, released, takesSubmit } from './link-receiving'
 import { awaitsAuthor, fillEntries } from './lost-entries'
 import type { Reason, Submit } from './messages'
 import { joinOf } from './pages'
@@ -53,21 +55,25 @@ import type { Inbound, OutboxSettings } from './settings'
 import { advanced, isIn, needsLost, needsVoid, type Pass, rebased, startPass, withLoss } from './settle-step'
 import { isDecided } from './shown'
 import { addAndPublishVoids, publishVoids } from './source'
-import type { Checked, HoldRound, Parked } from './state'
+import type { HoldRound } from './state'
 
 /** Returns false if a submit must be ignored, because its sender has not yet rebased past a rejection. */
 function admit(inbound: Inbound, isRestart: boolean): boolean {
   const { context, from, of } = inbound
   const { isSink, [of]: link } = contactOf(context, from)
   if (!isSink) return false
-  const isBusy = link.parked !== undefined || link.round !== undefined
-  if (!isBusy && (isRestart || !link.isBlocked)) {
-    if (link.isBlocked) setLink(context, from, of, { isBlocked: false, resend: 'no' })
+  if (takesSubmit(link, isRestart)) {
+    if (link.receiving.state !== 'open') moveLink(context, from, of, opened)
     return true
   }
-  if (isBusy) setLink(context, from, of, { resend: 'due' })
-  else if (link.resend !== 'asked') requestResend(inbound)
+  ignoreSubmit(inbound, link)
   return false
+}
+
+/** Makes sure that the sender of an ignored submit is asked for a restart, once. */
+function ignoreSubmit(inbound: Inbound, link: Link): void {
+  if (isBusy(link)) moveLink(inbound.context, inbound.from, inbound.of, ignored)
+  else if (link.receiving.state !== 'asked') requestResend(inbound)
 }
 
 /**
@@ -237,12 +243,12 @@ export function decideEach(inbound: Inbound, entries: readonly Entry[], isHeld =
   const rest = entries.slice(at)
   if (stop === 'holds') requestHolds(inbound, rest)
   else if (decisions.parked.length > 0 || (stop === 'unsettled' && hasDots(context.outbox[of].unsavedVoids))) {
-    const parked = { changes: decisions.parked, before: decisions.replica, after: decisions.pass.now }
-    setLink(context, from, of, { isBlocked: true, parked, ...(stop && { resend: 'due' }) })
+    const waiting = { changes: decisions.parked, before: decisions.replica, after: decisions.pass.now }
+    moveLink(context, from, of, parked, waiting, stop !== undefined)
   } else if (stop === 'missing' && decisions.reasons.length === 0) fillEntries(inbound, rest)
   else if (typeof stop === 'object') sendDrop(inbound, dropOfAll(inbound, decisions, rest) ?? stop)
   else if (stop !== undefined && stop !== 'author') requestResend(inbound)
-  else if (decisions.reasons.length > 0) setLink(context, from, of, { isBlocked: true })
+  else if (decisions.reasons.length > 0) moveLink(context, from, of, blocked)
 }
 
 /**
@@ -413,18 +419,19 @@ export function releaseVoids(
 ): void {
   publishVoids(context, of, saved)
   for (const [from, contact] of context.outbox.contacts)
-    if (contact[of].parked !== undefined) guarded(context, from, () => resume({ context, settings, from, of }))
+    if (contact[of].receiving.state === 'parked') guarded(context, from, () => resume({ context, settings, from, of }))
 }
 
 function resume(inbound: Inbound): void {
   const { context, from, of } = inbound
-  const { parked, resend } = contactOf(context, from)[of]
+  const { receiving } = contactOf(context, from)[of]
   const { unsavedVoids } = context.outbox[of]
-  if (parked === undefined || parked.changes.some(({ delta }) => !contextsDisjoint(dotsOf(delta), unsavedVoids))) return
-  setLink(context, from, of, { parked: undefined })
-  const { changes, after } = stillAllowed(inbound, parked)
+  if (receiving.state !== 'parked') return
+  if (receiving.changes.some(({ delta }) => !contextsDisjoint(dotsOf(delta), unsavedVoids))) return
+  moveLink(context, from, of, released)
+  const { changes, after } = stillAllowed(inbound, receiving)
   mergeChecked(inbound, changes, after)
-  if (resend === 'due' || changes.length < parked.changes.length) requestResend(inbound)
+  if (receiving.owesResend || changes.length < receiving.changes.length) requestResend(inbound)
 }
 
 /**
@@ -455,8 +462,9 @@ function stillAllowed(inbound: Inbound, parked: Parked): Omit<Parked, 'before'> 
 /** Decides about entries for which all other servers have granted a hold. */
 export function decideHeld(inbound: Inbound, { entries }: HoldRound): void {
   const { context, from, of } = inbound
-  setLink(context, from, of, { round: undefined, isBlocked: false })
+  const hasIgnored = owesResend(contactOf(context, from)[of])
+  moveLink(context, from, of, released)
   guarded(context, from, () => decideEach(inbound, entries, true))
-  const { parked, resend } = contactOf(context, from)[of]
-  if (parked === undefined && resend === 'due') requestResend(inbound)
+  const { isSink, [of]: link } = contactOf(context, from)
+  if (hasIgnored && isSink) ignoreSubmit(inbound, link)
 }

@@ -52,10 +52,10 @@ import {
   syncedOf,
 } from './context'
 import { emptyLedger, hasDots, hasMissing, hasRewrite, type Ledger, voidsOnlyIn } from './ledger'
+import { restarted } from './link-sending'
 import type { BodyOf, ByClass, Claim, Repair, Verdict } from './messages'
 import { standingDots } from './pages'
 import type { OutboxSettings } from './settings'
-import { newLink } from './state'
 import { postInOrder } from './submit'
 
 /** Starts a new session of a sync machine, without peers. */
@@ -95,13 +95,7 @@ export function endLink(context: StepContext, settings: OutboxSettings, name: st
     post(context, name, { kind: 'unfollow' })
   if (isSink) post(context, name, { kind: 'again' })
   if (source !== undefined || isSink) stopSync(context, settings, name)
-  const links = byClass(of => ({
-    ...contact[of],
-    next: undefined,
-    isSplit: false,
-    awaits: newLink.awaits,
-    accepted: emptyContext(),
-  }))
+  const links = byClass(of => ({ ...restarted(contact[of], false), awaits: emptyContext(), accepted: emptyContext() }))
   setContact(context, name, {
     source: undefined,
     isSink: false,

@@ -26,10 +26,10 @@ import {
   isConnected,
   isEqualServer,
   markDirty,
+  moveLink,
   peerNames,
   post,
   serversOf,
-  setLink,
   setOutbox,
   setServers,
   startTimer,
@@ -40,6 +40,7 @@ import type { Entry } from './entry'
 import { dotsOf } from './entry'
 import { limitError } from './incoming'
 import { commonDots, unionOf } from './ledger'
+import { awaitingHolds } from './link-receiving'
 import type { Held, Hold } from './messages'
 import { otherVoters } from './saved-reports'
 import type { Inbound, OutboxSettings } from './settings'
@@ -93,7 +94,7 @@ export function requestHolds({ context, settings, from, of }: Inbound, entries: 
     needs: emptyContext(),
   }
   setOutbox(context, { round })
-  setLink(context, from, of, { isBlocked: true, round })
+  moveLink(context, from, of, awaitingHolds, round)
   setServers(context, of, { waiting: [...serversOf(context, of).waiting, next] })
   sendHold(context, settings, of, next)
 }
@@ -190,8 +191,10 @@ function updateWaiting(context: StepContext, of: DataClass, update: (each: HoldR
   setServers(context, of, { waiting: serversOf(context, of).waiting.map(update) })
 }
 
-const isCurrent = (context: StepContext, of: DataClass, { from, round }: HoldRound): boolean =>
-  isAuthority(context) && findContact(context, from)?.[of].round === round
+function isCurrent(context: StepContext, of: DataClass, { from, round }: HoldRound): boolean {
+  const receiving = findContact(context, from)?.[of].receiving
+  return isAuthority(context) && receiving?.state === 'holding' && receiving.round === round
+}
 
 /**
  * Decides about entries whose holds are all granted, or grants a hold that is saved. Returns false if there is nothing
@@ -240,5 +243,8 @@ function canAnswerHold(context: StepContext, settings: OutboxSettings, { of, dot
   const isSaved = settings[of].isVolatile || contextLeq(subtractContexts(dots, syncedOf(context, of).seen), disk.holds)
   const goesFirst = context.self < (path[0] as string) && servers.waiting.some(each => overlaps(each.dots))
   if (!isSaved || goesFirst || overlaps(unsavedVoids)) return false
-  return !allContacts(context).some(contact => contact[of].parked?.changes.some(({ delta }) => overlaps(dotsOf(delta))))
+  return !allContacts(context).some(
+    ({ [of]: { receiving } }) =>
+      receiving.state === 'parked' && receiving.changes.some(({ delta }) => overlaps(dotsOf(delta))),
+  )
 }

@@ -19,8 +19,9 @@ import { elsewhere, memoryFor, sizeProblem } from '../replicated/memory-limits'
 import { schemasOf, versionOfPeer } from '../schema/state'
 import { limitsOf } from '../sync/item-size'
 import { readBlobs } from '../wire/blobs'
-import { contactOf, post, setContact, setLink } from './context'
+import { contactOf, moveLink, post, setContact } from './context'
 import { decodeEntries, dotsOf, type Entry } from './entry'
+import { asked } from './link'
 import { outboxBody } from './message-codec'
 import type { Body, BodyOf, Reason } from './messages'
 import type { Inbound, OutboxSettings } from './settings'
@@ -114,7 +115,7 @@ export function growthProblem(
 
 /** Ignores the sender's submits until it restarts them, which `body` asks it to do. */
 function blockSender({ context, from, of }: Omit<Inbound, 'settings'>, body: Body): void {
-  setLink(context, from, of, { isBlocked: true, resend: 'asked' })
+  moveLink(context, from, of, asked)
   post(context, from, body)
 }
 

@@ -15,12 +15,13 @@ import type { StepContext } from '../part'
 import { markedMaps } from '../rows/markers'
 import type { Rejection } from '../sync/sync'
 import { missingCause, problemOf, safeBlank, withValidStamps } from './checks'
-import { findContact, serversOf, setLink, setServers, startTimer } from './context'
+import { findContact, moveLink, serversOf, setServers, startTimer } from './context'
 import { dotsOf, type Entry } from './entry'
 import { type Confirmed, confirmedWithLedger, withAllGains } from './field-join'
 import { nowMs } from './holds'
 import { requestResend, sendDrop, typeOf } from './incoming'
 import { emptyLedger } from './ledger'
+import { blocked, isBusy } from './link-receiving'
 import { joinOf } from './pages'
 import { adoptRepair, otherVerdicts } from './repair'
 import type { Inbound } from './settings'
@@ -40,7 +41,7 @@ export function awaitsAuthor({ context, settings, from, of }: Inbound): boolean 
   const { untilMs = now + authorTimeoutMs, senders = [] } = serversOf(context, of).forAuthors ?? {}
   if (untilMs <= now || markedMaps(lacksFor(context, settings[of], from), of).length === 0) return false
   setServers(context, of, { forAuthors: { untilMs, senders: [...new Set([...senders, from])] } })
-  setLink(context, from, of, { isBlocked: true })
+  moveLink(context, from, of, blocked)
   startTimer(context, 'authors', untilMs - now)
   return true
 }
@@ -55,7 +56,7 @@ export function stopAwaitingAuthors(context: StepContext): void {
     setServers(context, of, { forAuthors: { untilMs, senders: [] } })
     for (const from of senders) {
       const contact = findContact(context, from)
-      const isWaiting = contact?.isSink && contact[of].isBlocked && !(contact[of].parked ?? contact[of].round)
+      const isWaiting = contact?.isSink && contact[of].receiving.state !== 'open' && !isBusy(contact[of])
       if (isWaiting) requestResend({ context, from, of })
     }
   }

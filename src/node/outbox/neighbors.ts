@@ -45,25 +45,28 @@ import {
   isServer,
   ledgerIn,
   markDirty,
+  moveLink,
+  noteOnLink,
   type OfNode,
   ownerOf,
   post,
   savedOf,
   setFollower,
-  setLink,
   startTimer,
 } from './context'
 import { dotsOf, type Entry } from './entry'
 import { adoptLedger, claimOf } from './follow'
 import { decodeDelta, growthProblem, limitError, refuseForged, submittedEntries, typeOf } from './incoming'
 import { commonDots, hasDots, missingAnywhere } from './ledger'
+import type { Needs } from './link'
+import { blocked, caughtUp, fellBehind, opened, takesSubmit } from './link-receiving'
 import type { Reason, Repair, Submit } from './messages'
 import { withEntry } from './pages'
 import type { Inbound, OutboxSettings } from './settings'
 import { hasSecondServer, passOn, stopSending } from './several-sources'
 import { isDecided } from './shown'
 import { answerFollow, canAnswer, lacksFor } from './source'
-import type { Follower, Link } from './state'
+import type { Follower } from './state'
 import { isOpenTo, postInOrder, submitTo } from './submit'
 
 /** Appends a neighbor's entries to the outbox, as far as both have settled the same voids. */
@@ -75,11 +78,11 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
   const link = contact[of]
   const { decides } = context.outbox
   const isFromEdge = isServer(context.outbox, contact)
-  if ((link.isBlocked && !isRestart) || submit.isJoined) return
+  if (!takesSubmit(link, isRestart) || submit.isJoined) return
   const confirmed = confirmedOf(context, of)
   const needsWhole = subtractContexts(version, submit.missing)
   if (!hasConfirmed(context, settings[of], from, { needs: version, needsWhole })) {
-    setLink(context, from, of, { isBlocked: true, needs: version, needsWhole })
+    moveLink(context, from, of, fellBehind, { needs: version, needsWhole })
     return
   }
   const { ledger, irreversible } = context.outbox[of]
@@ -124,12 +127,9 @@ export function receiveEntries(inbound: Inbound, submit: Submit): void {
     outbox = withEntry(type, outbox, entry)
     if (entry.isVetoed) addIrreversible(context, of, dots)
   }
-  setLink(context, from, of, {
-    isBlocked: isBlocked || needs !== undefined,
-    needs,
-    needsWhole: undefined,
-    received: joinContexts(link.received, received),
-  })
+  if (needs !== undefined) moveLink(context, from, of, fellBehind, { needs })
+  else moveLink(context, from, of, isBlocked ? blocked : opened)
+  noteOnLink(context, from, of, { received: joinContexts(link.received, received) })
   if (hasDots(received) && !isFromEdge) post(context, from, { kind: 'taken', of, dots: received })
   if (outbox === before.outbox) return
   const isExact = before.isExact && !hasDots(ledger.voids) && !hasDots(outbox.voids)
@@ -163,10 +163,10 @@ function hasConfirmed(
   context: StepContext,
   settings: ClassSettings,
   name: string,
-  { needs, needsWhole = emptyContext() }: Pick<Link, 'needs' | 'needsWhole'>,
+  { needs, needsWhole = emptyContext() }: Needs,
 ): boolean {
   const { of } = settings
-  if (needs === undefined || !contextLeq(needs, confirmedOf(context, of).seen)) return false
+  if (!contextLeq(needs, confirmedOf(context, of).seen)) return false
   if (rowsHooks(context)?.hasRowsOf(context, name) === false) return false
   const ledger = ledgerIn(context, of)
   if (contextsDisjoint(needsWhole, missingAnywhere(ledger))) return true
@@ -200,7 +200,7 @@ function sendAccepted(context: StepContext, { options }: OutboxSettings, name: s
   const refused = joinContexts(outbox.voids, context.outbox[of].irreversible)
   const dots = subtractContexts(commonDots(open, isClient ? savedOf(context, of) : provisional), refused)
   if (!hasDots(dots)) return
-  setLink(context, name, of, { accepted: joinContexts(commonDots(link.accepted ?? dots, outbox.dots), dots) })
+  noteOnLink(context, name, of, { accepted: joinContexts(commonDots(link.accepted ?? dots, outbox.dots), dots) })
   post(context, name, { kind: 'accepted', of, dots })
 }
 
@@ -221,7 +221,8 @@ export function tendNeighbors(context: StepContext, settings: OutboxSettings, be
   const { expectsServer, contacts } = context.outbox
   if (!expectsServer && hasSinks(context) && hasOutgrown(context, settings, before)) startTimer(context, 'role', 0)
   for (const [name, { asked, eventual, causal }] of contacts)
-    if (asked || eventual.needs || causal.needs) resumeNeighbor(context, settings, name)
+    if (asked || eventual.receiving.state === 'behind' || causal.receiving.state === 'behind')
+      resumeNeighbor(context, settings, name)
 }
 
 /**
@@ -234,8 +235,9 @@ function resumeNeighbor(context: StepContext, settings: OutboxSettings, name: st
   // A deferred repair is resumed by its own timer.
   if (asked && !hasDeferredRepair(contact) && canAnswer(context, name)) answerFollow(context, settings, name, asked)
   for (const of of classes) {
-    if (!hasConfirmed(context, settings[of], name, contactOf(context, name)[of])) continue
-    setLink(context, name, of, { needs: undefined })
+    const { receiving } = contactOf(context, name)[of]
+    if (receiving.state !== 'behind' || !hasConfirmed(context, settings[of], name, receiving)) continue
+    moveLink(context, name, of, caughtUp)
     post(context, name, { kind: 'resend', of, isSplit: true })
   }
 }

@@ -66,8 +66,8 @@ export function heldElsewhere(state: NodeState, types: Types, of: DataClass): Ca
   const known = unionOf(state[of].sync.peers.values(), ({ seen }) => seen)
   if (follower === undefined) return known
   const isHandedOn = allContacts(state).some(
-    ({ hello, queue, [of]: { next = 0 } }) =>
-      hello?.role === 'follower' && !hello.decides && queue.length === 0 && next >= endOf(follower.outbox),
+    ({ hello, queue, [of]: { sending } }) =>
+      hello?.role === 'follower' && !hello.decides && queue.length === 0 && sending.next >= endOf(follower.outbox),
   )
   const unsent = isHandedOn ? follower.unverified : unsentDots(state, types, of)
   return joinContexts(known, subtractContexts(shownOf(state, of).seen, unsent))

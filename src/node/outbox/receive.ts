@@ -33,14 +33,17 @@ import {
   isUpstream,
   keepReasons,
   ledgerIn,
+  moveLink,
+  noteOnLink,
   post,
   setContact,
   setFollower,
-  setLink,
   syncedOf,
 } from './context'
 import { adoptLedger, endLinks, receiveAnswer, restartMachine } from './follow'
 import { withVoids } from './ledger'
+import { asked } from './link'
+import { restarted } from './link-sending'
 import type { Body, OutboxMessage, Reason } from './messages'
 import { arrange } from './roles'
 import type { OutboxSettings } from './settings'
@@ -94,7 +97,7 @@ export function guarded(context: StepContext, from: string, run: () => void, mes
     if (error instanceof DecodeError && error.code === 'upgrade') {
       // The peer has a newer schema, so block its later entries too.
       for (const each of of ? [of] : classes) {
-        setLink(context, from, each, { isBlocked: true, resend: 'asked' })
+        moveLink(context, from, each, asked)
         const sync = context[each].sync as SyncState<never>
         if (sync.peers.has(from)) context[each] = { ...context[each], sync: markNeedsUpgrade(sync, from) }
       }
@@ -153,9 +156,10 @@ export function receiveAsFollower(context: StepContext, settings: OutboxSettings
     if (isUpstream(context, from)) endLinks(context, settings)
     else setContact(context, from, { source: undefined })
     arrange(context, settings)
-  } else if (body.kind === 'resend')
-    setLink(context, from, body.of, { next: undefined, isSplit: body.isSplit, received: emptyContext() })
-  else if (body.kind === 'saved' && isFromUpstream) {
+  } else if (body.kind === 'resend') {
+    moveLink(context, from, body.of, restarted, body.isSplit)
+    noteOnLink(context, from, body.of, { received: emptyContext() })
+  } else if (body.kind === 'saved' && isFromUpstream) {
     const { savedBy } = followerOf(context, body.of)
     const known = (name: string): CausalContext => savedBy.find(row => row.name === name)?.dots ?? emptyContext()
     if (body.by.length > 0)

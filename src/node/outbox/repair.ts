@@ -56,13 +56,13 @@ import {
   isConnected,
   isFollower,
   markDirty,
+  noteOnLink,
   ownerOf,
   peerNames,
   serversOf,
   setClass,
   setContact,
   setFollower,
-  setLink,
   setServers,
   startTimer,
   warn,
@@ -157,7 +157,7 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
     refusePassedOn(inbound, isRestamped ? refuseAll(held, tooEarly)[1] : refusals)
     return
   }
-  setLink(context, from, of, {
+  noteOnLink(context, from, of, {
     deferred: waitMs === 0 ? undefined : { repair, untilMs: deferred?.untilMs ?? nowMs(context) + waitMs },
   })
   if (waitMs > 0) {
@@ -176,7 +176,7 @@ export function receiveRepair(inbound: Inbound, repair: Repair, isDue = false): 
       held,
       refusals[0]?.reason ?? 'The server can take these changes only in all their fields.',
     )
-  if (isFollower(context)) setLink(context, from, of, { offered: joinContexts(offered ?? news, news) })
+  if (isFollower(context)) noteOnLink(context, from, of, { offered: joinContexts(offered ?? news, news) })
   // Initial content is checked only if all of it was taken. In fields hidden from the sender, it has the dots of that
   // content but not the content.
   const taken = { ...delta, seen: commonDots(delta.seen, next.replica.seen) }
@@ -266,11 +266,11 @@ export function resumeRepairs(context: StepContext, settings: OutboxSettings): v
         const { deferred } = contact[of]
         if (deferred === undefined) continue
         if (asked && canAnswer(context, from) && !isAhead(context, settings, of, asked))
-          setLink(context, from, of, { deferred: undefined })
+          noteOnLink(context, from, of, { deferred: undefined })
         else if (deferred.untilMs <= nowMs(context))
           receiveRepair({ context, settings, from, of }, deferred.repair, true)
         else if (syncsWithAll(context) && deferred.untilMs > soonMs)
-          setLink(context, from, of, { deferred: { ...deferred, untilMs: soonMs } })
+          noteOnLink(context, from, of, { deferred: { ...deferred, untilMs: soonMs } })
       }
       const isDeferred = hasDeferredRepair(contactOf(context, from))
       showJoined(context, settings)

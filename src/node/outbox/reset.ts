@@ -43,15 +43,17 @@ import {
   isFollowerPeer,
   isServer,
   markDirty,
+  moveLink,
+  noteOnLink,
   setClass,
   setContact,
   setDisk,
   setFollower,
-  setLink,
   syncedOf,
 } from './context'
 import { claimOf, endLinks, follow, sendRepair } from './follow'
 import { commonDots, emptyLedger, filterWriters, hasDots, hasMissing, type Ledger, missingAnywhere } from './ledger'
+import { restarted } from './link-sending'
 import type { BodyOf } from './messages'
 import { hasTotalsOf, namesWriter } from './overturned'
 import type { Outbox } from './pages'
@@ -134,7 +136,7 @@ export function repairOrReset(
     // alternate between two neighbors forever.
     if (!isServer(context.outbox, contact)) {
       if (offered !== undefined && sameContexts(offered, replica.seen)) continue
-      setLink(context, from, of, { offered: replica.seen })
+      noteOnLink(context, from, of, { offered: replica.seen })
     }
     const isWhole = !hasDots(seen) || hasMissing(ledger) || editionOf(replica.seen) !== ''
     const news = isWhole ? undefined : loggedChanges(type, replica, seen).delta
@@ -196,7 +198,7 @@ export function finishReset(context: StepContext, settings: OutboxSettings, of: 
     rebuildShown(context, settings[of])
   // Resend the whole outbox to neighbors: entries that were decided in the old state may be pending again.
   for (const [name, contact] of context.outbox.contacts)
-    if (isFollowerPeer(contact)) setLink(context, name, of, { next: undefined })
+    if (isFollowerPeer(contact)) moveLink(context, name, of, restarted)
   reportRefusals(context, settings, of, upstream, reset, lost, unverified)
   replaceOnDisk(context, settings[of])
   // Neighbors and other servers have waited for the reset to finish.

@@ -15,7 +15,17 @@ import { classes } from '../node-message'
 import type { StepContext } from '../part'
 import { syncWith } from '../replicated/partial-state'
 import type { SyncState } from '../sync/sync-state'
-import { contactOf, isConnected, type OfNode, post, setLink, setOutbox, shownOf, startTimer, syncedOf } from './context'
+import {
+  contactOf,
+  isConnected,
+  noteOnLink,
+  type OfNode,
+  post,
+  setOutbox,
+  shownOf,
+  startTimer,
+  syncedOf,
+} from './context'
 import { limitError } from './incoming'
 import { commonDots, hasDots } from './ledger'
 import type { BodyOf } from './messages'
@@ -67,7 +77,7 @@ export function addAwaited({ context, settings, from: name, of }: Inbound, dots:
   const unseen = subtractContexts(awaits, shownOf(context, of).seen)
   if (unseen.values.reduce((sum, runs) => sum + runs.length, 0) > unseenMax)
     throw limitError('The peer waits for too many unknown changes.')
-  setLink(context, name, of, { awaits })
+  noteOnLink(context, name, of, { awaits })
   if (!awaiting.includes(name)) setOutbox(context, { awaiting: [...awaiting, name] })
   if (hasDots(savedAmong(context, settings, of, dots).dots)) startTimer(context, 'saved', settings.batchMs)
 }
@@ -88,7 +98,7 @@ export function reportSaved(context: StepContext, settings: OutboxSettings): voi
         : by.reduce((common, row) => commonDots(common, row.dots), dots)
     if (contextsDisjoint(dots, awaits) && !hasDots(byAll)) return true
     post(context, name, { kind: 'saved', of, dots, by })
-    setLink(context, name, of, { awaits: subtractContexts(awaits, dots), awaitsAll: subtractContexts(dots, byAll) })
+    noteOnLink(context, name, of, { awaits: subtractContexts(awaits, dots), awaitsAll: subtractContexts(dots, byAll) })
     return !contextLeq(all, byAll)
   }
   const isWaiting = (name: string): boolean =>

@@ -19,9 +19,9 @@ import {
   isFollower,
   isFollowerPeer,
   isUpstream,
+  noteOnLink,
   serversOf,
   setContact,
-  setLink,
 } from './context'
 import { hideUnknown, refusesEarlier, startOver } from './direct-peers'
 import { endLink, endLinks, postAwait } from './follow'
@@ -108,7 +108,7 @@ function receiveAsNeighbor(inbound: Inbound, body: Body): void {
   const { context, settings, from, of } = inbound
   const { upstream, decides } = context.outbox
   if (body.kind === 'taken')
-    setLink(context, from, of, { received: joinContexts(contactOf(context, from)[of].received, body.dots) })
+    noteOnLink(context, from, of, { received: joinContexts(contactOf(context, from)[of].received, body.dots) })
   else if (body.kind === 'accepted' && from === upstream) addProvisional(context, settings, of, body.dots)
   else if (body.kind === 'submit') receiveEntries(inbound, body)
   else if (body.kind === 'repair') {

@@ -50,17 +50,20 @@ import {
   keepReasons,
   ledgerIn,
   markDirty,
+  moveLink,
+  noteOnLink,
   type OfNode,
   ownerOf,
   post,
   setFollower,
-  setLink,
   unknownReason,
   upstreamOf,
   warn,
 } from './context'
 import { dotsOf, type Entry } from './entry'
 import { commonDots, hasDots, hasMissing } from './ledger'
+import { blocked } from './link-receiving'
+import { renumbered, restarted } from './link-sending'
 import type { BodyOf, Reason } from './messages'
 import { dependentOn, overturnedBy } from './overturned'
 import { allEntries, emptyOutbox, endOf, type Outbox, standingDots, withEntry } from './pages'
@@ -158,13 +161,11 @@ export function settleOutbox(
   rebuildShown(context, settings[of], isPlain ? pass.now : undefined)
   markDirty(context, settings[of], true)
   for (const [name, contact] of context.outbox.contacts) {
-    const link = contact[of]
     // Keep the send position for an authority. If it has ignored a submit, it asks for the outbox again.
-    const next =
-      isAuthorityPeer(contact) && !dropped && link.next !== undefined
-        ? link.next - before.first + outbox.first
-        : undefined
-    setLink(context, name, of, { next, isBlocked: true, received: emptyContext() })
+    if (isAuthorityPeer(contact) && !dropped) moveLink(context, name, of, renumbered, outbox.first - before.first)
+    else moveLink(context, name, of, restarted)
+    if (contact[of].receiving.state === 'open') moveLink(context, name, of, blocked)
+    noteOnLink(context, name, of, { received: emptyContext() })
     if (isFollowerPeer(contact)) post(context, name, { kind: 'resend', of, isSplit: true })
   }
 }
@@ -284,7 +285,7 @@ export function dropEntry(
     outbox.dots,
     isLost ? reason.dots : mapReplicas(reason.dots, runs => [runs[0] as number, counterMax]),
   )
-  setLink(context, from, of, { next: undefined })
+  moveLink(context, from, of, restarted)
   if (!hasDots(dots)) return
   if (writers.includes(shown.id)) startNewWriter(context, of)
   if (of === 'causal') context.past = emptyContext()

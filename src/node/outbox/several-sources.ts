@@ -48,10 +48,10 @@ import {
   isSourceOpen,
   isUpstream,
   isVoter,
+  noteOnLink,
   peerNames,
   setContact,
   setFollower,
-  setLink,
   syncedOf,
 } from './context'
 import { adoptLedger, claimOf, endLink, endLinks, sendRepair } from './follow'
@@ -91,7 +91,7 @@ export function passOn(context: StepContext, settings: OutboxSettings, name: str
     stopSending(context, settings, name, of)
     if (contextLeq(replica.seen, joinContexts(seen, contactOf(context, name)[of].offered ?? seen))) continue
 
-    setLink(context, name, of, { offered: replica.seen })
+    noteOnLink(context, name, of, { offered: replica.seen })
     sendRepair(context, settings, name, of, loggedChanges(settings[of].type, replica, seen).delta, { isPassedOn: true })
   }
 }

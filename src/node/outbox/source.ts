@@ -47,11 +47,11 @@ import {
   isEqualServer,
   isVoter,
   ledgerIn,
+  noteOnLink,
   ownerOf,
   post,
   publishedLedger,
   setContact,
-  setLink,
   syncedOf,
   warn,
 } from './context'
@@ -67,10 +67,11 @@ import {
   missingIn,
   voidsOnlyIn,
 } from './ledger'
+import { newLink } from './link'
 import type { Claim, Follow, Reason, Verdict } from './messages'
 import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
-import { newContact, newLink } from './state'
+import { newContact } from './state'
 
 /** Ends the sync with a peer that followed this store. */
 export function closeSink(context: StepContext, settings: OutboxSettings, name: string): void {
@@ -126,7 +127,7 @@ function startSync(context: StepContext, settings: OutboxSettings, from: string,
   const isClient = isAuthority(context) || (hasMarkedMaps(context.partial.lacks) && !asked.isMutual)
   const connected = { kind: 'connected', peer: from, role: isClient ? 'client' : event.role } as const
   const hidden = hiddenFrom(context, settings[of], from)
-  if (link.deferred) setLink(context, from, of, { deferred: undefined })
+  if (link.deferred) noteOnLink(context, from, of, { deferred: undefined })
   // Load the sending code now, so that the follower does not wait for a timer.
   settings.sync.sending()
   if (isEmpty(hidden)) notifySync(context, settings[of], connected)

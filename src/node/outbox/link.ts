@@ -1,0 +1,126 @@
+/**
+ * The states of a *link*: the exchange of pending changes (*entries*) with one peer, for eventual or for causal data.
+ * Its sending and its receiving side are independent state machines. `link-sending.ts` and `link-receiving.ts` have
+ * their transitions, and docs/internals/outbox.md has a table.
+ *
+ * *Dots* are the ids of changes: a writer and a counter. A *submit* is a message with entries, and a *restart* is a
+ * submit that begins with the first undecided one. An *authority* is a server that decides about entries. A *neighbor*
+ * only holds them, like a tab. A *void* is a rejected change, and a *repair* returns lost changes to a server.
+ */
+
+import { type CausalContext, emptyContext } from '../../clocks/causal-context'
+import type { Replica } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import type { Entry } from './entry'
+import type { Repair } from './messages'
+
+export interface Link extends LinkNotes {
+  readonly sending: Sending
+  readonly receiving: Receiving
+}
+
+export type Sending = Starting | Streaming
+
+interface Cursor {
+  /** The outbox position of the next entry to send. It is 0 while the whole outbox is due. */
+  readonly next: number
+  /** True if entries are sent one by one, because their join was not accepted. */
+  readonly isSplit: boolean
+}
+
+/** The next submit is a restart. The peer needs no entry before `next`. */
+interface Starting extends Cursor {
+  readonly state: 'starting'
+}
+
+/** Each submit continues the previous one. */
+interface Streaming extends Cursor {
+  readonly state: 'streaming'
+  /** The number of submits, from the restart on. */
+  readonly count: number
+  /** The confirmed dots that a neighbor knows the entries to depend on. */
+  readonly version: CausalContext
+}
+
+export type Receiving =
+  /** Takes every submit. */
+  | { readonly state: 'open' }
+  /** Takes only a restart. An authority answers any other submit with `resend`. */
+  | { readonly state: 'blocked' }
+  /** Takes only a restart, and does not ask for it again. */
+  | { readonly state: 'asked' }
+  /** A neighbor takes only a restart. It asks for one once it has the confirmed state that the entries need. */
+  | ({ readonly state: 'behind' } & Needs)
+  /** An authority waits until the other servers have granted the holds of a round. */
+  | ({ readonly state: 'holding'; readonly round: number } & Busy)
+  /** An authority waits until it has saved a void. */
+  | ({ readonly state: 'parked' } & Parked & Busy)
+
+/** An authority that is still deciding about one submit ignores all others. */
+interface Busy {
+  /** True if it has ignored entries, and must ask for them afterwards. */
+  readonly owesResend: boolean
+}
+
+export interface Needs {
+  readonly needs: CausalContext
+  /** Those of `needs` that must not be missing in any field, because the sender has them whole. */
+  readonly needsWhole?: CausalContext
+}
+
+/** Entries that are checked, but not merged yet. */
+export interface Parked {
+  /** The placeholders of voids, and the joins of the accepted entries between them. */
+  readonly changes: readonly Checked[]
+  /** The replica without and with them. */
+  readonly before: Replica<AnyCrdt>
+  readonly after: Replica<AnyCrdt>
+}
+
+export interface Checked extends Pick<Entry, 'delta' | 'isVoid'> {
+  /** True if it has entries that the authority has rebased or restamped, or is a placeholder that it has emptied. */
+  readonly isRewritten?: boolean
+}
+
+/** Facts about the peer that are valid in every state. */
+export interface LinkNotes {
+  /** The time of the last submit to it. */
+  readonly sentMs: number
+  /** The entries that a neighbor has sent or acknowledged. */
+  readonly received: CausalContext
+  /** Its entries for which it was sent `accepted`. */
+  readonly accepted?: CausalContext
+  /** The dots for which it expects a `saved` report. */
+  readonly awaits: CausalContext
+  /** The dots that a majority has saved. It gets another report once all members have. */
+  readonly awaitsAll?: CausalContext
+  /** The confirmed dots of the repairs between the two. */
+  readonly offered?: CausalContext
+  /** Its repair, while another server may still bring the same changes. */
+  readonly deferred?: { readonly repair: Repair; readonly untilMs: number } | undefined
+}
+
+export const newLink: Link = {
+  sending: { state: 'starting', next: 0, isSplit: false },
+  receiving: { state: 'blocked' },
+  sentMs: -Infinity,
+  received: /* @__PURE__ */ emptyContext(),
+  awaits: /* @__PURE__ */ emptyContext(),
+}
+
+/** The transition after a request for a restart. A side that waits for something else keeps waiting. */
+export function asked(link: Link): Link {
+  const { receiving } = link
+  if (receiving.state === 'behind') return link
+  return linkWith(link, {
+    receiving: 'owesResend' in receiving ? { ...receiving, owesResend: false } : { state: 'asked' },
+  })
+}
+
+/** A server has thousands of links. Spreading would give each a hidden class of its own. */
+export const linkWith = (link: Link, parts: Partial<Link>): Link => Object.assign({}, link, parts)
+
+/** Throws if a transition is not allowed. That is a bug here: no message of a peer can cause it. */
+export function assertTransition(isAllowed: boolean, { state }: Sending | Receiving): asserts isAllowed {
+  if (!isAllowed) throw new Error(`Invalid transition of a link that is ${state}. Report this bug.`)
+}
