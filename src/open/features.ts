@@ -36,5 +36,6 @@ export const features = {
   ),
   settling,
   transfers: transfersCode,
+  uploading: /* @__PURE__ */ lazy('long uploads', () => import('../node/outbox/uploading')),
   oldStorage: /* @__PURE__ */ lazy('storages of release 0.1', () => import('../node/old-storage/old-storage')),
 } as const

@@ -149,6 +149,7 @@ const outboxCode: OutboxCode = {
   serving: () => features.serving.get().serving,
   deciding: () => features.deciding.get().deciding,
   settling: () => features.settling.get().rejected.settling,
+  uploading: () => features.uploading.get().uploading,
 }
 
 const replicatedCode: ReplicatedCode = {

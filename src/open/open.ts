@@ -105,6 +105,7 @@ export const codeForPeers: readonly Loadable[] = [
   features.deciding,
   features.settling,
   features.transfers,
+  features.uploading,
 ]
 
 /** The code that a store needs from its start. */

@@ -77,6 +77,7 @@ describe('messages', () => {
     clock: { wallMs: count },
     chunk: { isFirst: flag, isLast: flag, bytes },
     accepted: { of, dots },
+    confirmed: { of, dots },
     compare: { claims: byClass(fc.record(claim)), isAsking: flag },
     hold,
     held: { ...hold, by: text },

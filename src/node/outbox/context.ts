@@ -252,7 +252,7 @@ export function setContact(context: StepContext, name: string, parts: Partial<Co
   })
 }
 
-/** Applies a transition of `link-sending.ts` or `link-receiving.ts`. */
+/** Applies a transition of a link (`link.ts`). */
 export function moveLink<More extends unknown[]>(
   context: StepContext,
   name: string,

@@ -39,6 +39,7 @@ import { markedDots, markersOf, namesAny } from './agreement'
 import { isCostly } from './author-versions'
 import { mayVoid, permissionProblem, problemOf, safeBlank, withValidStamps } from './checks'
 import { addVoids, contactOf, keepReasons, ledgerIn, moveLink, post, reasonsMax, setClass, syncedOf } from './context'
+import { confirmWithoutEcho } from './echo'
 import { dotsOf, dotsOfAll, type Entry } from './entry'
 import { hasEqualServers, requestHolds } from './holds'
 import { checkedDots, limitsFor, refuseForged, requestResend, sendDrop, submittedEntries, typeOf } from './incoming'
@@ -98,9 +99,9 @@ export function receiveChanges(inbound: Inbound, { from: position, bytes, brief 
   else requestResend(inbound)
 }
 
-export function receiveSubmit(inbound: Inbound, { isRestart, isJoined, bytes }: Submit): void {
+export function receiveSubmit(inbound: Inbound, { isRestart, isJoined, standing, bytes }: Submit): void {
   if (!admit(inbound, isRestart)) return
-  if (isJoined) receiveJoin(inbound, bytes)
+  if (isJoined) receiveJoin(inbound, bytes, standing)
   else decideEach(inbound, submittedEntries(inbound, bytes))
 }
 
@@ -119,17 +120,18 @@ function limitsTrackingSchema(inbound: Inbound): readonly [Limits, () => boolean
 }
 
 /** Bytes in this store's schema version are saved and broadcast without encoding them again. */
-function receiveJoin(inbound: Inbound, bytes: Uint8Array): void {
+function receiveJoin(inbound: Inbound, bytes: Uint8Array, standing?: CausalContext): void {
   const [limits, isTranslated] = limitsTrackingSchema(inbound)
   const delta = decode(typeOf(inbound), bytes, limits)
+  if (isTranslated()) decideJoin(inbound, delta)
   // The transport may reuse its buffer.
-  decideJoin(inbound, delta, isTranslated() ? undefined : new Uint8Array(bytes))
+  else decideJoin(inbound, delta, new Uint8Array(bytes), standing)
 }
 
 const shortBytes = 1000
 
 /** Accepts the join of several entries as one, or asks for each of them. */
-function decideJoin(inbound: Inbound, delta: Delta<AnyCrdt>, bytes?: Uint8Array): void {
+function decideJoin(inbound: Inbound, delta: Delta<AnyCrdt>, bytes?: Uint8Array, standing = emptyContext()): void {
   const { context, settings, of } = inbound
   const { type } = settings[of]
   const { ledger, servers } = context.outbox[of]
@@ -150,7 +152,10 @@ function decideJoin(inbound: Inbound, delta: Delta<AnyCrdt>, bytes?: Uint8Array)
   // If the author is the only peer, a short confirmation can wait for `saved`. Merging a long one into that batch would
   // cost too much.
   const canWait = (bytes?.length ?? 0) < shortBytes && context[of].sync.peers.size === 1
-  if (isNew && after !== before) keepOwn(context, settings[of], after, delta, { bytes, canWait })
+  if (isNew && after !== before) {
+    const from = hasDots(standing) && confirmWithoutEcho(inbound, delta, standing) ? inbound.from : undefined
+    keepOwn(context, settings[of], after, delta, { from, bytes, canWait })
+  }
   addAwaited(inbound, dots)
 }
 

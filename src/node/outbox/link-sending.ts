@@ -16,14 +16,15 @@ export function skippedTo(link: Link, next: number): Link {
   return linkWith(link, { sending: { ...link.sending, next } })
 }
 
-/** The entries before `next` were sent. */
-export function submitted(link: Link, next: number, version: CausalContext, sentMs: number): Link {
+/** The entries before `next` were sent. `end` is the end of the outbox. */
+export function submitted(link: Link, next: number, end: number, version: CausalContext, sentMs: number): Link {
   const { sending } = link
-  assertTransition(next > sending.next, sending)
-  const count = sending.state === 'starting' ? 1 : sending.count + 1
-  return linkWith(link, { sending: { state: 'streaming', next, isSplit: sending.isSplit, count, version }, sentMs })
+  assertTransition(sending.state !== 'draining' && next > sending.next, sending)
+  const { count, restartEnd, flights } =
+    sending.state === 'starting' ? { count: 0, restartEnd: end, flights: [] } : sending
+  const { isSplit } = sending
+  return linkWith(link, {
+    sending: { state: 'streaming', next, isSplit, count: count + 1, version, restartEnd, flights },
+    sentMs,
+  })
 }
-
-/** The outbox was rebased, which has moved the position of each entry by `offset`. */
-export const renumbered = (link: Link, offset: number): Link =>
-  link.sending.next === 0 ? link : skippedTo(link, link.sending.next + offset)

@@ -1,6 +1,6 @@
 /**
  * The states of a *link*: the exchange of pending changes (*entries*) with one peer, for eventual or for causal data.
- * Its sending and its receiving side are independent state machines. `link-sending.ts` and `link-receiving.ts` have
+ * Its sending and its receiving side are independent state machines. The other `link-*.ts` files have
  * their transitions, and docs/internals/outbox.md has a table.
  *
  * *Dots* are the ids of changes: a writer and a counter. A *submit* is a message with entries, and a *restart* is a
@@ -19,7 +19,7 @@ export interface Link extends LinkNotes {
   readonly receiving: Receiving
 }
 
-export type Sending = Starting | Streaming
+export type Sending = Starting | Streaming | Draining
 
 interface Cursor {
   /** The outbox position of the next entry to send. It is 0 while the whole outbox is due. */
@@ -40,6 +40,27 @@ interface Streaming extends Cursor {
   readonly count: number
   /** The confirmed dots that a neighbor knows the entries to depend on. */
   readonly version: CausalContext
+  /** The end of the outbox at the restart, which may have taken several submits. */
+  readonly restartEnd: number
+  readonly flights: readonly Flight[]
+}
+
+/** After a void, the authority would ignore further parts. A restart follows once those in flight are decided. */
+interface Draining extends Cursor {
+  readonly state: 'draining'
+  /** Never empty. */
+  readonly flights: readonly Flight[]
+}
+
+/** A part of a long upload that a server has not acknowledged yet. */
+export interface Flight {
+  readonly dots: CausalContext
+  /** Its estimated size, alone and with the parts that were in flight before it. */
+  readonly bytes: number
+  readonly bytesUpTo: number
+  readonly sentMs: number
+  /** The bytes that were sent, if the entries were joined. */
+  readonly join: Uint8Array | undefined
 }
 
 export type Receiving =

@@ -114,6 +114,7 @@ export const outboxBody: Format<Body> = /* @__PURE__ */ bodyFormat<Body>({
   compare: { claims, isAsking: flag },
   hold,
   held: { ...hold, by: text },
+  confirmed: { of, dots },
 })
 
 export const outboxCodec: MessageCodec<OutboxMessage> = {

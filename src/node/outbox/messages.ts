@@ -117,6 +117,7 @@ export interface Submit {
   readonly missing: CausalContext
   /**
    * For a neighbor, at a restart: the sender's entries that are not void. Those that the neighbor has are not repeated.
+   * For an authority: all entries of a sender that keeps these bytes, and so can take `confirmed` as the answer.
    */
   readonly standing: CausalContext
   readonly bytes: Uint8Array
@@ -199,6 +200,8 @@ export type Body =
   | { readonly kind: 'await'; readonly of: DataClass; readonly dots: CausalContext }
   /** The only server, or a majority of the members, has saved these dots. `by` lists them per member. */
   | { readonly kind: 'saved'; readonly of: DataClass; readonly dots: CausalContext; readonly by: readonly SavedBy[] }
+  /** The authority has merged a join unchanged, and will not send it back. */
+  | { readonly kind: 'confirmed'; readonly of: DataClass; readonly dots: CausalContext }
   /** An edge has allowed and saved these entries. */
   | { readonly kind: 'accepted'; readonly of: DataClass; readonly dots: CausalContext }
   /** Equal servers sync if their claims agree. */

@@ -48,6 +48,7 @@ import type { Body, OutboxMessage, Reason } from './messages'
 import { arrange } from './roles'
 import type { OutboxSettings } from './settings'
 import { dropSaved, showConfirmed } from './shown'
+import { uploadingIn } from './submit'
 
 /**
  * Adds new voids to the ledger. Returns false if they contradict confirmed state, which only those from another
@@ -157,6 +158,7 @@ export function receiveAsFollower(context: StepContext, settings: OutboxSettings
     else setContact(context, from, { source: undefined })
     arrange(context, settings)
   } else if (body.kind === 'resend') {
+    if (contact.upload) uploadingIn(context, settings).measureLine({ context, settings, to: from, of: body.of })
     moveLink(context, from, body.of, restarted, body.isSplit)
     noteOnLink(context, from, body.of, { received: emptyContext() })
   } else if (body.kind === 'saved' && isFromUpstream) {
@@ -168,6 +170,8 @@ export function receiveAsFollower(context: StepContext, settings: OutboxSettings
       })
     dropSaved(context, settings[body.of], body.dots)
   } else if (body.kind === 'drop') settings.settling().dropEntry(context, settings, from, body)
+  else if (body.kind === 'confirmed' && isFromUpstream)
+    uploadingIn(context, settings).receiveConfirmed({ context, settings, to: from, of: body.of }, body)
   else if (body.kind === 'clock' && isFromUpstream) {
     for (const [name, { isSink }] of context.outbox.contacts) if (isSink) post(context, name, body)
     context.clock = { ...context.clock, fastMs: Math.max(0, context.moment.wallMs - body.wallMs) }

@@ -35,6 +35,7 @@ import type { Inbound, OutboxSettings, Serving } from './settings'
 import { openMutual, receiveCheckedBody, receiveCheckedSync } from './several-sources'
 import { answerFollow, closeSink, publishVoids } from './source'
 import { type Contact, newContact, type TimerName } from './state'
+import { uploading } from './uploading'
 
 const clientHello = /* @__PURE__ */ once(() => assumedHello('follower', false))
 
@@ -144,6 +145,7 @@ function advances(context: StepContext, settings: OutboxSettings, of: DataClass)
 }
 
 export const serving: Serving = {
+  uploading,
   meet,
   arrangeAll,
   termsOf,

@@ -36,6 +36,8 @@ export interface OutboxCode {
   readonly deciding: () => Deciding
   /** For a follower after a rejection, or after its authority lost data. */
   readonly settling: () => Settling
+  /** For a plain client with a long outbox, or a long repair. */
+  readonly uploading: () => Uploading
 }
 
 export interface OutboxSettings extends Replicated, OutboxCode {
@@ -48,6 +50,11 @@ export interface Inbound {
   readonly settings: OutboxSettings
   readonly from: string
   readonly of: DataClass
+}
+
+/** The arguments for sending a peer the eventual or the causal entries. */
+export interface Outbound extends Omit<Inbound, 'from'> {
+  readonly to: string
 }
 
 /** The confirmed state on which the entries were made. */
@@ -70,7 +77,14 @@ type Step<More extends unknown[], Result = void> = (
 ) => Result
 type Verdicts = BodyOf<'answer'>['verdicts']
 
+export interface Uploading {
+  readonly sendParts: Step<[to: string, due: readonly DataClass[]]>
+  measureLine(outbound: Outbound): void
+  receiveConfirmed(outbound: Outbound, body: BodyOf<'confirmed'>): void
+}
+
 export interface Serving {
+  readonly uploading: Uploading
   readonly meet: Step<[peer: string, isAsking: boolean]>
   readonly arrangeAll: Step<[name?: string]>
   readonly termsOf: Step<[name: string], Terms>

@@ -62,15 +62,15 @@ import {
 } from './context'
 import { dotsOf, type Entry } from './entry'
 import { commonDots, hasDots, hasMissing } from './ledger'
+import { rebased } from './link-flights'
 import { blocked } from './link-receiving'
-import { renumbered, restarted } from './link-sending'
+import { restarted } from './link-sending'
 import type { BodyOf, Reason } from './messages'
 import { dependentOn, overturnedBy } from './overturned'
-import { allEntries, emptyOutbox, endOf, type Outbox, standingDots, withEntry } from './pages'
+import { allEntries, emptyOutbox, endOf, entriesMax, type Outbox, standingDots, withEntry } from './pages'
 import type { Base, OutboxSettings } from './settings'
 import { advanced, blanked, isIn, type Pass, rebasedOrVetoed, startPass, undecidedIn, withLoss } from './settle-step'
 import { isDecided, rebuildShown, startNewWriter, withoutDots } from './shown'
-import { entriesMax } from './submit'
 
 export const currentBase = (node: OfNode & Pick<NodeState, 'partial'>, settings: ClassSettings): Base => ({
   version: baseOf(node, settings.of),
@@ -161,8 +161,7 @@ export function settleOutbox(
   rebuildShown(context, settings[of], isPlain ? pass.now : undefined)
   markDirty(context, settings[of], true)
   for (const [name, contact] of context.outbox.contacts) {
-    // Keep the send position for an authority. If it has ignored a submit, it asks for the outbox again.
-    if (isAuthorityPeer(contact) && !dropped) moveLink(context, name, of, renumbered, outbox.first - before.first)
+    if (isAuthorityPeer(contact) && !dropped) moveLink(context, name, of, rebased, outbox.first - before.first)
     else moveLink(context, name, of, restarted)
     if (contact[of].receiving.state === 'open') moveLink(context, name, of, blocked)
     noteOnLink(context, name, of, { received: emptyContext() })

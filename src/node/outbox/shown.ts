@@ -45,7 +45,7 @@ import {
 } from './context'
 import { dotsOf, dotsOfAll, type Entry } from './entry'
 import { commonDots, hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
-import { entriesOf, joinOf, withoutFirst } from './pages'
+import { joinOf, openPage, withoutFirst } from './pages'
 import type { Stored } from './records'
 
 export type OfClass = Pick<ClassSettings, 'of' | 'type'>
@@ -79,7 +79,7 @@ export function* pendingOf(node: Reading, { of, type }: OfClass, except = emptyC
   if (contextLeq(outbox.dots, seen) && contextsDisjoint(outbox.dots, missingAnywhere(ledger))) return
   for (const page of outbox.pages) {
     if (contextsDisjoint(dotsOf(page.delta), seen)) yield page
-    else if (!isDecided(type, seen, ledger, page.delta)) yield* undecided(entriesOf(type, page, schemasOf(node)))
+    else if (!isDecided(type, seen, ledger, page.delta)) yield* undecided(openPage(type, page, schemasOf(node)))
   }
   yield* undecided(logItems(outbox.recent))
 }

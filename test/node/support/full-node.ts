@@ -34,6 +34,7 @@ import type { OutboxMessage } from '../../../src/node/outbox/messages'
 import { serving } from '../../../src/node/outbox/serving'
 import { settling } from '../../../src/node/outbox/settling'
 import type { Topology } from '../../../src/node/outbox/state'
+import { uploading } from '../../../src/node/outbox/uploading'
 import type { MessageCodec } from '../../../src/node/part'
 import { offerAgain } from '../../../src/node/replicated/offer'
 import { peers } from '../../../src/node/replicated/peers'
@@ -138,6 +139,7 @@ export function node<E extends AnyCrdt, C extends AnyCrdt>(
       serving: () => serving,
       deciding: () => deciding,
       settling: () => settling,
+      uploading: () => uploading,
       peers: () => peers,
     }),
   ) as never
