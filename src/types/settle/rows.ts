@@ -251,7 +251,18 @@ export function isTree(type: AnyCrdt): boolean {
  * no correction, because timestamps order them and positions are whole paths.
  */
 export function rebaseTree(type: AnyCrdt, delta: TreeState, was: TreeState, now: TreeState, change: Rebasing): unknown {
-  const [showsInWas, showsInNow] = [showsAfter(was, delta), showsAfter(now, delta)]
+  const parentInNow = parentAfter(now, delta)
+  const topInWas = topFinder(parentAfter(was, delta))
+  const topInNow = topFinder(parentInNow)
+  const needsRejected = (node: string): boolean => {
+    const top = topInNow(node)
+    if (top === null || topInWas(node) !== null) return false
+    // The moves form a cycle.
+    if (top === false || parentInNow(top) !== false) return true
+    const path = [node]
+    while (path.at(-1) !== top) path.push(parentInNow(path.at(-1) as string) as string)
+    return !isDeletedConcurrently(path, was, now)
+  }
   const isRejected = (node: ParentRef): boolean =>
     typeof node === 'string' && isNodeCreated(champGet(was, node)) && !isNodeCreated(champGet(now, node))
   return mapParts(type, delta, [was, now], (slot, part, others, step) => {
@@ -261,8 +272,7 @@ export function rebaseTree(type: AnyCrdt, delta: TreeState, was: TreeState, now:
     const isDeleting = moves.some(isDeletion)
     if (moves.some(({ value }) => value !== undefined && isRejected(value.parent))) return undefined
     const isRestored = onlyIn(movesIn(next), movesIn(old)).some(isDeletion) && !movesIn(next).some(isKeepMark)
-    if (!isCleared && !isDeleting && (isRejected(node) || isRestored || (showsInWas(node) && !showsInNow(node))))
-      return undefined
+    if (!isCleared && !isDeleting && (isRejected(node) || isRestored || needsRejected(node))) return undefined
     const rebased = rebaseContent(slot, edit, old, next, change)
     if (rebased === undefined) return undefined
     if (isCleared) return withReturnedCleared(slot, rebased, edit, old, next)
@@ -281,17 +291,29 @@ function isNodeCreated(slot: TreeSlot | undefined): boolean {
 }
 
 /**
- * Returns a test of whether the latest moves lead from a node to the root once a delta is merged. O(depth) each.
- *
- * They do not if the node is in the trash, or if a move would form a cycle.
+ * Returns true if rejected moves had only won against another writer's concurrent deletion of the last node of `path`.
+ * An edit below it then counts as concurrent to that deletion, as it would if the deletion had arrived after it.
  */
-function showsAfter(state: TreeState, delta: TreeState): (node: string) => boolean {
-  const parentOf = (node: string): ParentRef => {
+function isDeletedConcurrently(path: readonly string[], was: TreeState, now: TreeState): boolean {
+  const movesOf = (state: TreeState, node: string): Moves => movesIn(champGet(state, node))
+  const top = path.at(-1) as string
+  const deletion = latestEntry(movesOf(now, top))
+  // A rejected undo has removed the deletion.
+  if (deletion === undefined || onlyIn([deletion], movesOf(was, top)).length > 0) return false
+  // Only a visible node can move, so the writer of a later move had not seen the deletion.
+  return path.some(node =>
+    onlyIn(movesOf(was, node), movesOf(now, node)).some(
+      ({ id, stamp }) => id !== deletion.id && stamp >= deletion.stamp,
+    ),
+  )
+}
+
+/** Returns a function that finds the parent of a node by its latest move, once a delta is merged. */
+function parentAfter(state: TreeState, delta: TreeState): (node: string) => ParentRef {
+  return node => {
     const [old, added] = [movesIn(champGet(state, node)), movesIn(champGet(delta, node))]
     const moves = added.length === 0 ? old : joinDotFuns(old, added, emptyContext(), emptyContext())
     const move = latestEntry(countingMoves(moves))?.value
     return move === undefined ? false : move.parent
   }
-  const topOf = topFinder(parentOf)
-  return node => topOf(node) === null
 }
