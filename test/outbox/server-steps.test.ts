@@ -37,6 +37,7 @@ import type { Inbound } from '../../src/node/outbox/settings'
 import { refuseFork } from '../../src/node/outbox/shown'
 import { emptyOutboxState, newContact } from '../../src/node/outbox/state'
 import { postInOrder, submitTo } from '../../src/node/outbox/submit'
+import { uploading } from '../../src/node/outbox/uploading'
 
 const [of, type, none] = ['eventual' as const, struct({ cells: lwwMap() }), emptyContext()]
 const ann = replicaId('ann', 1)
@@ -257,7 +258,7 @@ test('a message above 64 KiB is sent in chunks, eight per step, and later messag
     postInOrder(context, settings, 'a', { kind: 'submit', ...fields, bytes: new Uint8Array(length) })
   const steps = [true, false, false].map(isSlow => {
     setContact(context, 'a', { isSlow })
-    submitTo(context, settings, 'a', () => false)
+    submitTo(context, { ...settings, uploading: () => uploading }, 'a', () => false)
     return sent()
   })
   const chunk = (at: number) => ({ isFirst: at === 0, isLast: at === 8 })

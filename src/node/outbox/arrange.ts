@@ -8,7 +8,7 @@
  * *link* is the state of the sync with one peer.
  */
 
-import { contextsDisjoint, countDots, subtractContexts } from '../../clocks/causal-context'
+import { contextsDisjoint, countDots, emptyContext, subtractContexts } from '../../clocks/causal-context'
 import { show } from '../../core/base/error'
 import { logItems } from '../../core/collections/log'
 import { merge } from '../../replica/merge'
@@ -38,6 +38,7 @@ import {
   isVoter,
   ledgerIn,
   markDirty,
+  noteOnLink,
   type OfNode,
   peerNames,
   post,
@@ -52,7 +53,7 @@ import { updateDirect } from './direct-peers'
 import { endLink, endLinks, follow, setUpstream, stopSync } from './follow'
 import { hasDots, withVoids } from './ledger'
 import type { Hello, Role, Terms } from './messages'
-import { emptyOutbox, endOf, entriesOf, type Page, pageEntries } from './pages'
+import { emptyOutbox, endOf, entriesOf, type Page, pageEntries, standingDots } from './pages'
 import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
 import { hasSecondServer, isSecondServer } from './several-sources'
@@ -243,9 +244,23 @@ function chooseSources(context: StepContext, settings: OutboxSettings): void {
     const { source, isSink } = contactOf(context, name)
     if (isWanted && source === undefined) {
       if (name === upstream) endLinks(context, settings)
+      if (isServer(context.outbox, contactOf(context, name))) listEntries(context, name)
       follow(context, settings, name)
     } else if ((!isWanted && source !== undefined) || (isSink && hello?.role !== 'follower'))
       endLink(context, settings, name)
+  }
+}
+
+/**
+ * Tells an edge which entries this store has. It answers with those that it has too, so an upload continues after a
+ * break. An edge is taken for an authority until its `hello` arrives, but provisional entries give it away.
+ */
+function listEntries(context: StepContext, server: string): void {
+  for (const of of classes) {
+    const { outbox, provisional } = followerOf(context, of)
+    const mayBeEdge = hasDots(provisional) || !isAuthorityPeer(contactOf(context, server))
+    noteOnLink(context, server, of, { received: emptyContext() })
+    if (mayBeEdge && hasDots(outbox.dots)) post(context, server, { kind: 'taken', of, dots: standingDots(outbox) })
   }
 }
 

@@ -59,8 +59,8 @@ export interface Flight {
   readonly bytes: number
   readonly bytesUpTo: number
   readonly sentMs: number
-  /** The bytes that were sent, if the entries were joined. */
-  readonly join: Uint8Array | undefined
+  /** Set if the entries were sent as one delta. */
+  readonly join: { readonly delta: Entry['delta']; readonly bytes: Uint8Array } | undefined
 }
 
 export type Receiving =

@@ -42,9 +42,10 @@ import {
   setClass,
   setFollower,
   syncedOf,
+  upstreamOf,
 } from './context'
 import { dotsOf, dotsOfAll, type Entry } from './entry'
-import { commonDots, hasDots, type Ledger, missingAnywhere, missingIn } from './ledger'
+import { commonDots, hasDots, hasRewrite, type Ledger, missingAnywhere, missingIn } from './ledger'
 import { joinOf, openPage, withoutFirst } from './pages'
 import type { Stored } from './records'
 
@@ -173,14 +174,18 @@ export function showConfirmed(context: StepContext, settings: ClassSettings, del
     return
   }
   const decides = deltas.some(({ seen }) => !contextsDisjoint(seen, outbox.dots))
+  const isDrained = decides && !hasDots(pendingDots(context, settings))
+  // A rebuild for each part of an upload would take quadratic time. While nothing is rewritten, the last one is enough.
+  const sending = upstreamOf(context)?.[of].sending
+  const hasNextPart = !isDrained && sending?.state === 'streaming' && sending.flights.length > 1
+  const isSameForm = isExact || (hasNextPart && !hasDots(outbox.voids) && !hasRewrite(ledgerIn(context, of).voids))
   // With `history: false`, the confirmed form of a local change can carry history that this store lacked.
-  const mayDiffer = !isExact || hasField(lacksOf(context, settings), historyOf(of))
+  const mayDiffer = !isSameForm || hasField(lacksOf(context, settings), historyOf(of))
   // Deltas omit the rows of partly loaded maps, so a merge would treat those as deleted.
   const next =
     (decides && mayDiffer) || 'rows' in context
       ? undefined
       : deltas.reduce<typeof shown>((all, delta) => merge(type, all, delta), shown)
-  const isDrained = decides && !hasDots(pendingDots(context, settings))
   // Different timestamps mean that the authority has lowered those of a change that another tab submitted.
   if (next === undefined || (isDrained && next.stamp !== confirmed.stamp)) rebuildShown(context, settings)
   else {

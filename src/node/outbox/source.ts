@@ -69,6 +69,7 @@ import {
 } from './ledger'
 import { newLink } from './link'
 import type { Claim, Follow, Reason, Verdict } from './messages'
+import { standingDots } from './pages'
 import { isFollowing } from './roles'
 import type { OutboxSettings } from './settings'
 import { newContact } from './state'
@@ -110,12 +111,20 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
     setContact(context, from, { asked })
     return
   }
+  if (context.outbox.isEdge) for (const of of classes) listTaken(context, from, of)
   post(context, from, { kind: 'answer', round: asked.round, verdicts })
   if (eventual.action !== 'open' || causal.action !== 'open') return
   setContact(context, from, { isSink: true, refusals: newContact.refusals })
   for (const of of classes) startSync(context, settings, from, of, asked)
   if (classes.some(of => markedMaps(verdicts[of].lacks, of).length > 0)) partFor(context, 'rows')
   rowsHooks(context)?.serve(context, from, asked)
+}
+
+/** Tells a client which of its entries this edge has already. */
+function listTaken(context: StepContext, client: string, of: DataClass): void {
+  const { follower } = context.outbox[of]
+  const dots = follower && commonDots(contactOf(context, client)[of].received, standingDots(follower.outbox))
+  if (dots && hasDots(dots)) post(context, client, { kind: 'taken', of, dots })
 }
 
 /** Connects a sync machine to a follower. An authority also gives it the handshake that `follow` stands for. */

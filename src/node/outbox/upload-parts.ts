@@ -10,7 +10,7 @@ import { logItems } from '../../core/collections/log'
 import { schemasOf } from '../schema/state'
 import { bytesOf } from '../sync/item-size'
 import { type Batch, emptyBatch, mustWaitFor, needTest } from './batch'
-import { contactOf, followerOf, isAuthorityPeer } from './context'
+import { contactOf, followerOf, isAuthorityPeer, isServer } from './context'
 import { dotsOf, type Entry } from './entry'
 import { hasDots } from './ledger'
 import { closePage, entriesMax, openPage, type Page } from './pages'
@@ -65,10 +65,13 @@ export function partFrom(outbound: Outbound, from: number, bytesMax: number, kno
     const isPlain = !hasDots(page.voids) && contextsDisjoint(dots, known) && !mustWaitFor(outbound, page)
     return takesPages && isPlain && sizeOf(page) <= bytesMax
   }
+  // An edge has listed its entries in the same handshake in which the two compared their rejections.
+  const isAtEdge = ({ delta, isVoid }: Entry): boolean =>
+    !isVoid && isServer(context.outbox, contact) && contextLeq(dotsOf(delta), contact[of].received)
   let count = 0
   for (const item of unsent(outbound, from, staysWhole, closePage)) {
     const isPage = 'count' in item
-    const need = needOf(item, part.upTo)
+    const need = !isPage && isAtEdge(item) ? 'skip' : needOf(item, part.upTo)
     if (need === 'wait') break
     if (need === 'skip') part.skipped = joinContexts(part.skipped, dotsOf(item.delta))
     else {

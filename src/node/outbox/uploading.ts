@@ -8,6 +8,7 @@
 
 import { type CausalContext, contextLeq, joinContexts } from '../../clocks/causal-context'
 import { encode, encodeQuickly } from '../../replica/encode'
+import type { AnyCrdt } from '../../types/contract'
 import { send } from '../effects'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
@@ -116,31 +117,32 @@ function queuePart(outbound: Outbound, all: readonly Outbound[]): boolean {
     sendShort(outbound, part)
     return true
   }
-  let submit = beginSubmit(outbound, part)
+  const submit = beginSubmit(outbound, part)
   setUpload(context, to, { bytesAfter: bytesAfterPart(part, submit?.isRestart ? 0 : upload.bytesAfter, all) })
   if (submit === undefined) return true
-  if (submit.isJoined) {
-    const { type } = settings[of]
-    // Tight packing of a long upload would take longer than its transfer.
-    const pack = isOneOfMany || part.bytes > chunkBytesMax ? encodeQuickly : encode
-    const bytes = pack(type, joinOf(type, [...part.pages, ...part.entries]))
-    submit = { ...submit, bytes, standing: followerOf(context, of).outbox.dots }
-  }
-  setContact(context, to, { queue: chunksOf(settings, submit) })
-  if (goesToServer(outbound)) launch(outbound, part, submit.isJoined ? submit.bytes : undefined)
+  const join = submit.isJoined ? encodedJoin(settings[of].type, part, isOneOfMany) : undefined
+  const body = join ? { ...submit, bytes: join.bytes, standing: followerOf(context, of).outbox.dots } : submit
+  setContact(context, to, { queue: chunksOf(settings, body) })
+  if (goesToServer(outbound)) launch(outbound, part, join)
   return true
+}
+
+function encodedJoin(type: AnyCrdt, { pages, entries, bytes }: UploadPart, isOneOfMany: boolean): Flight['join'] {
+  const delta = joinOf(type, [...pages, ...entries])
+  // Tight packing of a long upload would take longer than its transfer.
+  return { delta, bytes: (isOneOfMany || bytes > chunkBytesMax ? encodeQuickly : encode)(type, delta) }
 }
 
 /** Estimates the unsent bytes of all classes. It measures them at the start, and again when they run out. */
 function bytesAfterPart(part: UploadPart, bytesAfter: number, all: readonly Outbound[]): number {
   if (part.isFull && bytesAfter > part.bytes) return bytesAfter - part.bytes
   return all.reduce((sum, each) => {
-    const { next } = contactOf(each.context, each.to)[each.of].sending
-    return sum + bytesFrom(each, next, decidedDots(each))
+    const { sending, received } = contactOf(each.context, each.to)[each.of]
+    return sum + bytesFrom(each, sending.next, joinContexts(decidedDots(each), received))
   }, 0)
 }
 
-function launch({ context, to, of }: Outbound, part: UploadPart, join: Uint8Array | undefined): void {
+function launch({ context, to, of }: Outbound, part: UploadPart, join: Flight['join']): void {
   const contact = contactOf(context, to)
   const { bytes } = part
   const sentMs = context.moment.monotonicMs

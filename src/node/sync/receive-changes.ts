@@ -34,6 +34,7 @@ export function applyBytes(
   session: SyncSession,
   bytes: Uint8Array,
   brief?: Brief,
+  decoded?: Delta<AnyCrdt>,
 ): boolean {
   const { type, limits: given } = step.options
   const { room, schemas } = step.event
@@ -49,7 +50,7 @@ export function applyBytes(
   const limits = limitsOf({ limits: given, room, schemas: noting })
   const apply = (): boolean => {
     if (brief === undefined || bytes.length > 0) {
-      const whole = decode(type, bytes, limits)
+      const whole = decoded ?? decode(type, bytes, limits)
       return applyDelta(step, peer, session, whole, bytes, isTranslated)
     }
     let delta = deltaOfBrief(type, replica, brief, limits)
@@ -154,14 +155,17 @@ export function newsFor<T extends AnyCrdt>(type: T, merged: Replica<T>, before: 
   return contextsDisjoint(added.seen, before.seen) ? added : deltaOf(merged)
 }
 
+/** A client that confirms its own upload has the `delta` of the bytes already. No decoded message has that property. */
+type Changes = MessageOf<'changes'> & { readonly delta?: Delta<AnyCrdt> }
+
 /** Applies an interval (a run of the peer's consecutive deltas), and acknowledges what is joined without a gap. */
-export function receiveChanges(step: Step, name: string, message: MessageOf<'changes'>): void {
+export function receiveChanges(step: Step, name: string, message: Changes): void {
   const { session, bytes, upTo } = message
   const peer = senderOf(step, name, message)
   if (peer === undefined) return
   if (message.from > peer.inbox.position) step.extensions.receiving().receiveEarly(step, peer, message)
   else {
-    if (applyBytes(step, peer, session, bytes, message.brief)) advanceInbox(peer, upTo)
+    if (applyBytes(step, peer, session, bytes, message.brief, message.delta)) advanceInbox(peer, upTo)
     if (peer.inbox.early.length > 0) step.extensions.receiving().releaseAll(step, peer)
     // Row-by-row sync delivers its change ids as an empty interval, which needs no acknowledgement.
     if (upTo > 0) scheduleAck(step, peer, message.isPatient ? bytes.length : undefined)
