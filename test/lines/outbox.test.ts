@@ -173,6 +173,22 @@ test(
   }),
 )
 
+test(
+  'an upload with a forbidden change finishes although no connection carries a join and its repetition',
+  story(true, async w => {
+    await w.serve(schema, { rules: rulesOf(schema, { rows: ({ after }) => !after.has('k0a') || 'No.' }) })
+    const line = narrow(w, 20, 1000)
+    const ann = await w.open(schema, { peers: [line] })
+    write(ann.rows, 60, 4000)
+    for (let i = 0; i < 10; i++) {
+      line.heal()
+      await w.pass(4000)
+      line.cut()
+    }
+    expect([pendingIn(ann), w.rejections.length]).toEqual([0, 1])
+  }),
+)
+
 test.each(['node', 'parent'] as const)(
   'an edit after a rejected move is accepted, although another user has deleted its %s meanwhile',
   story(true, async (w, deleted: 'node' | 'parent') => {

@@ -244,7 +244,7 @@ function chooseSources(context: StepContext, settings: OutboxSettings): void {
     const { source, isSink } = contactOf(context, name)
     if (isWanted && source === undefined) {
       if (name === upstream) endLinks(context, settings)
-      if (isServer(context.outbox, contactOf(context, name))) listEntries(context, name)
+      if (isServer(context.outbox, contactOf(context, name))) listForEdge(context, name)
       follow(context, settings, name)
     } else if ((!isWanted && source !== undefined) || (isSink && hello?.role !== 'follower'))
       endLink(context, settings, name)
@@ -255,7 +255,7 @@ function chooseSources(context: StepContext, settings: OutboxSettings): void {
  * Tells an edge which entries this store has. It answers with those that it has too, so an upload continues after a
  * break. An edge is taken for an authority until its `hello` arrives, but provisional entries give it away.
  */
-function listEntries(context: StepContext, server: string): void {
+function listForEdge(context: StepContext, server: string): void {
   for (const of of classes) {
     const { outbox, provisional } = followerOf(context, of)
     const mayBeEdge = hasDots(provisional) || !isAuthorityPeer(contactOf(context, server))

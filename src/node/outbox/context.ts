@@ -200,6 +200,7 @@ export function copyFollower(context: StepContext, of: DataClass): Mutable<Follo
     reset,
     noted,
     reported,
+    unjoined,
   } = followerOf(context, of)
   const copy = {
     shown,
@@ -216,6 +217,7 @@ export function copyFollower(context: StepContext, of: DataClass): Mutable<Follo
     reset,
     noted,
     reported,
+    unjoined,
   }
   copyClass(context, of).follower = copy
   return copy

@@ -158,7 +158,7 @@ export function receiveAsFollower(context: StepContext, settings: OutboxSettings
     else setContact(context, from, { source: undefined })
     arrange(context, settings)
   } else if (body.kind === 'resend') {
-    if (contact.upload) uploadingIn(context, settings).measureLine({ context, settings, to: from, of: body.of })
+    if (contact.upload) uploadingIn(context, settings).beforeResend({ context, settings, to: from, of: body.of })
     moveLink(context, from, body.of, restarted, body.isSplit)
     noteOnLink(context, from, body.of, { received: emptyContext() })
   } else if (body.kind === 'saved' && isFromUpstream) {

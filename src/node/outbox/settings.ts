@@ -79,7 +79,7 @@ type Verdicts = BodyOf<'answer'>['verdicts']
 
 export interface Uploading {
   readonly sendParts: Step<[to: string, due: readonly DataClass[]]>
-  measureLine(outbound: Outbound): void
+  beforeResend(outbound: Outbound): void
   receiveConfirmed(outbound: Outbound, body: BodyOf<'confirmed'>): void
 }
 

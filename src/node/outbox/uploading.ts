@@ -6,17 +6,28 @@
  * (*entries*). A *join* is several entries merged into one delta.
  */
 
-import { type CausalContext, contextLeq, joinContexts } from '../../clocks/causal-context'
+import { type CausalContext, contextLeq, contextsDisjoint, joinContexts } from '../../clocks/causal-context'
 import { encode, encodeQuickly } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'
 import { send } from '../effects'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import type { PartOfTransfer } from '../traffic'
-import { confirmedOf, contactOf, followerOf, isServer, moveLink, setContact, startTimer } from './context'
+import {
+  confirmedOf,
+  contactOf,
+  followerOf,
+  isAuthorityPeer,
+  isServer,
+  moveLink,
+  setContact,
+  setFollower,
+  startTimer,
+} from './context'
 import { dotsOfAll } from './entry'
 import type { Flight } from './link'
 import { acknowledged, flightsOf, launched } from './link-flights'
+import { split } from './link-sending'
 import type { Body, OutboxMessage } from './messages'
 import { receiveConfirmed } from './own-confirmations'
 import { joinOf } from './pages'
@@ -99,8 +110,8 @@ function hasRoom(outbound: Outbound): boolean {
   if (sending.state === 'starting') return context[of].sync.peers.get(to)?.out !== undefined
   if (sending.state === 'draining') return false
   const { isSplit, count, flights } = sending
-  // The server ignores the parts behind a rejection. So where one is likely, the window starts with a single part.
-  const parts = isSplit ? Math.min(partsMax, 1 + count - flights.length) : partsMax
+  // The server ignores the parts behind a rejection. So the window starts small, most of all where one is likely.
+  const parts = Math.min(partsMax, (isSplit ? 1 : 2) + count - flights.length)
   return flights.length < parts || bytesInFlight(flights) < (parts - 1) * uploadOf(context, to).partBytes
 }
 
@@ -109,6 +120,8 @@ function queuePart(outbound: Outbound, all: readonly Outbound[]): boolean {
   const { context, settings, to, of } = outbound
   const from = prepareNext(outbound)
   if (from === undefined) return false
+  const { outbox, unjoined } = followerOf(context, of)
+  if (unjoined && !contextsDisjoint(unjoined, outbox.dots)) moveLink(context, to, of, split)
   const upload = uploadOf(context, to)
   const part = partFrom(outbound, from, upload.partBytes, decidedDots(outbound))
   if (part.upTo === from) return false
@@ -121,7 +134,7 @@ function queuePart(outbound: Outbound, all: readonly Outbound[]): boolean {
   setUpload(context, to, { bytesAfter: bytesAfterPart(part, submit?.isRestart ? 0 : upload.bytesAfter, all) })
   if (submit === undefined) return true
   const join = submit.isJoined ? encodedJoin(settings[of].type, part, isOneOfMany) : undefined
-  const body = join ? { ...submit, bytes: join.bytes, standing: followerOf(context, of).outbox.dots } : submit
+  const body = join ? { ...submit, bytes: join.bytes, standing: outbox.dots } : submit
   setContact(context, to, { queue: chunksOf(settings, body) })
   if (goesToServer(outbound)) launch(outbound, part, join)
   return true
@@ -177,4 +190,12 @@ function measureLine({ context, settings, to, of }: Outbound): void {
   setUpload(context, to, { partBytes })
 }
 
-export const uploading: Uploading = { sendParts, measureLine, receiveConfirmed }
+/** Without `unjoined`, each short connection could be used up by joins that the authority refuses again. */
+function beforeResend(outbound: Outbound): void {
+  const { context, to, of } = outbound
+  measureLine(outbound)
+  if (isAuthorityPeer(contactOf(context, to)))
+    setFollower(context, of, { unjoined: followerOf(context, of).outbox.dots })
+}
+
+export const uploading: Uploading = { sendParts, beforeResend, receiveConfirmed }
