@@ -6,7 +6,13 @@
  * (*entries*). A *join* is several entries merged into one delta.
  */
 
-import { type CausalContext, contextLeq, contextsDisjoint, joinContexts } from '../../clocks/causal-context'
+import {
+  type CausalContext,
+  contextLeq,
+  contextsDisjoint,
+  emptyContext,
+  joinContexts,
+} from '../../clocks/causal-context'
 import { encode, encodeQuickly } from '../../replica/encode'
 import type { AnyCrdt } from '../../types/contract'
 import { send } from '../effects'
@@ -30,7 +36,7 @@ import { acknowledged, flightsOf, launched } from './link-flights'
 import { split } from './link-sending'
 import type { Body, OutboxMessage } from './messages'
 import { receiveConfirmed } from './own-confirmations'
-import { joinOf } from './pages'
+import { endOf, joinOf } from './pages'
 import type { Outbound, OutboxSettings, Uploading } from './settings'
 import type { Upload } from './state'
 import { beginSubmit, chunkBytes, chunkBytesMax, chunksOf, prepareNext, sendShort, shortBytes } from './submit'
@@ -74,6 +80,17 @@ function sendParts(context: StepContext, settings: OutboxSettings, to: string, d
     while (sent < stepBytes && hasRoom(outbound) && queuePart(outbound, all)) sent = sendQueue(context, to, sent)
   }
   if (sent >= stepBytes) startTimer(context, 'submit', 0)
+  else if (uploadOf(context, to).bytesAfter > 0 && all.length > 0 && all.every(isAllSent)) {
+    // Another tab has delivered the rest. An empty message ends the progress in `status()`.
+    setUpload(context, to, { bytesAfter: 0 })
+    setContact(context, to, { queue: [{ kind: 'await', of: 'eventual', dots: emptyContext() }] })
+    sendQueue(context, to, sent)
+  }
+}
+
+function isAllSent({ context, to, of }: Outbound): boolean {
+  const { outbox } = followerOf(context, of)
+  return Math.max(contactOf(context, to)[of].sending.next, outbox.first) >= endOf(outbox)
 }
 
 /** Sends waiting messages, and returns the bytes that this step has sent by then. */
@@ -131,8 +148,8 @@ function queuePart(outbound: Outbound, all: readonly Outbound[]): boolean {
     return true
   }
   const submit = beginSubmit(outbound, part)
-  setUpload(context, to, { bytesAfter: bytesAfterPart(part, submit?.isRestart ? 0 : upload.bytesAfter, all) })
   if (submit === undefined) return true
+  setUpload(context, to, { bytesAfter: bytesAfterPart(part, submit.isRestart ? 0 : upload.bytesAfter, all) })
   const join = submit.isJoined ? encodedJoin(settings[of].type, part, isOneOfMany) : undefined
   const body = join ? { ...submit, bytes: join.bytes, standing: outbox.dots } : submit
   setContact(context, to, { queue: chunksOf(settings, body) })
