@@ -68,7 +68,7 @@ export type Receiving =
   | { readonly state: 'open' }
   /** Takes only a restart. An authority answers any other submit with `resend`. */
   | { readonly state: 'blocked' }
-  /** Takes only a restart, and does not ask for it again. */
+  /** Takes only a restart, which it has asked for, or will ask for after a wait. */
   | { readonly state: 'asked' }
   /** A neighbor takes only a restart. It asks for one once it has the confirmed state that the entries need. */
   | ({ readonly state: 'behind' } & Needs)

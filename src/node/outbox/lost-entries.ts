@@ -21,7 +21,8 @@ import { type Confirmed, confirmedWithLedger, withAllGains } from './field-join'
 import { nowMs } from './holds'
 import { requestResend, sendDrop, typeOf } from './incoming'
 import { emptyLedger } from './ledger'
-import { blocked, isBusy } from './link-receiving'
+import { asked } from './link'
+import { isBusy } from './link-receiving'
 import { joinOf } from './pages'
 import { adoptRepair, otherVerdicts } from './repair'
 import type { Inbound } from './settings'
@@ -41,7 +42,8 @@ export function awaitsAuthor({ context, settings, from, of }: Inbound): boolean 
   const { untilMs = now + authorTimeoutMs, senders = [] } = serversOf(context, of).forAuthors ?? {}
   if (untilMs <= now || markedMaps(lacksFor(context, settings[of], from), of).length === 0) return false
   setServers(context, of, { forAuthors: { untilMs, senders: [...new Set([...senders, from])] } })
-  moveLink(context, from, of, blocked)
+  // Only the timer asks for a restart. If the next part of an upload did, the two would loop until then.
+  moveLink(context, from, of, asked)
   startTimer(context, 'authors', untilMs - now)
   return true
 }
