@@ -261,7 +261,7 @@ export function replicatedTimerOut(context: StepContext, settings: Replicated, t
   }
   const { 0: of, 1: name } = timer
   if (timer.length === 3) {
-    const input = { kind: 'timer', timer: timer[2] } as const
+    const input = { kind: 'timer', timer: timer[2], traffic: context.traffic } as const
     // The copy may have ended since it set the timer.
     const copy = context.partial.copies.get(name as number)
     if (name === 'sync') notifySync(context, settings[of], input)

@@ -10,6 +10,7 @@ import type { CausalContext } from '../../clocks/causal-context'
 import type { Moment } from '../../core/base/protocol'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { Traffic } from '../traffic'
 import type { OutboxEntry } from './outbox'
 import type { Draft, Inbox, OutStream } from './stream'
 import type { SyncEffect, SyncEvent, SyncOptions } from './sync'
@@ -30,7 +31,11 @@ export interface Step {
   readonly sending: SendingExtension | undefined
   /** A message event also has the context for decoding and checking its data. */
   readonly event: Moment &
-    Pick<EventOf<'message'>, 'time' | 'elsewhere' | 'room' | 'schemas' | 'readsNames'> & { readonly timer?: string }
+    Pick<EventOf<'message'>, 'time' | 'elsewhere' | 'room' | 'schemas' | 'readsNames'> & {
+      readonly timer?: string
+      /** A node passes this with each timer. */
+      readonly traffic?: Traffic
+    }
   readonly nowMs: number
   readonly before: SyncState<AnyCrdt>
   readonly state: Draft<SyncState<AnyCrdt>>

@@ -103,8 +103,13 @@ function setTick(step: Step, dueMs = firstDue(step)): void {
   setTimer(step, 'tick', Math.max(1, dueMs - step.nowMs))
 }
 
-/** Resends everything in flight to a peer as one message. */
+/** Resends everything in flight to a peer as one message, unless the answer is only late. */
 function retry(step: Step, name: string): void {
+  if (step.options.isReliable && step.event.traffic?.isBusy(name, 'data')) {
+    const { out } = editPeer(step, name) as Receiver
+    out.sinceMs = step.nowMs
+    return
+  }
   detach(step, name)
   const { out } = editPeer(step, name) as Receiver
   rewind(out)
