@@ -47,8 +47,9 @@ import { type FieldSet, hasField, historyOf, sameFields } from '../field-set'
 import type { StepContext } from '../part'
 import { allDotsMarker, withMarkedMaps } from '../rows/markers'
 import { namesHeld } from '../sync/leaf-fields'
-import { withoutOldSnapshot, withoutPast } from '../sync/queries'
+import { awaitsPeers, withNewerReplica, withoutOldSnapshot, withoutPast, withoutStaleProgress } from '../sync/queries'
 import { type SyncEvent, type SyncView, sendsOnly } from '../sync/sync'
+import type { SyncState } from '../sync/sync-state'
 import { applyEffect, type SyncInput } from './class-data'
 import { type ClassSettings, reportRejection } from './class-settings'
 import { type PartialCopy, partialWith } from './partial-state'
@@ -148,13 +149,30 @@ export function joinCopy(
   input: Extract<SyncInput, { kind: 'connected' }>,
 ): void {
   const { copies } = context.partial
-  const known = [...copies.values()].find(copy => copy.of === settings.of && sameFields(copy.hidden, hidden))
-  const copy = known ?? newCopy(context, settings, hidden)
-  const joined = known !== undefined && lacksHistory(known) ? strippedAgain(context, known) : copy
+  const { session, replica } = context[settings.of].sync
+  const known = [...copies.values()].find(
+    copy => copy.of === settings.of && sameFields(copy.hidden, hidden) && (!isParked(copy) || copy.origin === session),
+  )
+  const copy = known === undefined ? newCopy(context, settings, hidden) : refreshed(context, settings, known)
+  const kept = lacksHistory(copy)
+    ? withoutStaleProgress(copy.sync, input.peer, seen => needsReset(replica, seen))
+    : copy.sync
   // Rows of partly loaded maps are sent separately, at the current version. With an old snapshot, the peer could not
   // apply them until the later changes arrive.
-  const sync = copy.omitted === copy.hidden ? joined.sync : withoutOldSnapshot(joined.sync)
-  notifyCopy(context, { ...joined, sync, peers: new Set(copy.peers).add(input.peer) }, input)
+  const sync = copy.omitted === copy.hidden ? kept : withoutOldSnapshot(kept)
+  notifyCopy(context, { ...copy, sync, peers: new Set(copy.peers).add(input.peer) }, input)
+}
+
+const isParked = ({ peers }: PartialCopy): boolean => peers.size === 0
+
+/** The limit on parked copies. */
+const parkedMax = 16
+
+/** Prepares a copy for another peer. A parked one takes the current state. */
+function refreshed(context: StepContext, settings: ClassSettings, copy: PartialCopy): PartialCopy {
+  if (!isParked(copy)) return lacksHistory(copy) ? strippedAgain(context, copy) : copy
+  const { sync, hasRevivals } = newCopy(context, settings, copy.hidden)
+  return { ...copy, hasRevivals, sync: withNewerReplica(copy.type, copy.sync, sync as SyncState<AnyCrdt>) }
 }
 
 const lacksHistory = ({ of, hidden }: Pick<PartialCopy, 'of' | 'hidden'>): boolean => hasField(hidden, historyOf(of))
@@ -197,6 +215,7 @@ function newCopy(context: StepContext, { of, type: whole, machineOf }: ClassSett
     machine,
     sync: state,
     peers: new Set(),
+    origin: sync.session,
   }
 }
 
@@ -212,14 +231,18 @@ function partOf(
   return makeDelta<AnyCrdt>(names, seen, ahead, chains, stamp, withCarried(type, declared, carried))
 }
 
-/** Passes an event to the machine of a copy. The copy ends with its last peer. */
+/** Passes an event to the machine of a copy. The copy ends once it has no peers, and awaits none. */
 export function notifyCopy(context: StepContext, copy: PartialCopy, input: SyncInput): void {
   const { of, number, machine } = copy
   const step = machine.step(copy.sync, Object.assign({}, input, context.moment) as SyncEvent<AnyCrdt>)
   const peers =
     input.kind === 'disconnected' ? new Set([...copy.peers].filter(name => name !== input.peer)) : copy.peers
   const copies = new Map(context.partial.copies).set(number, { ...copy, peers, sync: step.state as SyncView<AnyCrdt> })
-  if (peers.size === 0) copies.delete(number)
+  if (peers.size === 0) {
+    const others = [...copies.values()].filter(each => isParked(each) && each.number !== number)
+    if (!awaitsPeers(step.state)) copies.delete(number)
+    else if (others.length >= parkedMax) copies.delete((others[0] as PartialCopy).number)
+  }
   context.partial = partialWith(context.partial, { copies })
   for (const effect of step.effects)
     if (effect.kind === 'rejected') reportRejection(context, of, effect)
@@ -266,7 +289,7 @@ export function growCopies(
 ): readonly string[] {
   const stale: string[] = []
   for (const copy of context.partial.copies.values()) {
-    if (copy.of !== of) continue
+    if (copy.of !== of || isParked(copy)) continue
     const { replica: before } = copy.sync
     if (contextLeq(gained.seen, before.seen)) continue
     const own = partOf(type, copy, gained)

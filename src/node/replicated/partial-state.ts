@@ -48,7 +48,10 @@ export interface PartialCopy {
   // biome-ignore lint/suspicious/noExplicitAny: the state of the sync machine is its own.
   readonly machine: SyncMachine<AnyCrdt, any>
   readonly sync: SyncView<AnyCrdt>
+  /** A copy without peers is *parked*: it gains no changes, and only keeps the progress of those that may return. */
   readonly peers: ReadonlySet<string>
+  /** The session of the main machine when the copy was made. A later one may have other data. */
+  readonly origin: number
 }
 
 /** The state in which all peers share all fields. */

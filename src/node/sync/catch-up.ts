@@ -5,12 +5,13 @@
  * It is released when its last recipient acknowledges it.
  */
 
-import { contextsDisjoint } from '../../clocks/causal-context'
+import { contextLeq, contextsDisjoint } from '../../clocks/causal-context'
 import { countReplicas } from '../../clocks/replica-map'
 import { diff, loggedChanges } from '../../replica/diff'
 import { encode } from '../../replica/encode'
 import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { bytesAfterStage, downloadBytesMin, pin } from './downloads/download'
 import type { ExtensionName, Receiver, Step } from './extensions'
 import { isLarge, isLong, noBytes } from './item-size'
 import { outboxEnd, outboxFirst } from './outbox'
@@ -59,7 +60,7 @@ function needsSnapshot(step: Step, peer: Peer, out: OutStream): boolean {
 /** Continues a running transfer, or else chooses a method. */
 export function catchUp(step: Step, peer: Receiver): void {
   const { options, state, extensions } = step
-  const { out, transfer } = peer
+  const { out, transfer, download } = peer
   if (transfer?.kind === 'fragments') {
     if (isReady(step, 'fragments')) extensions.fragments().resend(step, peer, transfer)
   } else if (transfer?.kind === 'ranges') extensions.ranges().compare(step, peer)
@@ -70,7 +71,10 @@ export function catchUp(step: Step, peer: Receiver): void {
   else if (lacksLargeState(step, peer)) startFragments(step, peer)
   else {
     const { kind, delta } = loggedChanges(options.type, state.replica, peer.seen)
-    sendLacking(step, peer, kind, delta)
+    // The version of a download spares the comparison.
+    if (kind === 'state' && download && contextLeq(download.version.seen, peer.seen))
+      sendLacking(step, peer, 'found', diff(options.type, state.replica, download.version))
+    else sendLacking(step, peer, kind, delta)
   }
 }
 
@@ -95,7 +99,7 @@ function sendBegin(step: Step, peer: Receiver): boolean {
  */
 function sendLacking(step: Step, peer: Receiver, kind: string, delta: Delta<AnyCrdt>): void {
   const { type, messageBytes, windowBytes } = step.options
-  const lacking = { upTo: outboxEnd(step.state.outbox), delta }
+  const lacking = { upTo: outboxEnd(step.state.outbox), delta, version: deltaOf(step.state.replica) }
   const isMuch = kind === 'state' && hasLargeState(step)
   const isTooLong = !isMuch && isLong(type, delta.state)
   const bytes = isMuch || isTooLong || countReplicas(delta.seen) === 0 ? noBytes : encode(type, delta)
@@ -109,26 +113,36 @@ function sendLacking(step: Step, peer: Receiver, kind: string, delta: Delta<AnyC
 /** Sends a delta that covers everything before `upTo`, regardless of messages in flight. */
 function sendWhole(
   step: Step,
-  { name, out }: Receiver,
+  peer: Receiver,
   isState: boolean,
-  { upTo, delta: { seen } }: Lacking,
+  lacking: Lacking,
   bytes: Uint8Array,
   isPatient?: boolean,
 ): void {
+  const { name, out } = peer
+  const { upTo } = lacking
+  const { seen } = lacking.delta
   if (countReplicas(seen) === 0) out.next = upTo
   else {
+    if (peer.download || bytes.length >= downloadBytesMin) pin(step, peer, lacking, bytes)
     addFlight(out, flightOf(upTo, bytes.length, seen), step.nowMs)
     note(step, isState ? 'full-state fallback' : 'changes since')
-    send(step, name, { kind: 'changes', session: step.state.session, to: out.life, from: 0, upTo, bytes, isPatient })
+    const message = { kind: 'changes', session: step.state.session, to: out.life, from: 0, upTo, bytes } as const
+    send(
+      step,
+      name,
+      peer.download ? { ...message, bytesAfter: bytesAfterStage(step, peer, upTo) } : { ...message, isPatient },
+    )
   }
 }
 
 function sendSnapshot(step: Step, peer: Receiver): void {
   const snapshot = snapshotFor(step, peer)
-  const { bytes } = snapshot
+  const { bytes, upTo, delta } = snapshot
+  const lacking = { upTo, delta, version: delta }
   step.state.snapshot = snapshot
-  if (bytes === undefined) startFragments(step, peer, snapshot)
-  else sendWhole(step, peer, true, snapshot, bytes, bytes.length < step.options.windowBytes)
+  if (bytes === undefined) startFragments(step, peer, lacking)
+  else sendWhole(step, peer, true, lacking, bytes, bytes.length < step.options.windowBytes)
 }
 
 /** A snapshot is reused until this many changes have followed it. */

@@ -6,9 +6,9 @@
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import { logDropFirst, logRelease } from '../../core/collections/log'
-import { emptyDeltaLog, replicaOf, withoutHistory } from '../../replica/replica'
+import { emptyDelta, emptyDeltaLog, replicaOf, withoutHistory } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { entriesFrom, type OutboxEntry, outboxEnd, outboxFirst } from './outbox'
+import { entriesFrom, type OutboxEntry, outboxEnd, outboxFirst, outboxPush } from './outbox'
 import type { SyncView } from './sync'
 import type { SyncSession } from './sync-message'
 import type { SyncState } from './sync-state'
@@ -20,7 +20,7 @@ import type { SyncState } from './sync-state'
  * The replica must have been without history when the outbox was last empty.
  */
 export function withoutPast(type: AnyCrdt, view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
-  const state = withoutOutbox(view) as SyncState<AnyCrdt>
+  const state = emptied(view as SyncState<AnyCrdt>)
   const { replica } = state
   if (state === view) return view
   return { ...state, replica: replicaOf(replica.id, withoutHistory(type, replica), emptyDeltaLog()) }
@@ -28,25 +28,61 @@ export function withoutPast(type: AnyCrdt, view: SyncView<AnyCrdt>): SyncView<An
 
 /** Returns the state without its outbox and snapshot, so that a peer that is behind catches up in one message. */
 export function withoutOutbox(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
+  const next = { ...emptied(view as SyncState<AnyCrdt>), isUnsplit: true }
+  return next
+}
+
+/**
+ * Returns the state of a machine that has missed changes, with the current replica. The gap takes one position, so
+ * that every peer catches up.
+ */
+export function withNewerReplica(
+  type: AnyCrdt,
+  view: SyncView<AnyCrdt>,
+  { replica, saved }: Pick<SyncState<AnyCrdt>, 'replica' | 'saved'>,
+): SyncView<AnyCrdt> {
   const state = view as SyncState<AnyCrdt>
+  const gap = { delta: emptyDelta(type), bytes: undefined, from: undefined, life: 0 }
+  return emptied({ ...state, replica, saved, outbox: outboxPush(type, state.outbox, gap, state.replica.seen) })
+}
+
+/** Returns true if a machine keeps the progress of a disconnected peer. */
+export function awaitsPeers(view: SyncView<AnyCrdt>): boolean {
+  return (view as SyncState<AnyCrdt>).absent.length > 0
+}
+
+/** Drops the progress of a disconnected peer, if it leads to a version that `isStale`. */
+export function withoutStaleProgress(
+  view: SyncView<AnyCrdt>,
+  peer: string,
+  isStale: (seen: CausalContext) => boolean,
+): SyncView<AnyCrdt> {
+  const absent = (view as SyncState<AnyCrdt>).absent.filter(({ name, download, backlog }) => {
+    const version = name === peer ? (download ?? backlog)?.version : undefined
+    return version === undefined || !isStale(version.seen)
+  })
+  const next = { ...view, absent }
+  return next
+}
+
+function emptied(state: SyncState<AnyCrdt>): SyncState<AnyCrdt> {
   const { replica, outbox } = state
   if (outbox.entries.length === 0) return state
   const entries = logRelease(logDropFirst(outbox.entries, outbox.entries.length))
   const milestones = [{ number: outboxEnd(outbox), before: replica.seen, bytes: outbox.bytes }]
-  const next: SyncState<AnyCrdt> = {
+  return {
     ...state,
     outbox: { ...outbox, entries, milestones, known: [] },
     begin: undefined,
     snapshot: undefined,
   }
-  return next
 }
 
 /** Drops an outdated snapshot, so that a new peer gets the current state in one message. */
 export function withoutOldSnapshot(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
   const { snapshot, outbox } = view as SyncState<AnyCrdt>
-  const next = { ...view, snapshot: undefined }
-  return snapshot === undefined || snapshot.upTo === outboxEnd(outbox) ? view : next
+  const next = { ...view, isUnsplit: true, snapshot: snapshot?.upTo === outboxEnd(outbox) ? snapshot : undefined }
+  return next
 }
 
 /** Returns the session of a machine; 0 before the start. */

@@ -81,6 +81,7 @@ function receiveRejection(step: Step, name: string, message: MessageOf<'rejected
   const isSplit = canSplit && !isSingle
   const peer = activePeer(step, name) as Receiver
   peer.transfer = undefined
+  peer.download = undefined
   rewind(peer.out)
   Object.assign(peer.out, { retries: 0, singlyUpTo: isSplit ? upTo : 0, isStopped: !isSplit })
 

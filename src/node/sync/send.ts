@@ -7,11 +7,13 @@
 
 import type { AnyCrdt } from '../../types/contract'
 import { broadcast, isByWriter, payloadOf } from './broadcast'
-import { catchUp, isFarBehind, startFragments } from './catch-up'
+import { catchUp, isFarBehind } from './catch-up'
+import { hasStages } from './downloads/download'
+import { planChanges, sendInFragments, sendStage } from './downloads/stages'
 import type { Receiver, Step } from './extensions'
 import { outboxEnd, outboxFirst } from './outbox'
 import { editPeer, scheduleBatch, send, spacingMs } from './step'
-import { addFlight, bytesInFlight } from './stream'
+import { addFlight, bytesInFlight, earlyMax } from './stream'
 import type { Peer, SyncState } from './sync-state'
 
 /** Sends to all peers, and sets the `batch` timer for those that must wait. O(peers). */
@@ -56,7 +58,7 @@ export function sendTo(step: Step, name: string, isBatch = false): void {
     sendNext(step, peer)
     // A transfer that starts behind messages in flight leaves the position unchanged, and would be resent endlessly.
     const hasAdvanced = step.effects.length > length && peer.out.next !== next
-    mayGo = hasAdvanced && isByWriter(step, peer) && maySend(step, name, true)
+    mayGo = hasAdvanced && (isByWriter(step, peer) || hasStages(peer, peer.out)) && maySend(step, name, true)
   }
 }
 
@@ -74,6 +76,10 @@ function maySend(step: Step, name: string, isBatch: boolean): boolean {
   if (flights.length === 0) return isBatch || idleMs >= spacing
   // The current fragment is in flight. Its acknowledgement or retry continues the transfer.
   if (peer.transfer?.kind === 'fragments' && next < outboxFirst(state.outbox)) return false
+  // A catch-up would repeat what is in flight.
+  if (options.isReliable && next < outboxFirst(state.outbox) && !hasStages(peer, peer.out)) return false
+  // The peer would drop further messages that overtake the fragments.
+  if (peer.transfer !== undefined && flights.length > earlyMax) return false
   // Acknowledgements may come late, so a lone change does not wait for them.
   const isDue = isBatch || (options.isReliable && idleMs >= Math.max(1, spacing))
   return isDue && retries === 0 && next >= singlyUpTo && bytesInFlight(flights) < options.windowBytes
@@ -82,11 +88,13 @@ function maySend(step: Step, name: string, isBatch: boolean): boolean {
 function sendNext(step: Step, peer: Receiver): void {
   const { options, state } = step
   const { name, seen, out } = peer
+  if (sendStage(step, peer)) return
   const { life, next, flights } = out
   if (isFarBehind(step, peer, out)) {
     catchUp(step, peer)
     return
   }
+  if (planChanges(step, peer, next) && sendStage(step, peer)) return
   const bytesMax = next < out.singlyUpTo ? 0 : options.windowBytes
   const payload = payloadOf(step, next, { peer: name, life, seen }, isByWriter(step, peer), bytesMax)
   const last = flights.at(-1)
@@ -106,10 +114,5 @@ function sendNext(step: Step, peer: Receiver): void {
     const brief = out.retries === 0 && peer.transfer === undefined ? payload.brief : undefined
     send(step, name, options.isReliable ? { ...message, isPatient: true, brief } : message)
     addFlight(out, flight, step.nowMs)
-  }
-  // A delta that is longer than a message, such as an import, goes in fragments once nothing else is in flight.
-  else if (last === undefined)
-    startFragments(step, peer, { upTo: payload.flight.upTo, delta: payload.delta, isChange: true })
-  // Until then the window counts as full, so nothing is tried before the acknowledgement.
-  else out.flights = [...flights.slice(0, -1), { ...last, bytes: options.windowBytes }]
+  } else sendInFragments(step, peer, { upTo: payload.flight.upTo, delta: payload.delta, isChange: true })
 }

@@ -13,6 +13,9 @@ import { versionLeq } from '../../clocks/version-vector'
 import { type Delta, deltaOf, withoutLog } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import { detach, receiveSharedAck, rejoin, waitingSince } from './broadcast'
+import { keepProgress, resumeProgress } from './downloads/absent-peers'
+import { trimDownload } from './downloads/download'
+import { planBeforeDrop } from './downloads/stages'
 import type { EventOf, Receiver, SendingExtension, Step } from './extensions'
 import { plainClientFactor, quietMs, scheduleAckAt, sendHandshake } from './handshake'
 import { nonEmptyLeaves } from './leaf-fields'
@@ -73,6 +76,7 @@ const hellosMax = 12
 function tick(step: Step): void {
   const { state, nowMs } = step
   state.tickMs = Infinity
+  if (state.absent.length > 0) state.absent = state.absent.filter(({ untilMs }) => untilMs > nowMs)
   for (const name of state.peers.keys()) {
     const peer = state.peers.get(name) as Peer
     if (peer.isLost) continue
@@ -118,9 +122,11 @@ function retry(step: Step, name: string): void {
   sendTo(step, name)
 }
 
+const firstExpiry = ({ state }: Step): number => Math.min(...state.absent.map(({ untilMs }) => untilMs))
+
 function firstDue(step: Step): number {
   const { peers } = step.state
-  let dueMs = Infinity
+  let dueMs = firstExpiry(step)
   for (const name of peers.keys()) {
     const peer = peers.get(name) as Peer
     if (!peer.isLost) dueMs = Math.min(dueMs, helloDue(step, peer), retryDue(step, peer))
@@ -161,9 +167,15 @@ export const sending: SendingExtension = {
     const name = kind === 'message' ? event.from : 'peer' in event ? event.peer : undefined
     const peer = name === undefined ? undefined : peers.get(name)
     if (peer?.out?.isInStep) {
-      if (kind === 'message' && event.message.kind === 'ack' && receiveSharedAck(step, peer, event.message)) return
+      const message = kind === 'message' && peer.download === undefined ? event.message : undefined
+      if (message?.kind === 'ack' && receiveSharedAck(step, peer, message)) return
       // The event concerns this peer alone.
       detach(step, peer.name)
+    }
+    // The record of a member stays, with its progress.
+    if (kind === 'disconnected' && peer !== undefined && !isMember(step, event.peer)) {
+      keepProgress(step, state.peers.get(event.peer) as Peer)
+      setTick(step, firstExpiry(step))
     }
     handle(step, event)
     if (kind === 'made' && state.outbox !== outbox) sendChange(step, event)
@@ -179,13 +191,16 @@ export const sending: SendingExtension = {
     if (name !== undefined && peer === undefined) limitStrangers(step, name)
     scheduleRetry(step)
   },
-  record({ options, state }, replica, entry, sender) {
+  record(step, replica, entry, sender) {
+    const { options, state } = step
     const { outbox: before } = state
     const outbox = outboxPush(options.type, before, entry, state.replica.seen)
+    const isFull = exceedsMemory(before.milestones, outbox.bytes)
+    if (!isFull && outboxFirst(outbox) > outboxFirst(before)) planBeforeDrop(step, outboxFirst(outbox))
     // A long encoding is cached only if there is another peer to forward it to.
     state.outbox = sender === undefined || state.peers.size > 1 ? outbox : { ...outbox, known: before.known }
     // When the outbox frees memory, the replica's log is dropped too.
-    state.replica = exceedsMemory(before.milestones, outbox.bytes) ? withoutLog(replica) : replica
+    state.replica = isFull ? withoutLog(replica) : replica
     if (outboxFirst(outbox) > 1) state.begin = undefined
     // A peer that was up to date stays so after its own delta.
     const out = sender?.transfer === undefined ? sender?.out : undefined
@@ -193,13 +208,16 @@ export const sending: SendingExtension = {
   },
   onHello(step, peer) {
     advance(step, peer)
+    resumeProgress(step, peer)
     sendOrBatch(step, peer.name)
+    trimDownload(step, peer)
   },
   acknowledged(step, peer, upTo) {
     peer.seen = seenWith(peer.seen, peer.out, upTo)
     advance(step, peer, upTo)
     releaseSnapshot(step, peer.name)
     sendOrBatch(step, peer.name)
+    trimDownload(step, peer)
     rejoin(step, peer)
   },
   isVague,

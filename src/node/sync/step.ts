@@ -9,6 +9,7 @@ import { matrixUpdate } from '../../clocks/matrix-clock'
 import { isReplicaId, type ReplicaId } from '../../clocks/replica-id'
 import { getOf, setOf } from '../../clocks/replica-map'
 import { type VersionVector, versionLeq } from '../../clocks/version-vector'
+import type { PartOfTransfer } from '../traffic'
 import type { PeerDraft, Receiver, Step } from './extensions'
 import type { OutStream } from './stream'
 import type { SyncMessage, SyncSession } from './sync-message'
@@ -63,7 +64,7 @@ export function setRow(step: Step, name: string, epoch: number, row: VersionVect
       : matrixUpdate(matrix, epoch, name, row)
 }
 
-export function send({ effects }: Step, to: string, message: SyncMessage): void {
+export function send({ effects }: Step, to: string, message: SyncMessage & PartOfTransfer): void {
   effects.push({ kind: 'send', to, message })
 }
 

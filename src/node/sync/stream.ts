@@ -34,7 +34,7 @@ export interface Inbox {
 }
 
 /** The maximum number of early intervals. */
-const earlyMax = 256
+export const earlyMax = 256
 
 export function emptyInbox(session: SyncSession): Inbox {
   return { life: session, position: 0, early: [] }

@@ -12,6 +12,8 @@ import type { VersionVector } from '../../clocks/version-vector'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import type { AbsentPeer } from './downloads/absent-peers'
+import type { Download } from './downloads/download'
 import type { Assembly, Fragments, PartialFragment, PartProgress } from './fragments/fragment'
 import type { Outbox } from './outbox'
 import type { RangeAsker } from './ranges/range-comparison'
@@ -94,6 +96,8 @@ export interface Lacking {
   readonly delta: Delta<AnyCrdt>
   /** True for a single large change, if the peer has all earlier ones. */
   readonly isChange?: boolean
+  /** The whole state at `upTo`. With it, the delta is pinned for a peer that returns. */
+  readonly version?: Delta<AnyCrdt>
 }
 
 /** A running transfer in fragments. */
@@ -113,6 +117,7 @@ export interface Peer extends PeerKnowledge {
   readonly announcedSaved: VersionVector | undefined
   /** The transfers and comparisons in both directions. */
   readonly transfer: Transfer | undefined
+  readonly download: Download | undefined
   readonly lastTransfer: LastTransfer | undefined
   readonly incoming: IncomingTransfer | undefined
   readonly query: Query | undefined
@@ -169,6 +174,10 @@ export interface SyncState<T extends AnyCrdt> extends SyncView<T> {
   readonly tickMs: number
   /** The snapshot for empty clients, while one of them needs it. */
   readonly snapshot: Snapshot<T> | undefined
+  /** The progress of disconnected peers. */
+  readonly absent: readonly AbsentPeer[]
+  /** True if peers get all that they lack in one delta, because rows that travel separately must match it. */
+  readonly isUnsplit: boolean | undefined
 }
 
 /** A session is a random number times this unit, plus the wall clock modulo the unit. */
@@ -206,6 +215,8 @@ export function copyState({
   isWarming = false,
   tickMs = Infinity,
   snapshot,
+  absent = none,
+  isUnsplit,
 }: Partial<SyncState<AnyCrdt>> & Pick<SyncState<AnyCrdt>, 'replica' | 'outbox'>): Draft<SyncState<AnyCrdt>> {
   return {
     self,
@@ -231,6 +242,8 @@ export function copyState({
     isWarming,
     tickMs,
     snapshot,
+    absent,
+    isUnsplit,
   }
 }
 
@@ -251,6 +264,7 @@ export function copyPeer(
     unanswered = 0,
     announcedSaved,
     transfer,
+    download,
     lastTransfer,
     incoming,
     query,
@@ -274,6 +288,7 @@ export function copyPeer(
     unanswered,
     announcedSaved,
     transfer,
+    download,
     lastTransfer,
     incoming,
     query,

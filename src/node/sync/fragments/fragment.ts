@@ -9,6 +9,7 @@ import { type ByteWriter, quickWriter } from '../../../codec/byte-writer'
 import { seal, unseal } from '../../../codec/envelope'
 import { DecodeError, type Limits, type MemoryLimits, sizeMaxDefault } from '../../../codec/format'
 import { heapSize } from '../../../core/base/heap-size'
+import { memoByIdentity } from '../../../core/base/memo'
 import type { AnyChamp } from '../../../core/collections/champ'
 import { champSlice } from '../../../core/collections/champ-join'
 import { decode, encode } from '../../../replica/encode'
@@ -16,17 +17,19 @@ import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
 import { namedForm } from '../../../types/named-fields'
 import { fingerprintOf, shapeOf } from '../../../types/shape'
+import type { PartOfTransfer } from '../../traffic'
 import { bytesOf, noBytes } from '../item-size'
 import { leafFieldsOf, withLeafField } from '../leaf-fields'
 import type { MessageOf } from '../sync-message'
+import { shareMeter } from './estimate'
 
 // The bytes of a long fragment are split into *parts*, so that a single large value does not block other messages.
 //
 // The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The
 // rest follow when the peer reports progress. Parts are used on reliable connections only.
 
-export type Fragment = MessageOf<'fragment'>
-export type Part = MessageOf<'part'>
+export type Fragment = MessageOf<'fragment'> & PartOfTransfer
+export type Part = MessageOf<'part'> & PartOfTransfer
 
 /** The progress of a fragment that is sent in parts. */
 export interface PartProgress {
@@ -47,6 +50,7 @@ export function partOf(fragment: Fragment, from: number, partBytes: number): Par
     size: bytes.length,
     bytes: bytes.subarray(from, from + partBytes),
     whole: bytes,
+    bytesAfter: (fragment.bytesAfter ?? 0) + Math.max(0, bytes.length - from - partBytes),
   }
 }
 
@@ -103,10 +107,22 @@ export interface Fragments<T extends AnyCrdt> {
   readonly within: unknown
   /** The number of entries for the next fragment. */
   readonly entries: number
+  /** The bytes of the earlier fragments, and their estimated share of the version. */
+  readonly bytes: number
+  readonly share: number
 }
 
 export function fragmentsOf<T extends AnyCrdt>(type: T, version: Delta<T>): Fragments<T> {
-  return { type, version, leaf: 0, entry: 0, within: undefined, entries: entriesFirst }
+  return { type, version, leaf: 0, entry: 0, within: undefined, entries: entriesFirst, bytes: 0, share: 0 }
+}
+
+const meterIn = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
+  memoByIdentity(({ state }: Delta<AnyCrdt>) => shareMeter(type, state)),
+)
+
+/** Estimates the bytes of the remaining fragments. Deleted text has no share, so that may be 0 for a while. */
+export function bytesLeft({ bytes, share }: Fragments<AnyCrdt>): number {
+  return share === 0 ? bytes : Math.max(1, Math.round(bytes / share - bytes))
 }
 
 /** Encodes a version's causal context, without its state. */
@@ -128,7 +144,12 @@ export function nextFragment<T extends AnyCrdt>(
   // Aim at half the limit, so that most fragments are encoded only once.
   const fitting = (entries * bytesMax) / (2 * bytes.length)
   if (bytes.length > bytesMax && entries > 1) return nextFragment(resized(fragments, fitting))
-  return [bytes, rest && resized(rest, Math.min(entriesMax, 2 * entries, fitting))]
+  if (rest === undefined) return [bytes, undefined]
+  const share = rest.share + meterIn(type)(rest.version)(part)
+  return [
+    bytes,
+    resized({ ...rest, bytes: rest.bytes + bytes.length, share }, Math.min(entriesMax, 2 * entries, fitting)),
+  ]
 }
 
 /**

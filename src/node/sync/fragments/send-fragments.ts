@@ -8,13 +8,14 @@ import { memoByIdentity } from '../../../core/base/memo'
 import { merge } from '../../../replica/merge'
 import { type Delta, deltaOf, emptyDelta } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
+import { bytesAfterStage, pin } from '../downloads/download'
 import type { Receiver, Step } from '../extensions'
 import { outboxEnd } from '../outbox'
 import { note, send } from '../step'
 import { addFlight, type Draft, flightOf, restartWait } from '../stream'
 import type { MessageOf } from '../sync-message'
 import type { FragmentTransfer, Lacking } from '../sync-state'
-import { encodeHead, type Fragments, fragmentsOf, nextFragment, type PartProgress, partOf } from './fragment'
+import { bytesLeft, encodeHead, type Fragments, fragmentsOf, nextFragment, type PartProgress, partOf } from './fragment'
 
 /** The limits on fragments in flight, in flight on a reliable connection, and encoded per step. */
 const inFlightMax = 6
@@ -33,21 +34,21 @@ const sharedFragments = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
   ),
 )
 
+function wholeState({ state }: Step): Lacking {
+  const version = deltaOf(state.replica)
+  return { upTo: outboxEnd(state.outbox), delta: version, version }
+}
+
 /** Starts a transfer, by default of the whole state. On an unreliable network the first fragment is sent alone. */
-export function beginFragments(
-  step: Step,
-  peer: Receiver,
-  { upTo, delta, isChange = false }: Lacking = {
-    upTo: outboxEnd(step.state.outbox),
-    delta: deltaOf(step.state.replica),
-  },
-): void {
+export function beginFragments(step: Step, peer: Receiver, lacking = wholeState(step)): void {
+  const { upTo, delta, isChange = false } = lacking
   const { type, isReliable } = step.options
   const last = peer.lastTransfer
   const { life } = peer.out
   const fragments = last?.life === life && last.upTo === upTo ? last.fragments : sharedFragments(type)(delta)
   const { seen } = fragments.version
   peer.lastTransfer = { life, upTo, fragments }
+  pin(step, peer, lacking)
   note(step, 'state in fragments')
   const transfer = { kind: 'fragments', upTo, seen, starts: [fragments], count: undefined, isChange } as const
   sendFragments(step, peer, { ...transfer, ...atStart }, isReliable ? stepMax : 1)
@@ -113,6 +114,7 @@ export function resendFragment(step: Step, peer: Receiver, transfer: FragmentTra
 function sendFragments(step: Step, peer: Receiver, transfer: Draft<FragmentTransfer>, most: number): void {
   const { windowBytes, isReliable } = step.options
   const { upTo, seen } = transfer
+  const { session } = step.state
   const to = peer.out.life
   const end = Math.min(transfer.sent + most, transfer.had + (isReliable ? inFlightReliableMax : inFlightMax))
   while (transfer.sent < Math.min(end, transfer.count ?? end) && transfer.sending === undefined) {
@@ -121,7 +123,8 @@ function sendFragments(step: Step, peer: Receiver, transfer: Draft<FragmentTrans
     const [bytes, rest] = number < sharedMax ? sharedFragment(start) : nextFragment<AnyCrdt>(start)
     const head = number === 0 ? sharedHead(start) : undefined
     const isLast = rest === undefined
-    const fragment = { kind: 'fragment', session: step.state.session, to, upTo, number, isLast, head, bytes } as const
+    const bytesAfter = (isLast ? 0 : bytesLeft(rest)) + bytesAfterStage(step, peer, upTo)
+    const fragment = { kind: 'fragment', session, to, upTo, number, isLast, head, bytes, bytesAfter } as const
     // No peer accepts more than `sizeMaxDefault`. Left whole, the message is dropped and reported to the application.
     if (isReliable && bytes.length > partSize(step) && bytes.length <= sizeMaxDefault)
       transfer.sending = sendParts(step, peer, { fragment, sent: 0 }, 0, 1)
