@@ -164,7 +164,12 @@ test('a peer that falls behind the outbox with a message in flight catches up in
   for (let i = 0; i < 20; i++) net.change('ann', ({ tags }) => tags.add(`tag ${(i * 7919) % 10_007}`))
   net.advance(10)
   const effects = net.step('ann', { kind: 'pressed', peer: 'hub', isSlow: false })
-  expect(effects.filter(({ kind }) => kind === 'send')).toHaveLength(1)
+  // The catch-up waits for the acknowledgement, or it would repeat that message.
+  expect(effects).toEqual([])
+  net.run()
+  net.advance(5)
+  net.deliver(net.inFlight.shift()!)
+  expect(net.inFlight).toHaveLength(1)
   expect(net.notes('ann')).toContain('state in fragments')
   const inFlight = net.inFlight.length
   for (let i = 0; i < 5; i++) net.advance(5)

@@ -47,7 +47,14 @@ import { type FieldSet, hasField, historyOf, sameFields } from '../field-set'
 import type { StepContext } from '../part'
 import { allDotsMarker, withMarkedMaps } from '../rows/markers'
 import { namesHeld } from '../sync/leaf-fields'
-import { awaitsPeers, withNewerReplica, withoutOldSnapshot, withoutPast, withoutStaleProgress } from '../sync/queries'
+import {
+  awaitsPeers,
+  unsplit,
+  withNewerReplica,
+  withoutOldSnapshot,
+  withoutPast,
+  withoutStaleProgress,
+} from '../sync/queries'
 import { type SyncEvent, type SyncView, sendsOnly } from '../sync/sync'
 import type { SyncState } from '../sync/sync-state'
 import { applyEffect, type SyncInput } from './class-data'
@@ -159,7 +166,7 @@ export function joinCopy(
     : copy.sync
   // Rows of partly loaded maps are sent separately, at the current version. With an old snapshot, the peer could not
   // apply them until the later changes arrive.
-  const sync = copy.omitted === copy.hidden ? kept : withoutOldSnapshot(kept)
+  const sync = copy.omitted === copy.hidden ? kept : unsplit(withoutOldSnapshot(kept))
   notifyCopy(context, { ...copy, sync, peers: new Set(copy.peers).add(input.peer) }, input)
 }
 

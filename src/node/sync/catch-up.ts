@@ -5,7 +5,7 @@
  * It is released when its last recipient acknowledges it.
  */
 
-import { contextLeq, contextsDisjoint } from '../../clocks/causal-context'
+import { contextLeq, contextsDisjoint, countDots, subtractContexts } from '../../clocks/causal-context'
 import { countReplicas } from '../../clocks/replica-map'
 import { diff, loggedChanges } from '../../replica/diff'
 import { encode } from '../../replica/encode'
@@ -13,10 +13,11 @@ import { type Delta, deltaOf, emptyDeltaLog, replicaOf } from '../../replica/rep
 import type { AnyCrdt } from '../../types/contract'
 import { bytesAfterStage, downloadBytesMin, pin } from './downloads/download'
 import type { ExtensionName, Receiver, Step } from './extensions'
-import { isLarge, isLong, noBytes } from './item-size'
+import { bytesOf, isLarge, isLong, noBytes } from './item-size'
 import { outboxEnd, outboxFirst } from './outbox'
 import { note, scheduleBatch, send } from './step'
 import { addFlight, flightOf, type OutStream } from './stream'
+import { sendsOnly } from './sync'
 import type { Lacking, Peer, Snapshot } from './sync-state'
 
 /** Returns true if a peer needs `catchUp`: the outbox does not reach back to it, or it has nothing of a large state. */
@@ -40,6 +41,17 @@ function lacksLargeState(step: Step, peer: Peer): boolean {
 
 function hasNothing({ state }: Step, { seen }: Peer): boolean {
   return contextsDisjoint(seen, state.replica.seen)
+}
+
+/** A shorter state goes to a client whole, which spares it some round trips and the code for comparing. */
+const clientStateBytes = 128 * 1024
+
+/** Returns true if a peer lacks so little of a long state that a comparison saves most of its bytes. */
+function hasNearlyAll({ options, state: { replica } }: Step, { seen, role }: Peer): boolean {
+  if (!options.isReliable || 4 * countDots(subtractContexts(replica.seen, seen)) > countDots(replica.seen)) return false
+  // A partial copy may lack the history of its texts. The peer would then have to upload them.
+  if (options.canApply === sendsOnly) return false
+  return bytesOf(options.type, replica.state) > (role === 'client' ? clientStateBytes : downloadBytesMin)
 }
 
 /** Up to this many changes are sent instead of a snapshot. */
@@ -100,7 +112,7 @@ function sendBegin(step: Step, peer: Receiver): boolean {
 function sendLacking(step: Step, peer: Receiver, kind: string, delta: Delta<AnyCrdt>): void {
   const { type, messageBytes, windowBytes } = step.options
   const lacking = { upTo: outboxEnd(step.state.outbox), delta, version: deltaOf(step.state.replica) }
-  const isMuch = kind === 'state' && hasLargeState(step)
+  const isMuch = kind === 'state' && (hasLargeState(step) || hasNearlyAll(step, peer))
   const isTooLong = !isMuch && isLong(type, delta.state)
   const bytes = isMuch || isTooLong || countReplicas(delta.seen) === 0 ? noBytes : encode(type, delta)
   if (isTooLong || bytes.length > messageBytes) startFragments(step, peer, lacking)

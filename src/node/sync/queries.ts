@@ -28,8 +28,13 @@ export function withoutPast(type: AnyCrdt, view: SyncView<AnyCrdt>): SyncView<An
 
 /** Returns the state without its outbox and snapshot, so that a peer that is behind catches up in one message. */
 export function withoutOutbox(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
-  const next = { ...emptied(view as SyncState<AnyCrdt>), isUnsplit: true }
-  return next
+  return unsplit(emptied(view as SyncState<AnyCrdt>))
+}
+
+/** Returns a state that never cuts the changes that a peer lacks into several deltas. */
+export function unsplit(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
+  const next = { ...view, isUnsplit: true }
+  return (view as SyncState<AnyCrdt>).isUnsplit ? view : next
 }
 
 /**
@@ -81,8 +86,8 @@ function emptied(state: SyncState<AnyCrdt>): SyncState<AnyCrdt> {
 /** Drops an outdated snapshot, so that a new peer gets the current state in one message. */
 export function withoutOldSnapshot(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
   const { snapshot, outbox } = view as SyncState<AnyCrdt>
-  const next = { ...view, isUnsplit: true, snapshot: snapshot?.upTo === outboxEnd(outbox) ? snapshot : undefined }
-  return next
+  const next = { ...view, snapshot: undefined }
+  return snapshot === undefined || snapshot.upTo === outboxEnd(outbox) ? view : next
 }
 
 /** Returns the session of a machine; 0 before the start. */

@@ -5,7 +5,8 @@
  * first continues. The fingerprints of a large state are first computed over many timer steps.
  */
 
-import { joinContexts, sharedContext } from '../../../clocks/causal-context'
+import { joinContexts, sharedContext, subtractContexts } from '../../../clocks/causal-context'
+import { InvariantError } from '../../../core/base/error'
 import { diff } from '../../../replica/diff'
 import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
@@ -14,6 +15,7 @@ import { encodeHead } from '../fragments/fragment'
 import { transferLimits } from '../fragments/fragments'
 import { beginFragments } from '../fragments/send-fragments'
 import { restartHandshake, sendHandshake } from '../handshake'
+import { nonEmptyLeaves, withLeafField } from '../leaf-fields'
 import { applyDelta, catchInvalid } from '../receive-changes'
 import { activePeer, currentPeer, editPeer, note, send, setTimer } from '../step'
 import { addFlight, flightOf, restartWait, rewind } from '../stream'
@@ -45,11 +47,29 @@ function compare(step: Step, peer: Receiver): void {
   if (peer.transfer?.kind !== 'ranges') {
     // The peer is comparing already, and one comparison serves both directions.
     if (query?.life === out.life && query.untilMs > nowMs) return
-    const asker = rangeAsker<AnyCrdt>(options.type, deltaOf(step.state.replica), peer.readsNames)
+    const asker = rangeAsker<AnyCrdt>(options.type, likelyVersion(step, peer), peer.readsNames)
     peer.transfer = { kind: 'ranges', begun: nowMs, asker }
     note(step, 'ranges compared')
   }
   sendQuery(step, peer)
+}
+
+/**
+ * Returns the version that a comparison starts from: the replica, with its texts and lists as the peer has seen them. A
+ * sequence has only one fingerprint, so the peer would otherwise send all of it. The comparison corrects a wrong guess.
+ */
+function likelyVersion({ options, state: { replica } }: Step, peer: Receiver): Delta<AnyCrdt> {
+  const common = subtractContexts(replica.seen, subtractContexts(replica.seen, peer.seen))
+  let { state } = replica
+  for (const leaf of nonEmptyLeaves(options.type, state)) {
+    const { type, get } = leaf
+    try {
+      if (type.cutting && type.at) state = withLeafField(state, leaf, type.at(get(state), common, true))
+    } catch (error) {
+      if (!(error instanceof InvariantError && error.code === 'history')) throw error
+    }
+  }
+  return deltaOf({ ...deltaOf(replica), state })
 }
 
 /** Sends the next query, once the fingerprints are computed. */
