@@ -46,15 +46,9 @@ import { declaredField, openStruct, type StructState } from '../../types/struct'
 import { type FieldSet, hasField, historyOf, sameFields } from '../field-set'
 import type { StepContext } from '../part'
 import { allDotsMarker, withMarkedMaps } from '../rows/markers'
+import { awaitsPeers, withNewerReplica, withoutStaleProgress } from '../sync/downloads/parking'
 import { namesHeld } from '../sync/leaf-fields'
-import {
-  awaitsPeers,
-  unsplit,
-  withNewerReplica,
-  withoutOldSnapshot,
-  withoutPast,
-  withoutStaleProgress,
-} from '../sync/queries'
+import { unsplit, withoutOldSnapshot, withoutPast } from '../sync/queries'
 import { type SyncEvent, type SyncView, sendsOnly } from '../sync/sync'
 import type { SyncState } from '../sync/sync-state'
 import { applyEffect, type SyncInput } from './class-data'

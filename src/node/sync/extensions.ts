@@ -10,7 +10,6 @@ import type { CausalContext } from '../../clocks/causal-context'
 import type { Moment } from '../../core/base/protocol'
 import type { Delta, Replica } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { Traffic } from '../traffic'
 import type { OutboxEntry } from './outbox'
 import type { Draft, Inbox, OutStream } from './stream'
 import type { SyncEffect, SyncEvent, SyncOptions } from './sync'
@@ -34,7 +33,7 @@ export interface Step {
     Pick<EventOf<'message'>, 'time' | 'elsewhere' | 'room' | 'schemas' | 'readsNames'> & {
       readonly timer?: string
       /** A node passes this with each timer. */
-      readonly traffic?: Traffic
+      readonly traffic?: { readonly isBusy: (peer: string, lane: 'data') => boolean }
     }
   readonly nowMs: number
   readonly before: SyncState<AnyCrdt>

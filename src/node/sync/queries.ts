@@ -6,9 +6,9 @@
 
 import { type CausalContext, emptyContext } from '../../clocks/causal-context'
 import { logDropFirst, logRelease } from '../../core/collections/log'
-import { emptyDelta, emptyDeltaLog, replicaOf, withoutHistory } from '../../replica/replica'
+import { emptyDeltaLog, replicaOf, withoutHistory } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { entriesFrom, type OutboxEntry, outboxEnd, outboxFirst, outboxPush } from './outbox'
+import { entriesFrom, type OutboxEntry, outboxEnd, outboxFirst } from './outbox'
 import type { SyncView } from './sync'
 import type { SyncSession } from './sync-message'
 import type { SyncState } from './sync-state'
@@ -37,40 +37,8 @@ export function unsplit(view: SyncView<AnyCrdt>): SyncView<AnyCrdt> {
   return (view as SyncState<AnyCrdt>).isUnsplit ? view : next
 }
 
-/**
- * Returns the state of a machine that has missed changes, with the current replica. The gap takes one position, so
- * that every peer catches up.
- */
-export function withNewerReplica(
-  type: AnyCrdt,
-  view: SyncView<AnyCrdt>,
-  { replica, saved }: Pick<SyncState<AnyCrdt>, 'replica' | 'saved'>,
-): SyncView<AnyCrdt> {
-  const state = view as SyncState<AnyCrdt>
-  const gap = { delta: emptyDelta(type), bytes: undefined, from: undefined, life: 0 }
-  return emptied({ ...state, replica, saved, outbox: outboxPush(type, state.outbox, gap, state.replica.seen) })
-}
-
-/** Returns true if a machine keeps the progress of a disconnected peer. */
-export function awaitsPeers(view: SyncView<AnyCrdt>): boolean {
-  return (view as SyncState<AnyCrdt>).absent.length > 0
-}
-
-/** Drops the progress of a disconnected peer, if it leads to a version that `isStale`. */
-export function withoutStaleProgress(
-  view: SyncView<AnyCrdt>,
-  peer: string,
-  isStale: (seen: CausalContext) => boolean,
-): SyncView<AnyCrdt> {
-  const absent = (view as SyncState<AnyCrdt>).absent.filter(({ name, download, backlog }) => {
-    const version = name === peer ? (download ?? backlog)?.version : undefined
-    return version === undefined || !isStale(version.seen)
-  })
-  const next = { ...view, absent }
-  return next
-}
-
-function emptied(state: SyncState<AnyCrdt>): SyncState<AnyCrdt> {
+/** Drops the deltas of the outbox, and the snapshot. */
+export function emptied(state: SyncState<AnyCrdt>): SyncState<AnyCrdt> {
   const { replica, outbox } = state
   if (outbox.entries.length === 0) return state
   const entries = logRelease(logDropFirst(outbox.entries, outbox.entries.length))

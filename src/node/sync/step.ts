@@ -9,10 +9,9 @@ import { matrixUpdate } from '../../clocks/matrix-clock'
 import { isReplicaId, type ReplicaId } from '../../clocks/replica-id'
 import { getOf, setOf } from '../../clocks/replica-map'
 import { type VersionVector, versionLeq } from '../../clocks/version-vector'
-import type { PartOfTransfer } from '../traffic'
 import type { PeerDraft, Receiver, Step } from './extensions'
 import type { OutStream } from './stream'
-import type { SyncMessage, SyncSession } from './sync-message'
+import type { Estimate, SyncMessage, SyncSession } from './sync-message'
 import { copyPeer, type Peer, unknownPeer } from './sync-state'
 
 /**
@@ -64,7 +63,7 @@ export function setRow(step: Step, name: string, epoch: number, row: VersionVect
       : matrixUpdate(matrix, epoch, name, row)
 }
 
-export function send({ effects }: Step, to: string, message: SyncMessage & PartOfTransfer): void {
+export function send({ effects }: Step, to: string, message: SyncMessage & Estimate): void {
   effects.push({ kind: 'send', to, message })
 }
 

@@ -146,3 +146,8 @@ export type SyncMessage =
 
 /** The message of one kind. */
 export type MessageOf<Kind extends SyncMessage['kind']> = Extract<SyncMessage, { kind: Kind }>
+
+/** The estimated bytes that follow a message in its transfer. A connection reads this, and does not encode it. */
+export interface Estimate {
+  readonly bytesAfter?: number
+}

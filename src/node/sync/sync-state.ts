@@ -12,10 +12,8 @@ import type { VersionVector } from '../../clocks/version-vector'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import type { AbsentPeer } from './downloads/absent-peers'
-import type { Download } from './downloads/download'
 import type { Assembly, Fragments, PartialFragment, PartProgress } from './fragments/fragment'
-import type { Outbox } from './outbox'
+import type { Outbox, OutboxEntry } from './outbox'
 import type { RangeAsker } from './ranges/range-comparison'
 import { copyStream, type Draft, type Inbox, type OutStream, type SharedStream } from './stream'
 import type { Barred, Copied, PeerKnowledge, SyncView } from './sync'
@@ -98,6 +96,52 @@ export interface Lacking {
   readonly isChange?: boolean
   /** The whole state at `upTo`. With it, the delta is pinned for a peer that returns. */
   readonly version?: Delta<AnyCrdt>
+}
+
+/** A delta that the peer applies by itself: some consecutive changes (`isChange`), a snapshot or a difference. */
+export interface Stage extends Lacking {
+  /** Changes without this are encoded when they are first sent. Any other stage without it goes in fragments. */
+  readonly bytes: Uint8Array | undefined
+  /** The estimated bytes before compression, or 0 if they are not known. */
+  readonly size: number
+}
+
+/** Stages in causal order, which lead to `version`: the state at the position `upTo`. */
+export interface Plan {
+  readonly stages: readonly Stage[]
+  readonly upTo: number
+  readonly version: Delta<AnyCrdt>
+  /** The position at which the stages start, if they hold every change from there on. Other peers can then use them. */
+  readonly first?: number | undefined
+}
+
+/** The pinned stages of a long catch-up (`downloads/download.ts`). */
+export interface Download extends Plan {
+  /** The peer's session. Another one may have other data, so it is checked first. */
+  readonly life: SyncSession
+  /** What the peer had before the first stage. */
+  readonly needs: CausalContext
+  /**
+   * The end of the outbox when the download started or resumed. Acknowledged stages stay until the peer is there,
+   * because a client that resets discards them if the line breaks earlier.
+   */
+  readonly goal: number
+}
+
+/** The changes from the position `first` on, which a peer had not acknowledged. They lead to `version`. */
+export interface Backlog {
+  readonly first: number
+  readonly entries: readonly OutboxEntry<AnyCrdt>[]
+  readonly version: Delta<AnyCrdt>
+}
+
+/** The progress of a disconnected peer. `transfer` and `query` are the two sides of a range comparison. */
+export interface AbsentPeer extends Pick<Peer, 'name' | 'seen' | 'download' | 'transfer' | 'query'> {
+  readonly life: SyncSession
+  readonly backlog: Backlog | undefined
+  readonly untilMs: number
+  /** The objects that this record keeps in memory, with their bytes. Other records may have the same ones. */
+  readonly held: ReadonlyMap<unknown, number>
 }
 
 /** A running transfer in fragments. */

@@ -7,31 +7,13 @@
 
 import { type CausalContext, contextLeq, joinContexts, sameContexts } from '../../../clocks/causal-context'
 import { heapSize } from '../../../core/base/heap-size'
-import { type Delta, deltaOf } from '../../../replica/replica'
-import type { AnyCrdt } from '../../../types/contract'
+import { deltaOf } from '../../../replica/replica'
 import type { Receiver, Step } from '../extensions'
-import { entriesFrom, heldBytesMax, memoryOf, type OutboxEntry, outboxEnd, outboxFirst } from '../outbox'
+import { entriesFrom, heldBytesMax, memoryOf, outboxEnd, outboxFirst } from '../outbox'
 import { note } from '../step'
-import type { SyncSession } from '../sync-message'
-import type { Peer } from '../sync-state'
-import { type Plan, reachedBy } from './download'
+import type { AbsentPeer, Backlog, Peer, Plan } from '../sync-state'
+import { reachedBy } from './download'
 import { lackedChanges, stagesOf } from './stages'
-
-/** The changes from the position `first` on, which a peer had not acknowledged. They lead to `version`. */
-interface Backlog {
-  readonly first: number
-  readonly entries: readonly OutboxEntry<AnyCrdt>[]
-  readonly version: Delta<AnyCrdt>
-}
-
-/** `transfer` and `query` are the two sides of a range comparison. */
-export interface AbsentPeer extends Pick<Peer, 'name' | 'seen' | 'download' | 'transfer' | 'query'> {
-  readonly life: SyncSession
-  readonly backlog: Backlog | undefined
-  readonly untilMs: number
-  /** The objects that this record keeps in memory, with their bytes. Other records may have the same ones. */
-  readonly held: ReadonlyMap<unknown, number>
-}
 
 /** Progress is kept for this long, and for this many peers. */
 const keptMs = 300_000

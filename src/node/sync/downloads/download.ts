@@ -5,43 +5,11 @@
  * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
  */
 
-import { type CausalContext, contextLeq, joinContexts } from '../../../clocks/causal-context'
-import type { Delta } from '../../../replica/replica'
-import type { AnyCrdt } from '../../../types/contract'
+import { contextLeq, joinContexts } from '../../../clocks/causal-context'
 import type { Receiver, Step } from '../extensions'
 import { outboxEnd, outboxFirst } from '../outbox'
 import type { OutStream } from '../stream'
-import type { SyncSession } from '../sync-message'
-import type { Lacking, Peer } from '../sync-state'
-
-/** A delta that the peer applies by itself: some consecutive changes (`isChange`), a snapshot or a difference. */
-export interface Stage extends Lacking {
-  /** Changes without this are encoded when they are first sent. Any other stage without it goes in fragments. */
-  readonly bytes: Uint8Array | undefined
-  /** The estimated bytes before compression, or 0 if they are not known. */
-  readonly size: number
-}
-
-/** Stages in causal order, which lead to `version`: the state at the position `upTo`. */
-export interface Plan {
-  readonly stages: readonly Stage[]
-  readonly upTo: number
-  readonly version: Delta<AnyCrdt>
-  /** The position at which the stages start, if they hold every change from there on. Other peers can then use them. */
-  readonly first?: number | undefined
-}
-
-export interface Download extends Plan {
-  /** The peer's session. Another one may have other data, so it is checked first. */
-  readonly life: SyncSession
-  /** What the peer had before the first stage. */
-  readonly needs: CausalContext
-  /**
-   * The end of the outbox when the download started or resumed. Acknowledged stages stay until the peer is there,
-   * because a client that resets discards them if the line breaks earlier.
-   */
-  readonly goal: number
-}
+import type { Lacking, Peer, Plan } from '../sync-state'
 
 /** A shorter catch-up is not worth resuming. */
 export const downloadBytesMin = 16 * 1024

@@ -19,8 +19,8 @@ import { bytesOf, isLong } from '../item-size'
 import { entriesFrom, type OutboxEntry, outboxEnd, outboxFirst } from '../outbox'
 import { editPeer, send } from '../step'
 import { addFlight, bytesInFlight, flightOf } from '../stream'
-import type { Lacking } from '../sync-state'
-import { addPlan, bytesAfterStage, downloadBytesMin, hasStages, type Stage } from './download'
+import type { Lacking, Stage } from '../sync-state'
+import { addPlan, bytesAfterStage, downloadBytesMin, hasStages } from './download'
 
 /** The size of a stage before compression, unless a single change is larger. */
 const stageBytes = 32 * 1024

@@ -17,10 +17,9 @@ import { type Delta, deltaOf } from '../../../replica/replica'
 import type { AnyCrdt, State } from '../../../types/contract'
 import { namedForm } from '../../../types/named-fields'
 import { fingerprintOf, shapeOf } from '../../../types/shape'
-import type { PartOfTransfer } from '../../traffic'
 import { bytesOf, noBytes } from '../item-size'
 import { leafFieldsOf, withLeafField } from '../leaf-fields'
-import type { MessageOf } from '../sync-message'
+import type { Estimate, MessageOf } from '../sync-message'
 import { shareMeter } from './estimate'
 
 // The bytes of a long fragment are split into *parts*, so that a single large value does not block other messages.
@@ -28,8 +27,8 @@ import { shareMeter } from './estimate'
 // The first part is sent alone, because the connection replaces it with the whole fragment for earlier releases. The
 // rest follow when the peer reports progress. Parts are used on reliable connections only.
 
-export type Fragment = MessageOf<'fragment'> & PartOfTransfer
-export type Part = MessageOf<'part'> & PartOfTransfer
+export type Fragment = MessageOf<'fragment'> & Estimate
+export type Part = MessageOf<'part'> & Estimate
 
 /** The progress of a fragment that is sent in parts. */
 export interface PartProgress {
