@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { preload, virtualGroup } from '../store/virtual-group'
 import { inVirtualTime, type VirtualTime } from '../support/virtual-time'
 
-const schema = { rows: causal(lwwMap<string, string>()), doc: causal(text()), secret: causal(lwwMap<string, string>()) }
+const schema = { rows: causal(lwwMap<string>()), doc: causal(text()), secret: causal(lwwMap<string>()) }
 type Permissions = Awaited<ReturnType<NonNullable<StoreOptions['authorize']>>>
 const readList = { read: ['rows', 'doc'] }
 const connectionBytes = 150_000

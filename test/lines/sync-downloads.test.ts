@@ -5,7 +5,7 @@ import type { PartOfTransfer } from '../../src/node/traffic'
 import { deltaOf } from '../../src/replica/replica'
 import { type Envelope, network } from '../sync/support/by-hand'
 
-const Room = openStruct({ rows: lwwMap<string, string>(), doc: text() })
+const Room = openStruct({ rows: lwwMap<string>(), doc: text() })
 
 /** A server whose clients start a new session with each connection, like those of a store. */
 function served(options: Partial<SyncOptions<typeof Room>> = {}) {

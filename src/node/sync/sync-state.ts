@@ -119,7 +119,7 @@ export interface Plan {
 export interface Download extends Plan {
   /** The peer's session. Another one may have other data, so it is checked first. */
   readonly life: SyncSession
-  /** What the peer had before the first stage. */
+  /** The changes that the peer had before the first stage. */
   readonly needs: CausalContext
   /**
    * The end of the outbox when the download started or resumed. Acknowledged stages stay until the peer is there,

@@ -1,7 +1,7 @@
 /**
  * Keeps the progress of peers whose connection broke while they were behind, and resumes it when they return.
  *
- * All peers of a machine have the same permissions. A peer that returns with others meets another machine, which has
+ * All peers of a machine have the same permissions. A peer with new permissions meets another machine, which has
  * nothing for it. The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
  */
 

@@ -1,5 +1,5 @@
 /**
- * A *download* pins what a peer is sent in a long catch-up. After a break the peer is sent the same bytes again, and the
+ * A *download* pins what a peer is sent in a long catch-up. After a break the peer gets the same bytes again, and the
  * connection skips those that have arrived. Without that, data that keeps changing would never arrive on a bad line.
  *
  * The *outbox* here is the numbered buffer of recent deltas, and a *position* is an index into it.
