@@ -7,16 +7,28 @@
 
 import type { OperationId } from '../../core/base/outcome'
 import { failed, ok } from '../../core/base/outcome'
-import { champDelete, champEach } from '../../core/collections/champ'
+import { champDelete, champEach, champGet } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../node/change-filter'
-import { reply } from '../../node/effects'
+import { reply, setTimer } from '../../node/effects'
 import type { NodeState } from '../../node/node-state'
 import type { Part } from '../../node/part'
 import { peersOf, syncWith } from '../../node/replicated/partial-state'
+import type { SyncSession } from '../../node/sync/sync-message'
 import type { WeakMessage, WeakRequest } from './codec'
 import { weakCodec } from './codec'
-import { foundBy, loseWriter, missedBy, nobody, proveAlive, receiveNews, receiveWeak, removeLost } from './receive'
-import { liveNews, publish, repeat, sendNews, wake, write } from './send'
+import {
+  foundBy,
+  hasLanes,
+  isAddressed,
+  loseWriter,
+  missedBy,
+  nobody,
+  proveAlive,
+  receiveNews,
+  receiveWeak,
+  removeLost,
+} from './receive'
+import { liveNews, publish, repeat, sendBacklog, sendBacklogs, sendNews, wake, write, writeNow } from './send'
 import {
   ageField,
   dropEmptyFields,
@@ -30,12 +42,17 @@ import {
   updatePeer,
   updateWeak,
   type WeakContext,
+  type WeakPeer,
   type WeakTimes,
   type WithWeak,
 } from './state'
 
 /** If the wall clock gains this much on the monotonic clock between two steps, the machine has slept. */
 const sleepMsMin = 1000
+/** A client waits this long for the sync handshake of its server, which may be behind a long transfer. */
+const handshakeMs = 500
+/** The share of weak values each time that backpressure ends. Without lanes, a transfer takes all other room. */
+const turnBytes = 16 * 1024
 
 export function weakPart(
   data: readonly WeakTimes[],
@@ -50,12 +67,25 @@ export function weakPart(
     request: (context, { operation, request }) => requestWeak(context, changeFilter, operation, request),
     message(context, from, message) {
       if (isIdle(context))
-        for (const peer of new Set([from, ...peersOf(context, 'eventual').keys()])) meet(context, peer)
+        for (const peer of new Set([from, ...peersOf(context, 'eventual').keys()])) meetSynced(context, peer)
+      if (hasLanes(context, from) && isAddressed(context, from, message)) meet(context, from, message.session)
       receiveWeak(context, changeFilter, from, message)
     },
-    timer: tickWeak,
+    timer(context, [, name, peer]) {
+      if (name === 'backlog') sendBacklogs(context)
+      else if (name === 'meet') meetServer(context, peer as string)
+      else tickWeak(context)
+    },
+    connected(context, { peer, role }) {
+      if (role === 'server' && hasLanes(context, peer) && !isIdle(context))
+        setTimer(context, ['weak', 'meet', peer], handshakeMs)
+    },
+    pressed(context, peer, isSlow) {
+      if (!isSlow && !hasLanes(context, peer) && champGet(context.weak.backlogs, peer))
+        sendBacklog(context, peer, turnBytes)
+    },
     peerHeard(context, peer) {
-      if (!isIdle(context)) meet(context, peer)
+      if (!isIdle(context)) meetSynced(context, peer)
     },
     disconnected: lose,
     handOver(state, nowMs) {
@@ -97,6 +127,10 @@ function requestWeak(
     })
     // The page may close before any timer fires.
     sendNews(context)
+    const news = liveNews(context, nowIn(context), (_, writer) => writer === context.self)
+    champEach(context.weak.peers, (peer, name) => {
+      if (champGet(context.weak.backlogs, name)) writeNow(context, name, peer, { news })
+    })
   }
   wake(context)
   reply(context, operation, ok({ kind: 'said' }))
@@ -104,14 +138,35 @@ function requestWeak(
 
 const isShown = (context: WeakContext, at: number): boolean => ownSlot(context, at)?.content !== undefined
 
-/** Sends all live slots to a peer that is new or has restarted. */
-function meet(context: WeakContext, name: string): void {
-  const instanceId = syncWith(context, 'eventual', name).peers.get(name)?.out?.life
-  if (instanceId === undefined || peerOf(context, name)?.life === instanceId) return
-  const peer = { life: instanceId, heard: 0, spared: new Set<string>(), muted: new Set<string>() }
+/** Meets a peer after a sync message. A session that is not new may be older than that of its weak messages. */
+function meetSynced(context: WeakContext, name: string): void {
+  const synced = syncWith(context, 'eventual', name).peers.get(name)?.out?.life
+  if (synced === undefined) return
+  const known = peerOf(context, name)
+  meet(context, name, known?.synced === synced ? known.life : synced)
+  if (known?.synced !== synced) updatePeer(context, name, peerOf(context, name) as WeakPeer, { synced })
+}
+
+/** Starts to exchange values with a server whose sync handshake is late. Any message makes it send its own. */
+function meetServer(context: WeakContext, name: string): void {
+  if (peerOf(context, name) !== undefined || context.outbox.upstream !== name || !hasLanes(context, name)) return
+  const { number } = context.weak
+  meet(context, name, 0)
+  if (context.weak.number === number) writeNow(context, name, peerOf(context, name) as WeakPeer, {})
+}
+
+/** Sends all live slots to a peer that is new or has restarted, or that takes this node for restarted. */
+function meet(context: WeakContext, name: string, life: SyncSession): void {
+  const known = peerOf(context, name)
+  const { session: own } = syncWith(context, 'eventual', name)
+  const isSame = known?.life === life
+  if (isSame && (known.own === own || !hasLanes(context, name))) return
+  const peer: WeakPeer = isSame
+    ? { ...known, own }
+    : { life, synced: known?.synced, own, heard: 0, spared: new Set(), muted: new Set() }
   updatePeer(context, name, peer)
   // A restarted peer does not renew or remove the values of its previous instance.
-  loseWriter(context, name)
+  if (!isSame) loseWriter(context, name)
   foundBy(context, name)
   const news = liveNews(context, nowIn(context))
   if (news.length > 0) write(context, name, peer, { news })
@@ -124,7 +179,8 @@ function lose(context: WeakContext, name: string): void {
   missedBy(context, name)
   wake(context)
   if (peerOf(context, name) === undefined) return
-  updateWeak(context, { peers: champDelete(context.weak.peers, name) })
+  const { peers, backlogs } = context.weak
+  updateWeak(context, { peers: champDelete(peers, name), backlogs: champDelete(backlogs, name) })
   champEach(context.weak.peers, (peer, other) => {
     if (!peer.muted.has(name)) return
     const muted = new Set(peer.muted)

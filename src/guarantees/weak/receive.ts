@@ -10,9 +10,10 @@ import { valuesEqual } from '../../codec/value'
 import { champDelete, champEach, champEntries } from '../../core/collections/champ'
 import type { ChangeFilter } from '../../node/change-filter'
 import { note } from '../../node/effects'
+import { isHidden } from '../../node/field-set'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
 import type { FieldTiming, WeakMessage, WeakNews, WireSlot } from './codec'
-import { isTooFar, liveNews, newsFor, publish, toWireSlot, wake, write } from './send'
+import { isTooFar, liveNews, mustWait, newsFor, publish, toWireSlot, wake, write, writeNow } from './send'
 import {
   carriedSlots,
   carryField,
@@ -124,20 +125,28 @@ interface Reply {
   readonly news: WeakNews[]
 }
 
+/** Returns true if weak messages can pass the sync handshakes on the connection to a peer. */
+export const hasLanes = ({ outbox }: WeakContext, peer: string): boolean =>
+  (outbox.contacts.get(peer)?.event.level ?? 0) >= 6
+
+/**
+ * Returns true if a message is meant for this node. Between a client and its server, the connection proves that, so
+ * their values need not wait for a sync handshake.
+ */
+export function isAddressed(context: WeakContext, from: string, { by }: WeakMessage): boolean {
+  if (by === syncWith(context, 'eventual', from).session) return true
+  return hasLanes(context, from) && context.outbox.contacts.get(from)?.event.role !== undefined
+}
+
 export function receiveWeak(
   context: WeakContext,
   changeFilter: ChangeFilter,
   from: string,
   message: WeakMessage,
 ): void {
-  const { session, by, number, spare, need } = message
+  const { session, number, spare, need } = message
   const peer = peerOf(context, from)
-  if (
-    peer === undefined ||
-    peer.life !== session ||
-    by !== syncWith(context, 'eventual', from).session ||
-    number <= peer.heard
-  ) {
+  if (peer === undefined || peer.life !== session || !isAddressed(context, from, message) || number <= peer.heard) {
     note(context, 'weak message dropped')
     return
   }
@@ -213,7 +222,10 @@ function receiveSlot(
   if (direct !== undefined) {
     reply.spare.add(writer)
     // The writer may have restarted and forgotten its latest timestamp.
-    if (isNews) write(context, writer, direct, { news: [{ datum: name, slots: [incoming] }] })
+    // No backlog can hold this slot, so a full connection gets only the copy that precedes the opt-out.
+    const isSkipped = mustWait(context, writer) && peerOf(context, from)?.muted.has(writer) !== false
+    if (isNews && !isSkipped && !isHidden(hiddenFor(context, writer), name))
+      writeNow(context, writer, direct, { news: [{ datum: name, slots: [incoming] }] })
   } else if (isNews) {
     if (writer === context.self && known?.from === writer) publish(context, at, known.content, incoming.stamp)
     else acceptSlot(context, changeFilter, at, from, incoming, known)
@@ -281,6 +293,7 @@ function answer(context: WeakContext, to: string, { spare, news }: Reply): void 
     champEach(context.weak.peers, (_, name) => {
       if (name !== to) spare.add(name)
     })
+  else if (mustWait(context, to)) spare.clear()
   updatePeer(context, to, peer, { muted: new Set([...peer.muted, ...spare]) })
   write(context, to, peer, { spare: [...spare], news })
 }

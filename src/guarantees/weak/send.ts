@@ -8,18 +8,19 @@
 
 import { hlcAhead, hlcTick, type Stamp } from '../../clocks/hlc'
 import { type Json, valuesEqual } from '../../codec/value'
-import { champEach, emptyChamp } from '../../core/collections/champ'
+import { champDelete, champEach, champGet, champSet, emptyChamp } from '../../core/collections/champ'
 import { send, setTimer } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import type { NodeState } from '../../node/node-state'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
 import { stampTime } from '../../node/steady-clock'
-import type { WeakMessage, WeakNews, WireSlot } from './codec'
+import { contentBytes, type WeakMessage, type WeakNews, type WireSlot } from './codec'
 import {
   fieldAt,
   never,
   nowIn,
   ownSlot,
+  peerOf,
   shareSlot,
   slotOf,
   timingAt,
@@ -133,12 +134,81 @@ export function liveNews(node: OfNode, nowMs: number, isWanted: SlotFilter = () 
   )
 }
 
-/** Sends to one peer, split into several messages if necessary. */
-export function write(context: WeakContext, to: string, { life: by }: WeakPeer, payload: Payload): void {
+/** How often a full connection is checked for room. */
+const pollMs = 20
+/** A backlog leaves in messages of about this size, so that the rest can still be replaced. */
+const portionBytes = 4096
+/** The estimated size of a slot without its content and its writer. */
+const slotBytes = 16
+
+/** Returns true if slots for a peer must wait. */
+export const mustWait = ({ weak, traffic }: WeakContext, peer: string): boolean =>
+  champGet(weak.backlogs, peer) !== undefined || traffic.isFull(peer, 'weak')
+
+/** Sends current slots to one peer. While its connection is full, they join its backlog. */
+export function write(context: WeakContext, to: string, peer: WeakPeer, payload: Payload): void {
+  const { spare = [], need = [] } = payload
+  const isWaiting = mustWait(context, to)
+  const readable = newsFor(hiddenFor(context, to), payload.news ?? [])
+  if (isWaiting && readable.length > 0) addToBacklog(context, to, readable)
+  const news = isWaiting ? [] : readable
+  if (news.length + spare.length + need.length > 0) writeNow(context, to, peer, { spare, need, news })
+}
+
+function findSlot(context: WeakContext, field: string, writer: string): WireSlot | undefined {
+  const at = context.weak.fields.findIndex(({ name }) => name === field)
+  const slot = at < 0 ? undefined : slotOf(context, at, writer)
+  return slot && toWireSlot(writer, slot, timingAt(context, at).expireMs, nowIn(context))
+}
+
+/** A slot that waits already keeps its position, so a busy writer delays no other. */
+function addToBacklog(context: WeakContext, to: string, news: readonly WeakNews[]): void {
+  const { backlogs, data } = context.weak
+  const backlog = new Map(champGet(backlogs, to))
+  for (const { datum, slots } of news)
+    for (const { writer } of slots) backlog.set(`${datum.length} ${datum}${writer}`, [datum, writer])
+  // Writers come and go, so the names of dropped slots must not pile up.
+  if (backlog.size > data.reduce((sum, { slots }) => sum + slots.size, 0))
+    for (const [id, name] of backlog) if (findSlot(context, ...name) === undefined) backlog.delete(id)
+  if (backlogs.size === 0) setTimer(context, ['weak', 'backlog'], pollMs)
+  updateWeak(context, { backlogs: champSet(backlogs, to, backlog) })
+}
+
+/** Sends the current values of the slots that have waited longest for a peer. */
+export function sendBacklog(context: WeakContext, to: string, bytesMax: number): void {
+  const { backlogs } = context.weak
+  const backlog = new Map(champGet(backlogs, to))
+  const updates: Omit<Update, 'from'>[] = []
+  let bytes = 0
+  for (const [id, [datum, writer]] of backlog) {
+    if (bytes >= bytesMax) break
+    backlog.delete(id)
+    const slot = findSlot(context, datum, writer)
+    if (slot === undefined) continue
+    updates.push({ datum, slot })
+    bytes += slotBytes + writer.length + contentBytes(slot.content ?? null)
+  }
+  updateWeak(context, { backlogs: backlog.size > 0 ? champSet(backlogs, to, backlog) : champDelete(backlogs, to) })
+  const peer = peerOf(context, to)
+  if (peer !== undefined && updates.length > 0) writeNow(context, to, peer, { news: newsOf(updates) })
+}
+
+/** Sends a portion to each waiting peer that has room. A connection reports its load only between steps. */
+export function sendBacklogs(context: WeakContext): void {
+  let afterMs = pollMs
+  champEach(context.weak.backlogs, (_, to) => {
+    if (context.traffic.isFull(to, 'weak')) return
+    sendBacklog(context, to, portionBytes)
+    afterMs = 0
+  })
+  if (context.weak.backlogs.size > 0) setTimer(context, ['weak', 'backlog'], afterMs)
+}
+
+/** Sends to one peer even if its connection is full, in several messages if necessary. */
+export function writeNow(context: WeakContext, to: string, { life: by }: WeakPeer, payload: Payload): void {
   const { session } = syncWith(context, 'eventual', to)
   let { spare = [], need = [] } = payload
   const news = newsFor(hiddenFor(context, to), payload.news ?? [])
-  if (news.length + spare.length + need.length === 0) return
   const timings = timingsFor(context, to, news)
   let { number } = context.weak
   for (const part of portionsOf(news)) {
@@ -204,7 +274,7 @@ function collect(node: OfNode, nowMs: number, among: 'slots' | 'news', isWanted:
   return found
 }
 
-function newsOf(fresh: readonly Update[]): readonly WeakNews[] {
+function newsOf(fresh: readonly Omit<Update, 'from'>[]): readonly WeakNews[] {
   const data = new Map<string, WireSlot[]>()
   for (const { datum, slot } of fresh) {
     const slots = data.get(datum)

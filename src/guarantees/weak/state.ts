@@ -65,7 +65,12 @@ export interface FieldState {
 
 /** The state of a peer, until it restarts or disconnects. */
 export interface WeakPeer {
+  /** Its latest known session, or 0. A weak message can bring that before the sync handshake does. */
   readonly life: SyncSession
+  /** Its session in the last sync handshake. */
+  readonly synced: SyncSession | undefined
+  /** This node's session when it last sent the peer all slots. */
+  readonly own: SyncSession
   /** The number of its last message. */
   readonly heard: number
   /** The writers that the peer is connected to, whose values are not forwarded to it. */
@@ -74,11 +79,15 @@ export interface WeakPeer {
   readonly muted: ReadonlySet<string>
 }
 
+/** The slots that wait for a full connection, longest first. It names them, so a newer value takes no more room. */
+export type Backlog = ReadonlyMap<string, readonly [field: string, writer: string]>
+
 export interface WeakState {
   readonly fields: readonly WeakTimes[]
   /** One for each field. */
   readonly data: readonly FieldState[]
   readonly peers: Champ<string, WeakPeer>
+  readonly backlogs: Champ<string, Backlog>
   /** The first `lostMs` of all slots. */
   readonly lostMs: number
   /** The disconnected peers, and the time at which a heartbeat is sent to them through other nodes. */
@@ -105,6 +114,7 @@ export const emptyWeak = /* @__PURE__ */ memoByIdentity((fields: readonly WeakTi
     fields,
     data: fields.map(emptyField),
     peers: emptyChamp(),
+    backlogs: emptyChamp(),
     lostMs: never,
     missing: new Set(),
     missingMs: never,
@@ -117,9 +127,9 @@ export const emptyWeak = /* @__PURE__ */ memoByIdentity((fields: readonly WeakTi
 
 /** Replaces parts of the state. The properties are listed so that all states share one hidden class. */
 export function updateWeak(context: WithWeak, parts: Partial<WeakState>): void {
-  const { fields, data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs } = context.weak
+  const { fields, data, peers, backlogs, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs } = context.weak
   context.weak = Object.assign(
-    { fields, data, peers, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs },
+    { fields, data, peers, backlogs, lostMs, missing, missingMs, number, sentMs, sendMs, wakeMs },
     parts,
   )
 }
@@ -143,9 +153,9 @@ export function updateField(context: WithWeak, at: number, parts: Partial<FieldS
 }
 
 export function updatePeer(context: WithWeak, name: string, peer: WeakPeer, parts?: Partial<WeakPeer>): void {
-  const { life, heard, spared, muted } = peer
+  const { life, synced, own, heard, spared, muted } = peer
   updateWeak(context, {
-    peers: champSet(context.weak.peers, name, Object.assign({ life, heard, spared, muted }, parts)),
+    peers: champSet(context.weak.peers, name, Object.assign({ life, synced, own, heard, spared, muted }, parts)),
   })
 }
 
