@@ -185,6 +185,7 @@ export function rowsPartOf(plan: Plan, onDemand: string | undefined, options: No
   const names = onDemandFields(plan, onDemand && JSON.parse(onDemand)).map(({ name }) => name)
   return rowsPart({
     ...settingsOf(options, code),
+    ...code,
     maps,
     onDemand: maps.flatMap(({ name }) => (names.includes(name) ? name : [])),
     markersOf: some => markersFor(some, plan.local),

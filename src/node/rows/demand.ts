@@ -34,6 +34,7 @@ import { pinnedRows } from './cache'
 import { cellsIn, digestsOf, hasMap, mapsOf, type RowMap, type RowsSettings } from './fields'
 import { type Filter, type Filters, filterOf, isCovered } from './filter'
 import { bucketBitsMax, type Interest, type RowsBody, type RowsMessage, type Want } from './messages'
+import { resumesFor } from './progress'
 import { filtersIn, streamsOf } from './sinks'
 import { cachedMaps, filtersOf, onlyIn, type RowsContext, type RowsState, rowId, setRows, type WithRows } from './state'
 
@@ -103,12 +104,13 @@ function ownFilters({ own, written }: RowsState, { onDemand }: RowsSettings, mor
 }
 
 function demandOf(context: RowsContext, settings: RowsSettings): Filters {
-  const { theirs, sinks } = context.rows
+  const { theirs, sinks, parked } = context.rows
   const ofNeighbors = [...theirs.values()].flatMap(({ loaded, loading }) => [...loaded, ...loading])
   const ofSinks = [...sinks.values()].flatMap(sink =>
     streamsOf(sink).flatMap(stream => (stream.mode === 'offer' ? [] : filtersIn(sink, stream))),
   )
-  return filtersOf(ownFilters(context.rows, settings, [...ofNeighbors, ...ofSinks]))
+  const ofParked = [...parked.values()].flatMap(({ patches }) => [...(patches.at(-1)?.served.values() ?? [])])
+  return filtersOf(ownFilters(context.rows, settings, [...ofNeighbors, ...ofSinks, ...ofParked]))
 }
 
 /** Sends a message ahead of the step's other messages, which may depend on it. */
@@ -158,8 +160,10 @@ export function requestRows(
   if (isSame && asked?.round === round) return
   const filters = demandOf(context, settings)
   const isNewRound = round > earlier.outbox.round
-  if (isNewRound) sendFirst(context, upstream, wantOf(context, settings, round, filters))
-  else if (asked?.round === round) {
+  if (isNewRound) {
+    for (const resume of resumesFor(context, upstream, round)) sendFirst(context, upstream, resume)
+    sendFirst(context, upstream, wantOf(context, settings, round, filters))
+  } else if (asked?.round === round) {
     const [added, removed] = [onlyIn(filters, asked.filters), onlyIn(asked.filters, filters)]
     if (added.length + removed.length > 0) sendFirst(context, upstream, { kind: 'filters', added, removed })
   }

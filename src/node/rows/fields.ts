@@ -20,7 +20,7 @@ import { type DotFun, latestEntry } from '../../types/dot-fun'
 import type { LwwMap } from '../../types/lww-map'
 import { shown, valueRule } from '../../types/schema'
 import type { DataClass } from '../node-message'
-import type { ReplicatedSettings } from '../replicated/settings'
+import type { Replicated } from '../replicated/peers'
 
 /** Returns why rows of a field cannot be loaded or hidden one by one, or undefined if they can. */
 export function whyNoRows(type: AnyCrdt, guarantee: string): string | undefined {
@@ -66,7 +66,7 @@ export interface RowMap {
   readonly show: Show<unknown, unknown>
 }
 
-export interface RowsSettings extends ReplicatedSettings {
+export interface RowsSettings extends Replicated {
   readonly maps: readonly RowMap[]
   /** The stored names of the maps that this store loads on demand. */
   readonly onDemand: readonly string[]

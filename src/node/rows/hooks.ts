@@ -14,6 +14,8 @@ export interface RowsHooks {
   serve(context: StepContext, peer: string, follow: Follow): void
   /** Sends a client the ids of some changes, even if it may read none of their rows. */
   mention(context: StepContext, peer: string, of: DataClass, dots: CausalContext): void
+  /** Returns true if anti-entropy with a peer waits for its rows, also once the connection has room. */
+  isHeld(context: StepContext, peer: string): boolean
   /** Brings the rows up to date, after a refetch of the server's whole state has replaced the version `old`. */
   afterReset(context: StepContext, of: DataClass, old: Delta<AnyCrdt>): void
   /** Returns true if this store has the rows that another tab's pending changes may build on. */

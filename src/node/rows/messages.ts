@@ -8,6 +8,7 @@ import type { CausalContext } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../node-message'
 import { bodyFormat } from '../outbox/message-codec'
 import type { MessageCodec } from '../part'
+import type { PartOfTransfer } from '../traffic'
 import { writeText } from '../wire/blobs'
 import { bytes, type Format, listOf, number, oneOf, optional, recordOf } from '../wire/formats'
 import { dots } from '../wire/sync-codec'
@@ -76,9 +77,34 @@ export interface PatchEnd extends Omit<FilterChange, 'kind'> {
   readonly cleared: readonly { readonly map: string; readonly count: number; readonly buckets: readonly number[] }[]
 }
 
-export type RowsBody = Want | FilterChange | Interest | PatchPart
+/** A position in a *series*: the numbered parts of the patches of one class, which can outlast a connection. */
+export interface SeriesPosition {
+  readonly of: DataClass
+  /** The sequence number of the follower's `follow`. */
+  readonly round: number
+  readonly id: number
+  /** The number of parts before this position. */
+  readonly count: number
+}
 
-export interface RowsMessage {
+/** Follows `want`, and asks to continue a series. */
+export interface Resume extends SeriesPosition {
+  readonly kind: 'resume'
+}
+
+/** Starts a series with the next part. */
+export interface SeriesStart extends SeriesPosition {
+  readonly kind: 'series'
+}
+
+/** Accepts `resume`. The parts before `count` were made for an earlier handshake. */
+export interface Resumed extends SeriesPosition {
+  readonly kind: 'resumed'
+}
+
+export type RowsBody = Want | FilterChange | Interest | PatchPart | Resume | SeriesStart | Resumed
+
+export interface RowsMessage extends PartOfTransfer {
   readonly to: 'rows'
   readonly body: RowsBody
 }
@@ -109,6 +135,8 @@ const hashes: Format<readonly number[]> = {
   },
 }
 
+const position = { of: /* @__PURE__ */ oneOf(classes), round: number, id: number, count: number }
+
 const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
   want: {
     round: number,
@@ -136,6 +164,9 @@ const rowsBody = /* @__PURE__ */ bodyFormat<RowsBody>({
       }),
     ),
   },
+  resume: position,
+  series: position,
+  resumed: position,
 })
 
 export const rowsCodec: MessageCodec<RowsMessage> = {

@@ -6,7 +6,7 @@
 import { ok } from '../../core/base/outcome'
 import { reply } from '../effects'
 import type { ReplicatedRequest, RequestEvent } from '../node-event'
-import { classes } from '../node-message'
+import { classes, type DataClass } from '../node-message'
 import { isConnected, isFollower } from '../outbox/context'
 import type { Part } from '../part'
 import {
@@ -24,10 +24,12 @@ import type { RowsSettings } from './fields'
 import type { Filter } from './filter'
 import type { RowsHooks } from './hooks'
 import { type RowsMessage, rowsCodec } from './messages'
+import { endPause, receiveSeries, trackProgress } from './progress'
 import { afterReset, receivePart, updateRows } from './receive'
 import { changedRecords, loadRows, saveRows } from './records'
-import { sendPatches } from './send'
-import { mention, receiveFilters, receiveWant, serve } from './sinks'
+import { deferHello, deliverHellos, sendPatches } from './send'
+import { expireSeries, park } from './series'
+import { mention, receiveFilters, receiveResume, receiveWant, serve } from './sinks'
 import { cachedMaps, emptyRows, type RowsContext, type RowsState, setRows, type WithRows } from './state'
 
 /** A filter gains a subscriber, or loses one. */
@@ -78,11 +80,17 @@ export function rowsPart(settings: RowsSettings): Part {
       if (body.kind === 'patch') receivePart(context, settings, from, body)
       else if (body.kind === 'want') receiveWant(context, settings, from, body)
       else if (body.kind === 'filters') receiveFilters(context, from, body)
+      else if (body.kind === 'resume') receiveResume(context, from, body)
+      else if (body.kind !== 'interest') receiveSeries(context, from, body)
       else if (!context.outbox.decides) setRows(context, { theirs: new Map(context.rows.theirs).set(from, body) })
     },
     timer(context, [, name, id]) {
       if (name === 'idle') endIdle(context, id as string)
+      else if (name === 'pause') endPause(context, id as DataClass)
+      else if (name === 'series') expireSeries(context)
+      else if (name === 'hellos') deliverHellos(context, id as string)
     },
+    refuses: deferHello,
     connected: (context, { peer }) => forget(context, peer),
     disconnected: forget,
     beforeEvent(context: RowsContext, before) {
@@ -99,6 +107,7 @@ export function rowsPart(settings: RowsSettings): Part {
     afterEvent(context, before) {
       sendPatches(context, settings, before)
       if (!isFollower(context)) return
+      for (const of of classes) trackProgress(context, of, before)
       requestRows(context, settings, before)
       if (context.outbox.isServing) requestDots(context)
       informNeighbors(context, settings, before)
@@ -112,6 +121,7 @@ export function rowsPart(settings: RowsSettings): Part {
       }),
     serve: (context, peer, follow) => serve(context as RowsContext, settings, peer, follow),
     mention,
+    isHeld: (context, peer) => (context as RowsContext).rows.due.includes(peer) && (context as RowsContext).rows.sinks.get(peer)?.isHeld === true,
     afterReset: (context, of, old) => afterReset(context as RowsContext, settings, of, old),
     hasRowsOf(context, neighbor) {
       const { loaded = [] } = (context as RowsContext).rows.theirs.get(neighbor) ?? {}
@@ -146,6 +156,7 @@ function request(
 }
 
 function forget(context: RowsContext, peer: string): void {
+  park(context, peer)
   const { sinks, theirs, informed, due } = context.rows
   const isOther = (name: string): boolean => name !== peer
   context.hasNewDemand ||= sinks.has(peer)

@@ -19,11 +19,10 @@ import { encode } from '../../replica/encode'
 import { merge } from '../../replica/merge'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { fieldSet, historyOf } from '../field-set'
-import type { NodeEffect } from '../node-event'
+import { fieldSet } from '../field-set'
 import type { DataClass } from '../node-message'
 import type { NodeState } from '../node-state'
-import { baseOf, contactOf } from '../outbox/context'
+import { baseOf } from '../outbox/context'
 import { isFollowing } from '../outbox/roles'
 import { hiddenFor, syncWith } from '../replicated/partial-state'
 import { bytesOf } from '../sync/item-size'
@@ -43,6 +42,7 @@ import {
 import { type Filter, type Filters, isCovered } from './filter'
 import { markedMaps } from './markers'
 import type { PatchEnd } from './messages'
+import { withRowDiffs } from './row-diffs'
 import { filtersIn } from './sinks'
 import {
   cachedMaps,
@@ -61,8 +61,8 @@ import {
   firstUpdate,
   nextUpdate,
   offeredUpdate,
-  type Reader,
   type RowUpdate,
+  readerOf,
 } from './updates'
 
 /** One class at the end of a step, with the work that its followers share. */
@@ -82,7 +82,11 @@ export interface Step {
   readonly made: Map<string, PatchContent>
 }
 
-type PatchContent = { readonly parts: readonly Delta<AnyCrdt>[]; readonly edits: Uint8Array | undefined }
+interface PatchContent {
+  readonly parts: readonly Pick<Unsent, 'rows' | 'bytes'>[]
+  readonly delta: Delta<AnyCrdt> | undefined
+  readonly edits: Uint8Array | undefined
+}
 
 export function stepOf(context: RowsContext, settings: RowsSettings, earlier: NodeState, of: DataClass): Step {
   const { type } = settings[of]
@@ -131,7 +135,6 @@ function gainOf(
 export interface Sending {
   readonly context: RowsContext
   readonly peer: string
-  readonly effects: NodeEffect[]
   /** True if more than the rows may have changed for this peer. */
   readonly isNamed: boolean
 }
@@ -176,11 +179,14 @@ export function patchFor(
       mode === 'first' ? sink.want?.held.find(each => each.map === map.name) : undefined,
     )
   })
-  if (mode === 'next' && updates.length + writers.size === 0 && filters === served)
+  if (mode === 'next' && stream.hasPatch && updates.length + writers.size === 0 && filters === served)
     return stream.isDue ? { parts: [], stream: { ...stream, base: undefined, isDue: false } } : undefined
   // The follower's next timestamps must be later than those of the deletions that it has missed.
-  if (mode === 'first') addLatestWriter(writers, now)
-  const { parts, edits } = contentFor(step, updates, writers)
+  if (mode !== 'offer' && !stream.hasPatch) addLatestWriter(writers, now)
+  const diffed = withRowDiffs(step.type, stream.base ?? step.before, now, updates)
+  const { parts, delta, edits } = diffed
+    ? buildContent({ ...step, gain: diffed.delta }, diffed.updates, writers)
+    : contentFor(step, updates, writers)
   const { seen: needed } = syncWith(context, of, peer).replica
   const end: PatchEnd = {
     mode,
@@ -195,18 +201,35 @@ export function patchFor(
     removed: mode === 'next' ? onlyIn(served, filters) : [],
   }
   const sent = joinContexts(stream.sent, dotsBy(now.seen, unsent.ids))
+  let left = parts.reduce((sum, { bytes }) => sum + bytes, 0)
   return {
-    parts: parts.map((rows, at) => ({ of, round, rows, end: at === parts.length - 1 ? end : undefined })),
+    parts: parts.map(({ rows, bytes }, at) => {
+      const isLast = at === parts.length - 1
+      left -= bytes
+      const bytesAfter = parts.length > 1 ? left : undefined
+      return {
+        kind: 'part',
+        of,
+        round,
+        rows,
+        edits: isLast ? delta : undefined,
+        bytes,
+        bytesAfter,
+        end: isLast ? end : undefined,
+      }
+    }),
     stream: {
       round,
       maps,
       mode: mode === 'offer' ? mode : 'next',
+      hasPatch: true,
       served: filters,
       base: undefined,
       isDue: false,
       needed,
       unsent: emptyContext(),
       sent,
+      series: stream.series,
     },
   }
 }
@@ -215,12 +238,6 @@ export function patchFor(
 function withheld({ context, peer }: Sending, of: DataClass, known: readonly RowMap[]): PatchEnd['cleared'] {
   const marked = markedMaps(fieldSet(hiddenFor(context, peer)), of)
   return marked.flatMap(map => (hasMap(known, map) ? [] : { map, count: 1, buckets: [0] }))
-}
-
-export function readerOf(context: RowsContext, peer: string, map: RowMap): Reader {
-  const { readers, hidden = [] } = contactOf(context, peer).event
-  const canRead = readers?.get(map.name)
-  return { map, canRead, isStripped: canRead !== undefined || hidden.includes(historyOf(map.of)) }
 }
 
 function addLatestWriter(writers: Set<ReplicaId>, { chains, stamp }: Delta<AnyCrdt>): void {
@@ -244,21 +261,28 @@ function contentFor(step: Step, updates: readonly RowUpdate[], writers: Set<Repl
 
 /** Splits the whole rows into parts, and encodes the edits. The last part has the dots of `writers`. */
 function buildContent({ type, now, gain }: Step, updates: readonly RowUpdate[], writers: Set<ReplicaId>): PatchContent {
-  const parts: Delta<AnyCrdt>[] = []
+  const parts: PatchContent['parts'][number][] = []
   let [table, edited, bytes]: [Table, Table, number] = [[], [], 0]
   for (const { map, whole, edits } of updates) {
     let from = 0
+    const endPart = (to: number): void => {
+      parts.push({ rows: versionOfCells(type, now, withCells(table, map, champOf(whole.slice(from, to)))), bytes })
+      table = []
+      from = to
+      bytes = 0
+    }
     whole.forEach(([key, cell], at) => {
-      bytes += key.length + bytesOf(map.cell, cell)
-      if (bytes < partBytes) return
-      parts.push(versionOfCells(type, now, withCells(table, map, champOf(whole.slice(from, at + 1)))))
-      ;[table, from, bytes] = [[], at + 1, 0]
+      const size = key.length + bytesOf(map.cell, cell)
+      // A long row has its own part, whose bytes then stay the same if another row is withdrawn after a break.
+      if (size >= partBytes && bytes > 0) endPart(at)
+      bytes += size
+      if (bytes >= partBytes) endPart(at + 1)
     })
     table = withCells(table, map, champOf(whole.slice(from)))
     edited = withCells(edited, map, champOf(edits))
   }
   const delta = gain && edited.length > 0 ? { ...gain, state: stateOf(type, edited) } : undefined
   if (delta !== undefined) addWriters(writers, type, delta.state)
-  parts.push(versionOfCells(type, now, table, [...writers, ...(delta?.seen.ids ?? [])]))
-  return { parts, edits: delta && encode(type, delta) }
+  parts.push({ rows: versionOfCells(type, now, table, [...writers, ...(delta?.seen.ids ?? [])]), bytes })
+  return { parts, delta, edits: delta && encode(type, delta) }
 }

@@ -17,7 +17,7 @@ import type { AnyCrdt } from '../../types/contract'
 import { partFor } from '../effects'
 import { fieldSet, withoutFields } from '../field-set'
 import type { ClassMessage, DataClass } from '../node-message'
-import { confirmedOf, disconnect, findContact, syncedOf } from '../outbox/context'
+import { confirmedOf, disconnect, syncedOf } from '../outbox/context'
 import { hasDots, unionOf } from '../outbox/ledger'
 import { rebuildShown, setReplica } from '../outbox/shown'
 import { write } from '../replicated/class-data'
@@ -26,15 +26,8 @@ import { schemasOf } from '../schema/state'
 import { applyPatch, combine, type Draft, draftOf, finish, type Offered, removeUnconfirmed } from './cache'
 import { cellsIn, cellsOfAll, hasMap, type RowsSettings, tableOf } from './fields'
 import type { PatchEnd, PatchPart } from './messages'
+import { countPart, isCurrent } from './progress'
 import { filtersOf, noFilters, type Patch, type RowsContext, setRows } from './state'
-
-function isCurrent(
-  context: RowsContext,
-  { from, round }: { readonly from: string | undefined; readonly round: number | undefined },
-): boolean {
-  const source = findContact(context, from)?.source
-  return source?.isOpen === true && source.round === round
-}
 
 export function receivePart(context: RowsContext, settings: RowsSettings, from: string, part: PatchPart): void {
   const { of, round, rows, end } = part
@@ -45,7 +38,8 @@ export function receivePart(context: RowsContext, settings: RowsSettings, from: 
     const [version, edits] = [decode(type, rows, limits), end?.edits && decode(type, end.edits, limits)]
     const { patches } = context.rows
     const begun = findLast(patches, each => each.from === from && each.of === of && each.round === round && !each.end)
-    const patch = { from, of, round, parts: [...(begun?.parts ?? []), version], edits, end }
+    const isOutdated = countPart(context, from, part)
+    const patch = { from, of, round, parts: [...(begun?.parts ?? []), version], edits, end, isOutdated }
     setRows(context, { patches: [...patches.filter(each => each !== begun), patch] })
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error
@@ -57,10 +51,14 @@ export function receivePart(context: RowsContext, settings: RowsSettings, from: 
 function nextPatch(context: RowsContext, of: DataClass): Patch | undefined {
   const { patches } = context.rows
   const { replica, peers } = context[of].sync
-  return patches.find(patch => {
-    const isFirst = patches.find(({ from, of: other }) => from === patch.from && other === of) === patch
-    return isFirst && patch.end && peers.get(patch.from)?.out && contextLeq(patch.end.needs, replica.seen)
-  })
+  const waiting: string[] = []
+  for (const { from, of: other, end, isOutdated } of patches) {
+    if (other !== of || isOutdated || waiting.includes(from)) continue
+    if (end && peers.get(from)?.out && contextLeq(end.needs, replica.seen))
+      return patches.find(patch => patch.from === from && patch.of === of)
+    waiting.push(from)
+  }
+  return undefined
 }
 
 /**

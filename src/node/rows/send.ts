@@ -2,23 +2,29 @@
  * Sends each follower (a client, or a server that is the client of another) its rows. A patch is sent before the
  * anti-entropy message with the other fields of its changes, and the follower waits for both. So they take effect
  * together.
+ *
+ * While a follower is behind, its sync machines are stopped. Its changes then become one patch and one message.
  */
 
 import { memoByIdentity } from '../../core/base/memo'
 import { encodeQuickly } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
-import { setTimer } from '../effects'
+import { partFor, setTimer } from '../effects'
 import type { NodeEffect } from '../node-event'
-import { classes } from '../node-message'
+import { type ClassMessage, classes, type DataClass, type NodeMessage } from '../node-message'
 import type { NodeState } from '../node-state'
-import { broadcastTo, contactOf, findContact, syncedOf } from '../outbox/context'
+import { broadcastTo, contactOf, disconnect, findContact, syncedOf } from '../outbox/context'
+import { notifyMachines } from '../replicated/part'
+import { syncWith } from '../replicated/partial-state'
+import type { Peer } from '../sync/sync-state'
 import type { RowsSettings } from './fields'
 import type { RowsMessage } from './messages'
-import { patchFor, readerOf, type Sending, type Step, stepOf } from './patch'
+import { patchFor, type Sending, type Step, stepOf } from './patch'
+import { pin } from './series'
 import { mention, setSink, streamsOf } from './sinks'
 import { type RowsContext, type Sink, setRows, type Unsent } from './state'
-import { holderOf, holdsAny } from './updates'
+import { holderOf, holdsAny, readerOf } from './updates'
 
 /** Sends the patches of a step, and puts them before its anti-entropy messages. */
 export function sendPatches(context: RowsContext, settings: RowsSettings, earlier: NodeState): void {
@@ -38,23 +44,89 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
   const peers = new Set(hasLoaded ? sinks.keys() : named)
   if (steps.some(({ hasChanged }) => hasChanged)) addAffected(context, steps, peers)
   if (peers.size === 0) return
-  const [sent, due, builder] = [new Map<string, NodeEffect[]>(), [] as string[], {}]
+  const served = [...peers].filter(peer => sinks.get(peer)?.streams && findContact(context, peer)?.isSink)
+  const ready = new Set(served.filter(peer => hasRoom(context, peer)))
+  for (const peer of ready) if (sinks.get(peer)?.isHeld) press(context, settings, peer, false)
+  const messages = ready.size < served.length ? changesIn(context.effects) : undefined
+  const namedPeers = new Set(named)
+  const sent = new Map<string, NodeEffect[]>()
+  const due: string[] = []
+  const builder = {}
   let next = sinks
-  for (const peer of peers) {
-    const sink = sinks.get(peer)
-    if (sink?.streams === undefined || !findContact(context, peer)?.isSink) continue
-    const effects: NodeEffect[] = []
-    const advanced = advance({ context, peer, effects, isNamed: hasLoaded || named.includes(peer) }, steps, sink)
-    if (advanced === sink) continue
-    next = next.with(peer, advanced, builder)
+  for (const peer of served) {
+    const sink = sinks.get(peer) as Sink
+    const sending = { context, peer, isNamed: hasLoaded || namedPeers.has(peer) }
+    // Other fields that are on their way need the rows of the same version, even if the connection is full.
+    const patched = addPatches(sending, steps, sink, of => ready.has(peer) || messages?.[of].has(peer) === true)
+    if (patched === sink && !sending.isNamed) continue
+    const effects = queuedMessages(context, settings, peer, patched)
+    const queue = effects.length > 0 ? patched.queue.slice(effects.length) : patched.queue
+    const isHeld =
+      queue.length > 0 || streamsOf(patched).some(({ isDue }) => isDue) || (sink.isHeld && !ready.has(peer))
+    next = next.with(peer, { ...patched, queue, isHeld }, builder)
     sent.set(peer, effects)
-    if (classes.some(of => advanced.streams?.[of]?.served !== sink.streams?.[of]?.served))
+    if (classes.some(of => patched.streams?.[of]?.served !== sink.streams?.[of]?.served))
       setRows(context, { holders: undefined })
-    if (isBehind(advanced)) due.push(peer)
+    if (isHeld) due.push(peer)
+    if (sink.hellos.length > 0 && isLoading(sink) && !isLoading(patched)) setTimer(context, ['rows', 'hellos', peer], 0)
   }
   setRows(context, { sinks: next, due })
+  for (const peer of due) press(context, settings, peer, true)
   if (sent.size > 0) reorder(context, sent)
+  // The end of backpressure is an event, and so is the arrival of rows. Room in a lane is not.
   if (due.some(peer => sent.get(peer)?.length)) setTimer(context, ['rows', 'send'], 0)
+  else if (due.some(peer => !ready.has(peer) && !contactOf(context, peer).isSlow && !isLoading(next.get(peer) as Sink)))
+    setTimer(context, ['rows', 'send'], pollMs)
+}
+
+/** How often a full connection is checked for room. */
+const pollMs = 20
+
+/** Returns true if a new patch would leave at once. */
+function hasRoom(context: RowsContext, peer: string): boolean {
+  const { queue } = context.rows.sinks.get(peer) as Sink
+  return queue.length === 0 && !contactOf(context, peer).isSlow && !context.traffic.isFull(peer, 'data')
+}
+
+/** Stops or continues the sync machines of a peer. */
+function press(context: RowsContext, settings: RowsSettings, peer: string, isSlow: boolean): void {
+  const differs = (of: DataClass): boolean =>
+    (syncWith(context, of, peer).peers.get(peer) as Peer | undefined)?.out?.isSlow === !isSlow
+  if (classes.some(differs)) notifyMachines(context, settings, { kind: 'pressed', peer, isSlow })
+}
+
+/** Returns the peers to which some effects send a new version of the other fields, or the start of one. */
+function changesIn(effects: readonly NodeEffect[]): Record<DataClass, ReadonlySet<string>> {
+  const peers = { eventual: new Set<string>(), causal: new Set<string>() }
+  for (const effect of effects)
+    if (effect.kind === 'broadcast') for (const peer of effect.to) peers[effect.of].add(peer)
+    else if (effect.kind === 'send' && 'sync' in effect.message) {
+      const { to: of, sync } = effect.message as ClassMessage
+      if (sync.kind === 'changes' || ('head' in sync && sync.head !== undefined)) peers[of].add(effect.to)
+    }
+  return peers
+}
+
+/** Returns true while this store has to load rows before it can send a follower's first patch. */
+const isLoading = ({ streams }: Sink): boolean => classes.some(of => streams?.[of]?.mode === 'first')
+
+/**
+ * Keeps a follower's sync handshake until its first patch exists, and returns true if it did. The answer would have the
+ * other fields at an earlier version than the rows.
+ */
+export function deferHello(context: RowsContext, from: string, message: NodeMessage): boolean {
+  const hello = message as ClassMessage
+  const sink = 'sync' in message && hello.sync.kind === 'hello' ? context.rows.sinks.get(from) : undefined
+  if (sink === undefined || !isLoading(sink) || !findContact(context, from)?.isSink) return false
+  setSink(context, from, { hellos: [...sink.hellos.filter(({ to }) => to !== hello.to), hello] })
+  return true
+}
+
+export function deliverHellos(context: RowsContext, peer: string): void {
+  const sink = context.rows.sinks.get(peer)
+  if (sink === undefined || isLoading(sink)) return
+  setSink(context, peer, { hellos: [] })
+  for (const hello of sink.hellos) partFor(context, hello.to)?.message?.(context, peer, hello)
 }
 
 /** Most followers have none of the rows that a step changes. */
@@ -76,18 +148,22 @@ function addAffected(context: RowsContext, steps: readonly Step[], peers: Set<st
     }
 }
 
-const isBehind = ({ queue, streams }: Sink): boolean =>
-  queue.length > 0 || classes.some(of => streams?.[of]?.isDue === true)
+/** Stopped machines only answer the follower's own messages, so few wait. */
+const messagesMax = 4096
 
 /**
- * Appends the patches to the effects, and behind them the anti-entropy messages of their peers. Those of a peer that is
- * behind wait.
+ * Appends the patches to the effects, and behind them the anti-entropy messages of their peers. Those of a peer with
+ * unsent rows join its queue.
  */
 function reorder(context: RowsContext, sent: ReadonlyMap<string, readonly NodeEffect[]>): void {
-  const { due } = context.rows
+  const sinkOf = (peer: string): Sink => context.rows.sinks.get(peer) as Sink
+  const due = context.rows.due.filter(peer => sinkOf(peer).queue.length > 0 || isLoading(sinkOf(peer)))
   const later: NodeEffect[] = []
   const delay = (peer: string, effect: NodeEffect): void => {
-    setSink(context, peer, { delayed: [...(context.rows.sinks.get(peer) as Sink).delayed, effect] })
+    const { queue } = sinkOf(peer)
+    if (queue.filter(({ kind }) => kind !== 'part').length < messagesMax)
+      setSink(context, peer, { queue: [...queue, effect] })
+    else disconnect(context, peer, `More than ${messagesMax} messages wait behind its rows. It must reconnect.`)
   }
   for (const effect of context.effects.splice(0)) {
     if (effect.kind === 'send' && 'sync' in effect.message && sent.has(effect.to)) {
@@ -107,40 +183,53 @@ function reorder(context: RowsContext, sent: ReadonlyMap<string, readonly NodeEf
 }
 
 /** The most that one step sends to a peer. The connection reports backpressure between steps. */
-const stepBytes = 512 * 1024
+const stepBytes = 128 * 1024
 
-/** Sends one follower's patches. Returns `sink` itself if the step does not affect it. */
-function advance(sending: Sending, steps: readonly Step[], sink: Sink): Sink {
-  const { context, peer, effects, isNamed } = sending
-  const { isSlow } = contactOf(context, peer)
-  const queue = [...sink.queue]
+/** Adds the patches of a step to a follower's queue. Returns `sink` itself if the step does not affect it. */
+function addPatches(sending: Sending, steps: readonly Step[], sink: Sink, isNow: (of: DataClass) => boolean): Sink {
+  const { context, peer, isNamed } = sending
+  let { queue } = sink
+  let streams = sink.streams as NonNullable<Sink['streams']>
+  for (const step of steps) {
+    const { of } = step
+    const stream = streams[of]
+    if (stream === undefined || !(step.hasChanged || isNamed)) continue
+    // The first patch of a handshake precedes the sync handshake, which tells the follower that it is up to date.
+    const isFirst = !stream.hasPatch
+    const patch = isFirst || isNow(of) ? patchFor(sending, step, sink, stream) : 'later'
+    if (patch === undefined) continue
+    if (patch === 'later') streams = { ...streams, [of]: { ...stream, base: stream.base ?? step.before, isDue: true } }
+    else {
+      const pinned = pin(context, peer, step, patch)
+      streams = { ...streams, [of]: pinned.stream }
+      queue = stream.mode === 'first' ? [...pinned.queue, ...queue] : [...queue, ...pinned.queue]
+    }
+  }
+  return streams === sink.streams ? sink : { ...sink, streams, queue }
+}
+
+/** Returns the messages for the start of a follower's queue, as far as its connection takes them. */
+function queuedMessages(context: RowsContext, settings: RowsSettings, peer: string, sink: Sink): NodeEffect[] {
+  const effects: NodeEffect[] = []
+  if (contactOf(context, peer).isSlow || isLoading(sink)) return effects
   let bytes = 0
-  const sendQueued = (): void => {
-    while (!isSlow && bytes < stepBytes && queue.length > 0) {
-      const part = queue.shift() as Unsent
-      const rows = encodedBy(steps[classes.indexOf(part.of)]?.type as AnyCrdt)(part.rows)
-      const message: RowsMessage = { to: 'rows', body: { kind: 'patch', ...part, rows } }
-      effects.push({ kind: 'send', to: peer, message })
+  for (const item of sink.queue) {
+    if (item.kind !== 'part') effects.push(item)
+    else if (bytes >= stepBytes) break
+    else {
+      const rows = encodedBy(settings[item.of].type)(item.rows)
+      effects.push({ kind: 'send', to: peer, message: messageOf(item, rows) })
       bytes += rows.length
     }
   }
-  sendQueued()
-  let streams = sink.streams as NonNullable<Sink['streams']>
-  for (const step of steps) {
-    const stream = streams[step.of]
-    if (stream === undefined || !(step.hasChanged || isNamed)) continue
-    const patch = isSlow || queue.length > 0 ? 'later' : patchFor(sending, step, sink, stream)
-    if (patch === undefined) continue
-    const next = patch === 'later' ? { ...stream, base: stream.base ?? step.before, isDue: true } : patch.stream
-    streams = { ...streams, [step.of]: next }
-    if (patch !== 'later') for (const part of patch.parts) queue.push(part)
-    sendQueued()
-  }
-  if (streams === sink.streams && !isNamed) return sink
-  const next = { ...sink, streams, queue }
-  if (isBehind(next)) return next
-  for (const effect of sink.delayed) effects.push(effect)
-  return { ...next, delayed: [] }
+  return effects
+}
+
+function messageOf({ of, round, end, bytes, bytesAfter }: Unsent, rows: Uint8Array): RowsMessage {
+  const body = { kind: 'patch', of, round, rows, end } as const
+  if (bytesAfter === undefined) return { to: 'rows', body }
+  // The later parts probably compress like this one.
+  return { to: 'rows', body, bytesAfter: end ? 0 : 1 + Math.floor(bytesAfter * Math.min(1, rows.length / bytes)) }
 }
 
 const encodedBy = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>

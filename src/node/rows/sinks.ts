@@ -24,10 +24,19 @@ import { withoutOutbox } from '../sync/queries'
 import { dotsBy, mapsOf, type RowMap, type RowsSettings } from './fields'
 import { type Filter, type Filters, filterOf } from './filter'
 import { markedMaps, withMarkedMaps } from './markers'
-import type { FilterChange, Want } from './messages'
+import type { FilterChange, Resume, Want } from './messages'
+import { park, resume } from './series'
 import { filtersOf, noFilters, type RowsContext, type Sink, type Stream, setRows } from './state'
 
-const newSink: Sink = { want: undefined, wanted: noFilters, streams: undefined, queue: [], delayed: [] }
+const newSink: Sink = {
+  want: undefined,
+  wanted: noFilters,
+  streams: undefined,
+  queue: [],
+  isHeld: false,
+  hellos: [],
+  resumes: {},
+}
 
 export const streamsOf = ({ streams }: Sink): Stream[] => classes.flatMap(of => streams?.[of] ?? [])
 
@@ -70,6 +79,7 @@ export function receiveWant(context: RowsContext, settings: RowsSettings, peer: 
   const held = settings.maps.flatMap(({ name }) => want.held.find(({ map }) => map === name) ?? [])
   const onDemand = settings.maps.flatMap(({ name }) => (want.onDemand.includes(name) ? name : []))
   const dots = byClass(of => dotsBy(syncedOf(context, of).seen, want.dots[of].ids))
+  park(context, peer)
   setSink(context, peer, { ...newSink, want: { ...want, filters: [], onDemand, held, dots } })
   setWanted(context, peer, filtersOf(want.filters))
 }
@@ -79,6 +89,11 @@ export function receiveFilters(context: RowsContext, peer: string, { added, remo
   for (const { id } of removed) wanted.delete(id)
   for (const filter of added) wanted.set(filter.id, filter)
   setWanted(context, peer, wanted)
+}
+
+export function receiveResume(context: RowsContext, peer: string, asked: Resume): void {
+  const sink = context.rows.sinks.get(peer)
+  if (sink?.want?.round === asked.round) setSink(context, peer, { resumes: { ...sink.resumes, [asked.of]: asked } })
 }
 
 const everyRow = /* @__PURE__ */ memoByIdentity(({ name }: RowMap) => filterOf(name, {}))
@@ -96,7 +111,8 @@ export function filtersIn({ want, wanted }: Sink, { maps }: Stream): Filter[] {
 export function serve(context: RowsContext, settings: RowsSettings, peer: string, follow: Follow): void {
   const { round, claims, isMutual } = follow
   const isOffer = isMutual && isFollower(context) && !hasUpstream(context)
-  const { want } = context.rows.sinks.get(peer) ?? newSink
+  const { want, resumes } = context.rows.sinks.get(peer) ?? newSink
+  const queue: Sink['queue'][number][] = []
   const streamOf = (of: DataClass): Stream | undefined => {
     const hidden = fieldsOf(context, settings[of], hiddenFor(context, peer))
     const names = [...markedMaps(hidden, of), ...markedMaps(lacksOf(context, settings[of]), of)]
@@ -107,22 +123,27 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
     if (isFollower(context)) context[of] = { ...context[of], sync: withoutOutbox(context[of].sync) }
     const { seen } = claims[of]
     const [mode, unsent] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const
-    return {
+    const stream: Stream = {
       round,
       maps,
       mode,
+      hasPatch: false,
       served: noFilters,
       base: undefined,
       isDue: true,
       needed: seen,
       unsent,
       sent: seen,
+      series: undefined,
     }
+    const resumed = resume(context, settings[of], peer, stream, resumes[of])
+    for (const item of resumed?.queue ?? []) queue.push(item)
+    return resumed?.stream ?? stream
   }
   // The hashes in a request from an earlier handshake are outdated.
   const current = want?.round === round ? want : want && { ...want, held: [] }
   const streams = byClass(streamOf)
-  setSink(context, peer, { want: current, streams, queue: [], delayed: [] })
+  setSink(context, peer, { want: current, streams, queue, hellos: [], resumes: {} })
   context.hasNewDemand = true
 }
 

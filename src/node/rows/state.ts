@@ -11,7 +11,7 @@ import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
 import type { NodeEffect } from '../node-event'
-import type { DataClass } from '../node-message'
+import type { ClassMessage, DataClass } from '../node-message'
 import type { OutboxState } from '../outbox/state'
 import type { StepContext } from '../part'
 import { lacksOf } from '../replicated/partial-state'
@@ -19,7 +19,7 @@ import type { RowMap, RowsSettings, Table } from './fields'
 import { mapsOf } from './fields'
 import type { Filter, Filters } from './filter'
 import { markedMaps } from './markers'
-import type { Interest, PatchEnd, Want } from './messages'
+import type { Interest, PatchEnd, Resume, Want } from './messages'
 import type { Holder } from './updates'
 
 export const filtersOf = (filters: Iterable<Filter>): Filters => new Map(Array.from(filters, each => [each.id, each]))
@@ -48,6 +48,30 @@ export interface Cache {
   readonly first: number
   readonly lacks: readonly string[] | undefined
   readonly disk: CacheDisk
+  readonly progress: Progress | undefined
+}
+
+/** A follower's position in a series (`series.ts`). */
+export interface Progress {
+  readonly from: string
+  readonly round: number
+  readonly id: number
+  /** The number of parts that have arrived. */
+  readonly count: number
+  /** The number of parts that were made for earlier handshakes. */
+  readonly outdated: number
+  /** Set between the end of a sync and its continuation. */
+  readonly pause: Pause | undefined
+}
+
+export interface Pause {
+  /** The patches that were not applied. */
+  readonly patches: readonly Patch[]
+  /** The rows, dots and hidden fields that they build on. */
+  readonly table: Table
+  readonly seen: CausalContext
+  readonly lacks: readonly string[]
+  readonly isReset: boolean
 }
 
 export interface CacheDisk {
@@ -67,6 +91,8 @@ export interface Patch {
   readonly parts: readonly Delta<AnyCrdt>[]
   readonly edits: Delta<AnyCrdt> | undefined
   readonly end: PatchEnd | undefined
+  /** True if it was made for an earlier handshake. It takes effect together with the first patch of this one. */
+  readonly isOutdated?: boolean
 }
 
 /** A peer that follows this store, or is about to. */
@@ -75,10 +101,32 @@ export interface Sink {
   readonly wanted: Filters
   /** Undefined until it follows. */
   readonly streams: Readonly<Record<DataClass, Stream | undefined>> | undefined
-  /** Encoding and sending wait while its connection is slow. */
-  readonly queue: readonly Unsent[]
-  /** The messages of anti-entropy that must not overtake its rows. */
-  readonly delayed: readonly NodeEffect[]
+  /** The parts that wait for a slow connection, and the messages that must not overtake them. */
+  readonly queue: readonly (Unsent | NodeEffect)[]
+  /** True while its sync machines are stopped, because it is behind. */
+  readonly isHeld: boolean
+  /** Its sync handshakes, while this store still loads the rows of its first patch. */
+  readonly hellos: readonly ClassMessage[]
+  readonly resumes: Readonly<Partial<Record<DataClass, Resume>>>
+}
+
+/** The recent patches of a stream, from which a follower can continue after a break. */
+export interface Series {
+  readonly id: number
+  /** The session of this store's sync machine, and the follower's hidden fields with the hash of its user. */
+  readonly terms: string
+  readonly patches: readonly PinnedPatch[]
+  /** The last time at which it was in use. */
+  readonly usedMs: number
+}
+
+export interface PinnedPatch {
+  /** The number of earlier parts in its series. */
+  readonly first: number
+  readonly parts: readonly Unsent[]
+  /** The version and the filters that it leads to. */
+  readonly version: Delta<AnyCrdt>
+  readonly served: Filters
 }
 
 /** The sequence of patches that a follower gets for its eventual or its causal maps. */
@@ -87,6 +135,8 @@ export interface Stream {
   readonly maps: readonly RowMap[]
   /** The mode of the next patch. */
   readonly mode: PatchEnd['mode']
+  /** False until the first patch of this handshake is made. */
+  readonly hasPatch: boolean
   /** The filters whose rows it has. */
   readonly served: Filters
   /** The version of its last patch, if that is older than the version before this step. */
@@ -98,13 +148,20 @@ export interface Stream {
   /** The dots that it must learn even if it may read none of their rows: those still to send, and those sent. */
   readonly unsent: CausalContext
   readonly sent: CausalContext
+  readonly series: Series | undefined
 }
 
 /** A part of a patch, before it is encoded. */
 export interface Unsent {
+  readonly kind: 'part'
   readonly of: DataClass
   readonly round: number
   readonly rows: Delta<AnyCrdt>
+  /** The delta that `end` has in encoded form. */
+  readonly edits: Delta<AnyCrdt> | undefined
+  /** The estimated size of its rows, and of those in the later parts. A patch of one part has no `bytesAfter`. */
+  readonly bytes: number
+  readonly bytesAfter: number | undefined
   readonly end: PatchEnd | undefined
 }
 
@@ -129,6 +186,10 @@ export interface RowsState extends Readonly<Record<DataClass, Cache>> {
   readonly holders: readonly Holder[] | undefined
   /** The sinks that have work left. */
   readonly due: readonly string[]
+  /** The series of the followers whose sync has ended, oldest first. The key has the class and the peer. */
+  readonly parked: OrderedMap<Series>
+  /** True while the timer runs that expires series. */
+  readonly isExpiring: boolean
 }
 
 export interface WithRows {
@@ -147,7 +208,16 @@ export interface RowsContext extends StepContext, WithRows {
 export function emptyRows(): RowsState {
   const saved = { table: [], loaded: noFilters, position: 0 }
   const disk = { saved, keys: new Set<string>(), digits: 1 }
-  const cache = { ...saved, kept: new Map(), round: undefined, seen: emptyContext(), first: 0, lacks: undefined, disk }
+  const cache = {
+    ...saved,
+    kept: new Map(),
+    round: undefined,
+    seen: emptyContext(),
+    first: 0,
+    lacks: undefined,
+    disk,
+    progress: undefined,
+  }
   return {
     eventual: cache,
     causal: cache,
@@ -160,6 +230,8 @@ export function emptyRows(): RowsState {
     sinks: orderedMap(),
     holders: undefined,
     due: [],
+    parked: orderedMap(),
+    isExpiring: false,
   }
 }
 

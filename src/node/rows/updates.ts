@@ -13,6 +13,9 @@ import { champEach, champEntries, champGet } from '../../core/collections/champ'
 import { eachDifference } from '../../core/collections/champ-diff'
 import type { Delta } from '../../replica/replica'
 import type { AnyCrdt } from '../../types/contract'
+import { historyOf } from '../field-set'
+import { contactOf } from '../outbox/context'
+import type { StepContext } from '../part'
 import { isPlainEdit } from '../replicated/partial-copies'
 import { addWriters, bucketOf, type Cells, cellsIn, contentOf, digestsOf, type RowMap, withoutPast } from './fields'
 import { type Filter, type Filters, matches } from './filter'
@@ -27,6 +30,12 @@ export interface Reader {
   readonly isStripped: boolean
 }
 
+export function readerOf(context: StepContext, peer: string, map: RowMap): Reader {
+  const { readers, hidden = [] } = contactOf(context, peer).event
+  const canRead = readers?.get(map.name)
+  return { map, canRead, isStripped: canRead !== undefined || hidden.includes(historyOf(map.of)) }
+}
+
 export type Entry = readonly [key: string, cell: unknown]
 
 /** The update of one map for one follower. */
@@ -35,6 +44,8 @@ export interface RowUpdate {
   readonly isStripped: boolean
   readonly whole: Entry[]
   readonly edits: Entry[]
+  /** The follower's cells for those of `whole` whose delta is not known. */
+  readonly held: Entry[]
   readonly dropped: string[]
   readonly cleared?: PatchEnd['cleared'][number]
 }
@@ -129,6 +140,7 @@ const updateOf = (map: RowMap, isStripped: boolean, whole: Entry[]): RowUpdate =
   isStripped,
   whole,
   edits: [],
+  held: [],
   dropped: [],
 })
 
@@ -206,7 +218,10 @@ export function nextUpdate(
       if (now !== undefined && !map.show.shows(now)) addWriters(writers, map.cell, now)
     } else if (edit && (!isStripped || !map.cell.withoutHistory || isPlainEdit(edit, dots)))
       update.edits.push([key, edit])
-    else update.whole.push([key, formOf(reader, now)])
+    else {
+      update.whole.push([key, formOf(reader, now)])
+      if (had && edits === undefined && map.type.tag === 'orMap') update.held.push([key, formOf(reader, was)])
+    }
   }
   for (const [key, was, now] of changes) compare(key, was, now)
   if (before === after) return update

@@ -1,0 +1,189 @@
+/**
+ * Lets a follower continue its patches after a break. From its first long patch on, a stream is a *series*: its parts
+ * are numbered, and the sender keeps the latest patches with their versions. `progress.ts` is the follower's side.
+ */
+
+import { contextLeq } from '../../clocks/causal-context'
+import { champDelete, champGet } from '../../core/collections/champ'
+import { encode } from '../../replica/encode'
+import type { Delta } from '../../replica/replica'
+import type { AnyCrdt } from '../../types/contract'
+import { setTimer } from '../effects'
+import type { NodeEffect } from '../node-event'
+import { classes, type DataClass } from '../node-message'
+import { baseOf, byClass, findContact } from '../outbox/context'
+import type { ClassSettings } from '../replicated/class-settings'
+import { hiddenFor } from '../replicated/partial-state'
+import { cellsIn, contentOf, eachCell, type RowMap, stateOf } from './fields'
+import type { Resume, RowsBody, RowsMessage } from './messages'
+import { type PinnedPatch, type RowsContext, type Series, type Sink, type Stream, setRows, type Unsent } from './state'
+import { type Reader, readerOf } from './updates'
+
+/** Both sides forget a series that was not in use for this long. */
+export const seriesMs = 300_000
+/** A shorter patch is simply made again. */
+const longBytes = 16 * 1024
+/** A full connection gets no new patches, so few are in flight. */
+const patchesMax = 64
+const parkedMax = 1024
+
+/** Returns true if a peer's release knows the messages of a series. */
+export const knowsSeries = (context: RowsContext, peer: string): boolean =>
+  (findContact(context, peer)?.event.level ?? 0) >= 6
+
+/** The session changes whenever known dots get other content, as in a repair or a reset. */
+const termsOf = (context: RowsContext, peer: string, of: DataClass): string =>
+  JSON.stringify([context[of].sync.session, hiddenFor(context, peer)])
+
+const endOf = ({ first, parts }: PinnedPatch): number => first + parts.length
+
+function effectOf(to: string, body: RowsBody): NodeEffect {
+  const message: RowsMessage = { to: 'rows', body }
+  return { kind: 'send', to, message }
+}
+
+interface Queued {
+  readonly stream: Stream
+  readonly queue: Sink['queue']
+}
+
+/** Adds a new patch to the series of its stream, or starts one if the patch is long. */
+export function pin(
+  context: RowsContext,
+  peer: string,
+  { of, now: version }: { readonly of: DataClass; readonly now: Delta<AnyCrdt> },
+  { stream, parts }: { readonly stream: Stream; readonly parts: readonly Unsent[] },
+): Queued {
+  const { round, served, series } = stream
+  const { random: id, monotonicMs: usedMs } = context.moment
+  if (series !== undefined && parts.length > 0) {
+    const first = endOf(series.patches.at(-1) as PinnedPatch)
+    const patches = [...series.patches.slice(1 - patchesMax), { first, parts, version, served }]
+    return { stream: { ...stream, series: { ...series, patches, usedMs } }, queue: parts }
+  }
+  const isLong = parts.some(({ bytes, end }) => bytes + (end?.edits?.length ?? 0) >= longBytes)
+  if (!isLong || stream.mode === 'offer' || !context.outbox.decides || !knowsSeries(context, peer))
+    return { stream, queue: parts }
+  scheduleExpiry(context)
+  const patches = [{ first: 0, parts, version, served }]
+  return {
+    stream: { ...stream, series: { id, terms: termsOf(context, peer, of), patches, usedMs } },
+    queue: [effectOf(peer, { kind: 'series', of, round, id, count: 0 }), ...parts],
+  }
+}
+
+/** Keeps the series of a follower whose streams end. */
+export function park(context: RowsContext, peer: string): void {
+  for (const of of classes) {
+    const series = context.rows.sinks.get(peer)?.streams?.[of]?.series
+    if (series === undefined) continue
+    const parked = context.rows.parked.with(`${of} ${peer}`, { ...series, usedMs: context.moment.monotonicMs })
+    setRows(context, {
+      parked: parked.size > parkedMax ? parked.without(parked.keys().next().value as string) : parked,
+    })
+  }
+}
+
+/**
+ * Continues a parked series in a new stream, with the rest of the interrupted patch. The next patch then leads from its
+ * version to the current one. Returns undefined if the follower has to start over.
+ */
+export function resume(
+  context: RowsContext,
+  { of, type }: ClassSettings,
+  peer: string,
+  stream: Stream,
+  asked: Resume | undefined,
+): Queued | undefined {
+  const { round, maps, mode } = stream
+  const series = context.rows.parked.get(`${of} ${peer}`)
+  if (series === undefined) return undefined
+  setRows(context, { parked: context.rows.parked.without(`${of} ${peer}`) })
+  const { id, terms, patches } = series
+  if (asked?.id !== id || asked.round !== round || mode !== 'first' || terms !== termsOf(context, peer, of))
+    return undefined
+  const { count } = asked
+  const now = baseOf(context, of)
+  const found = patches.filter(({ first }) => first <= count).at(-1)
+  if (found === undefined || count > endOf(found) || !contextLeq(found.version.seen, now.seen)) return undefined
+  const from = count - found.first
+  const patch = maps.reduce((all, map) => withoutUnreadable(type, readerOf(context, peer, map), now, all, from), found)
+  const { version: base, served, parts } = patch
+  return {
+    stream: { ...stream, mode: 'next', base, served, series: { ...series, patches: [patch] } },
+    queue: [
+      effectOf(peer, { kind: 'resumed', of, round, id, count: endOf(patch) }),
+      ...parts.slice(from).map(part => ({ ...part, round })),
+    ],
+  }
+}
+
+/** Withdraws the rows that the follower may no longer read, from the parts that it lacks. */
+function withoutUnreadable(
+  type: AnyCrdt,
+  { map, canRead }: Reader,
+  now: Delta<AnyCrdt>,
+  patch: PinnedPatch,
+  from: number,
+): PinnedPatch {
+  if (canRead === undefined) return patch
+  const withdrawn: string[] = []
+  const readable = (delta: Delta<AnyCrdt>): Delta<AnyCrdt> => {
+    const { length } = withdrawn
+    eachCell(delta.state, map, (_, key) => {
+      const cell = champGet(cellsIn(now.state, map), key)
+      const row = contentOf(map.show, key, cell)
+      if (row === undefined || !canRead(key, row, cell)) withdrawn.push(key)
+    })
+    return withoutRows(type, delta, map, withdrawn.slice(length))
+  }
+  const parts = patch.parts.map((part, at): Unsent => {
+    if (at < from) return part
+    const rows = readable(part.rows)
+    const edits = part.edits && readable(part.edits)
+    const { end } = part
+    if (end === undefined || withdrawn.length === 0) return { ...part, rows }
+    // A first patch clears the buckets of its rows anyway.
+    const dropped = end.mode === 'first' ? end.dropped : [...end.dropped, { map: map.name, keys: withdrawn }]
+    return { ...part, rows, edits, end: { ...end, dropped, edits: edits && encode(type, edits) } }
+  })
+  // The next patch must know that the follower lacks them, in case they become readable again.
+  return { ...patch, parts, version: withoutRows(type, patch.version, map, withdrawn) }
+}
+
+function withoutRows(type: AnyCrdt, delta: Delta<AnyCrdt>, map: RowMap, keys: readonly string[]): Delta<AnyCrdt> {
+  if (keys.length === 0) return delta
+  const cells = keys.reduce((all, key) => champDelete(all, key), cellsIn(delta.state, map))
+  return {
+    ...delta,
+    state: stateOf(type, Object.assign([...delta.state], { [map.at]: cells.size > 0 ? cells : undefined })),
+  }
+}
+
+function scheduleExpiry(context: RowsContext): void {
+  if (context.rows.isExpiring) return
+  setRows(context, { isExpiring: true })
+  setTimer(context, ['rows', 'series'], seriesMs / 5)
+}
+
+/** Forgets the series that are not in use, and so releases their versions. */
+export function expireSeries(context: RowsContext): void {
+  const { monotonicMs: nowMs } = context.moment
+  const isOld = ({ usedMs }: Series): boolean => nowMs - usedMs >= seriesMs
+  let { parked, sinks } = context.rows
+  let isLeft = false
+  for (const [key, series] of parked) if (isOld(series)) parked = parked.without(key)
+  for (const [peer, sink] of sinks) {
+    if (classes.every(of => sink.streams?.[of]?.series === undefined)) continue
+    const isInUse = sink.isHeld || context.traffic.isBusy(peer, 'data')
+    const streams = byClass(of => {
+      const stream = sink.streams?.[of]
+      return stream?.series && isOld(stream.series) && !isInUse ? { ...stream, series: undefined } : stream
+    })
+    sinks = sinks.with(peer, { ...sink, streams })
+    isLeft = true
+  }
+  context.hasNewDemand ||= parked !== context.rows.parked
+  setRows(context, { parked, sinks, isExpiring: false })
+  if (isLeft || parked.size > 0) scheduleExpiry(context)
+}
