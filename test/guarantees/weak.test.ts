@@ -1,6 +1,7 @@
 // The exact times and limits of weak data in one node, which has the peers `b` and `c`.
 
 import { describe, expect, test, vi } from 'vitest'
+import { champGet } from '../../src/core/collections/champ'
 import { contentBytes, decodeNews, encodeNews, type WeakMessage, type WireSlot } from '../../src/guarantees/weak/codec'
 import { engineWeak } from '../../src/guarantees/weak/engine'
 import { weakPart } from '../../src/guarantees/weak/part'
@@ -27,9 +28,13 @@ function node(options?: Partial<WeakTimes>) {
   const part = weakPart([{ ...timing, writersMax: 9, ...options }])
   const peers = new Map(['b', 'c'].map(name => [name, { out: { life: 1 } }]))
   const moment = { wallMs: 1_800_000_000_000, monotonicMs: 0, random: 0 }
+  const full = new Set<string>()
+  const contacts = new Map<string, { event: { level: number } }>()
   const context = stepContext(part.initial!, {
     moment,
     clock: rightClock,
+    traffic: { isBusy: () => false, isFull: (peer: string) => full.has(peer) },
+    outbox: { contacts },
     partial: { copies: new Map() },
     eventual: { sync: { session: 1, peers } },
   })
@@ -50,8 +55,37 @@ function node(options?: Partial<WeakTimes>) {
   }
   const receive = (more?: Partial<WireSlot>, field = 'here') =>
     receiveNews(context, () => undefined, 'b', [{ datum: field, slots: [slot(more)] }])
-  return { part, context, moment, messages, runUntil, receive, known: (writer = 'b') => slotOf(context, 0, writer) }
+  return { part, full, contacts, context, moment, messages, runUntil, receive, known: (writer = 'b') => slotOf(context, 0, writer) }
 }
+
+test('a full connection keeps one name per slot, and then gets the newest values', () => {
+  const { part, full, context, receive, runUntil, messages } = node()
+  full.add('c')
+  for (let stamp = 1; stamp <= 50; stamp++) {
+    receive({ stamp, content: stamp })
+    receive({ writer: `guest${stamp}`, content: undefined })
+    expect(runUntil(10 * stamp)).toEqual([])
+  }
+  expect(champGet(context.weak.backlogs, 'c')?.size).toBe(9)
+  full.clear()
+  part.timer!(context, ['weak', 'backlog'])
+  const slots = messages().flatMap(({ news }) => news[0]!.slots)
+  expect(slots.flatMap(({ content }) => content ?? [])).toEqual([50])
+  expect([slots.length, context.weak.backlogs.size]).toEqual([9, 0])
+})
+
+test('a value that passes the handshake of its session stays', () => {
+  const { part, contacts, context, runUntil, known } = node()
+  contacts.set('b', { event: { level: 6 } })
+  const news = [{ datum: 'here', slots: [slot()] }]
+  part.message!(context, 'b', { to: 'weak', session: 2, by: 1, number: 1, spare: [], need: [], news })
+  for (const life of [1, 2]) {
+    Object.assign(context.eventual.sync.peers.get('b')!, { out: { life } })
+    part.peerHeard!(context, 'b')
+  }
+  runUntil(10_000)
+  expect(known()?.content).toBe(1)
+})
 
 describe('a received value', () => {
   test('expires by its age, and its tombstone one period later', () => {

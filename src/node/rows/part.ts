@@ -121,7 +121,9 @@ export function rowsPart(settings: RowsSettings): Part {
       }),
     serve: (context, peer, follow) => serve(context as RowsContext, settings, peer, follow),
     mention,
-    isHeld: (context, peer) => (context as RowsContext).rows.due.includes(peer) && (context as RowsContext).rows.sinks.get(peer)?.isHeld === true,
+    isHeld: (context, peer) =>
+      (context as RowsContext).rows.due.includes(peer) &&
+      (context as RowsContext).rows.sinks.get(peer)?.isHeld === true,
     afterReset: (context, of, old) => afterReset(context as RowsContext, settings, of, old),
     hasRowsOf(context, neighbor) {
       const { loaded = [] } = (context as RowsContext).rows.theirs.get(neighbor) ?? {}

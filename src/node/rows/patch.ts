@@ -71,6 +71,7 @@ export interface Step {
   readonly type: AnyCrdt
   readonly before: Delta<AnyCrdt>
   readonly now: Delta<AnyCrdt>
+  readonly editBytesMax: number
   readonly hasChanged: boolean
   readonly gain: Delta<AnyCrdt> | undefined
   /** The maps of which this store holds only some rows itself. */
@@ -104,6 +105,7 @@ export function stepOf(context: RowsContext, settings: RowsSettings, earlier: No
     type,
     before,
     now,
+    editBytesMax: (settings.messageBytes ?? Infinity) / 2,
     hasChanged,
     gain,
     cached: cachedMaps(context, settings, of),
@@ -183,7 +185,7 @@ export function patchFor(
     return stream.isDue ? { parts: [], stream: { ...stream, base: undefined, isDue: false } } : undefined
   // The follower's next timestamps must be later than those of the deletions that it has missed.
   if (mode !== 'offer' && !stream.hasPatch) addLatestWriter(writers, now)
-  const diffed = withRowDiffs(step.type, stream.base ?? step.before, now, updates)
+  const diffed = withRowDiffs(step.type, stream.base ?? step.before, now, updates, step.editBytesMax)
   const { parts, delta, edits } = diffed
     ? buildContent({ ...step, gain: diffed.delta }, diffed.updates, writers)
     : contentFor(step, updates, writers)

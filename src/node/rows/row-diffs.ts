@@ -30,12 +30,17 @@ function longRowsOf(update: RowUpdate): ChangedRow[] {
   )
 }
 
-/** Replaces long rows that the follower holds by edits. Returns undefined if there are none. */
+/**
+ * Replaces long rows that the follower holds by edits. Returns undefined if there are none.
+ *
+ * @param bytesMax The limit for all edits, which travel in one message.
+ */
 export function withRowDiffs(
   type: AnyCrdt,
   base: Delta<AnyCrdt>,
   version: Delta<AnyCrdt>,
   updates: readonly RowUpdate[],
+  bytesMax: number,
 ): { readonly delta: Delta<AnyCrdt>; readonly updates: readonly RowUpdate[] } | undefined {
   if (updates.every(({ held }) => held.length === 0)) return undefined
   const rows = updates.flatMap(longRowsOf)
@@ -52,8 +57,15 @@ export function withRowDiffs(
   const delta = diff(type, { ...version, state: stateAt('now') }, { ...base, state: stateAt('was') })
   const isNext = contextsDisjoint(delta.seen, base.seen) && contextsDisjoint(delta.seen, base.ahead)
   if (!isNext || !contextLeq(delta.ahead, version.seen)) return undefined
+  let room = bytesMax
   const withEdits = (update: RowUpdate): RowUpdate => {
-    const edits = new Map(rows.flatMap(row => (row.update === update ? checkedEdit(row, base, delta) : [])))
+    const edits = new Map<string, unknown>()
+    for (const [key, edit] of rows.flatMap(row => (row.update === update ? checkedEdit(row, base, delta) : []))) {
+      const bytes = key.length + bytesOf(update.map.cell, edit)
+      if (bytes > room) continue
+      room -= bytes
+      edits.set(key, edit)
+    }
     return { ...update, whole: update.whole.filter(([key]) => !edits.has(key)), edits: [...edits] }
   }
   return { delta, updates: updates.map(withEdits) }

@@ -62,7 +62,7 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
     const effects = queuedMessages(context, settings, peer, patched)
     const queue = effects.length > 0 ? patched.queue.slice(effects.length) : patched.queue
     const isHeld =
-      queue.length > 0 || streamsOf(patched).some(({ isDue }) => isDue) || (sink.isHeld && !ready.has(peer))
+      queue.length > 0 || streamsOf(patched).some(({ isDue }) => isDue) || !ready.has(peer)
     next = next.with(peer, { ...patched, queue, isHeld }, builder)
     sent.set(peer, effects)
     if (classes.some(of => patched.streams?.[of]?.served !== sink.streams?.[of]?.served))
