@@ -55,7 +55,17 @@ function node(options?: Partial<WeakTimes>) {
   }
   const receive = (more?: Partial<WireSlot>, field = 'here') =>
     receiveNews(context, () => undefined, 'b', [{ datum: field, slots: [slot(more)] }])
-  return { part, full, contacts, context, moment, messages, runUntil, receive, known: (writer = 'b') => slotOf(context, 0, writer) }
+  return {
+    part,
+    full,
+    contacts,
+    context,
+    moment,
+    messages,
+    runUntil,
+    receive,
+    known: (writer = 'b') => slotOf(context, 0, writer),
+  }
 }
 
 test('a full connection keeps one name per slot, and then gets the newest values', () => {

@@ -40,7 +40,7 @@ describe('weak values on a slow line', { tags: ['slow'] }, () => {
       const lagsOf = ({ players }: typeof slow) => [...players.value.values()].map(each => tick - each.tick)
       await w.until(
         () => false,
-        20,
+        10,
         () => {
           tick++
           for (const { players } of writers) players.change(me => me.set({ tick, state: w.noise(1000) }))

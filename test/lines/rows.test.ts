@@ -80,9 +80,9 @@ interface Load {
   readonly start?: 'filter' | 'reset' | 'edge'
 }
 
-const breaking = { count: 600, length: 1000, speed: 8000, breakEveryMs: 15_000 }
+const breaking = { count: 300, length: 1000, speed: 10_000, breakEveryMs: 10_000 }
 const loads: readonly Load[] = [
-  { name: 'a slow line', count: 300, length: 1000, speed: 4000 },
+  { name: 'a slow line', count: 200, length: 1000, speed: 4000 },
   { name: 'a line that breaks', ...breaking },
   { name: 'one huge row', ...breaking, count: 1, length: 600_000 },
   { name: 'a later filter', ...breaking, start: 'filter' },
@@ -111,10 +111,9 @@ describe('a load of rows', { tags: ['slow'] }, () => {
       if (start === 'reset') line.cut()
       w.watch(store)
       const seconds = await w.until(() => store.cards.value.size === count, (2 * bytes) / speed, w.edit)
-      console.log('LOG', count, speed, breakEveryMs, start, bytes, line.received / bytes, seconds / (bytes / speed))
-      expect(seconds).toBeLessThan((1.5 * bytes) / speed)
-      expect(line.received).toBeLessThan(1.3 * bytes)
-      await w.until(() => false, 20, w.edit)
+      expect(seconds).toBeLessThan((1.3 * bytes) / speed)
+      expect(line.received).toBeLessThan(1.2 * bytes)
+      await w.until(() => false, 10, w.edit)
       expect(w.server.tick.value - store.tick.value).toBeLessThan(100)
       await w.expectEqual(store)
     }),
@@ -187,6 +186,19 @@ describe('a load of rows', { tags: ['slow'] }, () => {
       }
       expect([...sizes]).toEqual({ user: [0], rows: [0, 200], 'rows and back': [0, 400] }[change])
       await w.end()
+    }),
+  )
+
+  test(
+    'is not repeated when the server compacts the history of a row',
+    inVirtualTime(async time => {
+      const w = await boardOf(time, 1, 100_000)
+      const { store, line } = await w.client('ann', 1e6)
+      await w.until(() => false, 1, w.edit)
+      line.received = 0
+      await time.pass(200_000)
+      expect(line.received).toBeLessThan(5000)
+      await w.expectEqual(store)
     }),
   )
 

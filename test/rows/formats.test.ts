@@ -25,7 +25,9 @@ const bodies: readonly RowsBody[] = [
     dots: { eventual: dots, causal: dots },
   },
   { kind: 'filters', added: filters, removed: filters },
-  ...(['resume', 'series', 'resumed'] as const).map(kind => ({ kind, of: 'causal', round: 2, id: 9, count: 4 }) as const),
+  ...(['resume', 'series', 'resumed'] as const).map(
+    kind => ({ kind, of: 'causal', round: 2, id: 9, count: 4 }) as const,
+  ),
   { kind: 'interest', loaded: filters, loading: [] },
   { kind: 'patch', of: 'causal', round: 1, rows: bytes, end: undefined },
   {

@@ -185,7 +185,8 @@ export function patchFor(
     return stream.isDue ? { parts: [], stream: { ...stream, base: undefined, isDue: false } } : undefined
   // The follower's next timestamps must be later than those of the deletions that it has missed.
   if (mode !== 'offer' && !stream.hasPatch) addLatestWriter(writers, now)
-  const diffed = withRowDiffs(step.type, stream.base ?? step.before, now, updates, step.editBytesMax)
+  const base = stream.base ?? step.before
+  const diffed = withRowDiffs(step.type, base, now, updates, step.editBytesMax)
   const { parts, delta, edits } = diffed
     ? buildContent({ ...step, gain: diffed.delta }, diffed.updates, writers)
     : contentFor(step, updates, writers)

@@ -1,16 +1,17 @@
 /**
- * Finds the deltas of long rows for a patch that covers several steps. Sent whole, a long row that keeps changing would
- * fill a slow connection forever.
+ * Finds the deltas of long rows by comparing two versions, where the delta of a step does not serve. Sent whole, a long
+ * row that keeps changing would fill a slow connection forever.
  */
 
 import { contextLeq, contextsDisjoint } from '../../clocks/causal-context'
-import { hashOfState } from '../../codec/hash-writer'
+import { aheadIn, hashOfState } from '../../codec/hash-writer'
 import { champGet, champOf } from '../../core/collections/champ'
 import { diff } from '../../replica/diff'
 import type { Delta } from '../../replica/replica'
 import { type AnyCrdt, namedSeen } from '../../types/contract'
+import { needsReset } from '../replicated/partial-copies'
 import { bytesOf } from '../sync/item-size'
-import { cellsIn, type RowMap, stateOf, tableOf, withoutPast } from './fields'
+import { cellsIn, type RowMap, stateOf, type Table, tableOf, withCells, withoutPast } from './fields'
 import type { Entry, RowUpdate } from './updates'
 
 /** A shorter row costs little more than its delta. */
@@ -60,23 +61,36 @@ export function withRowDiffs(
   let room = bytesMax
   const withEdits = (update: RowUpdate): RowUpdate => {
     const edits = new Map<string, unknown>()
-    for (const [key, edit] of rows.flatMap(row => (row.update === update ? checkedEdit(row, base, delta) : []))) {
+    for (const [key, edit] of rows.flatMap(row =>
+      row.update === update ? checkedEdit(row, base, version, delta) : [],
+    )) {
       const bytes = key.length + bytesOf(update.map.cell, edit)
       if (bytes > room) continue
       room -= bytes
       edits.set(key, edit)
     }
-    return { ...update, whole: update.whole.filter(([key]) => !edits.has(key)), edits: [...edits] }
+    const changed = [...edits].filter(([, edit]) => edit !== update.map.cell.bottom)
+    return { ...update, whole: update.whole.filter(([key]) => !edits.has(key)), edits: [...update.edits, ...changed] }
   }
-  return { delta, updates: updates.map(withEdits) }
+  const edited = updates.map(withEdits)
+  const state = stateOf(
+    type,
+    edited.reduce<Table>((table, { map, edits }) => withCells(table, map, champOf(edits)), []),
+  )
+  return { delta: { ...delta, ahead: aheadIn(type, state), state }, updates: edited }
 }
 
 /** Returns the edit of a row, but only if the follower's join leads to exactly the new row. */
-function checkedEdit({ update, key, was, now }: ChangedRow, base: Delta<AnyCrdt>, delta: Delta<AnyCrdt>): Entry[] {
+function checkedEdit(
+  { update, key, was, now }: ChangedRow,
+  base: Delta<AnyCrdt>,
+  version: Delta<AnyCrdt>,
+  delta: Delta<AnyCrdt>,
+): Entry[] {
   const { map, isStripped } = update
-  const edit = champGet(cellsIn(delta.state, map), key)
-  if (edit === undefined) return []
-  const joined = map.cell.join(was, edit, base.seen, namedSeen(delta.seen), null)
+  const edit = champGet(cellsIn(delta.state, map), key) ?? map.cell.bottom
+  if (isStripped && needsReset({ ...version, state: champGet(cellsIn(version.state, map), key) }, base.seen)) return []
+  const joined = edit === map.cell.bottom ? was : map.cell.join(was, edit, base.seen, namedSeen(delta.seen), null)
   const isExact = hashOfState(map.cell, isStripped ? withoutPast(map, joined) : joined) === hashOfState(map.cell, now)
   return isExact ? [[key, edit]] : []
 }

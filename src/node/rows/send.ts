@@ -61,8 +61,7 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
     if (patched === sink && !sending.isNamed) continue
     const effects = queuedMessages(context, settings, peer, patched)
     const queue = effects.length > 0 ? patched.queue.slice(effects.length) : patched.queue
-    const isHeld =
-      queue.length > 0 || streamsOf(patched).some(({ isDue }) => isDue) || !ready.has(peer)
+    const isHeld = queue.length > 0 || streamsOf(patched).some(({ isDue }) => isDue) || !ready.has(peer)
     next = next.with(peer, { ...patched, queue, isHeld }, builder)
     sent.set(peer, effects)
     if (classes.some(of => patched.streams?.[of]?.served !== sink.streams?.[of]?.served))
@@ -197,7 +196,7 @@ function addPatches(sending: Sending, steps: readonly Step[], sink: Sink, isNow:
     // The first patch of a handshake precedes the sync handshake, which tells the follower that it is up to date.
     const isFirst = !stream.hasPatch
     const patch = isFirst || isNow(of) ? patchFor(sending, step, sink, stream) : 'later'
-    if (patch === undefined) continue
+    if (patch === undefined || (patch === 'later' && !step.hasChanged)) continue
     if (patch === 'later') streams = { ...streams, [of]: { ...stream, base: stream.base ?? step.before, isDue: true } }
     else {
       const pinned = pin(context, peer, step, patch)

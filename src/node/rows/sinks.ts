@@ -110,6 +110,8 @@ export function filtersIn({ want, wanted }: Sink, { maps }: Stream): Filter[] {
 
 export function serve(context: RowsContext, settings: RowsSettings, peer: string, follow: Follow): void {
   const { round, claims, isMutual } = follow
+  // A client that has taken this edge for an authority follows again when it learns better. Rows would only delay that.
+  if (context.outbox.isEdge && isFollower(context) && classes.some(of => follow.sessions[of] !== 0)) return
   const isOffer = isMutual && isFollower(context) && !hasUpstream(context)
   const { want, resumes } = context.rows.sinks.get(peer) ?? newSink
   const queue: Sink['queue'][number][] = []

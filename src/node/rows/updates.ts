@@ -44,7 +44,7 @@ export interface RowUpdate {
   readonly isStripped: boolean
   readonly whole: Entry[]
   readonly edits: Entry[]
-  /** The follower's cells for those of `whole` whose delta is not known. */
+  /** The follower's cells for the rows in `whole` that it has. */
   readonly held: Entry[]
   readonly dropped: string[]
   readonly cleared?: PatchEnd['cleared'][number]
@@ -220,7 +220,7 @@ export function nextUpdate(
       update.edits.push([key, edit])
     else {
       update.whole.push([key, formOf(reader, now)])
-      if (had && edits === undefined && map.type.tag === 'orMap') update.held.push([key, formOf(reader, was)])
+      if (had && map.type.tag === 'orMap') update.held.push([key, formOf(reader, was)])
     }
   }
   for (const [key, was, now] of changes) compare(key, was, now)
