@@ -155,6 +155,18 @@ describe('a load of rows', { tags: ['slow'] }, () => {
     }),
   )
 
+  test.each([2, 100])(
+    'shows whole transactions if %i rows and long other fields are interrupted',
+    inVirtualTime(async (time: VirtualTime, count: number) => {
+      const w = await boardOf(time, count, 1000)
+      for (let at = 0; at < 10; at++) w.edit(w.noise(20_000))
+      const { store } = await w.client('ann', 20_000, { breakEveryMs: 6000 })
+      w.watch(store)
+      expect(await w.until(() => store.tick.value > 0, 40, w.edit)).toBeLessThan(25)
+      await w.expectEqual(store)
+    }),
+  )
+
   test.each(['user', 'rows', 'rows and back'])(
     'reveals nothing unreadable after a change of the %s',
     inVirtualTime(async (time: VirtualTime, change: string) => {

@@ -51,12 +51,13 @@ export function receivePart(context: RowsContext, settings: RowsSettings, from: 
 function nextPatch(context: RowsContext, of: DataClass): Patch | undefined {
   const { patches } = context.rows
   const { replica, peers } = context[of].sync
+  // Outdated patches wait for the current one, unless a resumed download brings the other fields of their version.
+  const hasNewFields = context.rows[of].seen !== replica.seen
   const waiting: string[] = []
   for (const { from, of: other, end, isOutdated } of patches) {
-    if (other !== of || isOutdated || waiting.includes(from)) continue
-    if (end && peers.get(from)?.out && contextLeq(end.needs, replica.seen))
-      return patches.find(patch => patch.from === from && patch.of === of)
-    waiting.push(from)
+    if (other !== of || waiting.includes(from)) continue
+    if (!(end && peers.get(from)?.out && contextLeq(end.needs, replica.seen))) waiting.push(from)
+    else if (!isOutdated || hasNewFields) return patches.find(patch => patch.from === from && patch.of === of)
   }
   return undefined
 }

@@ -14,14 +14,14 @@ import { partFor, setTimer } from '../effects'
 import type { NodeEffect } from '../node-event'
 import { type ClassMessage, classes, type DataClass, type NodeMessage } from '../node-message'
 import type { NodeState } from '../node-state'
-import { broadcastTo, contactOf, disconnect, findContact, syncedOf } from '../outbox/context'
+import { broadcastTo, byClass, contactOf, disconnect, findContact, syncedOf } from '../outbox/context'
 import { notifyMachines } from '../replicated/part'
 import { syncWith } from '../replicated/partial-state'
 import type { Peer } from '../sync/sync-state'
 import type { RowsSettings } from './fields'
 import type { RowsMessage } from './messages'
 import { patchFor, type Sending, type Step, stepOf } from './patch'
-import { pin } from './series'
+import { longBytes, pin } from './series'
 import { mention, setSink, streamsOf } from './sinks'
 import { type RowsContext, type Sink, setRows, type Unsent } from './state'
 import { holderOf, holdsAny, readerOf } from './updates'
@@ -43,11 +43,13 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
   )
   const peers = new Set(hasLoaded ? sinks.keys() : named)
   if (steps.some(({ hasChanged }) => hasChanged)) addAffected(context, steps, peers)
+  for (const of of classes) for (const peer of receiversOf(context, of, longBytes)) peers.add(peer)
   if (peers.size === 0) return
   const served = [...peers].filter(peer => sinks.get(peer)?.streams && findContact(context, peer)?.isSink)
   const ready = new Set(served.filter(peer => hasRoom(context, peer)))
   for (const peer of ready) if (sinks.get(peer)?.isHeld) press(context, settings, peer, false)
-  const messages = ready.size < served.length ? changesIn(context.effects) : undefined
+  const messages = ready.size < served.length ? byClass(of => receiversOf(context, of, 0)) : undefined
+  const downloads = byClass(of => receiversOf(context, of, longBytes))
   const namedPeers = new Set(named)
   const sent = new Map<string, NodeEffect[]>()
   const due: string[] = []
@@ -57,7 +59,13 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
     const sink = sinks.get(peer) as Sink
     const sending = { context, peer, isNamed: hasLoaded || namedPeers.has(peer) }
     // Other fields that are on their way need the rows of the same version, even if the connection is full.
-    const patched = addPatches(sending, steps, sink, of => ready.has(peer) || messages?.[of].has(peer) === true)
+    const patched = addPatches(
+      sending,
+      steps,
+      sink,
+      of => ready.has(peer) || messages?.[of].has(peer) === true,
+      downloads,
+    )
     if (patched === sink && !sending.isNamed) continue
     const effects = queuedMessages(context, settings, peer, patched)
     const queue = effects.length > 0 ? patched.queue.slice(effects.length) : patched.queue
@@ -94,14 +102,15 @@ function press(context: RowsContext, settings: RowsSettings, peer: string, isSlo
   if (classes.some(differs)) notifyMachines(context, settings, { kind: 'pressed', peer, isSlow })
 }
 
-/** Returns the peers to which some effects send a new version of the other fields, or the start of one. */
-function changesIn(effects: readonly NodeEffect[]): Record<DataClass, ReadonlySet<string>> {
-  const peers = { eventual: new Set<string>(), causal: new Set<string>() }
+/** Returns the peers to which this step sends the other fields of a class: in fragments, or in at least `bytesMin`. */
+function receiversOf({ effects }: RowsContext, of: DataClass, bytesMin: number): ReadonlySet<string> {
+  const peers = new Set<string>()
   for (const effect of effects)
-    if (effect.kind === 'broadcast') for (const peer of effect.to) peers[effect.of].add(peer)
-    else if (effect.kind === 'send' && 'sync' in effect.message) {
-      const { to: of, sync } = effect.message as ClassMessage
-      if (sync.kind === 'changes' || ('head' in sync && sync.head !== undefined)) peers[of].add(effect.to)
+    if (effect.kind === 'broadcast' && effect.of === of && effect.message.bytes.length >= bytesMin)
+      for (const peer of effect.to) peers.add(peer)
+    else if (effect.kind === 'send' && effect.message.to === of) {
+      const { sync } = effect.message as ClassMessage
+      if (sync.kind === 'changes' ? sync.bytes.length >= bytesMin : 'head' in sync && sync.head) peers.add(effect.to)
     }
   return peers
 }
@@ -185,21 +194,29 @@ function reorder(context: RowsContext, sent: ReadonlyMap<string, readonly NodeEf
 const stepBytes = 128 * 1024
 
 /** Adds the patches of a step to a follower's queue. Returns `sink` itself if the step does not affect it. */
-function addPatches(sending: Sending, steps: readonly Step[], sink: Sink, isNow: (of: DataClass) => boolean): Sink {
+function addPatches(
+  sending: Sending,
+  steps: readonly Step[],
+  sink: Sink,
+  isNow: (of: DataClass) => boolean,
+  downloads: Record<DataClass, ReadonlySet<string>>,
+): Sink {
   const { context, peer, isNamed } = sending
   let { queue } = sink
   let streams = sink.streams as NonNullable<Sink['streams']>
   for (const step of steps) {
     const { of } = step
     const stream = streams[of]
-    if (stream === undefined || !(step.hasChanged || isNamed)) continue
+    const hasLongFields = downloads[of].has(peer)
+    if (stream === undefined || !(step.hasChanged || isNamed || hasLongFields)) continue
     // The first patch of a handshake precedes the sync handshake, which tells the follower that it is up to date.
     const isFirst = !stream.hasPatch
-    const patch = isFirst || isNow(of) ? patchFor(sending, step, sink, stream) : 'later'
+    const made = isFirst || isNow(of) ? patchFor(sending, step, sink, stream) : 'later'
+    const patch = made ?? (hasLongFields ? { stream, parts: [] } : undefined)
     if (patch === undefined || (patch === 'later' && !step.hasChanged)) continue
     if (patch === 'later') streams = { ...streams, [of]: { ...stream, base: stream.base ?? step.before, isDue: true } }
     else {
-      const pinned = pin(context, peer, step, patch)
+      const pinned = pin(context, peer, step, patch, hasLongFields)
       streams = { ...streams, [of]: pinned.stream }
       queue = stream.mode === 'first' ? [...pinned.queue, ...queue] : [...queue, ...pinned.queue]
     }

@@ -22,7 +22,7 @@ import { type Reader, readerOf } from './updates'
 /** Both sides forget a series that was not in use for this long. */
 export const seriesMs = 300_000
 /** A shorter patch is simply made again. */
-const longBytes = 16 * 1024
+export const longBytes = 16 * 1024
 /** A full connection gets no new patches, so few are in flight. */
 const patchesMax = 64
 const parkedMax = 1024
@@ -47,21 +47,23 @@ interface Queued {
   readonly queue: Sink['queue']
 }
 
-/** Adds a new patch to the series of its stream, or starts one if the patch is long. */
+/** Adds a new patch to the series of its stream, or starts one if the patch or its other fields are long. */
 export function pin(
   context: RowsContext,
   peer: string,
   { of, now: version }: { readonly of: DataClass; readonly now: Delta<AnyCrdt> },
   { stream, parts }: { readonly stream: Stream; readonly parts: readonly Unsent[] },
+  hasLongFields: boolean,
 ): Queued {
   const { round, served, series } = stream
   const { random: id, monotonicMs: usedMs } = context.moment
-  if (series !== undefined && parts.length > 0) {
+  if (series !== undefined) {
+    if (parts.length === 0) return { stream, queue: parts }
     const first = endOf(series.patches.at(-1) as PinnedPatch)
     const patches = [...series.patches.slice(1 - patchesMax), { first, parts, version, served }]
     return { stream: { ...stream, series: { ...series, patches, usedMs } }, queue: parts }
   }
-  const isLong = parts.some(({ bytes, end }) => bytes + (end?.edits?.length ?? 0) >= longBytes)
+  const isLong = hasLongFields || parts.some(({ bytes, end }) => bytes + (end?.edits?.length ?? 0) >= longBytes)
   if (!isLong || stream.mode === 'offer' || !context.outbox.decides || !knowsSeries(context, peer))
     return { stream, queue: parts }
   scheduleExpiry(context)

@@ -91,7 +91,7 @@ export interface Patch {
   readonly parts: readonly Delta<AnyCrdt>[]
   readonly edits: Delta<AnyCrdt> | undefined
   readonly end: PatchEnd | undefined
-  /** True if it was made for an earlier handshake. It takes effect together with the first patch of this one. */
+  /** True if it was made for an earlier handshake. */
   readonly isOutdated?: boolean
 }
 
