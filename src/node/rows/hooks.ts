@@ -16,6 +16,8 @@ export interface RowsHooks {
   mention(context: StepContext, peer: string, of: DataClass, dots: CausalContext): void
   /** Returns true if anti-entropy with a peer waits for its rows, also once the connection has room. */
   isHeld(context: StepContext, peer: string): boolean
+  /** Returns true if a returning peer will get the rows that belong to an earlier version of the other fields. */
+  canResume(context: StepContext, peer: string, of: DataClass, fields: CausalContext): boolean
   /** Brings the rows up to date, after a refetch of the server's whole state has replaced the version `old`. */
   afterReset(context: StepContext, of: DataClass, old: Delta<AnyCrdt>): void
   /** Returns true if this store has the rows that another tab's pending changes may build on. */

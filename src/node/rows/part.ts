@@ -28,7 +28,7 @@ import { endPause, receiveSeries, trackProgress } from './progress'
 import { afterReset, receivePart, updateRows } from './receive'
 import { changedRecords, loadRows, saveRows } from './records'
 import { deferHello, deliverHellos, sendPatches } from './send'
-import { expireSeries, park } from './series'
+import { canResume, expireSeries, park } from './series'
 import { mention, receiveFilters, receiveResume, receiveWant, serve } from './sinks'
 import { cachedMaps, emptyRows, type RowsContext, type RowsState, setRows, type WithRows } from './state'
 
@@ -121,6 +121,7 @@ export function rowsPart(settings: RowsSettings): Part {
       }),
     serve: (context, peer, follow) => serve(context as RowsContext, settings, peer, follow),
     mention,
+    canResume,
     isHeld: (context, peer) =>
       (context as RowsContext).rows.due.includes(peer) &&
       (context as RowsContext).rows.sinks.get(peer)?.isHeld === true,

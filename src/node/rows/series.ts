@@ -3,7 +3,7 @@
  * are numbered, and the sender keeps the latest patches with their versions. `progress.ts` is the follower's side.
  */
 
-import { contextLeq } from '../../clocks/causal-context'
+import { type CausalContext, contextLeq } from '../../clocks/causal-context'
 import { champDelete, champGet } from '../../core/collections/champ'
 import { encode } from '../../replica/encode'
 import type { Delta } from '../../replica/replica'
@@ -55,19 +55,19 @@ export function pin(
   { stream, parts }: { readonly stream: Stream; readonly parts: readonly Unsent[] },
   hasLongFields: boolean,
 ): Queued {
-  const { round, served, series } = stream
+  const { round, needed, served, series } = stream
   const { random: id, monotonicMs: usedMs } = context.moment
   if (series !== undefined) {
     if (parts.length === 0) return { stream, queue: parts }
     const first = endOf(series.patches.at(-1) as PinnedPatch)
-    const patches = [...series.patches.slice(1 - patchesMax), { first, parts, version, served }]
+    const patches = [...series.patches.slice(1 - patchesMax), { first, parts, version, needed, served }]
     return { stream: { ...stream, series: { ...series, patches, usedMs } }, queue: parts }
   }
   const isLong = hasLongFields || parts.some(({ bytes, end }) => bytes + (end?.edits?.length ?? 0) >= longBytes)
   if (!isLong || stream.mode === 'offer' || !context.outbox.decides || !knowsSeries(context, peer))
     return { stream, queue: parts }
   scheduleExpiry(context)
-  const patches = [{ first: 0, parts, version, served }]
+  const patches = [{ first: 0, parts, version, needed, served }]
   return {
     stream: { ...stream, series: { id, terms: termsOf(context, peer, of), patches, usedMs } },
     queue: [effectOf(peer, { kind: 'series', of, round, id, count: 0 }), ...parts],
@@ -86,6 +86,22 @@ export function park(context: RowsContext, peer: string): void {
   }
 }
 
+/** Returns the patch at which a follower has asked to continue, if it may. */
+function interruptedPatch(context: RowsContext, peer: string, of: DataClass): PinnedPatch | undefined {
+  const series = context.rows.parked.get(`${of} ${peer}`)
+  const asked = context.rows.sinks.get(peer)?.resumes[of]
+  if (series === undefined || asked?.id !== series.id || series.terms !== termsOf(context, peer, of)) return undefined
+  const found = series.patches.filter(({ first }) => first <= asked.count).at(-1)
+  return found && asked.count <= endOf(found) && contextLeq(found.version.seen, baseOf(context, of).seen)
+    ? found
+    : undefined
+}
+
+export function canResume(context: RowsContext, peer: string, of: DataClass, fields: CausalContext): boolean {
+  const patch = interruptedPatch(context, peer, of)
+  return patch !== undefined && contextLeq(fields, patch.needed)
+}
+
 /**
  * Continues a parked series in a new stream, with the rest of the interrupted patch. The next patch then leads from its
  * version to the current one. Returns undefined if the follower has to start over.
@@ -100,14 +116,11 @@ export function resume(
   const { round, maps, mode } = stream
   const series = context.rows.parked.get(`${of} ${peer}`)
   if (series === undefined) return undefined
+  const found = interruptedPatch(context, peer, of)
   setRows(context, { parked: context.rows.parked.without(`${of} ${peer}`) })
-  const { id, terms, patches } = series
-  if (asked?.id !== id || asked.round !== round || mode !== 'first' || terms !== termsOf(context, peer, of))
-    return undefined
-  const { count } = asked
+  if (found === undefined || asked?.round !== round || mode !== 'first') return undefined
+  const { id, count } = asked
   const now = baseOf(context, of)
-  const found = patches.filter(({ first }) => first <= count).at(-1)
-  if (found === undefined || count > endOf(found) || !contextLeq(found.version.seen, now.seen)) return undefined
   const from = count - found.first
   const patch = maps.reduce((all, map) => withoutUnreadable(type, readerOf(context, peer, map), now, all, from), found)
   const { version: base, served, parts } = patch

@@ -124,7 +124,8 @@ export interface PinnedPatch {
   /** The number of earlier parts in its series. */
   readonly first: number
   readonly parts: readonly Unsent[]
-  /** The version and the filters that it leads to. */
+  /** The version, the dots of the other fields, and the filters that it leads to. */
+  readonly needed: CausalContext
   readonly version: Delta<AnyCrdt>
   readonly served: Filters
 }
