@@ -89,8 +89,8 @@ test('a value that passes the handshake of its session stays', () => {
   contacts.set('b', { event: { level: 6 } })
   const news = [{ datum: 'here', slots: [slot()] }]
   part.message!(context, 'b', { to: 'weak', session: 2, by: 1, number: 1, spare: [], need: [], news })
-  for (const life of [1, 2]) {
-    Object.assign(context.eventual.sync.peers.get('b')!, { out: { life } })
+  for (const session of [1, 2]) {
+    Object.assign(context.eventual.sync.peers.get('b')!, { out: { life: session } })
     part.peerHeard!(context, 'b')
   }
   runUntil(10_000)

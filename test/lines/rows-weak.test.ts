@@ -12,7 +12,7 @@ const schema = {
 
 describe('weak values on a slow line', { tags: ['slow'] }, () => {
   test(
-    'replace each other on their way to the server',
+    'replace each other while they wait for the server',
     inVirtualTime(async time => {
       const w = await slowWorld(time, schema)
       const { store } = await w.client('ann', 4000)

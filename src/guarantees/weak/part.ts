@@ -156,14 +156,14 @@ function meetServer(context: WeakContext, name: string): void {
 }
 
 /** Sends all live slots to a peer that is new or has restarted, or that takes this node for restarted. */
-function meet(context: WeakContext, name: string, life: SyncSession): void {
+function meet(context: WeakContext, name: string, session: SyncSession): void {
   const known = peerOf(context, name)
   const { session: own } = syncWith(context, 'eventual', name)
-  const isSame = known?.life === life
+  const isSame = known?.life === session
   if (isSame && (known.own === own || !hasLanes(context, name))) return
   const peer: WeakPeer = isSame
     ? { ...known, own }
-    : { life, synced: known?.synced, own, heard: 0, spared: new Set(), muted: new Set() }
+    : { life: session, synced: known?.synced, own, heard: 0, spared: new Set(), muted: new Set() }
   updatePeer(context, name, peer)
   // A restarted peer does not renew or remove the values of its previous instance.
   if (!isSame) loseWriter(context, name)

@@ -58,7 +58,7 @@ export function sendPatches(context: RowsContext, settings: RowsSettings, earlie
   for (const peer of served) {
     const sink = sinks.get(peer) as Sink
     const sending = { context, peer, isNamed: hasLoaded || namedPeers.has(peer) }
-    // Other fields that are on their way need the rows of the same version, even if the connection is full.
+    // Other fields that this step sends need the rows of the same version, even if the connection is full.
     const patched = addPatches(
       sending,
       steps,
@@ -209,7 +209,7 @@ function addPatches(
     const stream = streams[of]
     const hasLongFields = downloads[of].has(peer)
     if (stream === undefined || !(step.hasChanged || isNamed || hasLongFields)) continue
-    // The first patch of a handshake precedes the sync handshake, which tells the follower that it is up to date.
+    // The first patch of a handshake precedes the sync handshake, after which the follower counts as synced.
     const isFirst = !stream.hasPatch
     const made = isFirst || isNow(of) ? patchFor(sending, step, sink, stream) : 'later'
     const patch = made ?? (hasLongFields ? { stream, parts: [] } : undefined)
