@@ -17,7 +17,10 @@ class Line {
   /** Closes the connection. The next one opens after a second. */
   cut = (): void => {}
 
-  constructor(public bytesPerSecond: number) {}
+  constructor(
+    readonly time: VirtualTime,
+    public bytesPerSecond: number,
+  ) {}
 
   to(server: Host): Transport {
     const start = async (client: Host) => {
@@ -51,10 +54,10 @@ class Line {
         }
         ends[1 - at]!.frame(frame)
       }
-      const afterQueue = (run: () => void) => void setTimeout(run, Math.max(0, freeMs - performance.now()) + latencyMs)
+      const afterQueue = (run: () => void) => void setTimeout(run, Math.max(0, freeMs - this.time.now()) + latencyMs)
       const send = (frame: Uint8Array): void => {
         const copy = frame.slice()
-        freeMs = Math.max(freeMs, performance.now()) + (1000 * copy.length) / this.bytesPerSecond
+        freeMs = Math.max(freeMs, this.time.now()) + (1000 * copy.length) / this.bytesPerSecond
         afterQueue(() => deliver(copy))
       }
       const isIncoming = host === server
@@ -103,7 +106,7 @@ export async function slowWorld<S>(time: VirtualTime, schema: S, serving: StoreO
       given: StoreOptions & { breakEveryMs?: number | undefined; to?: string } = {},
     ) {
       const { breakEveryMs, to = 'server', peers = [], ...options } = given
-      const line = Object.assign(new Line(bytesPerSecond), { breakEveryMs })
+      const line = Object.assign(new Line(time, bytesPerSecond), { breakEveryMs })
       const store = await time.wait(
         openStore(schema, { replica, ...options, peers: [line.to(hosts.get(to)!), ...peers] }),
       )
