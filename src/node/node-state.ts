@@ -145,6 +145,8 @@ export interface Voting {
   readonly deferred: readonly { readonly from: string; readonly message: NodeMessage }[] | undefined
   /** How fast each peer answers. Absent until the first one is measured. */
   readonly timings?: Champ<string, PeerTiming>
+  /** The unanswered requests to each connected peer, one per topic. */
+  readonly open?: Champ<string, readonly OpenRequest[]>
 }
 
 /** The measurements of one peer (`guarantees/membership/round-trips.ts`). */
@@ -165,6 +167,11 @@ export interface PeerTiming {
 export interface SendWindow {
   readonly pace: Pace
   readonly held: ReadonlyMap<string, NodeMessage & { readonly name: AskName }>
+}
+
+export interface OpenRequest extends Pick<AskName, 'attempt' | 'call'> {
+  readonly topic: string
+  readonly sentMs: number
 }
 
 export interface TimedAsk {

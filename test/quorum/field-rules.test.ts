@@ -1,5 +1,6 @@
 // The pure rules behind strong and quorum fields, at boundaries that tests with whole stores rarely reach.
 
+import { noTraffic } from '../../src/node/traffic'
 import { describe, expect, test } from 'vitest'
 import { operationId } from '../../src/core/base/outcome'
 import { abstains, capSize } from '../../src/guarantees/membership/operations'
@@ -42,6 +43,7 @@ function memberA(handshakesMs: Record<string, number>, members = 'abc', lost = '
     members: membersOf(1, [...members]),
     outbox: { contacts },
     voting,
+    traffic: noTraffic,
     moment: { monotonicMs: 0 },
   }
   return context as unknown as Context & { moment: { monotonicMs: number } }

@@ -265,6 +265,7 @@ function answer(batch: Batch, rights: CallerRights, ask: ReceivedRequest, reply:
   const known = findResult(results, operation, context.moment.wallMs)
   if (known !== undefined) {
     includeRefusal(results, operation)
+    if ('result' in known && known.result.kind === 'ok') reply.hasRepeats = true
     return 'result' in known ? shownTo(rights, known) : known
   }
   if (mode === 'look')
@@ -328,12 +329,14 @@ export function publish(context: ActionsContext, settings: ActionsSettings, { de
   for (const of of classes) if (deltas[of] !== undefined) publishStaged(context, settings.replicated[of], deltas[of])
   const all = byClass(of => deltas[of]?.seen ?? emptyContext())
   for (const [peer, { hasEdits }] of replies) if (hasEdits) settings.cork(peer)
-  for (const [peer, { answers, hasEdits }] of replies)
-    for (let from = 0; from < answers.length; from += answersMax) {
-      const [some, dots] = [answers.slice(from, from + answersMax), hasEdits ? all : undefined]
-      for (const of of dots ? classes : []) rowsHooks(context)?.mention(context, peer, of, all[of])
-      sendAnswers(context, peer, some, dots)
-    }
+  for (const [peer, { answers, hasEdits, hasRepeats }] of replies) {
+    // A repeated result would pass its edits, and their dots are no longer known.
+    const awaitsAll = hasRepeats && context.traffic.isBusy(peer, 'data')
+    const dots = awaitsAll ? byClass(of => context[of].sync.replica.seen) : hasEdits ? all : undefined
+    if (dots) for (const of of classes) rowsHooks(context)?.mention(context, peer, of, dots[of])
+    for (let from = 0; from < answers.length; from += answersMax)
+      sendAnswers(context, peer, answers.slice(from, from + answersMax), dots)
+  }
   const followUps = { ...context.actions.followUps }
   for (const { operation } of ended) followUps.outgoing = champDelete(followUps.outgoing, operation)
   updateActions(context, { staged: undefined, followUps })

@@ -91,8 +91,10 @@ type CallsTimer = readonly ['calls', 'resend' | 'ack' | 'early']
 const resendMs = 4000
 /** An acknowledgement waits this long to piggyback on a call. */
 const ackMs = 1000
-/** A result waits at most this long for its edits, which a store with an older schema may never apply. */
+/** On an idle line, a result waits this long for its edits, which a store with an older schema may never apply. */
 const earlyMs = 2000
+/** After a download or a break it waits so many times more, since data may follow on the next connection. */
+const earlyTurnsMax = 4
 /** A longer deadline is not sent to the server. */
 const leftMsMax = 24 * 60 * 60 * 1000
 
@@ -215,9 +217,13 @@ function receive(context: CallsContext, options: NodeOptions, from: string, mess
   const { calls } = context
   if (from === calls.server) {
     measure(context, message)
-    if (calls.early.length === 0 && hasEdits(context, message)) takeAnswers(context, options, message.answers)
+    const mayPass = calls.early.length === 0 || (isSyncing(context) && !repeatsEarly(context, message))
+    if (mayPass && hasEdits(context, message)) takeAnswers(context, options, message.answers)
     else if (calls.unfinished < calls.end && calls.early.length < earlyMax) {
-      if (calls.early.length === 0) setTimer(context, ['calls', 'early'], earlyMs)
+      if (calls.early.length === 0) {
+        calls.earlyTurns = 0
+        setTimer(context, ['calls', 'early'], earlyMs)
+      }
       calls.early = [...calls.early, message]
     }
   } else if (context.outbox.contacts.get(from)?.event.isTab) {
@@ -228,6 +234,23 @@ function receive(context: CallsContext, options: NodeOptions, from: string, mess
 
 /** Bounds the buffered result messages. One window of calls in flight never causes this many. */
 const earlyMax = 2048
+
+const isSyncing = ({ outbox: { upstream }, traffic }: StepContext): boolean =>
+  upstream !== undefined && traffic.isBusy(upstream, 'data')
+
+const isEarly = ({ calls }: CallsContext, operation: OperationId): boolean =>
+  calls.early.some(({ answers }) => answers.some(answer => answer.operation === operation))
+
+const repeatsEarly = (context: CallsContext, { answers }: CallsMessage): boolean =>
+  answers.some(({ operation }) => isEarly(context, operation))
+
+/** Stops waiting for edits once no more data arrives. */
+function checkEarly(context: CallsContext, options: NodeOptions): void {
+  const { calls } = context
+  calls.earlyTurns = isSyncing(context) ? earlyTurnsMax : calls.earlyTurns - 1
+  if (calls.earlyTurns >= 0) setTimer(context, ['calls', 'early'], earlyMs)
+  else takeEarly(context, options, calls.early.length)
+}
 
 const hasEdits = (context: StepContext, { dots }: CallsMessage): boolean =>
   dots === undefined || classes.every(of => contextLeq(dots[of], shownOf(context, of).seen))
@@ -249,18 +272,21 @@ function receiveHanded(context: CallsContext, options: NodeOptions, tab: string,
 }
 
 function forget({ calls }: CallsContext, peer: string): void {
-  if (calls.server === peer) calls.server = undefined
+  if (calls.server === peer) {
+    calls.server = undefined
+    calls.earlyTurns = earlyTurnsMax
+  }
   if (calls.unhanded.has(peer)) calls.unhanded = new Map([...calls.unhanded].filter(([name]) => name !== peer))
 }
 
 function onTimer(context: CallsContext, options: NodeOptions, name: CallsTimer[1]): void {
   const { calls } = context
   if (name === 'ack') sendToServer(context, undefined)
-  else if (name === 'early') takeEarly(context, options, calls.early.length)
+  else if (name === 'early') checkEarly(context, options)
   else if (calls.sentWeight === 0 || calls.server === undefined) calls.resends = undefined
   else {
     scheduleResend(context, (calls.resends ?? 0) + 1)
-    if (!context.outbox.contacts.get(calls.server)?.isSlow) rewind(context)
+    if (!context.traffic.isBusy(calls.server, 'calls')) rewind(context)
   }
 }
 
@@ -295,6 +321,7 @@ function advance(context: CallsContext, options: NodeOptions): void {
     rewind(context)
     calls.server = server
     calls.connection++
+    calls.earlyTurns = earlyTurnsMax
     calls.resends = undefined
   }
   const waits = calls.early.findIndex(message => !hasEdits(context, message))
@@ -400,7 +427,8 @@ function sendCalls(context: CallsContext, options: NodeOptions): void {
     calls.sentCount++
     const firstSend = { connection: calls.connection, atMs: moment.monotonicMs, load: calls.sentCount }
     if (!entry.isSent) setEntry(context, { ...entry, isSent: true, firstSend })
-    sendToServer(context, entry.ask, leftMsOf(context, entry))
+    if (!entry.isSent || !isEarly(context, entry.ask.operation))
+      sendToServer(context, entry.ask, leftMsOf(context, entry))
   }
   if (calls.sentWeight !== 0 && calls.resends === undefined) scheduleResend(context, 0)
 }

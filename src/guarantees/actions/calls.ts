@@ -118,6 +118,8 @@ export interface Calls {
   readonly acks: Champ<string, OperationId>
   /** The results that wait for their edits to arrive. */
   readonly early: readonly CallsMessage[]
+  /** How many more timeouts they outlast, after a download or a break. */
+  readonly earlyTurns: number
 }
 
 export interface WithCalls {
@@ -150,6 +152,7 @@ export const noCalls = (): Calls => ({
   resends: undefined,
   acks: emptyChamp(),
   early: [],
+  earlyTurns: 0,
 })
 
 /** A store keeps the results of its latest calls. */

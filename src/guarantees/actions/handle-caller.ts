@@ -152,6 +152,8 @@ function newCaller(context: StoreContext): Caller {
       onCheck?.(entry)
       if (ask.isQueued || entry?.ask.isQueued) return undefined
       const route = routeOf(context.state())
+      const { upstream } = context.state().outbox
+      if (upstream !== undefined && context.currentNode().peers.isBusy(upstream, 'data')) awayMs = undefined
       awayMs = route.server === undefined ? (awayMs ?? clock.monotonicMs()) : undefined
       if (route.server !== undefined || (deadline !== undefined && !route.isFinal)) return undefined
       const waitedMs = clock.monotonicMs() - (awayMs as number)

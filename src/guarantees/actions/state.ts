@@ -130,6 +130,8 @@ interface Load {
 export interface Reply {
   readonly answers: Answer[]
   hasEdits: boolean
+  /** True if it repeats the result of an earlier batch, whose edits the caller may lack. */
+  hasRepeats?: true
 }
 
 /** A batch that is being written. Its edits and results are published once the write is durable. */

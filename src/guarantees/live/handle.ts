@@ -9,6 +9,7 @@ import type { StoreContext } from '../../store/context'
 import type { Field } from '../../store/plan'
 import type { AskOptions } from '../../store/receipt'
 import { repeating } from '../../store/timers'
+import { timedOut } from '../../store/waiters'
 import type { Subscribe } from '../../store/watchers'
 import { answerWaitMs } from '../membership/round-trips'
 import type { EngineStrong } from '../strong/engine'
@@ -57,6 +58,8 @@ export interface Source {
   readonly problem: () => string | undefined
   /** How long a read may take. */
   readonly readMs: () => number
+  /** Returns true while data travels. That time does not count towards `readMs`. */
+  readonly isBusy?: () => boolean
   readonly stop: () => void
 }
 
@@ -97,6 +100,7 @@ function memberSource(context: StoreContext, { key, name: field }: Field): Sourc
     problem: () =>
       isWatching(context.state<WithLive>(), key) ? undefined : 'No server that reports changes is connected.',
     readMs: () => 4 * waitMs(answerMs / 4),
+    isBusy: () => voters().some(name => context.currentNode().peers.isBusy(name, 'votes')),
     stop() {
       stopChecks()
       if (!context.isClosed) context.take<LiveRequest>({ kind: 'unwatch', key, field })
@@ -249,6 +253,28 @@ function staleCopy<V>(last: LiveValue<V>, reason: string): LiveValue<V> {
   return last.kind === 'pending' ? last : { kind: 'stale', value: last.value, reason }
 }
 
+/** The limit of a read whose data keeps arriving. */
+const transferMsMax = 24 * 60 * 60 * 1000
+
+/** Reads, and gives up after `idleMs` without a transfer. */
+async function readPatiently<V>(
+  { clock }: StoreContext,
+  { isBusy }: Source,
+  read: Read<V>,
+  idleMs: number,
+): Promise<Outcome<V>> {
+  if (isBusy === undefined) return read({ deadline: idleMs })
+  const control = new AbortController()
+  let idleChecks = 0
+  const stop = repeating(clock, idleMs / 4, () => {
+    idleChecks = isBusy() ? 0 : idleChecks + 1
+    if (idleChecks === 4) control.abort()
+  })
+  const outcome = await read({ deadline: transferMsMax, signal: control.signal }).finally(stop)
+  if (outcome.kind === 'ok') return outcome
+  return { ...outcome, reason: outcome.reason.replace(/The signal was aborted[^.]*\./, timedOut(idleMs)) }
+}
+
 interface Follower<V> {
   readonly value: () => LiveValue<V>
   readonly stop: () => void
@@ -278,7 +304,7 @@ function follow<V>(context: StoreContext, field: Field, read: Read<V>, first: Li
     isReading = true
     // The deadline grows after failures, because a connected source may be slower than measured, as with a slow disk.
     const deadline = source.readMs() * 2 ** (source.problem() === undefined ? Math.min(failures, doublingsMax) : 0)
-    const outcome = await read({ deadline }).catch((error: Error) => failed(error.message))
+    const outcome = await readPatiently(context, source, read, deadline).catch((error: Error) => failed(error.message))
     isReading = false
     if (ends.length === 0) return
     endedMs = clock.monotonicMs()

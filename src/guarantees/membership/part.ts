@@ -11,6 +11,7 @@ import type { MembersRequest } from '../../node/node-event'
 import type { MembersMessage, NodeMessage } from '../../node/node-message'
 import type { Part, StepContext } from '../../node/part'
 import { hiddenFor, peersOf } from '../../node/replicated/partial-state'
+import { closeRequest } from './in-transit'
 
 /** The code of `epochs.ts`. */
 export interface Epochs {
@@ -41,6 +42,8 @@ export function membershipPart(
       context.members.removed.includes(from) && epochs().refusesRemoved(context, from, message),
     message(context, from, message) {
       const { members } = context
+      // A peer ignores the requests of another epoch, and sends one of these messages instead.
+      if ('members' in message || message.epoch !== members.epoch) closeRequest(context, from)
       if ('members' in message) {
         if (message.members.epoch > members.epoch) epochs().receiveLater(context, changeFilter, from, message.members)
       } else if (message.epoch < members.epoch) sendMembers(context, from)

@@ -11,6 +11,7 @@ import type { AskName } from '../../node/node-message'
 import type { NodeState, PeerTiming, TimedAsk } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
 import { majorityOf } from '../../quorum/systems/standard'
+import { closeRequest, isLineBusy } from './in-transit'
 import { connectionOf, isVoter, setVoting, timeOf } from './operations'
 
 /** A request or other work whose caller may have a deadline. `askMembers` sets it. */
@@ -26,6 +27,8 @@ type Node = Pick<NodeState, 'self' | 'members' | 'voting' | 'outbox'>
 /** The usual time is the median of this many answers. */
 const samplesMax = 5
 const sampleMsMax = 60_000
+/** A transfer raises the round trip at most to this. Its length says nothing about the next short answer. */
+const busySampleMsMax = 1000
 /** The number of outstanding requests that are timed, per peer. */
 const asksMax = 16
 /** The shortest wait for an answer. */
@@ -57,13 +60,15 @@ export function setTiming(context: StepContext, peer: string, timing: PeerTiming
 
 /** Forgets what was measured on an earlier connection. Call it from the hook `connected`. */
 export function forgetTiming(context: StepContext, peer: string): void {
+  closeRequest(context, peer)
   const { timings } = context.voting
   if (timings && champGet(timings, peer)) setVoting(context, { timings: champDelete(timings, peer) })
 }
 
 /** Forgets a client, and keeps the samples of a member. Call it from the hook `disconnected`. */
 export function recordDisconnected(context: StepContext, peer: string): void {
-  if (!isVoter(context, peer)) forgetTiming(context, peer)
+  if (isVoter(context, peer)) closeRequest(context, peer)
+  else forgetTiming(context, peer)
 }
 
 /** Records that a request is sent or resent now. */
@@ -97,7 +102,8 @@ export function recordAnswer(context: StepContext, peer: string, { attempt, call
   const asked = asks.find(ask => ask.attempt === attempt && ask.call === call)
   if (asked === undefined) return undefined
   const { sentMs, mostMs } = asked
-  const withSample = (ms: number) => [...samplesMs.slice(1 - samplesMax), Math.min(ms, mostMs, sampleMsMax)]
+  const limitMs = isLineBusy(context, peer) ? Math.max(busySampleMsMax, roundTripMs(context, peer)) : sampleMsMax
+  const withSample = (ms: number) => [...samplesMs.slice(1 - samplesMax), Math.min(ms, mostMs, limitMs)]
   setTiming(context, peer, {
     samplesMs: sentMs === undefined ? samplesMs : withSample(timeOf(context) - sentMs),
     asks: asks.slice(asks.indexOf(asked) + 1),

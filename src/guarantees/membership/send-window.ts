@@ -10,6 +10,7 @@ import { note, send } from '../../node/effects'
 import type { AskName, NodeMessage } from '../../node/node-message'
 import type { PeerTiming, SendWindow } from '../../node/node-state'
 import type { StepContext } from '../../node/part'
+import { isInTransit, openRequest } from './in-transit'
 import { connectionOf, timeOf } from './operations'
 import { answerWaitMs, recordAnswer, recordRequest, setTiming, timingOf } from './round-trips'
 
@@ -34,28 +35,39 @@ const isFull = (timing: PeerTiming): boolean =>
  */
 export function sendInWindow(context: StepContext, member: string, topic: string, request: Request): void {
   const timing = timingOf(context, member)
+  // A strong request builds on the one before it. Quorum writes are independent, and a skipped one needs a repair.
   const mustWait =
-    isFull(timing) &&
-    connectionOf(context, member) !== undefined &&
-    timeOf(context) - timing.sentMs < answerWaitMs(context, [member], 0, probeMs)
-  if (mustWait || timing.window?.held.has(topic)) {
-    const window = windowOf(timing)
-    const held = new Map(window.held)
-    if (mustWait) held.set(topic, request)
-    else held.delete(topic)
-    setTiming(context, member, { ...timing, window: { ...window, held } })
+    (request.to === 'strong' && isInTransit(context, member, topic)) ||
+    (isFull(timing) &&
+      connectionOf(context, member) !== undefined &&
+      timeOf(context) - timing.sentMs < answerWaitMs(context, [member], 0, probeMs))
+  if (mustWait) {
+    const { pace, held } = windowOf(timing)
+    setTiming(context, member, { ...timing, window: { pace, held: new Map(held).set(topic, request) } })
+    note(context, 'request waits for a slow member')
+    return
   }
-  if (mustWait) note(context, 'request waits for a slow member')
-  else sendNow(context, member, request)
+  dropHeld(context, member, topic)
+  sendNow(context, member, request, topic)
 }
 
-/** Sends a request, and starts to measure its round trip. */
-export function sendNow(context: StepContext, peer: string, request: Request): void {
+/** Forgets a waiting request, because a later one is sent. */
+export function dropHeld(context: StepContext, member: string, topic: string): void {
+  const timing = timingOf(context, member)
+  if (!timing.window?.held.has(topic)) return
+  const held = new Map(timing.window.held)
+  held.delete(topic)
+  setTiming(context, member, { ...timing, window: { ...timing.window, held } })
+}
+
+/** Sends a request, and starts to measure its round trip. With a topic, `isInTransit` knows it. */
+export function sendNow(context: StepContext, peer: string, request: Request, topic?: string): void {
+  if (topic !== undefined) openRequest(context, peer, topic, request.name)
   recordRequest(context, peer, request.name)
   send<Request>(context, peer, request)
 }
 
-/** Records an answer of any kind, adapts the window to it, and sends the requests that fit now. */
+/** Records an answer of any kind, and adapts the window to it. */
 export function receiveInWindow(context: StepContext, peer: string, name: AskName): void {
   const asked = recordAnswer(context, peer, name)
   if (asked?.sentMs === undefined) return
@@ -63,7 +75,11 @@ export function receiveInWindow(context: StepContext, peer: string, name: AskNam
   const { pace, held } = windowOf(timing)
   const round = { tookMs: timeOf(context) - asked.sentMs, load: asked.load, allowedMs }
   setTiming(context, peer, { ...timing, window: { pace: afterRound(pace, round), held } })
-  for (const [topic, request] of held) {
+}
+
+/** Sends the waiting requests that fit now. Call it after handling an answer, which may have replaced some. */
+export function sendHeld(context: StepContext, peer: string): void {
+  for (const [topic, request] of timingOf(context, peer).window?.held ?? []) {
     if (isFull(timingOf(context, peer))) return
     sendInWindow(context, peer, topic, request)
   }

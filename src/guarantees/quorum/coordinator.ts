@@ -9,6 +9,8 @@ import { failed, type Outcome, ok, unknown } from '../../core/base/outcome'
 import { note, reply, setTimer } from '../../node/effects'
 import type { Members } from '../../node/members'
 import type { NodeReply, RequestEvent } from '../../node/node-event'
+import type { AskName } from '../../node/node-message'
+import type { QuorumAsk } from '../../quorum/protocols/quorum-ask'
 import { type QuorumPlan, quorumPlan } from '../../quorum/protocols/quorum-plan'
 import { quorumRead } from '../../quorum/protocols/quorum-read'
 import type { QuorumEvent } from '../../quorum/protocols/quorum-state'
@@ -20,6 +22,7 @@ import type { Quorum } from '../../schema/fields/quorum'
 import { quorumProblem, quorumsAmong, sizeAmong } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
 import { conflictWithMembers } from '../membership/field-types'
+import { isInTransit, isLineBusy } from '../membership/in-transit'
 import {
   admissionProblem,
   asUnknown,
@@ -28,6 +31,7 @@ import {
   operationsIn,
   ownId,
   removed,
+  runOf,
   setVoting,
   timeOf,
   withoutRun,
@@ -58,7 +62,7 @@ import { forgetWrites, type Prepared, prepareWrite, threw } from './writes'
 const pauseMsMax = 2000
 
 /** An operation between two rounds. */
-type PendingRun = Omit<QuorumRun, 'attempt' | 'epoch' | 'round' | 'state'>
+type PendingRun = Omit<QuorumRun, 'attempt' | 'epoch' | 'round' | 'state' | 'unasked'>
 
 /** Queues a request. The operations on one key run one at a time, in order. */
 export function requestQuorum(
@@ -113,27 +117,82 @@ export function begin(context: QuorumContext, data: QuorumFields, pending: Pendi
   const about = { id, key, plan: planAmong(context, declared, work), join: joinFor(field, made) }
   const round = made === undefined ? quorumRead(about) : quorumWrite({ ...about, write: made.copy })
   const attempt = newAttempt(context, quorum.rounds)
-  const run: QuorumRun = { ...pending, attempt, epoch: members.epoch, round, state: round.initial }
+  const run: QuorumRun = { ...pending, attempt, epoch: members.epoch, round, state: round.initial, unasked: [] }
   setQuorum(context, { rounds: quorum.rounds + 1, running: [...quorum.running, run] })
   step(context, data, run, { kind: 'begin', ...moment })
 }
 
 /** Passes an event to a round, and carries out its effects. */
 export function step(context: QuorumContext, data: QuorumFields, run: QuorumRun, event: QuorumEvent<Copy>): void {
-  const field = fieldOf(context, data, run.key)
   const { state, effects } = run.round.step(run.state, event)
   const next = { ...run, state }
   update(context, next)
   carryOutRun(context, run, effects, {
     part: 'quorum',
     ask(to, name, ask) {
-      const message = requestMessage(context, field, run, to, name, ask)
-      if (message === undefined) return
-      if (canSkipMember(context, field.declared, run)) sendInWindow(context, to, `${message.kind} ${run.key}`, message)
-      else sendNow(context, to, message)
+      const isLate = event.kind === 'timer' && awaitsTransfer(context, to, run.key)
+      if (!isLate) sendRequest(context, data, run, to, name, ask)
     },
     done: outcome => roundEnded(context, data, next, outcome),
   })
+}
+
+/** Returns true if a request about a field, or its answer, may still be on the line to a member. */
+const awaitsTransfer = (context: QuorumContext, member: string, key: string): boolean =>
+  isLineBusy(context, member) &&
+  ['read', 'write', 'repair'].some(kind => isInTransit(context, member, `${kind} ${key}`))
+
+/** A read waits for the transfers of its field, since the versions that it names depend on them. */
+function sendRequest(
+  context: QuorumContext,
+  data: QuorumFields,
+  run: QuorumRun,
+  to: string,
+  name: AskName,
+  ask: QuorumAsk<Copy>,
+): void {
+  const mustWait = ask.kind === 'read' && awaitsTransfer(context, to, run.key)
+  const latest = runOf(context.quorum.running, run.attempt) ?? run
+  const { unasked } = latest
+  if (mustWait !== unasked.includes(to))
+    update(context, { ...latest, unasked: mustWait ? [...unasked, to] : unasked.filter(member => member !== to) })
+  const field = fieldOf(context, data, run.key)
+  const message = mustWait ? undefined : requestMessage(context, field, run, to, name, ask)
+  if (message === undefined) return
+  const topic = `${message.kind} ${run.key}`
+  if (canSkipMember(context, field.declared, run)) sendInWindow(context, to, topic, message)
+  else sendNow(context, to, message, topic)
+}
+
+/** Sends the reads that have waited for a member's answer. */
+export function sendWaitingReads(context: QuorumContext, data: QuorumFields, member: string): void {
+  for (const run of context.quorum.running) {
+    const { id: operation, attempt, key, epoch, state, unasked } = run
+    const slot = state.phase === 'query' && unasked.includes(member) && state.slots.find(({ at }) => at === member)
+    if (slot)
+      sendRequest(
+        context,
+        data,
+        run,
+        member,
+        { operation, attempt, call: slot.call },
+        { kind: 'read', key, epoch, target: member },
+      )
+  }
+}
+
+/** Postpones the end of a round that waits for a transfer. The store ends a call at its own deadline. */
+export function extendRound(context: QuorumContext, { key, attempt, work, state }: QuorumRun): void {
+  if (!state.slots.some(slot => slot.state === 'open' && awaitsTransfer(context, slot.at, key))) return
+  const nowMs = timeOf(context)
+  const endMs = giveUpAtMs(
+    context,
+    state.slots.map(({ at }) => at),
+    1,
+    nowMs,
+    work.kind === 'quorum' ? work : {},
+  )
+  setTimer(context, ['quorum', 'run', attempt, 'deadline'], Math.min(Math.ceil(endMs - nowMs), Number.MAX_SAFE_INTEGER))
 }
 
 /** Returns true if a slow member may miss requests. With smaller quorums, reads rely on writes reaching all members. */

@@ -13,12 +13,24 @@ import { isSameAsk } from '../../node/wire/formats'
 import type { Quorum } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
 import { typeConflict } from '../membership/field-types'
+import { closeRequest } from '../membership/in-transit'
 import { answeredRun, isHiddenAsk, isHiddenRequest, isVoter, type RunTimer, runOf } from '../membership/operations'
+import { sweepPins } from '../membership/pins'
 import { forgetTiming, recordDisconnected } from '../membership/round-trips'
-import { receiveInWindow } from '../membership/send-window'
+import { receiveInWindow, sendHeld } from '../membership/send-window'
 import { dropFormerMembers } from './cache'
 import { type QuorumMessage, quorumCodec } from './codec'
-import { begin, beginInternal, cancelQuorum, finish, removeRun, requestQuorum, step } from './coordinator'
+import {
+  begin,
+  beginInternal,
+  cancelQuorum,
+  extendRound,
+  finish,
+  removeRun,
+  requestQuorum,
+  sendWaitingReads,
+  step,
+} from './coordinator'
 import { copiesOf } from './copy'
 import { fieldOf } from './hosted'
 import { proxyWorkFor } from './proxy'
@@ -41,6 +53,7 @@ import {
   type QuorumProxyWork,
   type QuorumRequest,
   type QuorumRun,
+  setQuorum,
   type WithQuorum,
 } from './state'
 
@@ -53,7 +66,7 @@ export function quorumPart(
   fields: { readonly [key: string]: Quorum<AnyCrdt> },
   { sync, limits, changeFilter, groups = {} }: NodeOptions,
   operationsMax: number,
-): Part<WithQuorum, QuorumMessage, QuorumRequest, RunTimer> {
+): Part<WithQuorum, QuorumMessage, QuorumRequest, RunTimer | readonly ['quorum', 'pins']> {
   const keys = Object.keys(fields)
   const twice = keys.find(key => key === membersKey || Object.hasOwn(groups, key))
   invariant(twice === undefined, 'argument', () => {
@@ -82,6 +95,8 @@ export function quorumPart(
     cancel: (context, id) => cancelQuorum(context, settings, id),
     message(context, from, message) {
       if (!isHiddenAsk(context, groups, from, message)) receiveQuorum(context, settings, from, message)
+      sendHeld(context, from)
+      sendWaitingReads(context, data, from)
     },
     connected(context, { peer }) {
       forgetAnswers(context, peer)
@@ -91,7 +106,10 @@ export function quorumPart(
       forgetAnswers(context, peer)
       recordDisconnected(context, peer)
     },
-    timer: (context, timer) => quorumTimer(context, settings, timer),
+    timer(context, timer) {
+      if (timer[1] === 'run') quorumTimer(context, settings, timer)
+      else setQuorum(context, { pins: sweepPins(context, 'quorum', context.quorum.pins) })
+    },
     epochChanged(context) {
       for (const [key, { declared }] of [...data, ...context.quorum.hosted])
         dropFormerMembers(context, key, declared.type)
@@ -135,6 +153,7 @@ function receiveQuorum(context: QuorumContext, settings: QuorumSettings, from: s
     else if (work !== 'answered') readForClient(context, settings, message.key, work)
     return
   }
+  closeRequest(context, from, name)
   if (isVoter(context, from)) receiveInWindow(context, from, name)
   const run = answeredRun(context, context.quorum.running, name)
   if (run === undefined) {
@@ -209,6 +228,7 @@ function readFieldAgain(context: QuorumContext, settings: QuorumSettings, key: s
 function quorumTimer(context: QuorumContext, { data }: QuorumSettings, [, , attempt, timer]: RunTimer): void {
   const run = runOf(context.quorum.running, attempt)
   if (run === undefined) return
+  if (timer === 'again') extendRound(context, run)
   if (timer !== 'pause') {
     step(context, data, run, { kind: 'timer', timer, ...context.moment })
     return

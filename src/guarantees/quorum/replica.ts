@@ -29,10 +29,11 @@ import {
   rejectsOtherEpoch,
   sendRefusal,
 } from '../membership/operations'
+import { addPin, pinnedBytesMin, pinnedFor } from '../membership/pins'
 import { isReached } from '../membership/round-trips'
 import { type CopyAsk, type QuorumMessage, recordPrefix } from './codec'
 import type { Copies, Copy } from './copy'
-import { changesAfter, noVersion, type Rows } from './history'
+import { changesAfter, type History, noVersion, type Rows } from './history'
 import { hostedFor, loadUndeclared } from './hosted'
 import { fieldOfRecord, type Held, heldBy, heldWith, loadCopy, saveCopy } from './records'
 import { type QuorumContext, type QuorumField, type QuorumFields, setQuorum } from './state'
@@ -42,7 +43,7 @@ type Read = Pick<Extract<CopyAsk, { kind: 'read' }>, 'key' | 'name' | 'known'>
 /** Returns changes as bytes; undefined if they do not fit in one message. */
 export function encodeChanges({ encode }: Copies, changes: readonly Copy[]): readonly Uint8Array[] | undefined {
   const copies = changes.map(encode)
-  return copies.reduce((sum, { length }) => sum + length, 0) <= messageBytesDefault ? copies : undefined
+  return lengthOf(copies) <= messageBytesDefault ? copies : undefined
 }
 
 /** Returns the answer to a read. A reader that names versions of a map or set receives only what is newer. */
@@ -53,22 +54,66 @@ export function answerTo(
   { declared, copies }: QuorumField,
   { copy, history }: Held,
 ): QuorumMessage {
-  if (known === undefined || !declared.type.isKeyed)
-    return copy
-      ? { to: 'quorum', kind: 'found', name, copy: copies.encode(copy) }
-      : { to: 'quorum', kind: 'nothing', name }
-  const changes = history && changesAfter(history, ...known)
-  const lacksHistory = hiddenFor(context, from).some(isHistory)
-  const shown = changes && lacksHistory ? withoutReplaced(copies, changes) : changes
-  const newer = shown && encodeChanges(copies, shown)
-  const about = { to: 'quorum', kind: 'changes', name, key, hash: (history ?? noVersion).hash } as const
-  if (newer !== undefined) return { ...about, isWhole: false, copies: newer }
-  if (copy !== undefined && isReached(context, from) && from !== context.self) {
-    const { wholes } = context.quorum
-    const sent = new Map(champGet(wholes, from)).set(key, name.attempt)
-    setQuorum(context, { wholes: champSet(wholes, from, sent) })
+  if (known === undefined || !declared.type.isKeyed) {
+    if (copy === undefined) return { to: 'quorum', kind: 'nothing', name }
+    const encoded = copies.encode(copy)
+    if (encoded.length > shortBytesMax) markAnswered(context, from, key, name)
+    return { to: 'quorum', kind: 'found', name, copy: encoded }
   }
-  return { ...about, isWhole: true, copies: copy ? [copies.encode(copy)] : [] }
+  const newer = history && changesFor(context, from, copies, history, known)
+  const about = { to: 'quorum', kind: 'changes', name, key, hash: (history ?? noVersion).hash } as const
+  if (newer ? lengthOf(newer) > shortBytesMax : copy !== undefined) markAnswered(context, from, key, name)
+  if (newer !== undefined) return { ...about, isWhole: false, copies: newer }
+  if (copy === undefined) return { ...about, isWhole: true, copies: [] }
+  return {
+    ...about,
+    isWhole: true,
+    copies: history ? pinWhole(context, from, key, copies, history) : [copies.encode(copy)],
+  }
+}
+
+/** A longer answer is sent once for each round. */
+const shortBytesMax = 4096
+
+const lengthOf = (encoded: readonly Uint8Array[]): number => encoded.reduce((sum, { length }) => sum + length, 0)
+
+function markAnswered(context: QuorumContext, peer: string, key: string, { attempt }: Read['name']): void {
+  if (!isReached(context, peer) || peer === context.self) return
+  const { wholes } = context.quorum
+  setQuorum(context, { wholes: champSet(wholes, peer, new Map(champGet(wholes, peer)).set(key, attempt)) })
+}
+
+/** Returns the encoded changes after one of some versions, or undefined if the peer needs the whole copy. */
+function changesFor(
+  context: QuorumContext,
+  peer: string,
+  copies: Copies,
+  history: History,
+  known: readonly number[],
+): readonly Uint8Array[] | undefined {
+  const changes = changesAfter(history, ...known)
+  const shown = changes && hiddenFor(context, peer).some(isHistory) ? withoutReplaced(copies, changes) : changes
+  return shown && encodeChanges(copies, shown)
+}
+
+/** Returns a whole map, and pins it. After a break, that is the version of the first attempt and its later changes. */
+function pinWhole(
+  context: QuorumContext,
+  peer: string,
+  name: string,
+  copies: Copies,
+  history: History,
+): readonly Uint8Array[] {
+  const { pins } = context.quorum
+  const last = pinnedFor(context, pins, peer, name)
+  const later = last && changesFor(context, peer, copies, history, [last.hash])
+  const isResumed =
+    last !== undefined && later !== undefined && last.encoded.length + lengthOf(later) <= messageBytesDefault
+  const value = isResumed ? last : { hash: history.hash, encoded: copies.encode(history.copy) }
+  const bytes = value.encoded.length
+  if (bytes >= pinnedBytesMin)
+    setQuorum(context, { pins: addPin(context, 'quorum', pins, { peer, name, value, bytes }) })
+  return isResumed ? [value.encoded, ...later] : [value.encoded]
 }
 
 /**
@@ -88,7 +133,7 @@ function withoutReplaced({ join }: Copies, changes: readonly Rows[]): readonly C
 }
 
 /**
- * Returns true for a repeated read that was answered with a whole map. Sending it again would clog a slow connection.
+ * Returns true for a repeated read that has had a long answer. Sending it again would clog a slow connection.
  */
 export function isAnswered({ quorum }: QuorumContext, from: string, { key, name }: Read): boolean {
   return champGet(quorum.wholes, from)?.get(key) === name.attempt

@@ -11,6 +11,7 @@ import type { QuorumReplicaState } from '../../quorum/protocols/quorum-replica'
 import type { QuorumOperation } from '../../quorum/protocols/quorum-state'
 import type { Quorum } from '../../schema/fields/quorum'
 import type { AnyCrdt } from '../../types/contract'
+import type { Pins } from '../membership/pins'
 import type { Timed } from '../membership/round-trips'
 import type { Copies, Copy, PreparedWrite, QuorumRecipe } from './copy'
 import type { History, Version } from './history'
@@ -65,8 +66,10 @@ export interface QuorumDataState {
   /** The recent changes and log sizes of the copies that are maps or sets. */
   readonly kept: Champ<string, Kept>
   readonly caches: Champ<string, Cache>
-  /** By connected peer and key, the attempt that was last answered with a whole map or set. */
+  /** By connected peer and key, the attempt that was last answered with a whole map or set, or a long value. */
   readonly wholes: Champ<string, ReadonlyMap<string, number>>
+  /** The large maps and sets that were sent whole, with the hashes of their versions. */
+  readonly pins: Pins<{ readonly hash: number; readonly encoded: Uint8Array }>
   /** Keys whose record is damaged, or of a newer schema: this node does not answer for them. */
   readonly lost: readonly string[]
   /** The fields that this node's schema lacks, and that it stores for members that declare them. */
@@ -125,6 +128,8 @@ export interface QuorumRun extends QueuedOperation {
   readonly mayHold: boolean
   /** How many rounds in a row have found no quorum. */
   readonly misses: number
+  /** The members that this round reads from once they have answered an earlier request. */
+  readonly unasked: readonly string[]
   /** Set when a member has answered with a copy of another type. */
   readonly conflict?: string
 }
@@ -135,6 +140,7 @@ export const emptyQuorumData: () => QuorumDataState = /* @__PURE__ */ once(() =>
     kept: emptyChamp(),
     caches: emptyChamp(),
     wholes: emptyChamp(),
+    pins: [],
     lost: [],
     hosted: new Map(),
     unread: new Map(),

@@ -73,12 +73,16 @@ export function isSameRow(type: AnyCrdt, key: Scalar, a: unknown, b: unknown, sa
 export function patchBetween(type: AnyCrdt, before: Rows, after: Rows): Uint8Array | undefined {
   const keys: Scalar[] = []
   eachDifference(before.state as AnyChamp, after.state, key => keys.push(key))
-  if (keys.length === 0) return undefined
+  return keys.length === 0 ? undefined : patchOfKeys(type, after, keys, encode)
+}
+
+/** Returns the patch that sets some keys to their rows in `after`, and deletes those that it lacks. */
+export function patchOfKeys(type: AnyCrdt, after: Rows, keys: readonly Scalar[], toBytes: typeof encode): Uint8Array {
   const written = withoutHistory(type, someRows(after, keys))
   const deleted = keys.filter(key => champGet(written.state, key) === undefined)
   return withBlobs(to => {
     to.head.list(deleted, key => to.head.value(key))
-    to.blob(encode(type, written))
+    to.blob(toBytes(type, written))
   })
 }
 

@@ -15,6 +15,7 @@ import type { AskName } from '../../node/node-message'
 import { isSameAsk } from '../../node/wire/formats'
 import { ballotOf } from '../../quorum/protocols/acceptor'
 import type { CasState } from '../../quorum/protocols/cas-state'
+import { isLineBusy } from '../membership/in-transit'
 import { capSize, timeOf } from '../membership/operations'
 import { roundTripMs } from '../membership/round-trips'
 import { answerVoteRequest } from './acceptor'
@@ -223,6 +224,16 @@ function limitMs(context: StrongContext, { tookMs, slow }: ClientQueue, { from, 
   return Math.max(usualMs, Math.min(slowTurnMsMax, 2 * ownMs))
 }
 
+/** Returns how long the current turn may last. A long value that has missed one turn gets the time that it took. */
+function allowedTurnMs(context: StrongContext, key: string, holder: QueuedClient): number {
+  const queue = queueOf(context, key)
+  const isAwaited = queue.waiting.length > 0 || hasOwnChange(context, key)
+  const neededMs = 2 * (queue.slow.get(holder.from)?.tookMs ?? 0)
+  const isBusy = isLineBusy(context, senderOf(holder))
+  if (isAwaited) return Math.max(limitMs(context, queue, holder), isBusy ? neededMs : 0)
+  return isBusy ? Infinity : Math.max(slowTurnMsMax, neededMs)
+}
+
 /** Records how long a client took to answer, within its turn or after it. */
 export function turnTaken(context: StrongContext, key: string, from: string, isTurn: boolean): void {
   const { holder, tookMs: usualMs, slow } = queueOf(context, key)
@@ -356,11 +367,8 @@ export function checkQueue(context: StrongContext, key: string): void {
     queue.waiting.filter(each => isExpiring(context, each)),
   )
   // A turn survives one check. If this process was stalled, the client's answer may already be waiting.
-  if (holder !== undefined && holder === seen) {
-    const isAwaited = queue.waiting.length > 0 || hasOwnChange(context, key)
-    if (now - holder.sinceMs >= (isAwaited ? limitMs(context, queue, holder) : slowTurnMsMax))
-      endTurn(context, key, holder)
-  }
+  if (holder !== undefined && holder === seen && now - holder.sinceMs >= allowedTurnMs(context, key, holder))
+    endTurn(context, key, holder)
   advance(context, key)
   const all = pendingClients(context, key)
   for (const { from, via, name, sinceMs } of hasMajority(context, key) ? all : []) {
@@ -385,7 +393,11 @@ function hasMajority({ strong, voting, saved }: StrongContext, key: string): boo
  */
 export function withdrawRequest(context: StrongContext, from: string, name: AskName): boolean {
   for (const key of context.strong.queues.keys()) {
+    const { holder } = queueOf(context, key)
+    const isTurn = holder !== undefined && isSameAsk(holder.name, name)
     if (!removeClients(context, key, each => senderOf(each) === from && isSameAsk(each.name, name))) continue
+    // The sender may be waiting for an answer in transit.
+    if (isLineBusy(context, from) && !isTurn) requestReread(context, from, name)
     advance(context, key)
     return true
   }

@@ -12,6 +12,7 @@ import { votersOf } from '../../node/members'
 import { isReachable } from '../../node/sync/queries'
 import { noBallot } from '../../quorum/protocols/acceptor'
 import { emptyCasState } from '../../quorum/protocols/cas-state'
+import { isLineBusy } from '../membership/in-transit'
 import { capSize, deny, timeOf } from '../membership/operations'
 import { answerWaitMs } from '../membership/round-trips'
 import { sendNow } from '../membership/send-window'
@@ -54,6 +55,7 @@ export function forwardsRequest(
   const isSilent =
     before !== undefined &&
     !before.isAnswered &&
+    !isLineBusy(context, before.to) &&
     now - before.sinceMs >= answerWaitMs(context, [before.to], 0, silentMs)
   const avoided = new Map(
     isSilent ? [...strong.avoided, [before.to, now + avoidMs(context, before.to)]] : strong.avoided,
@@ -98,7 +100,7 @@ export function checkRelays(context: StrongContext): void {
     const { from, to, name, isAnswered, sinceMs, looks } = relay
     if (isAnswered) continue
     // A relay survives one check. If this process was stalled, the answer may already be waiting.
-    if (looks < checksMax || timeOf(context) - sinceMs < answerWaitMs(context, [to])) {
+    if (looks < checksMax || isLineBusy(context, to) || timeOf(context) - sinceMs < answerWaitMs(context, [to])) {
       // The client does not know the latency to the other member, so it needs a heartbeat.
       if (looks % (queuedNoticeMs / checkMs) === checksMax) signal(context, from, 'queued', name)
       relays.set(id, { ...relay, looks: looks + 1 })

@@ -213,6 +213,9 @@ export function stateIn(message: StrongMessage): CasState<RegisterValue> | undef
   return vote && 'value' in vote ? vote.value : undefined
 }
 
+/** Returns the topic of all prepares and accepts of a register. */
+export const topicOf = (key: string): string => `ask ${key}`
+
 export const writerOf = (name: AskName): string => operationIdParts(name.operation).replica
 
 /** Returns the entry that records a request's operation as applied, if the state has one. */

@@ -7,9 +7,10 @@ import { membersKey } from '../../node/members'
 import type { Part } from '../../node/part'
 import { sizeOfPart } from '../../node/replicated/memory-limits'
 import { type Groups, hiddenFor } from '../../node/replicated/partial-state'
+import { closeRequest } from '../membership/in-transit'
 import { isHiddenAsk, isHiddenRequest, type RunTimer, setVoting } from '../membership/operations'
 import { forgetTiming, recordDisconnected } from '../membership/round-trips'
-import { receiveInWindow } from '../membership/send-window'
+import { receiveInWindow, sendHeld } from '../membership/send-window'
 import { dropLostVotes, isValidKey, loadAcceptors } from './acceptor'
 import { checkQueue, leaveQueues, receiveFromMember } from './client-queue'
 import { servesClient } from './clients'
@@ -80,26 +81,10 @@ export function agreedPart(
     },
     cancel: (context, id) => cancelCall(context, settings, id) ?? cancelStrong(context, id),
     message(context, from, received) {
-      if (receivesForCall(context, settings, from, received)) return
-      if ('key' in received && isBehindStorage(received)) {
-        refuseOverloaded(context, from, received.key, received.name)
-        return
-      }
-      if (received.kind === 'refusal') leaveRows(context, settings, from, received.name.attempt)
-      if (received.kind === 'rows ask') {
-        settings.rowServer().receiveRowsAsk(context, settings, from, received)
-        return
-      }
-      if (received.kind === 'lacks') receiveInWindow(context, from, received.name)
-      const message = from === context.self ? received : completeMessage(context, settings, from, received)
-      if (message === undefined) return
-      if (!('key' in message)) receiveInWindow(context, from, message.name)
-      if ('key' in message && hiddenFor(context, from).length > 0 && !isRepeatedChange(context, message)) {
-        if (isHiddenAsk(context, groups, from, message)) return
-        if (deniesHidden(context, from, message, acceptedValue(context, message.key))) return
-      }
-      if (servesClient(context, settings, from, message)) return
-      if (!isTooEarly(context, settings, message)) receiveFromMember(context, settings, from, message)
+      const isAnswer = received.kind === 'short promise' || !('key' in received || received.kind === 'queued')
+      if (isAnswer) closeRequest(context, from, received.name)
+      receive(context, settings, groups, from, received)
+      sendHeld(context, from)
     },
     timer(context, [, kind, target]) {
       if (kind === 'run') strongTimer(context, target)
@@ -155,6 +140,35 @@ export function agreedPart(
       return bytes
     },
   }
+}
+
+function receive(
+  context: StrongContext,
+  settings: StrongSettings,
+  groups: Groups,
+  from: string,
+  received: StrongMessage,
+): void {
+  if (receivesForCall(context, settings, from, received)) return
+  if ('key' in received && isBehindStorage(received)) {
+    refuseOverloaded(context, from, received.key, received.name)
+    return
+  }
+  if (received.kind === 'refusal') leaveRows(context, settings, from, received.name.attempt)
+  if (received.kind === 'rows ask') {
+    settings.rowServer().receiveRowsAsk(context, settings, from, received)
+    return
+  }
+  if (received.kind === 'lacks') receiveInWindow(context, from, received.name)
+  const message = from === context.self ? received : completeMessage(context, settings, from, received)
+  if (message === undefined) return
+  if (!('key' in message)) receiveInWindow(context, from, message.name)
+  if ('key' in message && hiddenFor(context, from).length > 0 && !isRepeatedChange(context, message)) {
+    if (isHiddenAsk(context, groups, from, message)) return
+    if (deniesHidden(context, from, message, acceptedValue(context, message.key))) return
+  }
+  if (servesClient(context, settings, from, message)) return
+  if (!isTooEarly(context, settings, message)) receiveFromMember(context, settings, from, message)
 }
 
 function leaveRows(context: StrongContext, settings: StrongSettings, peer: string, attempt?: number): void {

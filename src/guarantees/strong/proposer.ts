@@ -17,6 +17,7 @@ import { type CasAnswer, type CasEvent, type CasOptions, casStateWith } from '..
 import { casChange, casPrepared, casRead } from '../../quorum/protocols/cas-paxos'
 import { type CasChange, emptyCasState } from '../../quorum/protocols/cas-state'
 import { counts } from '../../quorum/systems/standard'
+import { closeRequest, isInTransit } from '../membership/in-transit'
 import {
   admissionProblem,
   answeredRun,
@@ -38,7 +39,7 @@ import { isReached, type Timed } from '../membership/round-trips'
 import { sendInWindow, sendNow } from '../membership/send-window'
 import { withDeadline } from './deadlines'
 import { changeOfMembers, renewal } from './members-register'
-import { type StrongAnswer, type StrongAsk, type StrongMessage, type StrongRequest, signal } from './messages'
+import { type StrongAnswer, type StrongAsk, type StrongMessage, type StrongRequest, signal, topicOf } from './messages'
 import { chooseProxy, isLeading, isLed, leaderFor, proxiesOf, setHint, setProxy, setServedHint } from './proxies'
 import { checkData, checkResult, type RegisterValue } from './register-value'
 import { trimRows, writersMax } from './results'
@@ -46,6 +47,7 @@ import {
   afterProgress,
   afterTimeout,
   attemptMs,
+  awaitsTransfer,
   backOffMs,
   beforeRefusal,
   holdBackMs,
@@ -224,8 +226,9 @@ function step(context: StrongContext, run: RunningOperation, event: CasEvent<Reg
       if ((proxy ?? to) !== to) return
       const ask: StrongAsk = proxy !== undefined && work.kind === 'read' ? { kind: 'prepare', ballot: noBallot } : asked
       const request: StrongMessage = { to: 'strong', kind: 'ask', epoch, key, name, ask }
-      if (proxy === undefined) sendInWindow(context, to, `ask ${key}`, request)
-      else sendNow(context, to, withDeadline(context, to, { ...request, kind: 'proxy ask' }, work as Timed))
+      if (proxy === undefined) sendInWindow(context, to, topicOf(key), request)
+      else if (!isInTransit(context, to, topicOf(key)))
+        sendNow(context, to, withDeadline(context, to, { ...request, kind: 'proxy ask' }, work as Timed), topicOf(key))
     },
     done: outcome => ended(context, next, reason && outcome.kind !== 'ok' ? { ...outcome, reason } : outcome),
   })
@@ -307,9 +310,14 @@ export function cancelStrong(context: StrongContext, id: WaitingOperation['id'])
   }
   const run = running.find(each => each.id === id)
   if (run === undefined) return undefined
+  // The read goes on without its caller, so that the next one finds its data here, or at least an idle line.
+  if (run.work.kind === 'read' && awaitsTransfer(context, run)) return failed('The data is still loading.')
   // Otherwise the member would give this client a turn, and wait for it.
-  if (run.retries.proxy !== undefined && run.state.phase === 'prepare')
-    signal(context, run.retries.proxy, 'refusal', { operation: id, attempt: run.attempt, call: run.state.round.call })
+  if (run.retries.proxy !== undefined && run.state.phase === 'prepare') {
+    const name = { operation: id, attempt: run.attempt, call: run.state.round.call }
+    signal(context, run.retries.proxy, 'refusal', name)
+    if (!awaitsTransfer(context, run)) closeRequest(context, run.retries.proxy, name)
+  }
   abort(context, run)
   const over = context.strong.ended.find(each => each.run.id === id)
   return over && replyTo(over.run, over.outcome)
@@ -441,6 +449,12 @@ export function strongTimer(context: StrongContext, attempt: number): void {
   const before = runOf(context.strong.running, attempt)
   if (before === undefined) return
   const isRefused = isBackingOff(before)
+  if (!isRefused && awaitsTransfer(context, before)) {
+    const run = afterProgress(context, before)
+    update(context, run)
+    waitFor(context, run, attemptMs(context, run))
+    return
+  }
   const laterMs = isRefused ? holdBackMs(context, before) : 0
   if (laterMs > 0) {
     waitFor(context, before, laterMs)

@@ -6,8 +6,10 @@
 import { votersOf } from '../../node/members'
 import { casStateWith } from '../../quorum/protocols/cas-operation'
 import { majorityOf } from '../../quorum/systems/standard'
+import { isInTransit, isUnanswered } from '../membership/in-transit'
 import { timeOf, withRun } from '../membership/operations'
 import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from '../membership/round-trips'
+import { topicOf } from './messages'
 import {
   acceptorOf,
   isFieldRequest,
@@ -88,6 +90,20 @@ export function queuedMs(context: StrongContext, member: string): number {
 export function afterProgress(context: StrongContext, run: RunningOperation): RunningOperation {
   const { proxy, misses, aliveMs } = run.retries
   return misses === 0 && aliveMs === timeOf(context) ? run : { ...run, retries: newRetryState(context, proxy) }
+}
+
+/**
+ * Returns true if the current round waits for a transfer, which a new ballot would waste. A connected member that has
+ * missed the request may answer sooner, so that is a reason to retry.
+ */
+export function awaitsTransfer(context: StrongContext, { key, retries, state }: RunningOperation): boolean {
+  const { yes, no } = state.round
+  const asked = retries.proxy === undefined ? votersOf(context.members) : [retries.proxy]
+  const silent = asked.filter(name => name !== context.self && !yes.includes(name) && !no.includes(name))
+  return (
+    silent.some(name => isInTransit(context, name, topicOf(key))) &&
+    silent.every(name => !isReached(context, name) || isUnanswered(context, name, topicOf(key)))
+  )
 }
 
 /** Counts a timeout, and moves on to the next connected proxy. */

@@ -13,6 +13,7 @@ import { cancelTimer, reply, setTimer } from '../../node/effects'
 import { votersOf } from '../../node/members'
 import type { NodeReply, RequestEvent } from '../../node/node-event'
 import type { TypedField } from '../membership/field-types'
+import { isLineBusy } from '../membership/in-transit'
 import {
   admissionProblem,
   countRun,
@@ -26,6 +27,7 @@ import {
 } from '../membership/operations'
 import { answerWaitMs, giveUpAtMs, isReached, reachedAmong } from '../membership/round-trips'
 import { receiveInWindow, sendNow } from '../membership/send-window'
+import { LogTail } from '../rows/row-log'
 import { withDeadline } from './deadlines'
 import { versionsKnownTo, withShortLogs } from './field-data'
 import { type RowsAnswer, type RowsAsk, type StrongMessage, type StrongRequest, signal } from './messages'
@@ -36,6 +38,7 @@ import type { RowCall, RowCopy, RowsOperation } from './row-state'
 import { answeredFields, noCopy, replacing } from './row-state'
 import { isEarlierRelease } from './short-votes'
 import { type StrongContext, type StrongSettings, setRows, workOn } from './state'
+import type { Entries } from './state-diff'
 
 /**
  * A register forgets its oldest writers. So a write includes the register's operation count from at most this long ago.
@@ -50,6 +53,8 @@ const answersMax = 100
 /** The extra wait for a connected member, which sends a heartbeat twice a second while it is busy. */
 const busyMs = 1000
 const recentBytesMax = 16 * 1024
+/** A longer patch is sent only after a member has confirmed its rows, since a wrong guess would send it twice. */
+const guessBytesMax = 64 * 1024
 
 const nothing: RegisterValue = {}
 
@@ -87,7 +92,7 @@ export function requestsRows(
   const { operation: id, request, isRetry = false } = event
   if (request.kind === 'members' || request.rows === undefined) return false
   const calls = callsOf(context)
-  const same = calls.find(call => call.id === id)
+  const same = calls.find(call => call.id === id && !call.isAbandoned)
   if (same !== undefined) {
     // Between the two requests, the caller may have asked another store.
     if (isRetry) update(context, same, { open: same.open + 1, since: 0 })
@@ -135,7 +140,11 @@ const failureOf = ({ id, open }: RowCall, reason: string): Outcome<never> =>
 
 function begin(context: StrongContext, settings: StrongSettings, call: RowCall): void {
   const { key, rows } = call.request
-  const { whole, recent, place, aliveMs } = copyOf(context, key)
+  const { whole, recent, place, aliveMs, late } = copyOf(context, key)
+  if (late?.id === call.id) {
+    finish(context, settings, call, late.outcome)
+    return
+  }
   const nowMs = timeOf(context)
   const hasCopy = rows.fields.some(({ name }) => entryIn(whole, name) !== undefined)
   askNext(context, settings, {
@@ -148,12 +157,19 @@ function begin(context: StrongContext, settings: StrongSettings, call: RowCall):
   })
 }
 
+const hasLongPatch = (entries: Entries): boolean =>
+  Object.values(entries).some(
+    entry => entry instanceof LogTail && entry.patches.some(({ length }) => length > guessBytesMax),
+  )
+
 /** Runs the recipe on what the call has now, and sends the result. */
 function askNext(context: StrongContext, settings: StrongSettings, call: RowCall): void {
   const { id: operation, attempt, request, since, to } = call
   const { uses, run, scope, fetches } = nextAttempt(call, versionsKnownTo(context), timeOf(context))
   const turnMs = call.answers === 0 ? 0 : answerWaitMs(context, to === undefined ? [] : [to])
-  const write = run && since !== undefined ? { entries: run.entries, result: run.result, since, turnMs } : undefined
+  const isBlind = call.answers === 0 && call.whole === nothing
+  const canWrite = run !== undefined && since !== undefined && !(isBlind && hasLongPatch(run.entries))
+  const write = canWrite ? { entries: run.entries, result: run.result, since, turnMs } : undefined
   const name = { operation, attempt, call: (call.ask?.name.call ?? 0) + 1 }
   const ask: RowsAsk = { to: 'strong', kind: 'rows ask', key: request.key, name, uses, write }
   const next = update(context, call, { ask, scope, fetches, made: run?.data ?? nothing, refusedBy: [], misses: 0 })
@@ -167,6 +183,10 @@ function reachable(context: StrongContext, { isReliable }: StrongSettings): read
 }
 
 function sendAsk(context: StrongContext, settings: StrongSettings, call: RowCall, wanted: string | undefined): void {
+  if (call.isAbandoned) {
+    finish(context, settings, call, cancelled(context, call))
+    return
+  }
   if (needsProposer(context)) {
     handOver(context, settings, call.request.key)
     return
@@ -214,7 +234,9 @@ function remove(context: StrongContext, settings: StrongSettings, call: RowCall)
 }
 
 function finish(context: StrongContext, settings: StrongSettings, call: RowCall, outcome: Outcome<NodeReply>): void {
-  reply(context, call.id, outcome)
+  if (!call.isAbandoned) reply(context, call.id, outcome)
+  else if (outcome.kind === 'ok' && call.request.kind === 'update')
+    setCopy(context, call.request.key, { late: { id: call.id, outcome } })
   remove(context, settings, call)
 }
 
@@ -224,8 +246,12 @@ export function cancelCall(
   settings: StrongSettings,
   id: OperationId,
 ): Outcome<NodeReply> | undefined {
-  const call = callsOf(context).find(each => each.id === id)
+  const call = callsOf(context).find(each => each.id === id && !each.isAbandoned)
   if (call === undefined) return undefined
+  if (isLineBusy(context, call.to)) {
+    update(context, call, { isAbandoned: true })
+    return failureOf(call, 'The data is still in transit.')
+  }
   const outcome = cancelled(context, call)
   remove(context, settings, call)
   return outcome
@@ -323,7 +349,8 @@ function receiveAnswer(
     const kept = copyOf(context, key).whole
     const shown = fields.every(({ name }) => entryIn(kept, name) !== undefined) ? replacing({}, fields, kept) : data
     finish(context, settings, call, ok({ kind: 'data', data: shown, version, place }, by))
-  } else if (call.answers >= answersMax && request.deadlineAtMs === undefined && request.otherwise !== 'queue')
+  } else if (call.isAbandoned) finish(context, settings, call, cancelled(context, call))
+  else if (call.answers >= answersMax && request.deadlineAtMs === undefined && request.otherwise !== 'queue')
     finish(
       context,
       settings,
@@ -363,10 +390,16 @@ function keepLateAnswer(context: StrongContext, { fields }: StrongSettings, { ke
 export function callTimer(context: StrongContext, settings: StrongSettings, attempt: number): void {
   const before = runOf(callsOf(context), attempt)
   if (before?.ask === undefined) return
+  if (isLineBusy(context, before.to)) {
+    wait(context, settings, update(context, before, { aliveMs: timeOf(context) }))
+    return
+  }
   const call = update(context, before, { misses: before.misses + 1 })
   const { request, to } = call
   const voters = votersOf(context.members)
-  if (request.otherwise !== 'queue' && timeOf(context) >= giveUpAtMs(context, voters, 1, call.aliveMs, request)) {
+  const isOver =
+    request.otherwise !== 'queue' && timeOf(context) >= giveUpAtMs(context, voters, 1, call.aliveMs, request)
+  if (isOver || call.isAbandoned) {
     finish(context, settings, call, cancelled(context, call))
     return
   }

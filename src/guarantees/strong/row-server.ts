@@ -13,6 +13,7 @@ import { votersOf } from '../../node/members'
 import { hiddenFor } from '../../node/replicated/partial-state'
 import type { CasState } from '../../quorum/protocols/cas-state'
 import { majorityOf } from '../../quorum/systems/standard'
+import { isLineBusy } from '../membership/in-transit'
 import { deny, hasVote, timeOf } from '../membership/operations'
 import { sendMembers } from '../membership/part'
 import { reachedAmong } from '../membership/round-trips'
@@ -134,6 +135,10 @@ function overlap(a: readonly FieldUse[], b: readonly FieldUse[]): boolean {
 const mustWait = ({ write, uses }: RowRequest, turns: readonly Turn[]): boolean =>
   write !== undefined && turns.some(turn => overlap(uses, turn.uses))
 
+/** A turn on single rows also covers the time that they travel. One on a whole map would hold up every writer. */
+const isLasting = (context: StrongContext, { from, uses, untilMs }: Turn): boolean =>
+  untilMs > timeOf(context) || (isLineBusy(context, from) && uses.every(({ keys }) => keys !== undefined))
+
 /** Starts a round for the waiting requests, unless one is running. */
 function startBatch(context: StrongContext & WithRowGuard, settings: StrongSettings, key: string): void {
   const queue = queueOf(context, key)
@@ -142,9 +147,7 @@ function startBatch(context: StrongContext & WithRowGuard, settings: StrongSetti
   if (queue.batch.length > 0) return
   const hasTurn = ({ from }: RowRequest): boolean => queue.turns.some(turn => turn.from === from)
   const first = queue.waiting.filter(hasTurn)
-  const turns = queue.turns.filter(
-    ({ from, untilMs }) => untilMs > timeOf(context) && !first.some(each => each.from === from),
-  )
+  const turns = queue.turns.filter(turn => isLasting(context, turn) && !first.some(each => each.from === turn.from))
   const startMs = timeOf(context)
   const others = queue.waiting.filter(each => !hasTurn(each) && !mustWait(each, turns))
   const free = Math.min(writesMax, Math.max(writesMin, queue.pace.limit)) - first.length

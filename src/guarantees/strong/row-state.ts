@@ -2,8 +2,9 @@
 
 import { DecodeError } from '../../codec/format'
 import type { Pace, Timing } from '../../core/base/admission'
-import type { OperationId } from '../../core/base/outcome'
+import type { OperationId, Outcome } from '../../core/base/outcome'
 import { type OrderedMap, orderedMap } from '../../core/collections/ordered-map'
+import type { NodeReply } from '../../node/node-event'
 import type { TypedField } from '../membership/field-types'
 import { shareRows } from '../rows/patch'
 import { LogTail, logOf } from '../rows/row-log'
@@ -83,6 +84,8 @@ export interface RowCall {
   readonly reason: string | undefined
   readonly aliveMs: number
   readonly misses: number
+  /** Set if its caller has left during a transfer. It sends nothing more, and later calls wait for its answer. */
+  readonly isAbandoned?: true
 }
 
 /** A client's cache of a register. */
@@ -91,6 +94,8 @@ export interface RowCopy {
   readonly whole: RegisterValue
   /** For each field, the rows that the last changes have used. The next one is likely to use them again. */
   readonly recent: OrderedMap<RegisterValue>
+  /** The last write that succeeded after its caller had left. A retry need not upload it again. */
+  readonly late?: { readonly id: OperationId; readonly outcome: Outcome<NodeReply> }
   /** The register's position in the last answer, and the time of that answer. */
   readonly place: number
   readonly aliveMs: number

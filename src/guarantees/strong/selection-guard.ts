@@ -13,9 +13,11 @@ import type { Scalar } from '../../core/collections/key'
 import type { RowReader } from '../../node/rows/markers'
 import type { TypedField } from '../membership/field-types'
 import { connectionOf, deny } from '../membership/operations'
-import { decodePatch, type Rows } from '../rows/patch'
+import { addPin, pinnedBytesMin, pinnedFor } from '../membership/pins'
+import { decodePatch, type Rows, withState } from '../rows/patch'
+import { entryOfAnswer, resumedAnswer, type SentAnswer, sentAnswer } from '../rows/resumed-selection'
 import { LogTail } from '../rows/row-log'
-import { entryFor, selectionOf, storedRows, withChanges } from '../rows/selection'
+import { entryFor, type Selection, selectionOf, storedRows, withChanges } from '../rows/selection'
 import {
   decoded,
   digestOfKeys,
@@ -27,7 +29,7 @@ import {
   versionsKnownTo,
 } from './field-data'
 import { type FieldUse, type RowsAnswer, writerOf } from './messages'
-import { entryIn, layoutEntry, mapOf, type RegisterValue } from './register-value'
+import { entryIn, layoutEntry, mapOf, type RegisterValue, selectionsPart } from './register-value'
 import { dataFor, denial, type Served, type Verdict, verdictOn } from './row-batch'
 import type { RowRequest } from './row-state'
 import { changedRows, filtersMax, mapNamed, selectorOf, setSelector, startSelecting } from './selection-server'
@@ -163,6 +165,31 @@ function withOwnResult(request: RowRequest, verdict: Verdict): Verdict {
   return isOwn || isEmpty || isSent ? verdict : { ...verdict, result: { digest: [0, 0] } }
 }
 
+/** Like `entryFor`, but pins a large answer. The first one on a connection continues from such a pin. */
+function answerSelection(
+  context: SelectionContext,
+  peer: string,
+  { name, keys, digest }: FieldUse,
+  { field: { type }, rows }: MapVersion,
+  before: Selection,
+): readonly [Entries[string], Selection] {
+  const held = keys ? 0 : digest
+  const last = pinnedFor(context, context.sentAnswers, peer, name)
+  function pin(value: SentAnswer): void {
+    const bytes = value.pieces.reduce((sum, piece) => sum + piece.bytes.length, 0)
+    if (last !== undefined || bytes >= pinnedBytesMin)
+      context.sentAnswers = addPin(context, selectionsPart, context.sentAnswers, { peer, name, value, bytes })
+  }
+  const resumed = last && before.id === 0 && resumedAnswer(type, last, withState(before.rows, rows), held)
+  if (resumed) {
+    pin(resumed)
+    return [entryOfAnswer(resumed), { ...before, ...resumed.result }]
+  }
+  const [entry, after] = entryFor(type, before, rows, held)
+  pin(sentAnswer(before, entry, after))
+  return [entry, after]
+}
+
 /** A client's selections may hold this many rows, and each row of the map four times. */
 const rowsMin = 10_000
 
@@ -207,7 +234,7 @@ export function selectedData(
     if (field !== name && !selections.has(name) && (!filter || count > rowsMin + 4 * map.rows.state.size))
       return denied(`This store has too many filters. Use at most ${filtersMax}, with few rows in common.`)
     const before = selections.get(name) ?? selectionOf(type, map.rows, { field, filter, reader })
-    const [entry, after] = entryFor(type, before, map.rows, keys ? 0 : use.digest)
+    const [entry, after] = answerSelection(context, from, use, map, before)
     startSelecting(context, key, from, data)
     setSelector(context, key, from, { selections: new Map(selections).set(name, after) })
     entries.set(name, entry)

@@ -15,6 +15,7 @@ import { parseFilter } from '../../node/rows/filter'
 import { erase, type KeepRequest, keepLastValue, lastValueOf, type WithLastValues } from '../live/last-values'
 import type { LiveMessage, LiveRequest } from '../live/part'
 import { connectionOf, deny, isVoter, readChoice } from '../membership/operations'
+import { sweepPins } from '../membership/pins'
 import { isReached } from '../membership/round-trips'
 import { compacted, decodePatch } from '../rows/patch'
 import { logOf, RowLog, tailSince } from '../rows/row-log'
@@ -151,6 +152,7 @@ export function selectionPart(fields: Fields): Part {
   if (fields.length === 0) return { name: selectionsPart, codec: selectionCodec as MessageCodec }
   const initial: WithSelections = {
     selected: orderedMap(),
+    sentAnswers: [],
     renewing: [],
     ruledMaps: [],
     isSweepTimed: false,
@@ -170,7 +172,11 @@ export function selectionPart(fields: Fields): Part {
       if (request.kind === 'unwatch' && request.field !== mapOf(request.field)) dropSelections(context, [request.field])
       sweepLater(context)
     },
-    timer(context) {
+    timer(context, [, name]) {
+      if (name === 'pins') {
+        context.sentAnswers = sweepPins(context, selectionsPart, context.sentAnswers)
+        return
+      }
       context.isSweepTimed = false
       // Offline, saved rows are all that a store has.
       if (votersOf(context.members).some(name => isReached(context, name))) dropIdle(context, false)

@@ -11,6 +11,8 @@ import type { Filter } from '../../node/rows/filter'
 import type { RowReaders } from '../../node/rows/markers'
 import type { WithLive } from '../live/part'
 import { connectionOf, isVoter } from '../membership/operations'
+import type { Pins } from '../membership/pins'
+import type { SentAnswer } from '../rows/resumed-selection'
 import type { Selection, Wanted } from '../rows/selection'
 import { type RegisterValue, selectionsPart } from './register-value'
 import type { WithRowGuard } from './row-server'
@@ -67,6 +69,8 @@ export interface SelectedRegister {
 export interface WithSelections extends WithRowGuard {
   /** On a member: the registers in which clients have selections, by key. */
   selected: OrderedMap<SelectedRegister>
+  /** On a member: the last answers about large selections, which outlast their connections. */
+  sentAnswers: Pins<SentAnswer>
   /** On a member: the clients whose permissions are being replaced. */
   renewing: readonly string[]
   /** On a client: the maps whose read rules apply to it. */

@@ -13,10 +13,12 @@ import type { NodeState } from '../../node/node-state'
 import { ballotOf, isBelow, isSameBallot, noBallot } from '../../quorum/protocols/acceptor'
 import type { CasEvent } from '../../quorum/protocols/cas-operation'
 import { type CasState, emptyCasState } from '../../quorum/protocols/cas-state'
+import { closeRequest, isInTransit, openRequest } from '../membership/in-transit'
 import { connectionOf, hasVote, isVoter, rejectsOtherEpoch, runOf } from '../membership/operations'
+import { dropHeld } from '../membership/send-window'
 import { LogTail, RowLog, withOwnIds } from '../rows/row-log'
 import { encodedField, isReadable, versionsKnownTo, withEntry, withoutLogs, withShortLogs } from './field-data'
-import { answerMessage, type Holdings, type StrongAnswer, type StrongMessage, stateIn } from './messages'
+import { answerMessage, type Holdings, type StrongAnswer, type StrongMessage, stateIn, topicOf } from './messages'
 import { entryIn, hasLogs, layoutEntry, type RegisterValue } from './register-value'
 import { stopHoldingBack } from './retries'
 import {
@@ -214,18 +216,27 @@ function catchUp(context: StrongContext, to: string, { key, name: asked, ballot:
   const value = run?.state.value ?? hint?.state
   const link = JSON.stringify([to, key])
   // Accepts that were already in flight fail too, and need no second copy.
-  if (ballot === undefined || value === undefined || isBelow(lacked, rows.caughtUp.get(link) ?? noBallot)) return
-  setRows(context, { caughtUp: rows.caughtUp.with(link, ballot) })
+  const { ballot: repeated = noBallot, isWhole = false } = rows.caughtUp.get(link) ?? {}
+  const isCovered = isSameBallot(lacked, repeated) && (isWhole || ids.length > 0)
+  if (isCovered && isInTransit(context, to, topicOf(key))) return
+  closeRequest(context, to, asked)
+  if (ballot === undefined || value === undefined || isBelow(lacked, repeated)) return
+  const name = run ? { operation: run.id, attempt: run.attempt, call: run.state.round.call } : asked
+  const diff = diffOf(undefined, value, ids)
+  const hasTails = Object.values(diff.value ?? {}).some(entry => entry instanceof LogTail)
+  dropHeld(context, to, topicOf(key))
+  openRequest(context, to, topicOf(key), name)
+  setRows(context, { caughtUp: rows.caughtUp.with(link, { ballot, isWhole: !hasTails }) })
   send<StrongMessage>(context, to, {
     to: 'strong',
     kind: 'short accept',
     epoch: run?.epoch ?? context.members.epoch,
     key,
-    name: run ? { operation: run.id, attempt: run.attempt, call: run.state.round.call } : asked,
+    name,
     ballot,
     next: ballotOf(ballot.counter + 1, ballot.proposer),
     base: noBallot,
-    diff: diffOf(undefined, value, ids),
+    diff,
   })
 }
 

@@ -89,7 +89,7 @@ export const emptyStrong: () => StrongState = /* @__PURE__ */ once(() => ({
 export interface RowsState {
   readonly saved: OrderedMap<SavedRegister>
   /** For each member and register, the last accept that was repeated because the member lacked its base. */
-  readonly caughtUp: OrderedMap<Ballot>
+  readonly caughtUp: OrderedMap<{ readonly ballot: Ballot; readonly isWhole: boolean }>
   /** On a member: the clients that wait, by register. */
   readonly queues: OrderedMap<RowQueue>
   /** On a client: its operations, of which one per register runs, and its cache of each register. */

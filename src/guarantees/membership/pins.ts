@@ -1,0 +1,68 @@
+/**
+ * Keeps the long answers that a member has sent, so that it can send the same bytes after a break.
+ *
+ * A connection resumes a transfer by its content, and one changed row changes all bytes of a compressed map.
+ */
+
+import { setTimer } from '../../node/effects'
+import type { StepContext } from '../../node/part'
+import { isLineBusy } from './in-transit'
+import { connectionOf, timeOf } from './operations'
+
+interface Pin<Value> {
+  readonly peer: string
+  readonly name: string
+  /** The user and permissions that it was made for. */
+  readonly view: string
+  readonly value: Value
+  readonly bytes: number
+  readonly usedMs: number
+}
+
+export type Pins<Value> = readonly Pin<Value>[]
+
+/** A shorter answer arrives between two breaks of any usable line. */
+export const pinnedBytesMin: number = 16 * 1024
+const bytesMax = 64 * 1024 * 1024
+const pinsMax = 256
+const expiryMs = 120_000
+const sweepMs = 20_000
+
+/** Returns what was pinned for a peer, if it still has the same user and permissions. */
+export function pinnedFor<Value>(
+  context: StepContext,
+  pins: Pins<Value>,
+  peer: string,
+  name: string,
+): Value | undefined {
+  const pin = pins.find(each => each.peer === peer && each.name === name)
+  return pin?.view === connectionOf(context, peer)?.view ? pin?.value : undefined
+}
+
+/**
+ * Replaces a pin, and sets the timer `[part, 'pins']`. At a bound the new pin is left out, since transfers that evict
+ * each other would all start over.
+ */
+export function addPin<Value>(
+  context: StepContext,
+  part: string,
+  pins: Pins<Value>,
+  pin: Omit<Pin<Value>, 'view' | 'usedMs'>,
+): Pins<Value> {
+  const { view, level = 0 } = connectionOf(context, pin.peer) ?? {}
+  const others = pins.filter(each => each.peer !== pin.peer || each.name !== pin.name)
+  const bytes = others.reduce((sum, each) => sum + each.bytes, pin.bytes)
+  if (view === undefined || level < 6 || others.length >= pinsMax || bytes > bytesMax) return others
+  if (pins.length === 0) setTimer(context, [part, 'pins'], sweepMs)
+  return [...others, { ...pin, view, usedMs: timeOf(context) }]
+}
+
+/** Handles the timer, and returns the pins that have not expired. */
+export function sweepPins<Value>(context: StepContext, part: string, pins: Pins<Value>): Pins<Value> {
+  const nowMs = timeOf(context)
+  const left = pins
+    .map(pin => (isLineBusy(context, pin.peer) ? { ...pin, usedMs: nowMs } : pin))
+    .filter(({ usedMs }) => nowMs - usedMs < expiryMs)
+  if (left.length > 0) setTimer(context, [part, 'pins'], sweepMs)
+  return left
+}
