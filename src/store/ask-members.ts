@@ -84,16 +84,22 @@ interface ConnectionWatch {
 function connectionWatch(store: StoreContext, needed: Needed): ConnectionWatch {
   const { clock, waiters } = store
   let sinceMs: number | undefined
+  /** A transfer continues on the next connection, so that is worth waiting for, however the last one ended. */
+  let hasTransfer = false
   const recheck = alarm(clock, () => waiters.settle())
   return {
     isOver() {
       if (unreached(store, needed) === undefined) {
         sinceMs = undefined
+        hasTransfer = store.state().members.members.some(name => store.currentNode().peers.isBusy(name, 'votes'))
         return false
       }
       sinceMs ??= clock.monotonicMs()
       recheck.set(checkMs)
-      return clock.monotonicMs() - sinceMs >= patienceMs(store)
+      return (
+        clock.monotonicMs() - sinceMs >=
+        Math.max(patienceMs(store), hasTransfer && !store.refusals.isFinal() ? membersMs : 0)
+      )
     },
     stop: recheck.cancel,
   }

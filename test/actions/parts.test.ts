@@ -64,7 +64,10 @@ describe('the calls of a client', () => {
     const outbox = { role: 'follower', upstream: 'server', contacts, eventual: {}, causal: {} }
     const replica = { seen: emptyContext() }
     const data = { sync: { replica }, disk: { saved: emptyContext() } }
-    const context = stepContext({ calls: noCalls() }, { outbox, eventual: data, causal: data })
+    const context = stepContext(
+      { calls: noCalls() },
+      { outbox, eventual: data, causal: data, traffic: { isBusy: () => server.isSlow } },
+    )
     const part = callsPart({ isVolatile } as never)
     const advance = () => part.followUp!(context)
     function request(request: CallsRequest) {

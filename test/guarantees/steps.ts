@@ -3,12 +3,13 @@
 import type { NodeStart } from '../../src/node/node-event'
 import type { NodeState } from '../../src/node/node-state'
 import type { StepContext } from '../../src/node/part'
+import { noTraffic } from '../../src/node/traffic'
 
 /** Returns the context of the node `a`, with the state that the tested part needs. */
 export function stepContext<Added>(state: Added, more: object = {}): StepContext & NodeState & Added {
   const moment = { wallMs: 1_800_000_000_000, monotonicMs: 0, random: 0 }
   const usual = { self: 'a', life: 1, token: 0, saved: 0, effects: [], local: [], damaged: [], outbox: {}, moment }
-  return { ...usual, ...state, ...more } as never
+  return { ...usual, traffic: noTraffic, ...state, ...more } as never
 }
 
 /** Removes all effects, and returns the sent messages with their receivers. */

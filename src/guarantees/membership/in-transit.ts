@@ -13,6 +13,8 @@ import type { StepContext } from '../../node/part'
 
 /** On an idle line, a request without an answer for this long was ignored. */
 const ignoredMs = 10_000
+/** A long answer shows only once it is encoded, and its first piece has arrived. That may take this long. */
+export const firstPieceMs = 2500
 
 /** Returns true while long messages about strong or quorum data travel to or from a peer. */
 export const isLineBusy = ({ traffic }: StepContext, peer: string | undefined): boolean =>

@@ -1,7 +1,7 @@
 /**
  * Keeps the long answers that a member has sent, so that it can send the same bytes after a break.
  *
- * A connection resumes a transfer by its content, and one changed row changes all bytes of a compressed map.
+ * A connection resumes a transfer by its content, and scattered changes soon touch every block of a map.
  */
 
 import { setTimer } from '../../node/effects'

@@ -14,7 +14,8 @@ import { schemasOf } from '../../node/schema/state'
 import type { Versioning } from '../../quorum/protocols/versioning'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { lastValueOf, type WithLastValues } from '../live/last-values'
-import { isVoter } from '../membership/operations'
+import { firstPieceMs, isInTransit } from '../membership/in-transit'
+import { connectionOf, isVoter, timeOf } from '../membership/operations'
 import { appended, isOvergrown, logOf, ownTail, RowLog } from '../rows/row-log'
 import { isBytesOrLog, type RegisterValue } from '../strong/register-value'
 import { type Copy, ifReadable } from './copy'
@@ -26,6 +27,7 @@ import {
   historyOf,
   noVersion,
   type Rows,
+  shortOnly,
   type Version,
   versionWith,
 } from './history'
@@ -138,9 +140,20 @@ function basesOf({ members, assumed }: Cache, member: string): readonly Version[
 
 /**
  * Returns the hashes of the cached versions that a read sends to this member, so that it returns only newer changes.
+ *
+ * An empty cache loads a large map from one member. The others are asked only for a short answer, until
+ * that member has answered or is silent.
  */
-export const knownFor = (context: QuorumContext, key: string, field: QuorumField, member: string): readonly number[] =>
-  basesOf(cacheOf(context, key, field), member).map(({ hash }) => hash)
+export function knownFor(context: QuorumContext, key: string, field: QuorumField, member: string): readonly number[] {
+  const cache = cacheOf(context, key, field)
+  const known = basesOf(cache, member).map(({ hash }) => hash)
+  if (cache.members.size > 0 || (connectionOf(context, member)?.level ?? 0) < 6) return known
+  const nowMs = timeOf(context)
+  const { name = member, aliveMs: beforeMs = nowMs } = cache.source ?? {}
+  const aliveMs = isInTransit(context, name, `read ${key}`) ? nowMs : beforeMs
+  put(context, key, { ...cache, source: { name, aliveMs } })
+  return name === member || nowMs - aliveMs >= firstPieceMs ? known : shortOnly
+}
 
 /** Adds an acknowledged change to the cache, if the field has one, so that members need not send it back. */
 export function addWritten(
@@ -199,8 +212,9 @@ export function receiveAnswer(
   const history = changes.reduce((sum, each) => extended(type, sum, each), cache.history)
   // Equal versions share one object for their set of change ids, which makes comparing them quick.
   const { seen } = version.hash === history.hash ? history : version
+  const assumed = cache.source && cache.members.size === 0 ? { seen, hash: version.hash } : cache.assumed
   const answered = { seen, hash: version.hash, needsWhole: hash === undefined, offered: last?.offered }
-  putMember(context, key, member, answered, { ...cache, history })
+  putMember(context, key, member, answered, { ...cache, history, assumed })
   return { history, hash: version.hash }
 }
 

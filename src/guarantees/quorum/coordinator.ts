@@ -42,7 +42,7 @@ import { answerWaitMs, giveUpAtMs } from '../membership/round-trips'
 import { sendInWindow, sendNow } from '../membership/send-window'
 import { addWritten } from './cache'
 import type { Copy } from './copy'
-import type { Rows } from './history'
+import { isShortOnly, type Rows } from './history'
 import { fieldOf } from './hosted'
 import { answerFound } from './proxy'
 import type { QuorumSettings } from './replica'
@@ -130,8 +130,9 @@ export function step(context: QuorumContext, data: QuorumFields, run: QuorumRun,
   carryOutRun(context, run, effects, {
     part: 'quorum',
     ask(to, name, ask) {
-      const isLate = event.kind === 'timer' && awaitsTransfer(context, to, run.key)
-      if (!isLate) sendRequest(context, data, run, to, name, ask)
+      const isRepeated = event.kind === 'timer'
+      if (!isRepeated || !awaitsTransfer(context, to, run.key))
+        sendRequest(context, data, run, to, name, ask, isRepeated)
     },
     done: outcome => roundEnded(context, data, next, outcome),
   })
@@ -150,6 +151,7 @@ function sendRequest(
   to: string,
   name: AskName,
   ask: QuorumAsk<Copy>,
+  isRepeated = false,
 ): void {
   const mustWait = ask.kind === 'read' && awaitsTransfer(context, to, run.key)
   const latest = runOf(context.quorum.running, run.attempt) ?? run
@@ -158,7 +160,8 @@ function sendRequest(
     update(context, { ...latest, unasked: mustWait ? [...unasked, to] : unasked.filter(member => member !== to) })
   const field = fieldOf(context, data, run.key)
   const message = mustWait ? undefined : requestMessage(context, field, run, to, name, ask)
-  if (message === undefined) return
+  // A second request for a short answer would only find the map too large again.
+  if (message === undefined || (isRepeated && message.kind === 'read' && isShortOnly(message.known))) return
   const topic = `${message.kind} ${run.key}`
   if (canSkipMember(context, field.declared, run)) sendInWindow(context, to, topic, message)
   else sendNow(context, to, message, topic)

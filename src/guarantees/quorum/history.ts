@@ -66,6 +66,11 @@ const generationBytes = (copy: Rows): number => Math.max(heapSize(copy) / 2, 16_
 /** The version of an empty copy. */
 export const noVersion: Version = { seen: /* @__PURE__ */ emptyContext(), hash: 0 }
 
+/** Stands for the versions of a reader that has none, and loads a large map from another member. */
+export const shortOnly: readonly number[] = [0, 0]
+
+export const isShortOnly = (known: readonly number[] = []): boolean => known[0] === 0 && known[1] === 0
+
 function hashOf(id: ReplicaId, runs: Runs | undefined): number {
   if (runs === undefined) return 0
   const writer = hashWriter(0)

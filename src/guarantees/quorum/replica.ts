@@ -33,7 +33,7 @@ import { addPin, pinnedBytesMin, pinnedFor } from '../membership/pins'
 import { isReached } from '../membership/round-trips'
 import { type CopyAsk, type QuorumMessage, recordPrefix } from './codec'
 import type { Copies, Copy } from './copy'
-import { changesAfter, type History, noVersion, type Rows } from './history'
+import { changesAfter, type History, isShortOnly, noVersion, type Rows } from './history'
 import { hostedFor, loadUndeclared } from './hosted'
 import { fieldOfRecord, type Held, heldBy, heldWith, loadCopy, saveCopy } from './records'
 import { type QuorumContext, type QuorumField, type QuorumFields, setQuorum } from './state'
@@ -62,6 +62,9 @@ export function answerTo(
   }
   const newer = history && changesFor(context, from, copies, history, known)
   const about = { to: 'quorum', kind: 'changes', name, key, hash: (history ?? noVersion).hash } as const
+  // The reader loads the map from another member, and asks again.
+  if (isShortOnly(known) && copy !== undefined && heapSize(copy) > sharedBytesMax)
+    return { ...about, isWhole: false, copies: [] }
   if (newer ? lengthOf(newer) > shortBytesMax : copy !== undefined) markAnswered(context, from, key, name)
   if (newer !== undefined) return { ...about, isWhole: false, copies: newer }
   if (copy === undefined) return { ...about, isWhole: true, copies: [] }
@@ -74,6 +77,8 @@ export function answerTo(
 
 /** A longer answer is sent once for each round. */
 const shortBytesMax = 4096
+/** A map with less memory is sent by all members at once, which saves a round trip. */
+const sharedBytesMax = 128 * 1024
 
 const lengthOf = (encoded: readonly Uint8Array[]): number => encoded.reduce((sum, { length }) => sum + length, 0)
 

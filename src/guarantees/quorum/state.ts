@@ -56,6 +56,8 @@ export interface Cache {
    * own change.
    */
   readonly assumed: Version
+  /** The member that sends the first copy, and when it was asked or last seen sending. */
+  readonly source?: { readonly name: string; readonly aliveMs: number }
   /** This node's last change, and the members that have acknowledged it. */
   readonly written?: { readonly seen: Version['seen']; readonly by: readonly string[] }
 }

@@ -57,6 +57,7 @@ import {
   queuedMs,
   reasonToGiveUp,
   retriesForever,
+  stillWaiting,
 } from './retries'
 import { promisesAfter } from './short-votes'
 import {
@@ -449,10 +450,10 @@ export function strongTimer(context: StrongContext, attempt: number): void {
   const before = runOf(context.strong.running, attempt)
   if (before === undefined) return
   const isRefused = isBackingOff(before)
-  if (!isRefused && awaitsTransfer(context, before)) {
-    const run = afterProgress(context, before)
-    update(context, run)
-    waitFor(context, run, attemptMs(context, run))
+  const waiting = isRefused ? undefined : stillWaiting(context, before)
+  if (waiting !== undefined) {
+    update(context, waiting)
+    waitFor(context, waiting, attemptMs(context, waiting))
     return
   }
   const laterMs = isRefused ? holdBackMs(context, before) : 0

@@ -6,10 +6,11 @@
 import { votersOf } from '../../node/members'
 import { casStateWith } from '../../quorum/protocols/cas-operation'
 import { majorityOf } from '../../quorum/systems/standard'
-import { isInTransit, isUnanswered } from '../membership/in-transit'
-import { timeOf, withRun } from '../membership/operations'
+import { firstPieceMs, isLineBusy, isUnanswered } from '../membership/in-transit'
+import { connectionOf, timeOf, withRun } from '../membership/operations'
 import { answerWaitMs, giveUpAtMs, isReached, majorityTripMs, type Timed } from '../membership/round-trips'
 import { topicOf } from './messages'
+import { isLed } from './proxies'
 import {
   acceptorOf,
   isFieldRequest,
@@ -93,17 +94,29 @@ export function afterProgress(context: StrongContext, run: RunningOperation): Ru
 }
 
 /**
- * Returns true if the current round waits for a transfer, which a new ballot would waste. A connected member that has
- * missed the request may answer sooner, so that is a reason to retry.
+ * Returns the connected members whose answers the current round waits for. Returns none if one has missed the request,
+ * since a retry may then succeed sooner.
  */
-export function awaitsTransfer(context: StrongContext, { key, retries, state }: RunningOperation): boolean {
+function awaitedMembers(context: StrongContext, { key, retries, state }: RunningOperation): readonly string[] {
   const { yes, no } = state.round
   const asked = retries.proxy === undefined ? votersOf(context.members) : [retries.proxy]
-  const silent = asked.filter(name => name !== context.self && !yes.includes(name) && !no.includes(name))
-  return (
-    silent.some(name => isInTransit(context, name, topicOf(key))) &&
-    silent.every(name => !isReached(context, name) || isUnanswered(context, name, topicOf(key)))
-  )
+  const silent = asked.filter(name => connectionOf(context, name) && !yes.includes(name) && !no.includes(name))
+  return silent.every(name => isUnanswered(context, name, topicOf(key))) ? silent : []
+}
+
+/** Returns true if the current round waits for a transfer, which a new ballot would waste. */
+export function awaitsTransfer(context: StrongContext, run: RunningOperation): boolean {
+  return awaitedMembers(context, run).some(name => isLineBusy(context, name))
+}
+
+/** Returns the operation after a timeout that needs no new request; undefined if it should retry. */
+export function stillWaiting(context: StrongContext, run: RunningOperation): RunningOperation | undefined {
+  if (awaitsTransfer(context, run)) return afterProgress(context, run)
+  const next = afterTimeout(context, run)
+  const hasOtherRoute = next.retries.proxy !== run.retries.proxy || isLed(context, run)
+  if (hasOtherRoute || run.state.phase !== 'prepare' || timeOf(context) - run.retries.aliveMs >= firstPieceMs)
+    return undefined
+  return awaitedMembers(context, run).some(name => (connectionOf(context, name)?.level ?? 0) >= 6) ? next : undefined
 }
 
 /** Counts a timeout, and moves on to the next connected proxy. */

@@ -261,7 +261,9 @@ function checkRows(context: StrongContext, settings: StrongSettings, key: string
   const { waiting, batch, noticeMs } = queueOf(context, key)
   if (batch.length > 0) scheduleCheck(context, key)
   const voters = votersOf(context.members)
-  const isStuck = context.strong.running.some(run => run.key === key && run.state.attempts - run.state.conflicts > 2)
+  const isStuck = context.strong.running.some(
+    run => run.key === key && Math.max(run.retries.misses, run.state.attempts - run.state.conflicts) > 2,
+  )
   const lacksMajority = settings.isReliable && reachedAmong(context, voters).length < majorityOf(voters.length)
   if (isStuck || lacksMajority || timeOf(context) - noticeMs < checkMs - sweepMs) return
   setQueue(context, key, { noticeMs: timeOf(context) })
