@@ -119,7 +119,8 @@ export function enter(context: StrongContext, key: string, client: QueuedClient,
   const { from, name } = client
   const { waiting, holder, early, readers, newest, again } = queueOf(context, key)
   const isRepeated = (each: QueuedClient) => repeats(from, name, each)
-  if (pendingClients(context, key).some(isRepeated) || (holder && isRepeated(holder))) return false
+  if (pendingClients(context, key).some(isRepeated) || (holder && !holder.isInterrupted && isRepeated(holder)))
+    return false
   // The cached state is stale if this member has accepted another since. It can be dropped while no client builds on
   // it.
   const held = acceptorOf(context, key)?.value
@@ -224,14 +225,16 @@ function limitMs(context: StrongContext, { tookMs, slow }: ClientQueue, { from, 
   return Math.max(usualMs, Math.min(slowTurnMsMax, 2 * ownMs))
 }
 
+const isTransferring = ({ holder, busyMs }: ClientQueue): boolean => holder !== undefined && busyMs > holder.sinceMs
+
 /** Returns how long the current turn may last. A long value that has missed one turn gets the time that it took. */
 function allowedTurnMs(context: StrongContext, key: string, holder: QueuedClient): number {
   const queue = queueOf(context, key)
   const isAwaited = queue.waiting.length > 0 || hasOwnChange(context, key)
   const neededMs = 2 * (queue.slow.get(holder.from)?.tookMs ?? 0)
-  const isBusy = isLineBusy(context, senderOf(holder))
-  if (isAwaited) return Math.max(limitMs(context, queue, holder), isBusy ? neededMs : 0)
-  return isBusy ? Infinity : Math.max(slowTurnMsMax, neededMs)
+  const transferMs = queue.busyMs - holder.sinceMs + slowTurnMsMax
+  if (!isAwaited) return Math.max(slowTurnMsMax, neededMs, transferMs)
+  return Math.max(limitMs(context, queue, holder), isTransferring(queue) ? Math.min(neededMs, transferMs) : 0)
 }
 
 /** Records how long a client took to answer, within its turn or after it. */
@@ -360,7 +363,8 @@ export function checkQueue(context: StrongContext, key: string): void {
   const now = timeOf(context)
   const queue = queueOf(context, key)
   const { holder, seen, tickMs } = queue
-  setQueue(context, key, { isTimed: false, seen: holder, tickMs: now })
+  const busyMs = holder && isLineBusy(context, senderOf(holder)) ? now : queue.busyMs
+  setQueue(context, key, { isTimed: false, seen: holder, tickMs: now, busyMs })
   refuseWaiting(
     context,
     key,
@@ -415,7 +419,13 @@ export function leaveQueues(context: StrongContext, peer: string): void {
     const { work } = each
     return work.kind === 'round' ? { ...each, work: { ...work, readers: work.readers.filter(isOther) } } : each
   })
-  for (const [key, { again, slow }] of context.strong.queues) {
+  for (const [key, queue] of context.strong.queues) {
+    const { holder, again, slow } = queue
+    // The upload continues on the next connection, and would be refused without its turn.
+    if (holder?.from === peer && isTransferring(queue)) {
+      setQueue(context, key, { holder: { ...holder, isInterrupted: true }, readers: queue.readers.filter(isOther) })
+      continue
+    }
     if (slow.has(peer)) setQueue(context, key, { slow: new Map([...slow].filter(([name]) => name !== peer)) })
     if (!removeClients(context, key, each => !isOther(each)) && !again.includes(peer)) continue
     setQueue(context, key, { again: again.filter(name => name !== peer) })

@@ -213,6 +213,8 @@ export interface QueuedClient {
   readonly isRead: boolean
   /** True if the client contacts all members and needs a majority of them. They then cannot take turns to lead. */
   readonly asksAll: boolean
+  /** Set if it has kept its turn across a break. It may then have missed the state. */
+  readonly isInterrupted?: true
   /** The time of its arrival, or of the start of its turn. */
   readonly sinceMs: number
   readonly deadlineAtMs: number
@@ -237,6 +239,8 @@ export interface ClientQueue {
   readonly waiting: readonly QueuedClient[]
   /** The client that has the turn. */
   readonly holder: QueuedClient | undefined
+  /** When a long message last travelled to or from a holder. */
+  readonly busyMs: number
   /** The holder at the last timer tick. */
   readonly seen: QueuedClient | undefined
   /**
@@ -277,6 +281,7 @@ export const turnMsMax = 500
 const emptyQueue: ClientQueue = {
   waiting: [],
   holder: undefined,
+  busyMs: -Infinity,
   seen: undefined,
   base: undefined,
   newest: undefined,
