@@ -55,7 +55,7 @@ export async function slowGroup(time: VirtualTime, members = ['a']) {
 
   const start = (replica: string, peers: readonly Transport[], options: object) =>
     openStore(schema, { replica, storage: memoryStorage(), peers: peers.map(slowed), ...options } as StoreOptions)
-  const served = { actions, rules, authorize: () => ({ user: 'kim', write: Object.keys(schema), actions: true }) }
+  const served = { actions, rules, authorize: () => ({ user: 'kim', strong: true, write: true, actions: true }) }
   await preload()
   const stores = []
   for (const name of members)
