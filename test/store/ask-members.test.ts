@@ -30,7 +30,7 @@ function scripted({ self = 'a', connected = 'bc', lost = '', readOnly = '', epoc
     refusal: () => '',
     assertOpen() {},
     state: () => state,
-    currentNode: () => ({ name: self, shell, peers: { names, links: { all: [] } } }),
+    currentNode: () => ({ name: self, shell, peers: { isBusy: () => false, names, links: { all: [] } } }),
   } as unknown as StoreContext
   const outcomes: unknown[] = []
   function ask(question: Partial<MemberRequest> = {}, options: AskOptions = {}) {
