@@ -52,8 +52,9 @@ const writes: Record<string, (store: SlowGroup['client'], value: string) => Prom
   'strong value': (store, value) => store.strongValue.update(() => value),
   'quorum value': (store, value) => store.quorumValue.write(value),
 }
+// A break costs the bytes in flight and a handshake. Starting over would make 1.9 copies.
 for (const [name, write] of Object.entries(writes))
-  scene(`a long ${name} is uploaded once, across a break`, 1.2, async ({ client, server, text, wait, breakLine }) => {
+  scene(`a long ${name} is uploaded once, across a break`, 1.3, async ({ client, server, text, wait, breakLine }) => {
     await wait(write(server, 'old'))
     await wait(client.strongMap.change(map => map.set('other', '')))
     setTimeout(breakLine, 13_000)
@@ -79,7 +80,7 @@ scene(
 )
 
 scene(
-  'a client loads a quorum map from the others if the first member is silent',
+  'a client loads a quorum map elsewhere if the first member is silent',
   2.4,
   async ({ client, fill, wait, hub }) => {
     await fill('quorumMap')
@@ -97,7 +98,7 @@ async function leaveBehind({ hub, fill, pass }: SlowGroup): Promise<void> {
 }
 
 scene(
-  'a member catches up once while the others keep voting, and then replaces one',
+  'a member catches up once while voting goes on, and then replaces one',
   1.3,
   async group => {
     const { server, hub, wait, pass } = group

@@ -1,6 +1,5 @@
 // The pure rules behind strong and quorum fields, at boundaries that tests with whole stores rarely reach.
 
-import { noTraffic } from '../../src/node/traffic'
 import { describe, expect, test } from 'vitest'
 import { operationId } from '../../src/core/base/outcome'
 import { abstains, capSize } from '../../src/guarantees/membership/operations'
@@ -27,6 +26,7 @@ import type { RegisterValue } from '../../src/guarantees/strong/register-value'
 import { digestOf, keepRuns, takeRuns, trimRows, withDigest, withinBytes } from '../../src/guarantees/strong/results'
 import { diffOf, isSameState, withDiffs } from '../../src/guarantees/strong/state-diff'
 import { membersKey, membersOf } from '../../src/node/members'
+import { noTraffic } from '../../src/node/traffic'
 import type { CasState } from '../../src/quorum/protocols/cas-state'
 import { decodeMessage, encodeMessage } from '../node/support/full-node'
 

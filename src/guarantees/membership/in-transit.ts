@@ -1,5 +1,5 @@
 /**
- * Tells a late answer from a lost one, by the unanswered requests of each connection.
+ * Distinguishes a late answer from a lost one, by the unanswered requests of each connection.
  *
  * While long votes travel, each topic has one request at a time. A second one would fetch the same data again, or pass
  * the request that it builds on.

@@ -27,7 +27,7 @@ type Node = Pick<NodeState, 'self' | 'members' | 'voting' | 'outbox'>
 /** The usual time is the median of this many answers. */
 const samplesMax = 5
 const sampleMsMax = 60_000
-/** A transfer raises the round trip at most to this. Its length says nothing about the next short answer. */
+/** A transfer raises the round trip at most to this. Its length shows nothing about the next short answer. */
 const busySampleMsMax = 1000
 /** The number of outstanding requests that are timed, per peer. */
 const asksMax = 16

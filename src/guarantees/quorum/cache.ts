@@ -141,7 +141,7 @@ function basesOf({ members, assumed }: Cache, member: string): readonly Version[
 /**
  * Returns the hashes of the cached versions that a read sends to this member, so that it returns only newer changes.
  *
- * An empty cache loads a large map from one member. The others are asked only for a short answer, until
+ * An empty cache loads a large map from one member. The rest are asked only for a short answer, until
  * that member has answered or is silent.
  */
 export function knownFor(context: QuorumContext, key: string, field: QuorumField, member: string): readonly number[] {

@@ -62,7 +62,7 @@ export function answerTo(
   }
   const newer = history && changesFor(context, from, copies, history, known)
   const about = { to: 'quorum', kind: 'changes', name, key, hash: (history ?? noVersion).hash } as const
-  // The reader loads the map from another member, and asks again.
+  // The reader loads the map from another member, and retries.
   if (isShortOnly(known) && copy !== undefined && heapSize(copy) > sharedBytesMax)
     return { ...about, isWhole: false, copies: [] }
   if (newer ? lengthOf(newer) > shortBytesMax : copy !== undefined) markAnswered(context, from, key, name)
