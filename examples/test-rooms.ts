@@ -58,6 +58,18 @@ bob.likes.value // => 2
 
 // #endregion
 
+// #region throttle
+const dan = await app.client('jazz', { user: 'dan', credentials: 'dan', throttle: { down: 100 } })
+dan.likes.value // => 0
+
+await app.throttle(dan, { up: 4000, down: 50_000 })
+await app.settle()
+dan.likes.value // => 2
+
+await app.throttle(dan, {}) // no limit
+
+// #endregion
+
 // #region own
 import { open } from 'meldkit/store'
 

@@ -6,3 +6,4 @@
 
 export type { TestClientOptions, TestRooms } from './test-rooms'
 export { testRooms } from './test-rooms'
+export type { Bandwidth } from './throttle'

@@ -8,6 +8,7 @@ import type { Entrance } from '../entrance'
 import { checkRoomName } from '../names'
 import { ignore } from '../scheduling'
 import { type Lobby, type Visit, visit } from '../visit'
+import { type Bandwidth, Throttle } from './throttle'
 import type { Time } from './time'
 
 /** The clients of one server, which may restart. */
@@ -21,6 +22,10 @@ export interface Network {
   readonly has: (transport: unknown) => transport is Transport
   /** Cuts or restores the connections of a transport. Without one, it applies to all, and to later ones too. */
   readonly setOnline: (isOnline: boolean, transport?: Transport) => void
+  /** Sets the speed of each connection of a transport, and of its later ones. Without a transport, it applies to all. */
+  readonly setBandwidth: (bandwidth: Bandwidth, transport?: Transport) => void
+  /** Returns true while a throttled connection has bytes in flight. */
+  readonly isBusy: () => boolean
 }
 
 /** A store that has started a transport. */
@@ -29,6 +34,8 @@ interface Dialer {
   /** Connects now, if that is possible and needed. */
   readonly dial: () => void
   readonly cut: () => void
+  /** The two directions of its latest connection. */
+  readonly throttles: Map<keyof Bandwidth, Throttle>
 }
 
 /** The pause after a connection that ended without a refusal. It is short, so `settle` includes the reconnect. */
@@ -36,19 +43,24 @@ const reconnectMs = 10
 /** After so many failures in a row, a client backs off. */
 const briefMax = 2
 
-export function testNetwork({ clock, touch }: Time): Network {
+export function testNetwork(time: Time): Network {
+  const { clock, touch } = time
+  const bandwidths = new Map<unknown, Bandwidth>()
   const online = new Map<unknown, boolean>()
   const dialers = new Set<Dialer>()
   let lobby: Lobby | undefined
   let [isNewOnline, ports] = [true, 0]
   const reached = (transport: Transport) => (online.get(transport) && !lobby?.isClosing ? lobby : undefined)
 
-  function watched(connection: Connection, info: Connection['info'], label: string): Connection {
+  function throttled(connection: Connection, { transport, throttles }: Dialer, direction: keyof Bandwidth): Connection {
+    const throttle = new Throttle(time, connection.send)
+    throttle.setSpeed(bandwidths.get(transport)?.[direction])
+    throttles.set(direction, throttle)
     const send = (frame: Uint8Array): void => {
       touch()
-      connection.send(frame)
+      throttle.send(frame)
     }
-    return { ...connection, info, label, send }
+    return { ...connection, send, bufferedBytes: () => throttle.waitingBytes + connection.bufferedBytes() }
   }
 
   function start(transport: Transport, host: TransportHost, room: string, headers: IncomingHttpHeaders) {
@@ -75,12 +87,21 @@ export function testNetwork({ clock, touch }: Time): Network {
       const route: Route = { names: [room, address], hasServer: true, state: 'whole' }
       const ends = [
         {
-          connected: (end: Connection) => (visitor = visit(server, watched(end, { headers, address }, address), room)),
+          connected: (end: Connection) =>
+            (visitor = visit(
+              server,
+              { ...throttled(end, dialer, 'down'), info: { headers, address }, label: address },
+              room,
+            )),
         },
-        { connected: (end: Connection) => host.connected(watched(end, {}, transport.label)) },
+        {
+          connected: (end: Connection) =>
+            host.connected({ ...throttled(end, dialer, 'up'), info: {}, label: transport.label }),
+        },
       ] as const
       const close = openPair(route, ends, { ms: 0 }, code => {
         open = undefined
+        for (const throttle of dialer.throttles.values()) throttle.clear()
         isFinal = code === 'final'
         if (code === 'ended' && visitor?.isAccepted?.()) failures = 0
         if (!isFinal && dialers.has(dialer)) retry(code === 'ended')
@@ -91,6 +112,7 @@ export function testNetwork({ clock, touch }: Time): Network {
     const dialer: Dialer = {
       transport,
       dial,
+      throttles: new Map(),
       cut() {
         isFinal = false
         // Frames in flight are lost.
@@ -136,6 +158,12 @@ export function testNetwork({ clock, touch }: Time): Network {
       }
       online.set(transport, isNewOnline)
       return transport
+    },
+    isBusy: () => [...dialers].some(({ throttles }) => [...throttles.values()].some(each => each.waitingBytes > 0)),
+    setBandwidth(bandwidth, only) {
+      for (const transport of only ? [only] : online.keys()) bandwidths.set(transport, bandwidth)
+      for (const { transport, throttles } of dialers)
+        for (const [direction, throttle] of throttles) throttle.setSpeed(bandwidths.get(transport)?.[direction])
     },
     setOnline(isOnline, only) {
       if (only === undefined) isNewOnline = isOnline

@@ -20,20 +20,24 @@ import { serve } from '../rooms'
 import type { ManagedRoomServer } from '../server'
 import { hookCalls } from './hook-calls'
 import { testNetwork } from './network'
+import type { Bandwidth } from './throttle'
 import { testTime } from './time'
 
 /** Jest's jsdom may lack the symbol. Babel, SWC and esbuild then compile `await using` to the registered one. */
 const asyncDispose: typeof Symbol.asyncDispose = /* @__PURE__ */ (() =>
   Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose'))() as never
 
-/** Options of `app.client`: all options of `open`, and `headers`. The default `storage` is a new `memoryStorage`. */
+/** Options of `app.client`: those of `open`, `headers` and `throttle`. The default `storage` is a new `memoryStorage`. */
 export interface TestClientOptions<S = unknown> extends StoreOptions<ChangedValues<S>> {
   /** The HTTP headers that `authorize` receives, such as `cookie`. */
   readonly headers?: IncomingHttpHeaders
+  /** The speed of its connection from the start, as for `app.throttle`. Default: no limit. */
+  readonly throttle?: Bandwidth
 }
 
 /**
- * A rooms server with its clients, network and clock. Each asynchronous method settles before it resolves.
+ * A rooms server with its clients, network and clock. Each asynchronous method settles before it resolves, but
+ * only `settle` waits for throttled connections.
  *
  * @see docs/testing.md
  */
@@ -43,7 +47,7 @@ export interface TestRooms<S> extends AsyncDisposable {
   /** The clock of the server and its clients. `wallMs()` is `Date.now()`, plus the time that `advance` has skipped. */
   readonly clock: Clock
   /**
-   * Opens a store that is connected to a room. It has the room's data, unless it is refused or offline.
+   * Opens a store that is connected to a room. It has the room's data, unless it is refused, offline or throttled.
    *
    * @example
    * ```ts
@@ -105,6 +109,21 @@ export interface TestRooms<S> extends AsyncDisposable {
    */
   readonly online: (client?: Store<S> | Transport) => Promise<void>
   /**
+   * Limits a client or a transport to so many bytes per second, also after a reconnect. `{}` removes the limits.
+   *
+   * @example
+   * ```ts
+   * import { eventual, pnCounter } from 'meldkit'
+   * import { testRooms } from 'meldkit/testing'
+   *
+   * const app = await testRooms({ likes: eventual(pnCounter()) })
+   * const ann = await app.client('jazz')
+   * await app.throttle(ann, { up: 4000, down: 50_000 })
+   * await app.close()
+   * ```
+   */
+  readonly throttle: (client: Store<S> | Transport, bandwidth: Bandwidth) => Promise<void>
+  /**
    * Closes a client, and resolves to a new store with the same storage and options. It stays offline if it was.
    *
    * @example
@@ -151,6 +170,7 @@ export interface TestRooms<S> extends AsyncDisposable {
   readonly advance: (time: Duration) => Promise<void>
   /**
    * Resolves when all messages are delivered and all hooks have finished. Rejects with errors from background work.
+   * It moves the clock by the time that throttled connections need.
    *
    * @example
    * ```ts
@@ -221,6 +241,21 @@ export async function testRooms<const S, User = unknown>(
 const isObject = (given: unknown): boolean => typeof given === 'object' && given !== null
 const check = (fact: boolean, message: string): void => invariant(fact, 'argument', () => `testRooms: ${message}`)
 
+/** Returns a copy, so that a later change of the object has no effect. */
+function checkedBandwidth(given: Bandwidth): Bandwidth {
+  const expected = 'throttle expects bytes per second, such as { up: 4000, down: 50_000 }, or {} for no limit'
+  check(isObject(given) && !Array.isArray(given), `${expected}. Got ${kindOf(given)}.`)
+  for (const name of Object.keys(given)) check(name === 'up' || name === 'down', `${expected}. Got the option ${name}.`)
+  const bandwidth = { up: given.up, down: given.down }
+  for (const [name, speed = Infinity] of Object.entries(bandwidth))
+    check(
+      typeof speed === 'number' && speed >= 1,
+      `throttle expects a number of at least 1 byte per second as ${name}, got ${inspect(speed)}. ` +
+        'Omit it for no limit, or call app.offline() to stop all traffic.',
+    )
+  return bandwidth
+}
+
 /**
  * No connection here dies unnoticed, and pings would take most of the time of `advance`. Large input is read without
  * a pause, which `settle` would take for its end.
@@ -228,6 +263,8 @@ const check = (fact: boolean, message: string): void => invariant(fact, 'argumen
 const connections = { keepAliveMs: 86_400_000, turnBytesMax: Number.MAX_SAFE_INTEGER }
 /** `settle` gives up after so many timers. */
 const roundsMax = 10_000
+/** The same while bytes are in flight, where each frame takes a timer. */
+const throttledRoundsMax = 100_000
 
 /** The arguments for reopening a client. */
 interface Client<S> {
@@ -257,23 +294,37 @@ async function start<S>(schema: CheckedSchema<S>, given: RoomServerOptions): Pro
     if (all.length > 0) throw new Set(all.map(String)).size > 1 ? new AggregateError(all, all.join('\n')) : all[0]
   }
 
-  async function settle(): Promise<void> {
+  /** @param movesClock is true to skip the time that throttled connections need. */
+  async function settle(movesClock = false): Promise<void> {
+    let rounds = 0
+    let throttledRounds = 0
     time.touch()
-    for (let rounds = 0; ; rounds++) {
+    for (;;) {
       await hooks.idle()
       throwErrors()
+      if (movesClock && network.isBusy()) {
+        time.skip(Infinity)
+        check(
+          throttledRounds++ < throttledRoundsMax,
+          'a throttled connection never becomes idle. Raise its speed, or call app.advance() instead of app.settle().',
+        )
+        continue
+      }
       if (!time.hurry()) return
-      check(rounds < roundsMax, 'the stores never become idle. Does a listener or a hook answer each change with one?')
+      check(
+        rounds++ < roundsMax,
+        'the stores never become idle. Does a listener or a hook answer each change with one?',
+      )
     }
   }
 
   /** Returns a method that refuses to run after `close`, and settles at its end. */
   const method =
-    <Args extends unknown[], Result>(run: (...args: Args) => Result) =>
+    <Args extends unknown[], Result>(run: (...args: Args) => Result, movesClock = false) =>
     async (...args: Args): Promise<Awaited<Result>> => {
       check(closing === undefined, 'this app is closed. Call testRooms() for a new one.')
       const result = await run(...args)
-      await settle()
+      await settle(movesClock)
       return result
     }
 
@@ -292,13 +343,16 @@ async function start<S>(schema: CheckedSchema<S>, given: RoomServerOptions): Pro
     return client as Client<S>
   }
 
+  const transportOf = (client: unknown): Transport => (network.has(client) ? client : clientOf(client).transport)
+
   const setOnline = (isOnline: boolean) =>
     method((client?: Store<S> | Transport) =>
-      network.setOnline(isOnline, client === undefined || network.has(client) ? client : clientOf(client).transport),
+      network.setOnline(isOnline, client === undefined ? client : transportOf(client)),
     )
 
   async function close(): Promise<void> {
     try {
+      network.setBandwidth({})
       await Promise.all(Array.from(clients.keys(), store => store.close()))
       await server.close()
       await hooks.idle()
@@ -326,14 +380,19 @@ async function start<S>(schema: CheckedSchema<S>, given: RoomServerOptions): Pro
     transport: network.transport,
     client: method((room, given = {}) => {
       check(isObject(given), `expected options such as { credentials: "ann" }, got ${kindOf(given)}.`)
-      const { headers, peers = [], storage = memoryStorage(), ...options } = given
+      const { headers, throttle = {}, peers = [], storage = memoryStorage(), ...options } = given
       const transport = network.transport(room, headers)
+      network.setBandwidth(checkedBandwidth(throttle), transport)
       const own = { storage, peers: [transport, ...peers], connections: { ...connections, ...options.connections } }
       const all = { ...options, ...own, clock: options.clock ?? clock, onError: options.onError ?? onError }
       return openClient({ transport, options: hooks.follow(all) })
     }),
     offline: setOnline(false),
     online: setOnline(true),
+    throttle: method((client, bandwidth) => {
+      const transport = transportOf(client)
+      network.setBandwidth(checkedBandwidth(bandwidth), transport)
+    }),
     reload: method(async store => {
       const client = clientOf(store)
       clients.delete(store)
@@ -355,7 +414,7 @@ async function start<S>(schema: CheckedSchema<S>, given: RoomServerOptions): Pro
         throwErrors()
       }
     }),
-    settle: method(() => {}),
+    settle: method(() => {}, true),
     close: closeOnce,
     [asyncDispose]: closeOnce,
   }

@@ -29,7 +29,8 @@ export const realMs = (): number => Math.floor(process.uptime() * 1000)
 export const realTurn = (): Promise<void> => new Promise(resolve => void real(setImmediate, 'setImmediate')(resolve))
 
 interface Timer {
-  readonly ms: number
+  /** True if it may run early, and is left out while nothing happens. */
+  readonly isShort: boolean
   readonly dueMs: number
   readonly realDueMs: number
   /** The least monotonic time that `run` may see. */
@@ -41,6 +42,10 @@ interface Timer {
 /** A clock, and the functions that move it. */
 export interface Time {
   readonly clock: Clock
+  /** Returns the milliseconds that have passed or were skipped. Timers that ran early add nothing to it. */
+  readonly now: () => number
+  /** Starts a timer that never runs early, however short it is. Returns a cancel function. */
+  readonly afterExactly: (ms: number, run: () => void) => () => void
   /** Notes that something has happened. Short timers are then worth running for a while. */
   readonly touch: () => void
   /** Runs the next timer that is due, or else a short one ahead of its time. Returns false if there is none. */
@@ -80,7 +85,7 @@ export function testTime(onError: (error: unknown) => void): Time {
   }
 
   const monotonicMs = (): number => now() + aheadMs
-  const isLively = ({ ms, monotonicMs }: Timer): boolean => ms > shortMs || monotonicMs <= touchedMs + 2 * shortMs
+  const isLively = ({ isShort, monotonicMs }: Timer): boolean => !isShort || monotonicMs <= touchedMs + 2 * shortMs
 
   function touch(): void {
     touchedMs = monotonicMs()
@@ -96,7 +101,7 @@ export function testTime(onError: (error: unknown) => void): Time {
     if (timer === undefined) return false
     timers.delete(timer)
     aheadMs += Math.max(0, timer.monotonicMs - monotonicMs())
-    if (timer.ms > shortMs) touch()
+    if (!timer.isShort) touch()
     try {
       timer.run()
     } catch (error) {
@@ -144,7 +149,17 @@ export function testTime(onError: (error: unknown) => void): Time {
     if (first(({ holds }) => holds) === undefined) poll.unref()
   }, 1)
 
+  function after(ms: number, run: () => void, holds: boolean, isShort: boolean): () => void {
+    const timer = { isShort, run, holds, dueMs: now() + ms, realDueMs: realMs() + ms, monotonicMs: monotonicMs() + ms }
+    timers.add(timer)
+    if (holds) poll.ref()
+    if (fake && timer.dueMs < (alarm?.dueMs ?? Infinity)) setAlarm()
+    return () => void timers.delete(timer)
+  }
+
   return {
+    now,
+    afterExactly: (ms, run) => after(ms, run, true, false),
     touch,
     clock: {
       monotonicMs,
@@ -152,17 +167,11 @@ export function testTime(onError: (error: unknown) => void): Time {
         now()
         return (fake?.now ?? Date.now()) + skippedMs
       },
-      after(ms, run, holds) {
-        const timer = { ms, run, holds, dueMs: now() + ms, realDueMs: realMs() + ms, monotonicMs: monotonicMs() + ms }
-        timers.add(timer)
-        if (holds) poll.ref()
-        if (fake && timer.dueMs < (alarm?.dueMs ?? Infinity)) setAlarm()
-        return () => void timers.delete(timer)
-      },
+      after: (ms, run, holds) => after(ms, run, holds, ms <= shortMs),
       // A `nextTick` that is scheduled from a microtask runs after all microtasks.
       afterTurn: run => soon(() => (fakeBehind(nextTick) ? soon : nextTick)(run)),
     },
-    hurry: () => fireDue() || fire(first(timer => timer.ms <= shortMs && isLively(timer), 'monotonicMs')),
+    hurry: () => fireDue() || fire(first(timer => timer.isShort && isLively(timer), 'monotonicMs')),
     skip(ms) {
       const nowMs = now()
       const next = first(timer => timer.dueMs <= nowMs + ms && isLively(timer))
