@@ -17,6 +17,7 @@ import {
   allFeatures,
   firstSeedOfSeveral,
   firstSeedWithFeed,
+  firstSeedWithLines,
   firstSeedWithRows,
   firstSeedWithSwitches,
   scheduleOf,
@@ -50,6 +51,7 @@ const occurrences = [
   ...['change in server', 'change in tab 1', 'change in tab 2', 'change in tab 3', 'change with a fast clock'],
   ...['transaction', 'undo', 'redo', 'permit', 'read list', 'token in a frame under a read list', 'upgrade'],
   ...['client close', 'client leave', 'client crash', 'server close', 'server crash', 'cut', 'separate'],
+  ...['throttle', 'break in a transfer', 'large value', 'small parts', 'small pieces'],
   ...['restored backup', 'lost disk', feedFault],
   ...['rows on demand', 'new teams', 'users on one hub', 'rejected edit of a hidden row'],
   ...['other user refused', 'expired session refused', 'storage kept for its user', 'storage passed to another user'],
@@ -79,6 +81,7 @@ describe.skipIf(only !== undefined)('schedules with all features', () => {
       ...seedsFrom(firstSeedOfSeveral, schedules),
       ...seedsFrom(firstSeedWithRows, byDepth(7, 70, 5000)),
       ...seedsFrom(firstSeedWithSwitches, byDepth(7, 70, 2000)),
+      ...seedsFrom(firstSeedWithLines, byDepth(14, 56, 2000)),
     ])
   }, 12_000 * schedules)
 

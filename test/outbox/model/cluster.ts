@@ -20,6 +20,7 @@ import type { RelayLine } from '../world/relay'
 import type { World } from '../world/world'
 import { type Change, createdKeys, type History, type Instance, keyOf, rolesOf } from './history'
 import { kinds, type Traits } from './kinds'
+import { sizeOptions } from './lines'
 import { checkAuthor, rowRulesOf } from './row-rules'
 import type { DataClass, Field, Role, Schedule, User } from './schedule'
 import { hasEdge, homeOf, serversOf } from './schedule'
@@ -177,6 +178,11 @@ export class Cluster {
       own.lines.forEach((line, at) => void line[own.isCut || this.servers.get(names[at]!)!.isCut ? 'cut' : 'heal']())
   }
 
+  /** Returns the lines of a user, or those of a server to the servers before it. */
+  linesOf(name: string): readonly Line[] {
+    return this.devices.get(name)?.lines.flat() ?? this.servers.get(name)!.lines
+  }
+
   roleOf(user: string): Role {
     return rolesOf(this.history, user, this.world.now()).at(-1)!
   }
@@ -251,9 +257,11 @@ export class Cluster {
     const line = this.servers.get('server')!.address.line()
     line.cut()
     const options = { name: stranger, user: stranger, credentials: stranger, disk: disk.copy(), peers: [channel, line] }
-    const store = await world.open(this.schemaOf(version), options).catch(error => {
-      if (!(error instanceof OtherUserError)) throw error
-    })
+    const store = await world
+      .open(this.schemaOf(version), { ...options, ...sizeOptions(this.schedule) })
+      .catch(error => {
+        if (!(error instanceof OtherUserError)) throw error
+      })
     history.count(store ? 'storage passed to another user' : 'storage kept for its user')
     if (!store) return
     await world.pass(50)
@@ -365,6 +373,7 @@ export class Cluster {
     const canApply = ({ data, value }: { data: readonly string[]; value: Readonly<Record<string, unknown>> }) =>
       !ruled.some(({ name, kind }) => data.includes(name) && kinds[kind]!.tokens(value[name] as never).some(isBad))
     const common = {
+      ...sizeOptions(this.schedule),
       rules: rulesOf(schema as never, Object.fromEntries([...ruled.map(ruleOf), ...rowRules]) as never),
       ...(hasRows && isAboveEdge && { canApply }),
       onError(error: unknown) {
@@ -415,6 +424,7 @@ export class Cluster {
     const store = (await world.open(this.schemaOf(version), {
       ...{ name: by, tab: by, credentials: user, aheadMs, disk, ...(isNamed && { replica: user }) },
       ...(this.schedule.hasSwitches && { user, credentials: () => device.credentials }),
+      ...sizeOptions(this.schedule),
       ...(onDemand?.[0] && { onDemand }),
       peers: [channel, ...(device.isOnHub ? [this.hub] : []), ...(lines[Number(by.at(-1)) - 1] ?? [])],
       onRefused(peer, reason) {

@@ -8,7 +8,7 @@ import { type Change, changeText, createdKeys, type Effect, type History, keyOf 
 import { kinds } from './kinds'
 import { recordOwners } from './row-rules'
 import type { DataClass, Field, FieldEdit } from './schedule'
-import { type Counts, countsOf, digitsOf, type Recorder, titleOf, tokenOf, weightOf } from './tokens'
+import { type Counts, countsOf, digitsOf, paddingOf, type Recorder, titleOf, tokenOf, weightOf } from './tokens'
 
 /** The data that a `Recorder` has collected for one field. */
 interface Notes {
@@ -52,11 +52,11 @@ export class Editor {
     })
     const [first] = edits
     if (first === undefined) return undefined
-    const apply = (edit: never, { field, value, notes, isBad, edit: name }: typeof first): void =>
+    const apply = (edit: never, { field, value, notes, isBad, padding = 0, edit: name }: typeof first): void =>
       void kinds[field.kind]!.edits[name]!(
         edit,
         value,
-        this.recorder(running.instance.user, field, notes, pick, isBad === true),
+        this.recorder(running.instance.user, field, notes, pick, isBad === true, padding),
       )
     this.recordRows(running)
     const before = edits.map(({ field }) => countsIn(running, field))
@@ -77,6 +77,7 @@ export class Editor {
       if (isUsed(effects[at]!)) this.history.count(`${field.kind} ${edit}`)
       for (const token of notes.created) this.history.creators.set(keyOf(field.name, token), change)
     })
+    if (edits.some(({ padding = 0 }) => padding > 4096)) this.history.count('large value')
     if (change.effects.length > 1) this.history.count('transaction')
     return change
   }
@@ -126,6 +127,8 @@ export class Editor {
     } catch (error) {
       if (Object(error).code === 'permission' || /cannot read it/.test(String(error)))
         this.history.count('change refused locally')
+      else if (/accept at most \d{1,4} in one piece/.test(String(error)))
+        this.history.count('change longer than a message')
       else if (error !== exhausted) throw error
       return undefined
     }
@@ -158,7 +161,14 @@ export class Editor {
     return change
   }
 
-  private recorder(user: string, { name: field, kind }: Field, notes: Notes, pick: number, isBad: boolean): Recorder {
+  private recorder(
+    user: string,
+    { name: field, kind }: Field,
+    notes: Notes,
+    pick: number,
+    isBad: boolean,
+    padding: number,
+  ): Recorder {
     let drawn = 0
     let parent: string | undefined
     const below = (count: number): number => randomBits(pick, field.length, drawn++) % count
@@ -179,6 +189,7 @@ export class Editor {
         if (at !== undefined) use(items[at]!, at)
       },
       token: () => create(tokenOf(++this.tokens, isBad)),
+      padding: () => paddingOf(notes.created[0] ?? String(pick), padding),
       weight: digits => {
         const digit = digitsOf[digits].find(digit => !this.usedDigits.has(keyOf(field, `digit ${digit}`)))
         if (digit === undefined) throw exhausted

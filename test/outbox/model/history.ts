@@ -2,7 +2,7 @@
 // *token* is a unique value that one edit writes.
 
 import type { DataClass, Role } from './schedule'
-import type { Counts } from './tokens'
+import { type Counts, withoutPadding } from './tokens'
 
 /** One opening of a store in a tab or on the server. */
 export interface Instance {
@@ -106,6 +106,7 @@ export const findingKinds = [
   'leak',
   'wrong user',
   'stalled',
+  'unfinished',
   'error',
 ] as const
 
@@ -150,9 +151,10 @@ export function newHistory(now: () => number, warnings: readonly string[]): Hist
     ...{ changes: [], losses: [], undos: [], grants: [], warnings, findings: [], trace: [] },
     ...{ parents: new Map(), creators: new Map(), statistics: new Map() },
     ...{ owners: new Map(), denials: [], knownKeys: new Set() },
-    log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${text}`),
+    log: text => void history.trace.push(`${String(now()).padStart(7)} ms  ${withoutPadding(text)}`),
     count: what => void history.statistics.set(what, (history.statistics.get(what) ?? 0) + 1),
-    find(kind, text) {
+    find(kind, whole) {
+      const text = withoutPadding(whole)
       if (history.findings.some(finding => finding.text === text)) return
       history.findings.push({ kind, text })
       history.log(`WRONG ${kind}: ${text}`)

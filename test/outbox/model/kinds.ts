@@ -25,7 +25,7 @@ import {
 } from 'meldkit'
 import { dotFunFacets, dotFunType, liveEntries, overwrite } from 'meldkit/types'
 import { cardKinds, slotKinds } from './row-kinds'
-import { digitsIn, initialToken, type Recorder, tokenLength, tokensIn } from './tokens'
+import { digitsIn, initialToken, paddingOf, type Recorder, tokenLength, tokensIn } from './tokens'
 
 /** The merge rules that the oracle must know. */
 export interface Traits {
@@ -98,6 +98,22 @@ const set = (type: () => ReturnType<typeof addWinsSet<string>>, traits: Traits) 
     remove: (edit, value, recorder) => recorder.some([...value], token => edit.delete(token)),
     again: (edit, value, recorder) => recorder.some([...value], token => edit.add(recorder.again(token))),
   })
+
+/** A file is a token with its padding. A damaged one yields a token that nobody wrote. */
+function tokenOfFile(file: string): string {
+  const token = file.slice(0, tokenLength)
+  return file === token + paddingOf(token, file.length - tokenLength) ? token : `damaged ${token}`
+}
+
+const files = kind(
+  () => addWinsSet<string>(),
+  { isRuled: true },
+  value => [...value].map(tokenOfFile),
+  {
+    add: (edit, _, recorder) => edit.add(recorder.token() + recorder.padding()),
+    remove: (edit, value, recorder) => recorder.some([...value], file => edit.delete(file)),
+  },
+)
 
 const lww = (type: () => ReturnType<typeof lwwRegister<string>>) =>
   kind(type, { isLww: true }, tokensIn, {
@@ -335,6 +351,7 @@ export const kinds: Readonly<Record<string, Kind>> = {
   ),
   tree: nodes(undefined),
   keptTree: nodes('keep'),
+  files,
   ...cardKinds,
   ...slotKinds,
 }

@@ -33,7 +33,7 @@ type CardsEdit = { at(key: string): CardEdit; delete(key: string): void }
 
 function place(edit: CardEdit, recorder: Recorder): void {
   edit.owner.set(any(owners, recorder))
-  edit.column.set(any(columns, recorder))
+  edit.column.set(any(columns, recorder) + recorder.padding())
 }
 
 function vote({ votes }: CardEdit, recorder: Recorder): void {
@@ -138,7 +138,7 @@ const seats = (type: Kind['type'], traits: Traits): Kind => ({
     add: (edit: SeatsEdit, _: Seats, recorder: Recorder) =>
       edit.set(recorder.slot(any(sharedKeys, recorder)), {
         owner: any(owners, recorder),
-        column: any(columns, recorder),
+        column: any(columns, recorder) + recorder.padding(),
         token: recorder.token(),
       }),
     remove: (edit: SeatsEdit, value: Seats, recorder: Recorder) =>

@@ -4,6 +4,7 @@
 import type { OperationId } from 'meldkit'
 import { pendingChanges } from 'meldkit/store'
 import type { Disk } from '../world/disk'
+import type { Load } from '../world/network'
 import { inWorld, type World } from '../world/world'
 import { Cluster, disputed, errorText, handleOf, hasServerConnection, type Running, userOf } from './cluster'
 import { countsIn, Editor } from './edits'
@@ -19,6 +20,7 @@ import {
   rolesOf,
 } from './history'
 import { kinds } from './kinds'
+import { transferMs } from './lines'
 import { checkHistory } from './oracle'
 import { RowChecks } from './row-checks'
 import type { Field, Schedule, Step } from './schedule'
@@ -53,7 +55,10 @@ class Run {
     this.cluster = new Cluster(world, schedule, history)
     this.editor = new Editor(this.cluster, history, world.now)
     for (const { name, lines } of this.cluster.devices.values())
-      for (const line of lines.flat()) line.onFrame = frame => this.checkFrame(name, frame)
+      for (const line of lines.flat()) {
+        line.onFrame = (frame, load) => this.checkFrame(name, frame, load)
+        line.onBreak = ({ busyUntilMs }) => history.count(busyUntilMs > world.now() ? 'break in a transfer' : 'break')
+      }
     if (!schedule.hasRows) return
     const rows = new RowChecks(schedule, this.cluster, history, world.now)
     this.rows = this.cluster.witness = rows
@@ -67,6 +72,8 @@ class Run {
     history.count(schedule.topology)
     history.count(schedule.hasRoles ? 'transports with roles' : 'transports without roles')
     if (schedule.hasRows) history.count('row rules')
+    if (schedule.sizes?.messageBytes) history.count('small parts')
+    if (schedule.sizes?.frameBytesMax) history.count('small pieces')
     const isOver = (): boolean => history.findings.some(({ kind }) => kind === until)
     await this.startServers()
     // If its transport declares no role, a new edge acts as the only server until it has met its own.
@@ -154,6 +161,9 @@ class Run {
       case 'latency':
         for (const line of device!.lines.flat()) line.latencyMs = step.ms
         return
+      case 'throttle':
+        for (const line of cluster.linesOf(step.user)) line.capacity = step.capacity
+        return
       case 'disk delay':
         ;(device ?? cluster.servers.get(step.user))!.disk.delayMs = step.ms
         return
@@ -238,17 +248,19 @@ class Run {
     }
   }
 
-  private checkFrame(user: string, frame: Uint8Array): void {
+  private checkFrame(user: string, frame: Uint8Array, load: Load): void {
     const { history, schedule, world } = this
-    const arrivedMs = world.now()
+    // On a finite line, a message may have waited behind others.
+    const queuedMs = schedule.sizes ? load.busySinceMs : world.now()
     const text = textIn(frame)
     this.rows?.scan(user, 'a frame', text)
     if (text.includes('has since decided differently')) history.count(otherVerdicts)
     for (const [token] of text.matchAll(tokenPattern)) {
       const field = schedule.fields.find(({ name }) => history.creators.has(keyOf(name, token)))?.name
       if (token === initialToken || field === undefined) continue
-      if (history.creators.get(keyOf(field, token))!.instance.user === user) continue
-      const roles = rolesOf(history, user, arrivedMs - inFlightMs)
+      const { instance, atMs } = history.creators.get(keyOf(field, token))!
+      if (instance.user === user) continue
+      const roles = rolesOf(history, user, Math.max(queuedMs, atMs) - inFlightMs)
       if (roles.every(({ read }) => read)) history.count('token in a frame under a read list')
       if (!roles.some(role => mayRead(role, field))) history.find('leak', `${user} received ${token} of ${field}`)
     }
@@ -288,6 +300,17 @@ class Run {
     }
   }
 
+  /** Returns the time that stores get to recover over the lines of these users, and those between the servers. */
+  private boundMs(users: readonly string[]): number {
+    const { cluster, schedule } = this
+    const over = (names: readonly string[]) =>
+      transferMs(
+        schedule,
+        names.flatMap(name => cluster.linesOf(name)),
+      )
+    return patienceMs + over(users) + over([...cluster.servers.keys()])
+  }
+
   /** Each store makes one more change of each class. All must arrive, and all stores must agree. */
   private async checkRecovery(): Promise<void> {
     const { world, cluster, history, editor } = this
@@ -313,8 +336,14 @@ class Run {
         ...[...tabs, ...others].flatMap(tab => this.differences(server, tab)),
         ...this.staleRows(server),
       ]
-      for (let ms = 0; ms < patienceMs; ms += 3000) {
+      // A client's own change needs only its own line. To agree, it also needs the uploads of the others.
+      const allMs = this.boundMs([...cluster.devices.keys()])
+      for (let ms = 3000; ms < allMs + 3000; ms += 3000) {
         await world.pass(3000)
+        for (const { instance } of this.schedule.sizes ? unanswered() : []) {
+          const ownMs = this.boundMs([instance.user])
+          if (ms >= ownMs) history.find('unfinished', `${instance.by} has not synced in the ${ownMs} ms for its line`)
+        }
         if (unanswered().length === 0 && differences().length === 0) break
       }
       for (const probe of unanswered()) history.find('stalled', `${changeText(probe)} gets no answer`)
@@ -365,7 +394,7 @@ class Run {
 }
 
 export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promise<History> {
-  const scale = serversOf(schedule.topology).length * (schedule.hasRows ? 2 : 1)
+  const scale = serversOf(schedule.topology).length * (schedule.hasRows ? 2 : 1) * (schedule.sizes ? 10 : 1)
   return inWorld({ ...schedule, eventsMax: eventsMax * scale }, async world => {
     const history = newHistory(world.now, world.warnings)
     await new Run(world, schedule, history).run(until).catch(error => history.find('error', errorText(error)))

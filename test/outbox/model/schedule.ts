@@ -2,7 +2,9 @@
 
 import type { RowFilter } from 'meldkit/store'
 import { randomBits, saltOf } from '../../../src/lab/simulate/keyed-random'
+import type { Capacity } from '../world/network'
 import { kinds } from './kinds'
+import { withLines } from './lines'
 import { rowFieldsOf, withRows } from './row-schedule'
 import { withSwitches } from './switches'
 
@@ -25,6 +27,15 @@ export const firstSeedWithFeed = 900_000
 export const firstSeedWithRows = 2_000_001
 /** Seeds from this one on also switch users. */
 export const firstSeedWithSwitches = 3_000_001
+/** Seeds from this one on have finite lines, small parts and large values. Half have rows, and some switch users. */
+export const firstSeedWithLines = 4_000_001
+
+/** Seven seeds in a row have all topologies. */
+const roundOf = (seed: number): number => Math.floor((seed - firstSeedWithLines) / 7)
+const hasRowsAt = (seed: number): boolean =>
+  seed < firstSeedWithLines ? seed >= firstSeedWithRows : roundOf(seed) % 2 === 1
+const hasSwitchesAt = (seed: number): boolean =>
+  seed < firstSeedWithLines ? seed >= firstSeedWithSwitches : roundOf(seed) % 8 === 3
 
 export type Topology = (typeof topologies)[number] | keyof typeof severalServers
 
@@ -96,6 +107,8 @@ export interface FieldEdit {
   readonly field: string
   readonly edit: string
   readonly isBad?: true
+  /** The number of random characters that make its value large. */
+  readonly padding?: number
 }
 
 /** `by` names a tab, such as `ann 1`, or is `server`. */
@@ -107,6 +120,8 @@ export type Step =
   | { readonly do: 'start' | 'upgrade' | 'separate' | 'rejoin'; readonly by: string }
   | { readonly do: 'cut' | 'heal'; readonly user: string }
   | { readonly do: 'latency' | 'disk delay'; readonly user: string; readonly ms: number }
+  /** Limits the lines of a user, or those of a server to the servers before it. That outlasts the other faults. */
+  | { readonly do: 'throttle'; readonly user: string; readonly capacity?: Capacity }
   | { readonly do: 'permit'; readonly user: string; readonly role: Role }
   /** Changes the credentials of a device. Its tabs reconnect, or a server with `permit` changes their user. */
   | { readonly do: 'sign in'; readonly user: string; readonly as: string; readonly how: 'reconnect' | 'permit' }
@@ -121,6 +136,12 @@ export type Step =
   | { readonly do: 'back up' | 'restore' | 'lose disk' }
   | { readonly do: 'wait'; readonly ms: number }
 
+/** The options of all stores that set the size of parts and pieces. */
+export interface Sizes {
+  readonly messageBytes?: number
+  readonly frameBytesMax?: number
+}
+
 export interface Schedule {
   readonly seed: number
   readonly topology: Topology
@@ -128,6 +149,8 @@ export interface Schedule {
   readonly hasFeed?: true
   readonly hasRows?: true
   readonly hasSwitches?: true
+  /** Only schedules with finite lines have it. */
+  readonly sizes?: Sizes
   readonly fields: readonly Field[]
   readonly users: readonly User[]
   readonly steps: readonly Step[]
@@ -140,12 +163,12 @@ export interface Dice {
 }
 
 const classes = ['eventual', 'causal'] as const
-const kindNames = Object.keys(kinds).filter(name => !kinds[name]!.hasRows)
+const kindNames = Object.keys(kinds).filter(name => !kinds[name]!.hasRows && name !== 'files')
 
 /** Four types per schedule make edits collide. The first follows the seed, so that few seeds cover all. */
 function drawFields(seed: number, dice: Dice): Field[] {
   const { pick, below } = dice
-  const hasRows = seed >= firstSeedWithRows
+  const hasRows = hasRowsAt(seed)
   const main = pick(classes)
   const some = (): DataClass => (below(4) === 0 ? pick(classes) : main)
   const names = new Set([kindNames[seed % kindNames.length]!, pick(['pnCounter', 'text', 'resettableCounter'])])
@@ -291,17 +314,16 @@ export function scheduleOf(seed: number, features: readonly Feature[] = allFeatu
     return { seed, topology: topologies[seed % topologies.length]!, hasRoles, fields, users, steps }
   if (seed < firstSeedOfSeveral)
     return { seed, topology: topologies[1 + (seed % 2)]!, hasRoles, hasFeed: true, fields, users, steps }
-  const hasRows = seed >= firstSeedWithRows
-  const choices = [...(hasRows ? topologies : []), ...Object.keys(severalServers)] as Topology[]
+  const choices = [...(seed >= firstSeedWithRows ? topologies : []), ...Object.keys(severalServers)] as Topology[]
   const topology = choices[seed % choices.length]!
   const servers = serversOf(topology)
   const mixed = steps.flatMap(step =>
     servers.length > 1 && below(6) === 0 ? [...drawServerSteps(servers, users, dice), step] : step,
   )
-  const schedule = { seed, topology, hasRoles, fields, users, steps: mixed }
-  if (!hasRows) return schedule
-  const full = withRows(schedule, dice, (by, some) => drawChange(by, some, dice, false))
-  return seed < firstSeedWithSwitches ? full : withSwitches(full, dice, by => drawChange(by, fields, dice, false))
+  let schedule: Schedule = { seed, topology, hasRoles, fields, users, steps: mixed }
+  if (hasRowsAt(seed)) schedule = withRows(schedule, dice, (by, some) => drawChange(by, some, dice, false))
+  if (hasSwitchesAt(seed)) schedule = withSwitches(schedule, dice, by => drawChange(by, fields, dice, false))
+  return seed < firstSeedWithLines ? schedule : withLines(schedule, dice, servers)
 }
 
 /** Returns the server that a user connects to at first. */

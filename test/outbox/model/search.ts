@@ -83,6 +83,7 @@ export async function shrink(given: Schedule, kind: Finding['kind'], ms: number)
       await adopt({ users: schedule.users.with(at, { ...schedule.users[at]!, ...plain }) })
   if (serversOf(schedule.topology).length === 1) await adopt({ topology: 'server' })
   await adopt({ hasRoles: true })
+  for (const name of Object.keys(schedule.sizes ?? {})) await adopt({ sizes: { ...schedule.sizes, [name]: undefined } })
   return schedule
 }
 
@@ -91,13 +92,14 @@ function editsAt({ steps }: Schedule, at: number) {
   return step?.do === 'change' ? step.edits : []
 }
 
-export function storyOf({ seed, topology, hasRoles, fields, users }: Schedule, { trace }: History): string {
+export function storyOf({ seed, topology, hasRoles, fields, users, sizes }: Schedule, { trace }: History): string {
   // The last phase only adds probes.
   const reloaded = trace.findIndex(line => line.includes('all stores upgrade'))
   const quietFrom = reloaded < 0 ? trace.length : reloaded + 1
   return [
     `Seed ${seed}: ${topology}, transports ${hasRoles ? 'with' : 'without'} roles. Tab 3 has no server connection.`,
     `Fields: ${fields.map(({ name, kind, of }) => `${name}: ${of}(${kind})`).join(', ')}`,
+    ...(sizes ? [`Sizes: ${JSON.stringify(sizes)}`] : []),
     ...users.map(user => JSON.stringify(user)),
     ...trace.filter((line, at) => at < quietFrom || /WRONG| = |onRejected/.test(line)),
   ].join('\n')

@@ -1,6 +1,8 @@
 // Tokens identify what a change wrote. In a counter, a token is one digit in balanced base 5, so a doubled or negative
 // amount shows.
 
+import { createHash } from 'node:crypto'
+
 /** Supplies an edit with tokens and random choices, and records what the oracle cannot see in the values. */
 export interface Recorder {
   /** Returns a seeded number from 0 to `count` - 1. */
@@ -8,6 +10,8 @@ export interface Recorder {
   /** Calls `use` with one of the items, if there are any. */
   readonly some: <Item>(items: readonly Item[], use: (item: Item, at: number) => unknown) => void
   readonly token: () => string
+  /** Returns the random text that makes a value large. It is empty for most edits. */
+  readonly padding: () => string
   /** Returns the signed amount of an unused digit. */
   readonly weight: (digits: Digits) => number
   /** Records that the edit writes an existing token again. */
@@ -32,6 +36,15 @@ export const initialToken = '<ok000>'
 
 export const tokenOf = (number: number, isBad: boolean): string =>
   `<${isBad ? 'no' : 'ok'}${String(number).padStart(3, '0')}>`
+
+/** Returns a text that hardly compresses, and that depends only on the arguments. */
+export const paddingOf = (key: string, length: number): string =>
+  length === 0
+    ? ''
+    : createHash('shake128', { outputLength: length }).update(`${key} ${length}`).digest('base64').slice(0, length)
+
+export const withoutPadding = (text: string): string =>
+  text.replace(/[A-Za-z\d+/]{100,}/g, ({ length }) => `…${length} characters`)
 
 /** The rules forbid these tokens. */
 export const isBad = (token: string): boolean => token.startsWith('<no')

@@ -4,7 +4,7 @@ import type { CloseCode, Connection, ConnectionHandlers, Transport, TransportHos
 import type { Process, Time } from './time'
 
 /** One end of a connection, as a transport passes it to its store. */
-export type End = Pick<Connection, 'send' | 'close'>
+export type End = Pick<Connection, 'send' | 'close' | 'bufferedBytes'>
 /** Takes one end of a new connection. */
 export type Accept = (end: End) => ConnectionHandlers
 
@@ -21,14 +21,37 @@ export interface Address extends Peer {
   readonly line: (room?: string) => Line
 }
 
+/** The limits of each connection of a line. */
+export interface Capacity {
+  /** The bytes per second from the client, and to it. */
+  readonly up: number
+  readonly down: number
+  /** The bytes that proxies buffer. A sender does not see them waiting. */
+  readonly hiddenBytes: number
+  /** The time after which a connection breaks. */
+  readonly breakMs?: number
+}
+
 /** A network path to an address. Its transports reconnect until they are stopped. */
 export interface Line extends Peer {
   latencyMs: number
+  /** Undefined for a line that is infinitely fast. A new `breakMs` applies from the next connection on. */
+  capacity: Capacity | undefined
   /** Called with each frame that reaches a client. */
-  onFrame: (frame: Uint8Array) => void
+  onFrame: (frame: Uint8Array, connection: Load) => void
+  /** Called when a connection has reached `breakMs`. */
+  onBreak: (connection: Load) => void
   /** Closes the connections, loses the frames in flight, and fails all attempts until `heal`. */
   readonly cut: () => void
   readonly heal: () => void
+}
+
+/** The traffic of one connection, in both directions. */
+export interface Load {
+  /** The end of its last pause. No message that arrives was made before it. */
+  busySinceMs: number
+  /** The arrival of the last frame that was sent. */
+  busyUntilMs: number
 }
 
 /** Connects each of its stores to every other, like a `BroadcastChannel`. */
@@ -46,22 +69,36 @@ interface Side {
 }
 
 const retryMs = 200
+/** A connection that is silent for longer has nothing queued. */
+const pauseMs = 200
+
+const noLoad = (time: Time): Load => ({ busySinceMs: time.now(), busyUntilMs: time.now() })
 
 /**
  * Connects two sides. Frames keep their order, and a close follows the frames before it. Returns a function that cuts.
  */
-function connect(time: Time, sides: readonly [Side, Side], latencyMs: () => number, ended: (code?: CloseCode) => void) {
+function connect(
+  time: Time,
+  sides: readonly [Side, Side],
+  path: Pick<Line, 'latencyMs' | 'capacity'>,
+  ended: (code?: CloseCode) => void,
+  load: Load = noLoad(time),
+) {
   const ends = sides.map(side => ({
     side,
     isOpen: true,
     dueMs: 0,
+    /** The time at which the last byte for this end has left the other. */
+    freeMs: 0,
     handlers: undefined as ConnectionHandlers | undefined,
   }))
   type State = (typeof ends)[number]
   const closers = new Map<State, () => void>()
 
   function deliver(to: State, run: () => void): void {
-    to.dueMs = Math.max(to.dueMs, time.now() + latencyMs())
+    to.dueMs = Math.max(to.dueMs, Math.max(time.now(), Math.ceil(to.freeMs)) + path.latencyMs)
+    if (time.now() > load.busyUntilMs + pauseMs) load.busySinceMs = time.now()
+    load.busyUntilMs = Math.max(load.busyUntilMs, to.dueMs)
     time.after(to.dueMs - time.now(), () => to.isOpen && to.side.process.isAlive() && run())
   }
 
@@ -78,6 +115,7 @@ function connect(time: Time, sides: readonly [Side, Side], latencyMs: () => numb
 
   ends.forEach((end, at) => {
     const other = ends[1 - at]!
+    const bytesPerMs = (): number => (path.capacity?.[at === 0 ? 'up' : 'down'] ?? Infinity) / 1000
     function close(reason: string, code: CloseCode = 'ended'): void {
       if (end.isOpen) deliver(other, () => finish(other, reason, code))
       finish(end, reason, code)
@@ -86,8 +124,13 @@ function connect(time: Time, sides: readonly [Side, Side], latencyMs: () => numb
     end.side.open.add(closers.get(end)!)
     end.handlers = end.side.accept({
       close,
+      bufferedBytes: () =>
+        path.capacity
+          ? Math.max(0, Math.round((other.freeMs - time.now()) * bytesPerMs()) - path.capacity.hiddenBytes)
+          : 0,
       send(frame) {
         const copy = frame.slice()
+        other.freeMs = Math.max(other.freeMs, time.now()) + frame.length / bytesPerMs()
         if (end.isOpen) deliver(other, () => other.handlers?.frame(copy))
       },
     })
@@ -104,7 +147,7 @@ function closeAll({ open }: Pick<Side, 'open'>): void {
 const acceptBy =
   (host: TransportHost, label: string, isIncoming?: boolean): Accept =>
   end =>
-    host.connected({ ...end, label, info: {}, bufferedBytes: () => 0, ...(isIncoming !== undefined && { isIncoming }) })
+    host.connected({ ...end, label, info: {}, ...(isIncoming !== undefined && { isIncoming }) })
 
 /** @param hasRoles false for transports that do not declare `role`, like those written for earlier releases. */
 export function address(time: Time, hasRoles: boolean): Address {
@@ -128,12 +171,13 @@ export function address(time: Time, hasRoles: boolean): Address {
 
     function dial(process: Process, host: TransportHost): () => void {
       let isStopped = false
+      let load = noLoad(time)
       const accept: Accept = end => {
         const handlers = acceptBy(host, 'line', false)(end)
         return {
           closed: (reason, code) => handlers.closed(reason, code),
           frame(frame) {
-            self.onFrame(frame)
+            self.onFrame(frame, load)
             handlers.frame(frame)
           },
         }
@@ -147,14 +191,23 @@ export function address(time: Time, hasRoles: boolean): Address {
         else link(far)
       }
       function link(far: NonNullable<typeof server>): void {
+        load = noLoad(time)
+        const breakMs = self.capacity?.breakMs
+        const breakNow = (): void => {
+          self.onBreak(load)
+          cut()
+        }
+        const cancelBreak = breakMs === undefined ? undefined : time.after(breakMs, breakNow)
         const cut = connect(
           time,
           [client, { ...far, accept: end => far.accept(end, room) }],
-          () => self.latencyMs,
+          self,
           code => {
             cuts.delete(cut)
+            cancelBreak?.()
             if (code !== 'final') retry(code === 'refused' ? 10 * retryMs : retryMs)
           },
+          load,
         )
         cuts.add(cut)
       }
@@ -169,7 +222,9 @@ export function address(time: Time, hasRoles: boolean): Address {
 
     const self: Line = {
       latencyMs: 5,
+      capacity: undefined,
       onFrame() {},
+      onBreak() {},
       cut() {
         isCut = true
         for (const cut of [...cuts]) cut()
@@ -215,7 +270,7 @@ export function channel(time: Time, latencyMs = 1): Channel {
           links.delete(link)
           time.after(retryMs, mesh)
         }
-        const link = { sides: [a, b], cut: connect(time, [a, b], () => latencyMs, ended) }
+        const link = { sides: [a, b], cut: connect(time, [a, b], { latencyMs, capacity: undefined }, ended) }
         links.add(link)
       }
     })
