@@ -10,6 +10,7 @@ import { checkCopies } from './released-copies.mjs'
 import { checkDates } from './released-dates.mjs'
 import { checkServers, serverEntries } from './released-servers.mjs'
 import { deadline, eventually, ok } from './released-support.mjs'
+import { checkTransfers, socketEntries } from './released-transfers.mjs'
 import { checkUpdates } from './released-updates.mjs'
 
 const commonEntries = [
@@ -43,7 +44,7 @@ export async function checkMix(folder, paths) {
   const isFirst = paths['meldkit/rooms'] === undefined
   // Releases before 0.2 cannot read dates, and their servers cannot accept the changes of today's clients.
   const isEarly = paths['meldkit/rows'] === undefined
-  const entries = isFirst ? commonEntries : [...commonEntries, ...serverEntries]
+  const entries = [...commonEntries, ...(isFirst ? socketEntries : serverEntries)]
   const released = await libraryIn(folder, entries)
   const current = Object.assign({}, ...(await Promise.all(entries.map(entry => import(entry)))))
   await checkCopies(released)
@@ -73,6 +74,7 @@ export async function checkMix(folder, paths) {
     await checkUpdates(released, current, isEarly)
   }
   if (!isEarly) await checkServers(current, released)
+  await Promise.all([checkTransfers(released, current), isEarly || checkTransfers(current, released)])
   clearInterval(alive)
 }
 
