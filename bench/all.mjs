@@ -20,10 +20,11 @@ const parts = {
   rooms: ['rooms'],
   tickets: ['tickets'],
   scale: ['scale'],
+  lines: ['lines'],
   growth: ['growth'],
 }
 /** These have a fixed order, and take no `--seed`. */
-const unshuffled = ['summary', 'engines', 'tickets', 'scale']
+const unshuffled = ['summary', 'engines', 'tickets', 'scale', 'lines']
 const flags = { write: { type: 'boolean' }, scale: { type: 'string' }, seed: { type: 'string' } }
 
 /** Runs all parts with these options, and returns an exit code. */
