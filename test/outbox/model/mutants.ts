@@ -18,9 +18,10 @@ import * as settle from '../../../src/replica/settle'
 import * as undoAfterVoid from '../../../src/replica/undo-after-void'
 import * as feedContent from '../../../src/rooms/feeds/content'
 import * as owner from '../../../src/store/access/owner'
+import { OfferedBlocks } from '../../../src/store/connections/transfers/offered-blocks'
 import * as counterRows from '../../../src/types/counter-rows'
 import type { Finding } from './history'
-import { firstSeedOfSeveral, firstSeedWithFeed, firstSeedWithSwitches } from './schedule'
+import { firstSeedOfSeveral, firstSeedWithFeed, firstSeedWithLines, firstSeedWithSwitches } from './schedule'
 
 export interface Mutant {
   readonly name: string
@@ -46,6 +47,12 @@ export const replacing =
   }
 
 export const mutants: readonly Mutant[] = [
+  {
+    name: 'a long message starts over after each break',
+    seed: firstSeedWithLines,
+    kind: 'unfinished',
+    apply: replacing(OfferedBlocks.prototype, 'add', () => () => {}),
+  },
   {
     name: 'pending changes are sent as the next user',
     seed: firstSeedWithSwitches,

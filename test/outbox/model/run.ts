@@ -8,6 +8,7 @@ import type { Load } from '../world/network'
 import { inWorld, type World } from '../world/world'
 import { Cluster, disputed, errorText, handleOf, hasServerConnection, type Running, userOf } from './cluster'
 import { countsIn, Editor } from './edits'
+import { FrameText, textIn } from './frame-text'
 import {
   changeText,
   type Finding,
@@ -35,8 +36,6 @@ const eventsMax = 7000
 /** A frame that was sent under an earlier role arrives within this time. */
 const inFlightMs = 1000
 
-const textIn = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1')
-
 class Run {
   private readonly cluster: Cluster
   private readonly editor: Editor
@@ -46,6 +45,7 @@ class Run {
   private backup: { readonly disk: Disk; readonly atMs: number } | undefined
   /** The value of each field when its tokens were last recorded. */
   private readonly observed = new WeakMap<object, unknown>()
+  private readonly texts = new WeakMap<Load, FrameText>()
 
   constructor(
     private readonly world: World,
@@ -252,7 +252,8 @@ class Run {
     const { history, schedule, world } = this
     // On a finite line, a message may have waited behind others.
     const queuedMs = schedule.sizes ? load.busySinceMs : world.now()
-    const text = textIn(frame)
+    if (!this.texts.has(load)) this.texts.set(load, new FrameText())
+    const text = this.texts.get(load)!.read(frame)
     this.rows?.scan(user, 'a frame', text)
     if (text.includes('has since decided differently')) history.count(otherVerdicts)
     for (const [token] of text.matchAll(tokenPattern)) {
