@@ -73,6 +73,11 @@ export class Editor {
     const change = this.record(running, receipt, first.field.of, effects.filter(isUsed), undefined)
     const written = () => pendingChanges(store).find(({ operation }) => operation === change.operation)?.fields
     change.silentFields = effects.flatMap(each => (!isUsed(each) && written()?.includes(each.field) ? each.field : []))
+    change.newRows = edits
+      .filter(
+        ({ field, value, notes }) => kinds[field.kind]!.hasRows && !(value as Map<string, unknown>).has(notes.slot),
+      )
+      .map(({ field, notes }) => keyOf(field.name, notes.slot))
     edits.forEach(({ field, edit, notes }, at) => {
       if (isUsed(effects[at]!)) this.history.count(`${field.kind} ${edit}`)
       for (const token of notes.created) this.history.creators.set(keyOf(field.name, token), change)

@@ -55,6 +55,8 @@ export interface Change {
   readonly effects: readonly Effect[]
   /** The fields that it writes without changing a token, as a reset of a counter at 0 does. */
   silentFields?: readonly string[]
+  /** The rows that its author did not have before, by `keyOf`. */
+  newRows?: readonly string[]
   /** True once a receipt has reported that the server lost it. */
   isReportedLost?: boolean
   /** True once a receipt has reported that the server refused it without a verdict. */

@@ -6,6 +6,7 @@
 
 import { Facts } from './facts'
 import { type Change, changeText, type Effect, type History, keyOf } from './history'
+import { editsRejectedRow } from './row-rules'
 import type { Schedule } from './schedule'
 import { hasEdge } from './schedule'
 import { type Counts, deletion, initialToken, isBad, isDigit } from './tokens'
@@ -18,7 +19,7 @@ class Oracle {
   private readonly fates = new Map<Change, Fate>()
 
   constructor(
-    schedule: Schedule,
+    private readonly schedule: Schedule,
     private readonly history: History,
     private readonly end: ReadonlyMap<string, Counts>,
   ) {
@@ -179,6 +180,7 @@ class Oracle {
       history.count('rejected race with the deletion of a private row')
     else if (facts.causesOf(change).some(cause => !this.isSure(cause)))
       history.count(change.reverts ? 'rejected undo of a void change' : 'rejected edit of a void element')
+    else if (editsRejectedRow(history, this.schedule.fields, change)) history.count('rejected edit of a void element')
     else if (this.editsDeleted(change)) history.count('rejected edit of a void element')
     else if (this.editsOutdatedCopy(change)) history.count('rejected edit of a void element')
     else if (this.editsRefused(change, failure.atMs)) history.count('rejected edit of provisional content')

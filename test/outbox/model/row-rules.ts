@@ -1,7 +1,7 @@
 // The rules for the rows of the model. They also record what the servers show them, as facts for the oracle.
 
 import type { RowRules } from 'meldkit/store'
-import { type History, keyOf, rolesOf } from './history'
+import { type Change, type History, keyOf, rolesOf } from './history'
 import { kinds } from './kinds'
 import { valuesIn } from './row-kinds'
 import type { Field, Role } from './schedule'
@@ -28,6 +28,21 @@ export function recordOwners({ owners }: History, field: Field, rowKey: string, 
     const key = keyOf(field.name, token)
     owners.set(key, new Set([...(owners.get(key) ?? []), ...valuesIn(row).map(({ owner }) => owner)]))
   }
+}
+
+/** The rule for private rows: "If the creation of a row is rejected, so are its pending edits" (docs/rows.md). */
+export function editsRejectedRow({ changes }: History, fields: readonly Field[], change: Change): boolean {
+  return change.effects.some(({ field, slot }) => {
+    const { isPublic, kind } = fields.find(({ name }) => name === field)!
+    // A write to an `lwwMap` or `mvMap` replaces its row.
+    if (isPublic || kinds[kind]!.isLww || kinds[kind]!.overwrites) return false
+    const creation = changes
+      .slice(0, change.number)
+      .findLast(
+        ({ instance, newRows }) => instance.user === change.instance.user && newRows?.includes(keyOf(field, slot)),
+      )
+    return creation !== change && creation?.rejection !== undefined && change.atMs <= creation.rejection.atMs
+  })
 }
 
 /** Each write rule calls this with the user that it has received. */
