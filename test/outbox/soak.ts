@@ -5,13 +5,13 @@
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import combined from './combined.json'
-import { allFeatures, firstSeedOfSeveral, firstSeedWithRows } from './model/schedule'
+import { allFeatures, firstSeedOfSeveral, firstSeedWithLines, firstSeedWithRows } from './model/schedule'
 import { replay, search, seedsFrom, summaryOf } from './model/search'
 
 const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '10' },
-    from: { type: 'string', default: '1' },
+    from: { type: 'string' },
     count: { type: 'string', default: 'Infinity' },
     without: { type: 'string', default: '' },
     seed: { type: 'string' },
@@ -19,7 +19,7 @@ const { values } = parseArgs({
     write: { type: 'boolean' },
   },
 })
-const [minutes, first, count] = [Number(values.minutes), Number(values.from), Number(values.count)]
+const [minutes, first, count] = [Number(values.minutes), Number(values.from ?? 1), Number(values.count)]
 const without = values.without.split(',').filter(Boolean)
 const features = allFeatures.filter(feature => !without.includes(feature))
 if (
@@ -30,11 +30,13 @@ if (
   process.exit(2)
 }
 
+/** Without `--from`, every fourth schedule has finite lines. */
 function* seedsInTime(): Iterable<number> {
   const untilMs = Date.now() + minutes * 60_000
-  for (const seed of seedsFrom(first, count)) {
+  let next = first
+  for (let turn = 1; turn <= count; turn++) {
     if (Date.now() >= untilMs) return
-    yield seed
+    yield values.from === undefined && turn % 4 === 0 ? firstSeedWithLines + turn / 4 - 1 : next++
   }
 }
 

@@ -21,7 +21,7 @@ import * as owner from '../../../src/store/access/owner'
 import { OfferedBlocks } from '../../../src/store/connections/transfers/offered-blocks'
 import * as counterRows from '../../../src/types/counter-rows'
 import type { Finding } from './history'
-import { firstSeedOfSeveral, firstSeedWithFeed, firstSeedWithLines, firstSeedWithSwitches } from './schedule'
+import { firstSeedOfSeveral, firstSeedWithFeed, firstSeedWithSwitches } from './schedule'
 
 export interface Mutant {
   readonly name: string
@@ -49,7 +49,7 @@ export const replacing =
 export const mutants: readonly Mutant[] = [
   {
     name: 'a long message starts over after each break',
-    seed: firstSeedWithLines,
+    seed: 4_002_006,
     kind: 'unfinished',
     apply: replacing(OfferedBlocks.prototype, 'add', () => () => {}),
   },

@@ -395,7 +395,7 @@ class Run {
 }
 
 export function runSchedule(schedule: Schedule, until?: Finding['kind']): Promise<History> {
-  const scale = serversOf(schedule.topology).length * (schedule.hasRows ? 2 : 1) * (schedule.sizes ? 10 : 1)
+  const scale = serversOf(schedule.topology).length * (schedule.hasRows ? 2 : 1) * (schedule.sizes ? 30 : 1)
   return inWorld({ ...schedule, eventsMax: eventsMax * scale }, async world => {
     const history = newHistory(world.now, world.warnings)
     await new Run(world, schedule, history).run(until).catch(error => history.find('error', errorText(error)))
