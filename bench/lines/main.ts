@@ -58,8 +58,8 @@ without a limit, and adds no latency. Each figure is from one run.
 
 ## Transfers
 
-The data is random, in rows of 1 kB unless it is one value. The line needs ${lineSeconds} s for it. With *breaks*, each \
-connection ends after ${100 * breakShare} % of the data. A job is unfinished after ${patience * lineSeconds} s.
+The data is random, in rows of 1 kB unless it is one value. The line needs ${lineSeconds} s for it. With *breaks*, \
+each connection ends after ${100 * breakShare} % of the data. A job is unfinished after ${patience * lineSeconds} s.
 
 An upload of Meldkit ends when the client knows that it is accepted. y-websocket has no such answer, so its upload \
 ends when the server has the rows. Bytes count all that was sent until then, also if a break lost it.
