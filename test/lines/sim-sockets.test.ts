@@ -8,7 +8,7 @@ import { open } from 'meldkit/store'
 import { webSocket } from 'meldkit/transport/websocket'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
-import { type ProxyLine, throttlingProxy } from '../support/throttling-proxy'
+import { type ProxyLine, throttlingProxy } from '../processes/support/throttling-proxy'
 
 const schema = { files: eventual(lwwMap<Uint8Array>()) }
 const bytes = 1_000_000

@@ -5,7 +5,7 @@ import { eventual, lwwMap } from 'meldkit'
 import { open, type Store } from 'meldkit/store'
 import { type TestRooms, testRooms } from 'meldkit/testing'
 import { describe, expect, test, vi } from 'vitest'
-import { Throttle } from '../../src/rooms/testing/throttle'
+import { newThrottle } from '../../src/rooms/testing/throttle'
 import { testTime } from '../../src/rooms/testing/time'
 import { fakeTimers } from '../testing/support'
 
@@ -95,7 +95,7 @@ test('a throttle applies a new speed to the rest of a frame, and loses no time b
   fakeTimers()
   const time = testTime(() => {})
   const arrivals: number[] = []
-  const throttle = new Throttle(time, () => arrivals.push(time.now()))
+  const throttle = newThrottle(time, () => arrivals.push(time.now()))
   throttle.setSpeed(1000)
   for (const length of [1000, 5, 5, 5, 5]) throttle.send(new Uint8Array(length))
   vi.advanceTimersByTime(400)

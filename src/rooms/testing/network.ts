@@ -8,7 +8,7 @@ import type { Entrance } from '../entrance'
 import { checkRoomName } from '../names'
 import { ignore } from '../scheduling'
 import { type Lobby, type Visit, visit } from '../visit'
-import { type Bandwidth, Throttle } from './throttle'
+import { type Bandwidth, newThrottle, type Throttle } from './throttle'
 import type { Time } from './time'
 
 /** The clients of one server, which may restart. */
@@ -53,14 +53,14 @@ export function testNetwork(time: Time): Network {
   const reached = (transport: Transport) => (online.get(transport) && !lobby?.isClosing ? lobby : undefined)
 
   function throttled(connection: Connection, { transport, throttles }: Dialer, direction: keyof Bandwidth): Connection {
-    const throttle = new Throttle(time, connection.send)
+    const throttle = newThrottle(time, connection.send)
     throttle.setSpeed(bandwidths.get(transport)?.[direction])
     throttles.set(direction, throttle)
     const send = (frame: Uint8Array): void => {
       touch()
       throttle.send(frame)
     }
-    return { ...connection, send, bufferedBytes: () => throttle.waitingBytes + connection.bufferedBytes() }
+    return { ...connection, send, bufferedBytes: () => throttle.waitingBytes() + connection.bufferedBytes() }
   }
 
   function start(transport: Transport, host: TransportHost, room: string, headers: IncomingHttpHeaders) {
@@ -159,7 +159,7 @@ export function testNetwork(time: Time): Network {
       online.set(transport, isNewOnline)
       return transport
     },
-    isBusy: () => [...dialers].some(({ throttles }) => [...throttles.values()].some(each => each.waitingBytes > 0)),
+    isBusy: () => [...dialers].some(({ throttles }) => [...throttles.values()].some(each => each.waitingBytes() > 0)),
     setBandwidth(bandwidth, only) {
       for (const transport of only ? [only] : online.keys()) bandwidths.set(transport, bandwidth)
       for (const { transport, throttles } of dialers)

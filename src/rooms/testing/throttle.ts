@@ -13,59 +13,60 @@ export interface Bandwidth {
 }
 
 /** Delivers frames in order, each when its last byte has passed. */
-export class Throttle {
-  /** The bytes of the frames that are not delivered yet. */
-  waitingBytes = 0
-  readonly #frames = new Queue<Uint8Array>()
-  readonly #time: Time
-  readonly #deliver: (frame: Uint8Array) => void
-  #bytesPerMs = Infinity
-  /** The part of `waitingBytes` that had passed at `#sinceMs`. */
-  #passedBytes = 0
-  #sinceMs = 0
-  #cancel = ignore
-
-  constructor(time: Time, deliver: (frame: Uint8Array) => void) {
-    this.#time = time
-    this.#deliver = deliver
-  }
-
-  send(frame: Uint8Array): void {
-    const wasIdle = this.waitingBytes === 0
-    this.#frames.push(frame)
-    this.waitingBytes += frame.length
-    if (wasIdle) this.#pass(0)
-  }
-
-  /** The new speed also applies to the rest of a frame in flight. */
-  setSpeed(bytesPerSecond: number = Infinity): void {
-    const bytes = this.waitingBytes > 0 ? (this.#time.now() - this.#sinceMs) * this.#bytesPerMs : 0
-    this.#bytesPerMs = bytesPerSecond / 1000
-    this.#pass(bytes)
-  }
-
+export interface Throttle {
+  readonly send: (frame: Uint8Array) => void
+  /** Returns the bytes of the frames that are not delivered yet. */
+  readonly waitingBytes: () => number
+  /** The new speed also applies to the rest of a frame in flight. Default: no limit. */
+  readonly setSpeed: (bytesPerSecond?: number) => void
   /** Loses the frames in flight. */
-  clear(): void {
-    this.#cancel()
-    this.#frames.clear()
-    this.waitingBytes = 0
-  }
+  readonly clear: () => void
+}
 
-  #pass(bytes: number): void {
-    this.#cancel()
-    this.#passedBytes += bytes
-    for (let frame = this.#frames.first(); frame !== undefined; frame = this.#frames.first()) {
-      const ms = Math.ceil((frame.length - this.#passedBytes) / this.#bytesPerMs)
+export function newThrottle(time: Time, deliver: (frame: Uint8Array) => void): Throttle {
+  const frames = new Queue<Uint8Array>()
+  let waitingBytes = 0
+  let bytesPerMs = Infinity
+  /** The part of `waitingBytes` that had passed at `sinceMs`. */
+  let passedBytes = 0
+  let sinceMs = 0
+  let cancel = ignore
+
+  function pass(bytes: number): void {
+    cancel()
+    passedBytes += bytes
+    for (let frame = frames.first(); frame !== undefined; frame = frames.first()) {
+      const ms = Math.ceil((frame.length - passedBytes) / bytesPerMs)
       if (ms > 0) {
-        this.#sinceMs = this.#time.now()
-        this.#cancel = this.#time.afterExactly(ms, () => this.#pass(ms * this.#bytesPerMs))
+        sinceMs = time.now()
+        cancel = time.afterExactly(ms, () => pass(ms * bytesPerMs))
         return
       }
-      this.#frames.shift()
-      this.waitingBytes -= frame.length
-      this.#passedBytes -= frame.length
-      this.#deliver(frame)
+      frames.shift()
+      waitingBytes -= frame.length
+      passedBytes -= frame.length
+      deliver(frame)
     }
-    this.#passedBytes = 0
+    passedBytes = 0
+  }
+
+  return {
+    waitingBytes: () => waitingBytes,
+    send(frame) {
+      const wasIdle = waitingBytes === 0
+      frames.push(frame)
+      waitingBytes += frame.length
+      if (wasIdle) pass(0)
+    },
+    setSpeed(bytesPerSecond = Infinity) {
+      const bytes = waitingBytes > 0 ? (time.now() - sinceMs) * bytesPerMs : 0
+      bytesPerMs = bytesPerSecond / 1000
+      pass(bytes)
+    },
+    clear() {
+      cancel()
+      frames.clear()
+      waitingBytes = 0
+    },
   }
 }
