@@ -22,7 +22,7 @@ export interface Network {
   readonly has: (transport: unknown) => transport is Transport
   /** Cuts or restores the connections of a transport. Without one, it applies to all, and to later ones too. */
   readonly setOnline: (isOnline: boolean, transport?: Transport) => void
-  /** Sets the speed of each connection of a transport, and of its later ones. Without a transport, it applies to all. */
+  /** Sets the speed of the current and later connections of a transport. Without one, it applies to all. */
   readonly setBandwidth: (bandwidth: Bandwidth, transport?: Transport) => void
   /** Returns true while a throttled connection has bytes in flight. */
   readonly isBusy: () => boolean

@@ -27,7 +27,7 @@ import { testTime } from './time'
 const asyncDispose: typeof Symbol.asyncDispose = /* @__PURE__ */ (() =>
   Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose'))() as never
 
-/** Options of `app.client`: those of `open`, `headers` and `throttle`. The default `storage` is a new `memoryStorage`. */
+/** Options of `app.client`: those of `open`, `headers` and `throttle`. Default `storage`: a new `memoryStorage`. */
 export interface TestClientOptions<S = unknown> extends StoreOptions<ChangedValues<S>> {
   /** The HTTP headers that `authorize` receives, such as `cookie`. */
   readonly headers?: IncomingHttpHeaders

@@ -7,7 +7,7 @@ import type { Dice, Field, Schedule, Sizes, Step } from './schedule'
 const speeds = [4000, 4000, 16_000, 100_000]
 /** A generous size of a change without padding, with its verdict and its share of the handshakes. */
 const changeBytes = 200
-/** Data travels again after a rejection or a server's loss, and each break costs a handshake and the bytes in flight. */
+/** Data travels again after a rejection or a server's loss. A break costs a handshake and the bytes in flight. */
 const slack = 3
 
 function drawCapacity({ pick, below }: Dice): Capacity {

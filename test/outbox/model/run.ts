@@ -250,7 +250,7 @@ class Run {
 
   private checkFrame(user: string, frame: Uint8Array, load: Load): void {
     const { history, schedule, world } = this
-    // On a finite line, a message may have waited behind others.
+    // On a finite line, a message may have waited in a queue.
     const queuedMs = schedule.sizes ? load.busySinceMs : world.now()
     if (!this.texts.has(load)) this.texts.set(load, new FrameText())
     const text = this.texts.get(load)!.read(frame)
@@ -337,7 +337,7 @@ class Run {
         ...[...tabs, ...others].flatMap(tab => this.differences(server, tab)),
         ...this.staleRows(server),
       ]
-      // A client's own change needs only its own line. To agree, it also needs the uploads of the others.
+      // A client's own change needs only its own line. To agree, it also needs the uploads of all clients.
       const allMs = this.boundMs([...cluster.devices.keys()])
       for (let ms = 3000; ms < allMs + 3000; ms += 3000) {
         await world.pass(3000)
