@@ -37,7 +37,7 @@ export function linkPair(given: Partial<Line> = {}, limits: Partial<LinksLimits>
   const clock = { after: timers.after, monotonicMs: timers.nowMs, wallMs: timers.nowMs }
   const access: { granted: Admission } = { granted: true }
 
-  function end(name: string, peer: string, life = 1) {
+  function endOf(name: string, peer: string, life = 1) {
     const received: Uint8Array[] = []
     const closes: string[] = []
     const { setup } = nodeLinks({
@@ -73,8 +73,8 @@ export function linkPair(given: Partial<Line> = {}, limits: Partial<LinksLimits>
     return timers.nowMs() - startMs
   }
 
-  const server = end('server', 'client')
-  const client = end('client', 'server')
+  const server = endOf('server', 'client')
+  const client = endOf('client', 'server')
   let current = { isAlive: false, handlers: [] as ConnectionHandlers[] }
 
   function connect(from = client): void {
@@ -109,6 +109,6 @@ export function linkPair(given: Partial<Line> = {}, limits: Partial<LinksLimits>
   }
 
   connect()
-  const reloaded = () => end('client', 'server', 2)
+  const reloaded = () => endOf('client', 'server', 2)
   return { line, timers, access, server, client, reloaded, budget: budgetOf(clock), connect, cut, until }
 }

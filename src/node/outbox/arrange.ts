@@ -51,6 +51,7 @@ import {
 } from './context'
 import { updateDirect } from './direct-peers'
 import { endLink, endLinks, follow, setUpstream, stopSync } from './follow'
+import { listEntries } from './held-entries'
 import { hasDots, withVoids } from './ledger'
 import type { Hello, Role, Terms } from './messages'
 import { emptyOutbox, endOf, entriesOf, type Page, pageEntries, standingDots } from './pages'
@@ -335,6 +336,7 @@ export function meet(context: StepContext, settings: OutboxSettings, peer: strin
   const { role, hasOutbox } = event
   // `hello` must be the first message on a connection, unless this peer changes the store's role.
   if (isAsking || (role === 'client' && context.outbox.isEdge)) sendHello(context, settings, peer, isAsking)
+  listEntries(context, peer)
   arrangeAll(context, settings, peer)
   if (hasOutbox || !isFollower(context)) return
   if (role === 'client') disconnect(context, peer, 'Update Meldkit: this client connects to an edge server.')

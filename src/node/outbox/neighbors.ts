@@ -307,6 +307,7 @@ function getsEntries(context: StepContext, settings: ClassSettings, name: string
   const contact = contactOf(context, name)
   const { hello, event, isSink } = contact
   if (isServer(context.outbox, contact)) return isOpenTo(context, name, settings.of)
+  if (contact.isListing) return false
   if (hello?.role !== 'follower' || event.hidden?.length || (event.role === 'client' && !isSink)) return false
   // A peer's hidden fields identify its user only where a read rule applies, so check both eventual and causal data.
   const users = classes.flatMap(of => usersIn(hello.lacks[of], of))

@@ -90,7 +90,21 @@ export function connected(context: StepContext, settings: OutboxSettings, event:
       ? assumedHello('authority', true)
       : undefined
   // Omits `moment`, which a server would otherwise keep for thousands of peers.
-  const kept = { kind, peer, role, hasOutbox, hidden, denied, readers, writable, roundTripMs, level, isTab, isDialed }
+  const kept = {
+    kind,
+    peer,
+    role,
+    hasOutbox,
+    hidden,
+    denied,
+    readers,
+    writable,
+    roundTripMs,
+    level,
+    isTab,
+    isDialed,
+    view: event.view,
+  }
   setContact(context, peer, { event: kept, hello, hasAsked: false, isSlow: false, ...newContact })
   if (hidden?.length) setOutbox(context, { hidesFields: true })
   if (denied !== undefined) context.partial = partialWith(context.partial, { denied })

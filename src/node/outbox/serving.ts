@@ -25,6 +25,7 @@ import {
 } from './context'
 import { hideUnknown, refusesEarlier, startOver } from './direct-peers'
 import { endLink, endLinks, postAwait } from './follow'
+import { receiveList } from './held-entries'
 import { receiveChunk } from './incoming'
 import type { Body } from './messages'
 import { addProvisional, mustWait, passRepair, receiveEntries, submitToAll, tendNeighbors } from './neighbors'
@@ -44,7 +45,7 @@ function route(context: StepContext, settings: OutboxSettings, contact: Contact,
   const { event, isDirect, isSink, source } = contact
   const from = event.peer
   if (message.to === 'outbox') {
-    if (event.hasOutbox) receiveBody(context, settings, from, message.body)
+    if (event.hasOutbox && !receiveList(context, from, message.body)) receiveBody(context, settings, from, message.body)
     return
   }
   const { kind } = message.sync

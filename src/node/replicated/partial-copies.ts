@@ -45,6 +45,7 @@ import { goneOf, type SequenceState } from '../../types/sequences/state'
 import { declaredField, openStruct, type StructState } from '../../types/struct'
 import { type FieldSet, hasField, historyOf, sameFields } from '../field-set'
 import type { StepContext } from '../part'
+import { rowsHooks } from '../rows/hooks'
 import { allDotsMarker, withMarkedMaps } from '../rows/markers'
 import { awaitsPeers, withNewerReplica, withoutStaleProgress } from '../sync/downloads/parking'
 import { namesHeld } from '../sync/leaf-fields'
@@ -160,7 +161,9 @@ export function joinCopy(
     : copy.sync
   // Rows of partly loaded maps are sent separately, at the current version. With an old snapshot, the peer could not
   // apply them until the later changes arrive.
-  const sync = copy.omitted === copy.hidden ? kept : unsplit(withoutOldSnapshot(kept))
+  const lacksRows = (seen: CausalContext): boolean => !rowsHooks(context)?.canResume(context, input.peer, copy.of, seen)
+  const sync =
+    copy.omitted === copy.hidden ? kept : unsplit(withoutOldSnapshot(withoutStaleProgress(kept, input.peer, lacksRows)))
   notifyCopy(context, { ...copy, sync, peers: new Set(copy.peers).add(input.peer) }, input)
 }
 

@@ -182,7 +182,7 @@ export function requestDots(context: RowsContext): void {
     const { asked } = context.rows
     const { dots: entries } = followerOf(context, of).outbox
     const needed = allContacts(context).reduce(
-      (all, { [of]: link }) => joinContexts(all, link.needs ?? all),
+      (all, { [of]: { receiving } }) => (receiving.state === 'behind' ? joinContexts(all, receiving.needs) : all),
       filterWriters(entries, id => ownerOf(id) !== ownerOf(context.self)),
     )
     const dots = subtractContexts(needed, confirmedOf(context, of).seen)

@@ -20,12 +20,13 @@ import {
 import { commonDots } from '../outbox/ledger'
 import type { Follow } from '../outbox/messages'
 import { fieldsOf, hiddenFor, lacksOf, syncWith } from '../replicated/partial-state'
+import { withoutStaleProgress } from '../sync/downloads/parking'
 import { withoutOutbox } from '../sync/queries'
 import { dotsBy, mapsOf, type RowMap, type RowsSettings } from './fields'
 import { type Filter, type Filters, filterOf } from './filter'
 import { markedMaps, withMarkedMaps } from './markers'
 import type { FilterChange, Resume, Want } from './messages'
-import { park, resume } from './series'
+import { canResume, park, resume } from './series'
 import { filtersOf, noFilters, type RowsContext, type Sink, type Stream, setRows } from './state'
 
 const newSink: Sink = {
@@ -122,7 +123,10 @@ export function serve(context: RowsContext, settings: RowsSettings, peer: string
     const maps = mapsOf(settings, of).filter(map => names.includes(map.name) && !hasField(hidden, map.name))
     // Drop the buffered deltas, so that the peer catches up in one message. With several, it would show the other
     // fields of a change before its rows.
-    if (isFollower(context)) context[of] = { ...context[of], sync: withoutOutbox(context[of].sync) }
+    if (isFollower(context)) {
+      const sync = withoutStaleProgress(context[of].sync, peer, fields => !canResume(context, peer, of, fields))
+      context[of] = { ...context[of], sync: withoutOutbox(sync) }
+    }
     const { seen } = claims[of]
     const [mode, unsent] = [isOffer ? 'offer' : 'first', want?.dots[of] ?? emptyContext()] as const
     const stream: Stream = {

@@ -372,6 +372,7 @@ export class Peers implements LinkEvents, ShellPeers {
       writable,
       roundTripMs,
       level,
+      view,
     })
   }
 }

@@ -31,7 +31,9 @@ type AnyMessage = NodeMessage & PartOfTransfer & Partial<Pick<ClassMessage, 'syn
 
 /** Returns true if a message may be sent again after a break, although all of it has arrived. */
 export function mayRepeat({ to, sync, body }: AnyMessage): boolean {
-  return to !== 'weak' && sync?.kind !== 'changes' && body?.kind !== 'submit'
+  // A client that fetches the confirmed state again drops the changes of an unfinished download.
+  if (sync?.kind === 'changes') return (sync as PartOfTransfer).bytesAfter !== undefined
+  return to !== 'weak' && body?.kind !== 'submit'
 }
 
 /** Returns the transfer that a message is part of, and the bytes of its later messages. */
