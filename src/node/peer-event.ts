@@ -17,7 +17,7 @@ export type PeerEvent =
       readonly denied?: readonly string[] | undefined
       /** The read rules that apply to the peer. */
       readonly readers?: RowReaders | undefined
-      /** Equal for connections with the same users and read permissions. */
+      /** Equal for connections of one instance with the same users and read permissions. */
       readonly view?: string | undefined
       /** The number of fields that the peer lets this node change. */
       readonly writable?: number | undefined

@@ -142,3 +142,20 @@ slowly('a client that returns with fewer permissions gets nothing of its old dow
   await finish()
   expect(line.content.includes('swordfish')).toBe(false)
 })
+
+for (const user of ['ann', 'eve'])
+  slowly(
+    `only ann resumes her download with text that is deleted by now: ${user}`,
+    { history: false, user: 'ann' },
+    async given => {
+      const { server, connect, fill, line } = given
+      server.doc.change(doc => doc.insert(0, 'swordfish'))
+      fill(50, 10)
+      await connect(connectionBytes / 2)
+      server.doc.change(doc => doc.delete(0, 9))
+      Object.assign(line, { permissions: { history: false, user }, content: '' })
+      await connect(Infinity)
+      expect(`${given.client.doc.value}`).toBe('Hello')
+      expect(line.content.includes('swordfish')).toBe(user === 'ann')
+    },
+  )

@@ -47,7 +47,7 @@ import { type FieldSet, hasField, historyOf, sameFields } from '../field-set'
 import type { StepContext } from '../part'
 import { rowsHooks } from '../rows/hooks'
 import { allDotsMarker, withMarkedMaps } from '../rows/markers'
-import { awaitsPeers, withNewerReplica, withoutStaleProgress } from '../sync/downloads/parking'
+import { absentNames, withNewerReplica, withoutProgress, withoutStaleProgress } from '../sync/downloads/parking'
 import { namesHeld } from '../sync/leaf-fields'
 import { unsplit, withoutOldSnapshot, withoutPast } from '../sync/queries'
 import { type SyncEvent, type SyncView, sendsOnly } from '../sync/sync'
@@ -156,15 +156,18 @@ export function joinCopy(
     copy => copy.of === settings.of && sameFields(copy.hidden, hidden) && (!isParked(copy) || copy.origin === session),
   )
   const copy = known === undefined ? newCopy(context, settings, hidden) : refreshed(context, settings, known)
-  const kept = lacksHistory(copy)
-    ? withoutStaleProgress(copy.sync, input.peer, seen => needsReset(replica, seen))
-    : copy.sync
+  // Kept progress has content that is deleted by now. Another user or instance with this name must not receive it.
+  const view = context.outbox.contacts.get(input.peer)?.event.view
+  const own = copy.views.get(input.peer) === view ? copy.sync : withoutProgress(copy.sync, input.peer)
+  const views = new Map([...copy.peers, ...absentNames(own)].map(name => [name, copy.views.get(name)]))
+  views.set(input.peer, view)
+  const kept = lacksHistory(copy) ? withoutStaleProgress(own, input.peer, seen => needsReset(replica, seen)) : own
   // Rows of partly loaded maps are sent separately, at the current version. With an old snapshot, the peer could not
   // apply them until the later changes arrive.
   const lacksRows = (seen: CausalContext): boolean => !rowsHooks(context)?.canResume(context, input.peer, copy.of, seen)
   const sync =
     copy.omitted === copy.hidden ? kept : unsplit(withoutOldSnapshot(withoutStaleProgress(kept, input.peer, lacksRows)))
-  notifyCopy(context, { ...copy, sync, peers: new Set(copy.peers).add(input.peer) }, input)
+  notifyCopy(context, { ...copy, sync, views, peers: new Set(copy.peers).add(input.peer) }, input)
 }
 
 const isParked = ({ peers }: PartialCopy): boolean => peers.size === 0
@@ -219,6 +222,7 @@ function newCopy(context: StepContext, { of, type: whole, machineOf }: ClassSett
     machine,
     sync: state,
     peers: new Set(),
+    views: new Map(),
     origin: sync.session,
   }
 }
@@ -244,7 +248,7 @@ export function notifyCopy(context: StepContext, copy: PartialCopy, input: SyncI
   const copies = new Map(context.partial.copies).set(number, { ...copy, peers, sync: step.state as SyncView<AnyCrdt> })
   if (peers.size === 0) {
     const others = [...copies.values()].filter(each => isParked(each) && each.number !== number)
-    if (!awaitsPeers(step.state)) copies.delete(number)
+    if (absentNames(step.state).length === 0) copies.delete(number)
     else if (others.length >= parkedMax) copies.delete((others[0] as PartialCopy).number)
   }
   context.partial = partialWith(context.partial, { copies })

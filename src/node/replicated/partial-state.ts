@@ -50,6 +50,8 @@ export interface PartialCopy {
   readonly sync: SyncView<AnyCrdt>
   /** A copy without peers is *parked*: it gains no changes, and only keeps the progress of those that may return. */
   readonly peers: ReadonlySet<string>
+  /** The `view` of each peer's last connection, also of those that may return. */
+  readonly views: ReadonlyMap<string, string | undefined>
   /** The session of the main machine when the copy was made. A later one may have other data. */
   readonly origin: number
 }

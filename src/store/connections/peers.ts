@@ -344,6 +344,7 @@ export class Peers implements LinkEvents, ShellPeers {
     const hidden = hiddenFields.concat(rows?.markers ?? [])
     // The readable rows depend on these, and both sides must start over together.
     const view = JSON.stringify([
+      peer.life,
       hiddenFields,
       [given, received].map(each => [each?.user, each?.forward, each?.members]),
     ])

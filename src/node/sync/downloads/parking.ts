@@ -22,9 +22,14 @@ export function withNewerReplica(
   return emptied({ ...state, replica, saved, outbox: outboxPush(type, state.outbox, gap, state.replica.seen) })
 }
 
-/** Returns true if a machine keeps the progress of a disconnected peer. */
-export function awaitsPeers(view: SyncView<AnyCrdt>): boolean {
-  return (view as SyncState<AnyCrdt>).absent.length > 0
+/** Returns the disconnected peers whose progress a machine keeps. */
+export function absentNames(view: SyncView<AnyCrdt>): readonly string[] {
+  return (view as SyncState<AnyCrdt>).absent.map(({ name }) => name)
+}
+
+export function withoutProgress(view: SyncView<AnyCrdt>, peer: string): SyncView<AnyCrdt> {
+  const next = { ...view, absent: (view as SyncState<AnyCrdt>).absent.filter(({ name }) => name !== peer) }
+  return next
 }
 
 /** Drops the progress of a disconnected peer, if it leads to a version that `isStale`. */
