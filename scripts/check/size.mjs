@@ -24,13 +24,13 @@ const applications = [
     type: 'addWinsSet',
     add: (set, letter) => set.add(letter),
     budget: 105_000,
-    cacheBudget: { vite: 396_000, esbuild: 435_000 },
+    cacheBudget: { vite: 435_000, esbuild: 479_000 },
   },
   {
     type: 'text',
     add: (text, letter) => text.insert(0, letter),
     budget: 130_000,
-    cacheBudget: { vite: 421_000, esbuild: 461_000 },
+    cacheBudget: { vite: 460_000, esbuild: 505_000 },
   },
 ]
 

@@ -37,11 +37,11 @@ export function linkPair(given: Partial<Line> = {}, limits: Partial<LinksLimits>
   const clock = { after: timers.after, monotonicMs: timers.nowMs, wallMs: timers.nowMs }
   const access: { granted: Admission } = { granted: true }
 
-  function endOf(name: string, peer: string, life = 1) {
+  function endOf(name: string, peer: string, instance = 1) {
     const received: Uint8Array[] = []
     const closes: string[] = []
     const { setup } = nodeLinks({
-      self: hello(name, { life }),
+      self: hello(name, { life: instance }),
       limits,
       timers: { ...timers, soon: run => void timers.after(0, run) },
       ...(name === 'server' && { authorize: () => access.granted }),

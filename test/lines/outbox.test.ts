@@ -61,7 +61,7 @@ function write(field: Rows['rows' | 'later'], count: number, bytes: number, pref
 const pendingIn = (store: Rows): number => store.status().server.pending
 
 test(
-  'offline work of both classes travels once, and does not come back',
+  'offline work of both classes travels once, and is not echoed',
   story(true, async w => {
     const server = await w.serve(schema)
     const bob = await w.open(schema, { peers: [w.at.line()] })

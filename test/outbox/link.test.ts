@@ -10,8 +10,8 @@ import {
   caughtUp,
   fellBehind,
   ignored,
+  isResendDue,
   opened,
-  owesResend,
   parked,
   released,
   takesSubmit,
@@ -71,5 +71,5 @@ test('only an open side takes every submit, and a busy one takes none', () => {
 })
 
 test('an ignored submit is remembered in the next round of holds', () => {
-  expect([hold(newLink), hold(ignored(hold(newLink)))].map(owesResend)).toEqual([false, true])
+  expect([hold(newLink), hold(ignored(hold(newLink)))].map(isResendDue)).toEqual([false, true])
 })

@@ -253,7 +253,7 @@ function chooseSources(context: StepContext, settings: OutboxSettings): void {
 }
 
 /**
- * Tells an edge which entries this store has. It answers with those that it has too, so an upload continues after a
+ * Lists this store's entries for an edge. It answers with those that it has too, so an upload continues after a
  * break. An edge is taken for an authority until its `hello` arrives, but provisional entries give it away.
  */
 function listForEdge(context: StepContext, server: string): void {

@@ -45,7 +45,7 @@ import { hasEqualServers, requestHolds } from './holds'
 import { checkedDots, limitsFor, refuseForged, requestResend, sendDrop, submittedEntries, typeOf } from './incoming'
 import { hasDots, missingAnywhere, unionOf } from './ledger'
 import type { Checked, Link, Parked } from './link'
-import { blocked, ignored, isBusy, opened, owesResend, parked, released, takesSubmit } from './link-receiving'
+import { blocked, ignored, isBusy, isResendDue, opened, parked, released, takesSubmit } from './link-receiving'
 import { awaitsAuthor, fillEntries } from './lost-entries'
 import type { Reason, Submit } from './messages'
 import { joinOf } from './pages'
@@ -436,7 +436,7 @@ function resume(inbound: Inbound): void {
   moveLink(context, from, of, released)
   const { changes, after } = stillAllowed(inbound, receiving)
   mergeChecked(inbound, changes, after)
-  if (receiving.owesResend || changes.length < receiving.changes.length) requestResend(inbound)
+  if (receiving.isResendDue || changes.length < receiving.changes.length) requestResend(inbound)
 }
 
 /**
@@ -467,7 +467,7 @@ function stillAllowed(inbound: Inbound, parked: Parked): Omit<Parked, 'before'> 
 /** Decides about entries for which all other servers have granted a hold. */
 export function decideHeld(inbound: Inbound, { entries }: HoldRound): void {
   const { context, from, of } = inbound
-  const hasIgnored = owesResend(contactOf(context, from)[of])
+  const hasIgnored = isResendDue(contactOf(context, from)[of])
   moveLink(context, from, of, released)
   guarded(context, from, () => decideEach(inbound, entries, true))
   const { isSink, [of]: link } = contactOf(context, from)

@@ -16,7 +16,7 @@ import type { Inbound } from './settings'
 import { lacksFor } from './source'
 
 /**
- * Tells a client to confirm some changes from its own copy. Call it just before merging them unchanged. Returns false
+ * Asks a client to confirm some changes from its own copy. Call it just before merging them unchanged. Returns false
  * if the client needs the echo.
  *
  * @param pending the client's whole outbox, which has the causes of these changes.

@@ -7,9 +7,9 @@
 
 import { assertTransition, type Link, linkWith, type Needs, type Parked, type Receiving } from './link'
 
-export const isBusy = ({ receiving }: Link): boolean => 'owesResend' in receiving
+export const isBusy = ({ receiving }: Link): boolean => 'isResendDue' in receiving
 
-export const owesResend = ({ receiving }: Link): boolean => 'owesResend' in receiving && receiving.owesResend
+export const isResendDue = ({ receiving }: Link): boolean => 'isResendDue' in receiving && receiving.isResendDue
 
 export const takesSubmit = (link: Link, isRestart: boolean): boolean =>
   isRestart ? !isBusy(link) : link.receiving.state === 'open'
@@ -33,17 +33,17 @@ export const caughtUp = (link: Link): Link => enter(link, { state: 'asked' }, li
 
 /** An authority has requested holds. A new round replaces the previous one. */
 export const awaitingHolds = (link: Link, round: number): Link =>
-  enter(link, { state: 'holding', round, owesResend: owesResend(link) }, link.receiving.state !== 'parked')
+  enter(link, { state: 'holding', round, isResendDue: isResendDue(link) }, link.receiving.state !== 'parked')
 
 /** An authority has voided an entry. `hasRest` is true if it has left later entries of the submit unchecked. */
 export const parked = (link: Link, entries: Parked, hasRest: boolean): Link =>
-  enter(link, { state: 'parked', ...entries, owesResend: hasRest })
+  enter(link, { state: 'parked', ...entries, isResendDue: hasRest })
 
 /** A busy authority has ignored a submit. */
 export function ignored(link: Link): Link {
   const { receiving } = link
-  assertTransition('owesResend' in receiving, receiving)
-  return linkWith(link, { receiving: { ...receiving, owesResend: true } })
+  assertTransition('isResendDue' in receiving, receiving)
+  return linkWith(link, { receiving: { ...receiving, isResendDue: true } })
 }
 
 /** The holds are granted, or the void is saved. After a void, the sender must rebase and restart. */

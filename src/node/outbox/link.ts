@@ -77,10 +77,10 @@ export type Receiving =
   /** An authority waits until it has saved a void. */
   | ({ readonly state: 'parked' } & Parked & Busy)
 
-/** An authority that is still deciding about one submit ignores all others. */
+/** An authority that is still deciding about one submit ignores the later ones. */
 interface Busy {
   /** True if it has ignored entries, and must ask for them afterwards. */
-  readonly owesResend: boolean
+  readonly isResendDue: boolean
 }
 
 export interface Needs {
@@ -129,12 +129,12 @@ export const newLink: Link = {
   awaits: /* @__PURE__ */ emptyContext(),
 }
 
-/** The transition after a request for a restart. A side that waits for something else keeps waiting. */
+/** The transition after a request for a restart. A receiver that waits for something else keeps waiting. */
 export function asked(link: Link): Link {
   const { receiving } = link
   if (receiving.state === 'behind') return link
   return linkWith(link, {
-    receiving: 'owesResend' in receiving ? { ...receiving, owesResend: false } : { state: 'asked' },
+    receiving: 'isResendDue' in receiving ? { ...receiving, isResendDue: false } : { state: 'asked' },
   })
 }
 

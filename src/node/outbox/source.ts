@@ -120,7 +120,7 @@ export function answerFollow(context: StepContext, settings: OutboxSettings, fro
   rowsHooks(context)?.serve(context, from, asked)
 }
 
-/** Tells a client which of its entries this edge has already. */
+/** Reports to a client which of its entries this edge has already. */
 function listTaken(context: StepContext, client: string, of: DataClass): void {
   const { follower } = context.outbox[of]
   const dots = follower && commonDots(contactOf(context, client)[of].received, standingDots(follower.outbox))

@@ -200,7 +200,7 @@ function measureLine({ context, settings, to, of }: Outbound): void {
   if (flight === undefined) return
   const { bytesUpTo, sentMs } = flight
   const tookMs = context.moment.monotonicMs - sentMs
-  // A short burst says little about a line, so the size grows in steps.
+  // A short burst shows little about a line, so the size grows in steps.
   const carried = (bytesUpTo * partMs) / Math.max(tookMs, partMs / 4)
   const least = tookMs > 2 * partsMax * partMs ? partBytesMin : uploadOf(context, to).partBytes
   const partBytes = Math.min(Math.max(least, carried), partBytesMax, (settings.messageBytes ?? Infinity) / 2)

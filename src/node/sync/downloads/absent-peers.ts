@@ -20,6 +20,8 @@ const keptMs = 300_000
 const absentMax = 512
 /** It takes at most `heldBytesMax`, or this many times the state. Versions count in full, although they share data. */
 const statesMax = 4
+/** Most clients leave with a few unacknowledged changes. Those are not worth keeping a version for. */
+const backlogBytesMin = 16 * 1024
 
 /** Keeps the progress of a peer that has disconnected, if it has any. O(absent peers). */
 export function keepProgress(step: Step, peer: Peer): void {
@@ -53,10 +55,12 @@ export function keepProgress(step: Step, peer: Peer): void {
 const sumOf = <Item>(items: readonly Item[], sizeOf: (item: Item) => number): number =>
   items.reduce((sum, item) => sum + sizeOf(item), 0)
 
-function backlogOf({ state }: Step, seen: CausalContext, first: number): Backlog | undefined {
+function backlogOf({ options, state }: Step, seen: CausalContext, first: number): Backlog | undefined {
   const { outbox, replica, isUnsplit } = state
   if (isUnsplit || first < outboxFirst(outbox) || contextLeq(replica.seen, seen)) return undefined
-  return { first, entries: [...entriesFrom(outbox, first)], version: deltaOf(replica) }
+  const entries = [...entriesFrom(outbox, first)]
+  const isLong = sumOf(entries, entry => memoryOf(options.type, entry)) >= backlogBytesMin
+  return isLong ? { first, entries, version: deltaOf(replica) } : undefined
 }
 
 /** Keeps interrupted transfers before backlogs, and otherwise the peers that left last. */

@@ -102,7 +102,7 @@ export class KeptBytes implements Holder {
     }
   }
 
-  /** Removes and returns the blocks of a `copy` frame. Returns undefined if one is gone. */
+  /** Removes and returns the blocks of a `copy` frame. Returns undefined if one is missing. */
   take(numbers: Uint8Array): Uint8Array | undefined {
     const found: Uint8Array[] = []
     for (let at = 0; at < numbers.length; at += 4) {
