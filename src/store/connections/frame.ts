@@ -127,6 +127,9 @@ export class FrameReader {
     const kind = checkFrame(frame, this.#next, this.#limits.frameBytesMax)
     this.#next = (this.#next + 1) >>> 0
     const body = partOfBytes(frame, frameHeaderBytes)
+    // Fast path: a whole message, while no other is unfinished.
+    if (kind === 'message' && this.#unfinishedBytes === 0 && body.length <= this.#limits.messageBytesMax)
+      return { kind, body }
     const hasParts = this.unfinished[lanesMax] !== undefined
     const isPart = kind === 'part'
     if (hasParts && !isPart && kind !== 'message') throw new DecodeError('malformed', 0, 'the rest of a message', kind)

@@ -29,7 +29,9 @@ export class Framing {
   transfers: Transfers | undefined
   readonly #writer: FrameWriter
   readonly #link: FramedLink
-  #sentBytes = 0
+  readonly #slowBytes: number
+  /** The bytes that may still leave without pacing. */
+  #freeBytes: number
   /** Set while the code loads. */
   #waiting: Work[] | undefined
   #lacksCode = false
@@ -37,15 +39,17 @@ export class Framing {
   constructor(link: FramedLink) {
     const { limits } = link.setup
     this.#link = link
+    this.#slowBytes = Math.min(slowBytes, limits.outboundBytesMax)
+    this.#freeBytes = longBytesOf(link)
     this.#writer = new FrameWriter(limits.frameBytesMax)
     this.reader = new FrameReader(limits)
   }
 
   send(bytes: Uint8Array, message: NodeMessage): void {
     const link = this.#link
-    this.#sentBytes += bytes.length
+    this.#freeBytes -= bytes.length
     if (this.transfers) this.transfers.lanes.send(bytes, message)
-    else if (this.#sentBytes <= longBytesOf(link)) this.write('message', bytes)
+    else if (this.#freeBytes >= 0) this.write('message', bytes)
     else {
       link.outbound.hold(bytes.length)
       this.withTransfers(transfers => {
@@ -60,8 +64,7 @@ export class Framing {
   /** Writes a frame ahead of the messages that wait. */
   write(kind: FrameKind, body?: Uint8Array): void {
     if (this.#link.stage === 'closed') return
-    this.#link.outbound.push(this.#writer.frames(kind, body))
-    this.checkQueue()
+    if (this.#link.outbound.push(this.#writer.frames(kind, body)) > this.#slowBytes) this.checkQueue()
   }
 
   /** Writes all messages that wait. */
@@ -75,7 +78,7 @@ export class Framing {
     const link = this.#link
     const { outbound, stage } = link
     const { outboundBytesMax } = link.setup.limits
-    if (stage === 'closed' || outbound.waitingBytes() <= Math.min(slowBytes, outboundBytesMax)) return
+    if (stage === 'closed' || outbound.waitingBytes() <= this.#slowBytes) return
     if (stage === 'open' && !outbound.isSlow) outbound.setSlow(true)
     if (outbound.isOver(outboundBytesMax))
       link.stop(`more than ${outboundBytesMax} bytes wait for a peer that does not read them`)
@@ -84,6 +87,7 @@ export class Framing {
   /** Returns undefined unless the frame is for the link, or completes a message. Throws `DecodeError`. */
   read(frame: Uint8Array): Received | undefined {
     const received = this.reader.take(frame)
+    if (received?.kind === 'message' && !received.isKept) return received
     if (received === undefined || this.#link.stage !== 'open') return received
     const { kind, body } = received
     if (kind === 'progress') {

@@ -44,15 +44,17 @@ export class OutboundQueue {
     this.#pressed = pressed
   }
 
-  /** Queues the frames of one message and hands over what the connection takes now. */
-  push(frames: readonly Uint8Array[]): void {
+  /** Queues the frames of one message, and hands over what fits. Returns the bytes that may still wait. */
+  push(frames: readonly Uint8Array[]): number {
     const before = this.#bytes
     if (this.waitingBytes() === 0) {
       this.#longest = 0
       // Fast path: a single frame and an empty queue.
       if (frames.length === 1) {
-        this.#connection.send(frames[0] as Uint8Array)
-        return
+        const frame = frames[0] as Uint8Array
+        const { length } = frame
+        this.#connection.send(frame)
+        return length
       }
     }
     for (const frame of frames) {
@@ -61,6 +63,7 @@ export class OutboundQueue {
     }
     if (frames.length > 1) this.#longest = Math.max(this.#longest, this.#bytes - before)
     this.hand(false)
+    return this.waitingBytes()
   }
 
   /** Counts a message that waits to be framed. A negative number takes bytes back. */
