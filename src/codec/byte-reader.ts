@@ -140,7 +140,8 @@ function emptyReader(failAs?: Fail): ReusableReader & PartSource {
     let n = 0
     let scale = 1
     for (let i = 0; ; i++) {
-      const next = byte()
+      // At the end of the input, `byte` throws.
+      const next = at < end ? (bytes[at++] as number) : byte()
       n += (next & 0x7f) * scale
       if (next < 0x80) {
         if (next === 0 && i > 0) fail('non-canonical', 'a varint in its shortest form', 'a zero byte at its end')

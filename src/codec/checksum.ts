@@ -37,12 +37,14 @@ function absorbed(bytes: Uint8Array, start: number, end: number, before: number)
 
 /** Writes a big-endian 32-bit integer. */
 export function putUint32(bytes: Uint8Array, at: number, value: number): void {
-  for (let i = 0; i < 4; i++) bytes[at + i] = value >> (24 - 8 * i)
+  bytes[at] = value >> 24
+  bytes[at + 1] = value >> 16
+  bytes[at + 2] = value >> 8
+  bytes[at + 3] = value
 }
 
 /** Reads a big-endian 32-bit integer. */
 export function uint32At(bytes: Uint8Array, at: number): number {
-  let value = 0
-  for (let i = 0; i < 4; i++) value = value * 256 + (bytes[at + i] as number)
-  return value
+  const high = (bytes[at] as number) * 256 + (bytes[at + 1] as number)
+  return (high * 256 + (bytes[at + 2] as number)) * 256 + (bytes[at + 3] as number)
 }
