@@ -207,6 +207,7 @@ describe('a feed receives the whole room', () => {
     faults.before = vi.fn().mockReturnValueOnce(slow.opened)
     await add(ann, 'milk')
     Object.assign(one.faults, { refusesOthers: true, isDeaf: true })
+    one.cutOthers()
     await add(await other.join('a'), 'tea')
     await has({ 'cart/milk': 'milk', 'cart/tea': 'tea' })
     const position = positions.get('a')

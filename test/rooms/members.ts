@@ -18,6 +18,12 @@ export async function member(engine: Pick<MemoryEngine, 'relay'>, options: Optio
     'upgrade',
     ({ headers }, socket) => faults.refusesOthers && headers['meldkit-forward'] && socket.destroy(),
   )
+  const fromOthers: { destroy: () => void }[] = []
+  http.prependListener('upgrade', ({ headers }, socket) => headers['meldkit-forward'] && fromOthers.push(socket))
+  /** An open connection shows other processes that this one is alive. */
+  const cutOthers = () => {
+    for (const socket of fromOthers.splice(0)) socket.destroy()
+  }
   const emit = http.emit.bind(http) as (...args: unknown[]) => boolean
   http.emit = (event: string, ...args: unknown[]) => {
     const { url, headers } = (args[0] ?? {}) as IncomingMessage
@@ -46,6 +52,7 @@ export async function member(engine: Pick<MemoryEngine, 'relay'>, options: Optio
   const url = `ws://127.0.0.1:${(http.address() as AddressInfo).port}/rooms`
   return {
     ...served,
+    cutOthers,
     url,
     faults,
     relay,
