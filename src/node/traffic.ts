@@ -10,6 +10,10 @@
  */
 export type Lane = 'data' | 'calls' | 'votes' | 'weak'
 
+/** Returns true if the release of a connection's peer has lanes, and resumes transfers. */
+export const knowsTransfers = (connection: { readonly level?: number | undefined } | undefined): boolean =>
+  (connection?.level ?? 0) >= 6
+
 export interface Traffic {
   /**
    * Returns true while a transfer in this lane travels to or from a peer, and shortly after it. A missing answer is

@@ -6,6 +6,7 @@
 
 import { setTimer } from '../../node/effects'
 import type { StepContext } from '../../node/part'
+import { knowsTransfers } from '../../node/traffic'
 import { isLineBusy } from './in-transit'
 import { connectionOf, timeOf } from './operations'
 
@@ -49,10 +50,11 @@ export function addPin<Value>(
   pins: Pins<Value>,
   pin: Omit<Pin<Value>, 'view' | 'usedMs'>,
 ): Pins<Value> {
-  const { view, level = 0 } = connectionOf(context, pin.peer) ?? {}
+  const connection = connectionOf(context, pin.peer)
+  const view = connection?.view
   const others = pins.filter(each => each.peer !== pin.peer || each.name !== pin.name)
   const bytes = others.reduce((sum, each) => sum + each.bytes, pin.bytes)
-  if (view === undefined || level < 6 || others.length >= pinsMax || bytes > bytesMax) return others
+  if (view === undefined || !knowsTransfers(connection) || others.length >= pinsMax || bytes > bytesMax) return others
   if (pins.length === 0) setTimer(context, [part, 'pins'], sweepMs)
   return [...others, { ...pin, view, usedMs: timeOf(context) }]
 }

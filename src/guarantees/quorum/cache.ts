@@ -11,6 +11,7 @@ import { memoByIdentity } from '../../core/base/memo'
 import { champSet } from '../../core/collections/champ'
 import { votersOf } from '../../node/members'
 import { schemasOf } from '../../node/schema/state'
+import { knowsTransfers } from '../../node/traffic'
 import type { Versioning } from '../../quorum/protocols/versioning'
 import type { AnyCrdt, Schemas } from '../../types/contract'
 import { lastValueOf, type WithLastValues } from '../live/last-values'
@@ -147,7 +148,7 @@ function basesOf({ members, assumed }: Cache, member: string): readonly Version[
 export function knownFor(context: QuorumContext, key: string, field: QuorumField, member: string): readonly number[] {
   const cache = cacheOf(context, key, field)
   const known = basesOf(cache, member).map(({ hash }) => hash)
-  if (cache.members.size > 0 || (connectionOf(context, member)?.level ?? 0) < 6) return known
+  if (cache.members.size > 0 || !knowsTransfers(connectionOf(context, member))) return known
   const nowMs = timeOf(context)
   const { name = member, aliveMs: beforeMs = nowMs } = cache.source ?? {}
   const aliveMs = isInTransit(context, name, `read ${key}`) ? nowMs : beforeMs

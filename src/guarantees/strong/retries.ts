@@ -4,6 +4,7 @@
  */
 
 import { votersOf } from '../../node/members'
+import { knowsTransfers } from '../../node/traffic'
 import { casStateWith } from '../../quorum/protocols/cas-operation'
 import { majorityOf } from '../../quorum/systems/standard'
 import { firstPieceMs, isLineBusy, isUnanswered } from '../membership/in-transit'
@@ -116,7 +117,7 @@ export function stillWaiting(context: StrongContext, run: RunningOperation): Run
   const hasOtherRoute = next.retries.proxy !== run.retries.proxy || isLed(context, run)
   if (hasOtherRoute || run.state.phase !== 'prepare' || timeOf(context) - run.retries.aliveMs >= firstPieceMs)
     return undefined
-  return awaitedMembers(context, run).some(name => (connectionOf(context, name)?.level ?? 0) >= 6) ? next : undefined
+  return awaitedMembers(context, run).some(name => knowsTransfers(connectionOf(context, name))) ? next : undefined
 }
 
 /** Counts a timeout, and moves on to the next connected proxy. */

@@ -12,6 +12,7 @@ import type { ChangeFilter } from '../../node/change-filter'
 import { note } from '../../node/effects'
 import { isHidden } from '../../node/field-set'
 import { hiddenFor, syncWith } from '../../node/replicated/partial-state'
+import { knowsTransfers } from '../../node/traffic'
 import type { FieldTiming, WeakMessage, WeakNews, WireSlot } from './codec'
 import { isTooFar, liveNews, mustWait, newsFor, publish, toWireSlot, wake, write, writeNow } from './send'
 import {
@@ -127,7 +128,7 @@ interface Reply {
 
 /** Returns true if weak messages can pass the sync handshakes on the connection to a peer. */
 export const hasLanes = ({ outbox }: WeakContext, peer: string): boolean =>
-  (outbox.contacts.get(peer)?.event.level ?? 0) >= 6
+  knowsTransfers(outbox.contacts.get(peer)?.event)
 
 /**
  * Returns true if a message is meant for this node. Between a client and its server, the connection proves that, so

@@ -8,15 +8,13 @@
 import { emptyContext, joinContexts } from '../../clocks/causal-context'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
+import { knowsTransfers } from '../traffic'
 import { contactOf, noteOnLink, post, setContact } from './context'
 import { hasDots, hasMissing } from './ledger'
 import type { Body } from './messages'
 import type { Contact } from './state'
 
-/** The handshake level from which followers list their entries. */
-const listLevel = 6
-
-const listsEntries = ({ event: { role, level = 0 } }: Contact): boolean => role === undefined && level >= listLevel
+const listsEntries = ({ event }: Contact): boolean => event.role === undefined && knowsTransfers(event)
 
 /**
  * Returns true if equal ids mean equal entries. After a rejection or a data loss, or with an edge server, only the

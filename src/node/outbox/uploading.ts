@@ -19,6 +19,7 @@ import { send } from '../effects'
 import { classes, type DataClass } from '../node-message'
 import type { StepContext } from '../part'
 import type { PartOfTransfer } from '../traffic'
+import { knowsTransfers } from '../traffic'
 import {
   confirmedOf,
   contactOf,
@@ -54,8 +55,6 @@ const partMs = 1000
 const partsMax = 4
 /** The most that one step sends to a peer. The connection reports backpressure between steps. */
 const stepBytes = 512 * 1024
-/** The handshake level from which a connection knows whether data is still moving. */
-const trafficLevel = 6
 /** Towards an earlier release, the slowest line on which a part and its confirmation are not taken for a stall. */
 const bytesPerMsMin = 2
 
@@ -179,7 +178,7 @@ function launch({ context, to, of }: Outbound, part: UploadPart, join: Flight['j
   const bytesUpTo = bytes + bytesInFlight(classes.flatMap(each => flightsOf(contact[each])))
   const dots = dotsOfAll([...part.pages, ...part.entries])
   moveLink(context, to, of, launched, { dots, bytes, bytesUpTo, sentMs, join })
-  if ((contact.event.level ?? 0) < trafficLevel) setUpload(context, to, { dueMs: sentMs + bytesUpTo / bytesPerMsMin })
+  if (!knowsTransfers(contact.event)) setUpload(context, to, { dueMs: sentMs + bytesUpTo / bytesPerMsMin })
 }
 
 /** A part has arrived once it is confirmed, reported as saved, or taken by an edge. */

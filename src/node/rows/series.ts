@@ -14,6 +14,7 @@ import { classes, type DataClass } from '../node-message'
 import { baseOf, byClass, findContact } from '../outbox/context'
 import type { ClassSettings } from '../replicated/class-settings'
 import { hiddenFor } from '../replicated/partial-state'
+import { knowsTransfers } from '../traffic'
 import { cellsIn, contentOf, eachCell, type RowMap, stateOf } from './fields'
 import type { Resume, RowsBody, RowsMessage } from './messages'
 import { type PinnedPatch, type RowsContext, type Series, type Sink, type Stream, setRows, type Unsent } from './state'
@@ -29,7 +30,7 @@ const parkedMax = 1024
 
 /** Returns true if a peer's release knows the messages of a series. */
 export const knowsSeries = (context: RowsContext, peer: string): boolean =>
-  (findContact(context, peer)?.event.level ?? 0) >= 6
+  knowsTransfers(findContact(context, peer)?.event)
 
 /** The session changes whenever known dots get other content, as in a repair or a reset. */
 const termsOf = (context: RowsContext, peer: string, of: DataClass): string =>

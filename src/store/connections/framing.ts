@@ -5,10 +5,10 @@
 
 import { putUint32 } from '../../codec/checksum'
 import type { NodeMessage } from '../../node/node-message'
+import { knowsTransfers } from '../../node/traffic'
 import { lazy } from '../lazy'
 import { type FrameKind, FrameReader, FrameWriter, type Received } from './frame'
 import { type FramedLink, longBytesOf } from './framed-link'
-import { transfersLevel } from './handshake'
 import { slowBytes } from './outbound-queue'
 import type { Transfers } from './transfers/transfers'
 
@@ -108,7 +108,7 @@ export class Framing {
     const link = this.#link
     const { host } = link.setup
     if (this.#waiting) this.#waiting.push(work)
-    else if (host === undefined || link.level < transfersLevel || link.stage !== 'open' || this.#lacksCode) work()
+    else if (host === undefined || !knowsTransfers(link) || link.stage !== 'open' || this.#lacksCode) work()
     else if (transfersCode.isLoaded()) {
       this.transfers ??= new (transfersCode.get().Transfers)(link, host)
       work(this.transfers)

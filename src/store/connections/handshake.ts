@@ -66,7 +66,6 @@ export function encodeGrant(grant: Grant | undefined): Uint8Array {
  * Level 5 adds the `rules` frame, and deadlines in the requests of clients. Level 6 adds acknowledged pieces.
  */
 const ownLevel = 6
-export const transfersLevel = 6
 
 /**
  * The body of a welcome: the peer's permissions, the level of this release, and the sender's room if it has one.
