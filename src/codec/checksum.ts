@@ -11,6 +11,20 @@ export function checksum(bytes: Uint8Array, start: number, end: number, seed: nu
   return mix(absorbed(bytes, start, end, mix(seed ^ (end - start)))) >>> 0
 }
 
+/** Another hash than `checksum`, of the bytes from `start` on. It reads words, so it is faster for long inputs. */
+export function wordChecksum(bytes: Uint8Array, start: number, seed: number): number {
+  const { buffer, byteOffset, length } = bytes
+  const words = new DataView(buffer, byteOffset, length)
+  let hash = seed ^ length
+  let at = start
+  for (; at + 4 <= length; at += 4) {
+    const word = Math.imul(words.getInt32(at, true), 0x1b873593)
+    hash = Math.imul(hash ^ word ^ (word >>> 15), 0xcc9e2d51)
+    hash = (hash << 13) | (hash >>> 19)
+  }
+  return checksum(bytes, at, length, hash)
+}
+
 const stepBytes = 16_384
 
 /** Computes the `checksum` of all bytes. */

@@ -48,6 +48,20 @@ describe('frames', () => {
     }
   })
 
+  test('any one or two bits that flip in a piece are found', () => {
+    const body = Uint8Array.from({ length: 14 }, (_, at) => 37 * at)
+    const [frame] = new FrameWriter(limits.frameBytesMax).frames('piece', body) as [Uint8Array]
+    const codes = new Set<string>()
+    for (let first = 8; first < 8 * frame.length; first++)
+      for (let second = first; second < 8 * frame.length; second++) {
+        const bad = frame.slice()
+        for (const bit of new Set([first, second])) bad[bit >> 3]! ^= 1 << (bit & 7)
+        codes.add(codeOf(() => read([bad])))
+      }
+    expect([...codes]).toEqual(['checksum'])
+    expect(read([frame])).toEqual([])
+  })
+
   test('a frame cut anywhere is refused, and so is one with a byte more', () => {
     const [frame] = framesOf([new Uint8Array([1, 2, 3])]) as [Uint8Array]
     for (let end = 0; end < frame.length; end++)

@@ -130,16 +130,24 @@ export function outboxPush<T extends AnyCrdt>(
   if (exceedsMemory(outbox.milestones, total)) entries = logRelease(entries)
   const { delta, bytes } = entry
   const isShort = bytes === undefined || bytes.length <= longBytes
-  return {
-    entries: logPush(entries, isShort ? entry : { ...entry, bytes: undefined }),
-    milestones,
-    bytes: total,
-    max,
-    // Cache a long encoding, since it is about to be forwarded.
-    known: isShort
-      ? known
-      : [{ first: number, upTo: number + 1, delta, bytes, isWhole: true }, ...known].slice(0, knownMax),
-  }
+  entries = logPush(entries, isShort ? entry : { ...entry, bytes: undefined })
+  const next = { entries, milestones, bytes: total, max, known }
+  // Cache a long encoding, since it is about to be forwarded.
+  return isShort ? next : withEncoding(next, number + 1, delta, bytes)
+}
+
+/** Caches the encoding of the delta before the position `upTo`, if it is long. Any other delta is ignored. */
+export function withEncoding<T extends AnyCrdt>(
+  outbox: Outbox<T>,
+  upTo: number,
+  delta: Delta<T>,
+  bytes: Uint8Array,
+): Outbox<T> {
+  const { entries, known } = outbox
+  const first = upTo - 1
+  const isEntry = first >= outboxFirst(outbox) && logGet(entries, first - outboxFirst(outbox))?.delta === delta
+  if (!isEntry || bytes.length <= longBytes || known.some(each => each.bytes === bytes)) return outbox
+  return { ...outbox, known: [{ first, upTo, delta, bytes, isWhole: true }, ...known].slice(0, knownMax) }
 }
 
 /** Returns true if the deltas since the first milestone take too much memory. `total` is `Outbox.bytes`. */
@@ -218,8 +226,8 @@ interface Part<T extends AnyCrdt> {
 }
 
 /** Estimates the encoded size of a delta. That is much cheaper than encoding, and cached because each peer needs it. */
-const sizeIn = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
-  memoByIdentity((delta: Delta<AnyCrdt>) => bytesOf(type, delta.state)),
+export const sizeIn: (type: AnyCrdt) => (delta: Delta<AnyCrdt>) => number = /* @__PURE__ */ memoByIdentity(
+  (type: AnyCrdt) => memoByIdentity((delta: Delta<AnyCrdt>) => bytesOf(type, delta.state)),
 )
 
 /**
@@ -244,7 +252,10 @@ function intervalOf<T extends AnyCrdt>(
   upTo: number,
   known: readonly Interval<T>[],
 ): Interval<T> {
-  const delta = joinAll(type, parts, 0, parts.length)
+  const delta = mergeAll(
+    type,
+    parts.map(({ entry }) => entry),
+  )
   const before =
     parts.length === 1 ? (parts[0]?.entry.bytes ?? known.find(each => each.delta === delta)?.bytes) : undefined
   const isShort = before !== undefined && before.length <= longBytes
@@ -258,8 +269,8 @@ function has({ peer, life, seen }: Recipient, entry: OutboxEntry<AnyCrdt>): bool
 }
 
 /** Merges as a balanced tree, because each merge may cost the size of both inputs. */
-function joinAll<T extends AnyCrdt>(type: T, parts: readonly Part<T>[], from: number, to: number): Delta<T> {
-  if (to - from === 1) return (parts[from] as Part<T>).entry.delta
-  const middle = (from + to) >> 1
-  return merge(type, joinAll(type, parts, from, middle), joinAll(type, parts, middle, to))
+export function mergeAll<T extends AnyCrdt>(type: T, all: readonly Pick<OutboxEntry<T>, 'delta'>[]): Delta<T> {
+  if (all.length === 1) return (all[0] as OutboxEntry<T>).delta
+  const middle = all.length >> 1
+  return merge(type, mergeAll(type, all.slice(0, middle)), mergeAll(type, all.slice(middle)))
 }

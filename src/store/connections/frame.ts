@@ -9,7 +9,7 @@
  * From handshake level 6 on, a long message is sent as `piece` frames instead, between which other frames may travel.
  */
 import { isBytes, partOfBytes } from '../../codec/byte-values'
-import { checksum, putUint32, uint32At } from '../../codec/checksum'
+import { checksum, putUint32, uint32At, wordChecksum } from '../../codec/checksum'
 import { DecodeError } from '../../codec/format'
 
 export type FrameKind = (typeof frameKinds)[number]
@@ -73,15 +73,18 @@ function frameOf(kind: FrameKind, number: number, body: Uint8Array): Uint8Array 
   const frame = new Uint8Array(frameHeaderBytes + body.length)
   frame[0] = frameVersion * kindsMax + frameKinds.indexOf(kind)
   frame.set(body, frameHeaderBytes)
-  putUint32(frame, 1, sumOf(frame, number))
+  putUint32(frame, 1, sumOf(kind, frame, number))
   return frame
 }
 
 /**
  * Covers every byte except the checksum itself. Different frame numbers always give different sums for the same bytes.
  */
-const sumOf = (frame: Uint8Array, number: number): number =>
-  checksum(frame, frameHeaderBytes, frame.length, checksum(frame, 0, 1, number))
+function sumOf(kind: FrameKind, frame: Uint8Array, number: number): number {
+  const seed = checksum(frame, 0, 1, number)
+  if (kind === 'piece') return wordChecksum(frame, frameHeaderBytes, seed)
+  return checksum(frame, frameHeaderBytes, frame.length, seed)
+}
 
 /** A complete message or a control frame. */
 export interface Received {
@@ -189,7 +192,7 @@ function checkFrame(frame: Uint8Array, number: number, frameBytesMax: number): F
   if (version !== frameVersion) throw new DecodeError('version', 0, `frame version ${frameVersion}`, version)
   const kind = frameKinds[first % kindsMax]
   if (kind === undefined) throw new DecodeError('malformed', 0, `a kind below ${frameKinds.length}`, first % kindsMax)
-  const sum = sumOf(frame, number)
+  const sum = sumOf(kind, frame, number)
   const found = uint32At(frame, 1)
   if (found !== sum)
     throw new DecodeError('checksum', 1, `frame ${number} as it was sent, with the checksum ${sum}`, found)

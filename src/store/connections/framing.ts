@@ -7,6 +7,7 @@ import { putUint32 } from '../../codec/checksum'
 import type { NodeMessage } from '../../node/node-message'
 import { knowsTransfers } from '../../node/traffic'
 import { lazy } from '../lazy'
+import { soon } from '../platform'
 import { type FrameKind, FrameReader, FrameWriter, type Received } from './frame'
 import { type FramedLink, longBytesOf } from './framed-link'
 import { slowBytes } from './outbound-queue'
@@ -93,6 +94,9 @@ export class Framing {
     if (kind === 'progress') {
       const time = new Uint8Array(4)
       putUint32(time, 0, this.#link.setup.timers.nowMs())
+      // Reports that arrive together are answered in one packet.
+      const uncork = this.#link.connection.cork?.()
+      if (uncork) soon(uncork)
       this.write('received', time)
     }
     if (this.transfers) return this.transfers.read(received)

@@ -9,14 +9,13 @@ import { contextLeq } from '../../../clocks/causal-context'
 import { valuesEqual } from '../../../codec/value'
 import { memoByIdentity } from '../../../core/base/memo'
 import { encode } from '../../../replica/encode'
-import { merge } from '../../../replica/merge'
-import { type Delta, deltaOf } from '../../../replica/replica'
+import { deltaOf } from '../../../replica/replica'
 import type { AnyCrdt } from '../../../types/contract'
 import { isByWriter } from '../broadcast'
 import { startFragments } from '../catch-up'
 import type { Receiver, Step } from '../extensions'
-import { bytesOf, isLong } from '../item-size'
-import { entriesFrom, type OutboxEntry, outboxEnd, outboxFirst } from '../outbox'
+import { isLong } from '../item-size'
+import { entriesFrom, mergeAll, type OutboxEntry, outboxEnd, outboxFirst, sizeIn, withEncoding } from '../outbox'
 import { editPeer, send } from '../step'
 import { addFlight, bytesInFlight, flightOf } from '../stream'
 import type { Lacking, Stage } from '../sync-state'
@@ -26,10 +25,6 @@ import { addPlan, bytesAfterStage, downloadBytesMin, hasStages } from './downloa
 const stageBytes = 32 * 1024
 /** Changes that overwrite each other stay in one stage, if several would be larger by this factor. */
 const overheadMax = 1.1
-
-const sizeIn = /* @__PURE__ */ memoByIdentity((type: AnyCrdt) =>
-  memoByIdentity((delta: Delta<AnyCrdt>) => bytesOf(type, delta.state)),
-)
 
 const sizeOfAll = (stages: readonly Stage[]): number => stages.reduce((sum, { size }) => sum + size, 0)
 
@@ -66,13 +61,6 @@ function runsOf(stages: readonly Stage[], fits: (next: Stage, last: Stage, size:
     size += stage.size
   }
   return runs
-}
-
-/** Merges as a balanced tree, because each merge may cost the size of both inputs. */
-function mergeAll(type: AnyCrdt, stages: readonly Stage[]): Delta<AnyCrdt> {
-  if (stages.length === 1) return (stages[0] as Stage).delta
-  const middle = stages.length >> 1
-  return merge(type, mergeAll(type, stages.slice(0, middle)), mergeAll(type, stages.slice(middle)))
 }
 
 function joined(type: AnyCrdt, stages: readonly Stage[]): Stage {
@@ -154,6 +142,7 @@ export function sendStage(step: Step, peer: Receiver): boolean {
     const bytesAfter = bytesAfterStage(step, peer, upTo, Math.min(1, bytes.length / size))
     send(step, name, { kind: 'changes', session: step.state.session, to: out.life, from, upTo, bytes, bytesAfter })
     addFlight(out, flightOf(upTo, bytes.length, delta.seen), step.nowMs)
+    step.state.outbox = withEncoding(step.state.outbox, upTo, delta, bytes)
   }
   return true
 }

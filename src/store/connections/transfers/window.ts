@@ -12,6 +12,7 @@ import { Queue } from '../../collections'
 const targetMsMin = 300
 /** The most that a window grows in one round trip. */
 const growthMax = 8
+const piecesPerWindow = 4
 /** A window that is hardly used for this long starts small again, because the line may have become slower. */
 const unusedMs = 2000
 
@@ -40,6 +41,8 @@ export class ByteWindow<Report> {
   #isDraining = false
   /** Until a queue has formed, the window at least doubles in each round trip. */
   #isOpening = true
+  /** True while the line could take several such windows. Smaller pieces would then only cost processor time. */
+  #isFast = false
   #answeredMs = 0
   readonly #unit: number
 
@@ -50,7 +53,8 @@ export class ByteWindow<Report> {
   }
 
   pieceBytes(): number {
-    return Math.ceil(Math.min(16 * this.#unit, Math.max(this.#unit, this.size) / 4))
+    const pieces = this.#isFast ? 1 : piecesPerWindow
+    return Math.ceil(Math.min(16 * this.#unit, Math.max(this.#unit, this.size) / pieces))
   }
 
   hasRoom(): boolean {
@@ -68,6 +72,7 @@ export class ByteWindow<Report> {
     this.size = 4 * this.#unit
     this.#load = this.openBytes = 0
     this.#isOpening = true
+    this.#isFast = false
   }
 
   endGroup(sentMs: number, hasMore: boolean, report: Report): void {
@@ -99,6 +104,7 @@ export class ByteWindow<Report> {
     const roundTripMs = Math.max(1, nowMs - sentMs, queueMs)
     const travelMs = roundTripMs - queueMs
     const wantedMs = travelMs + Math.max(targetMsMin, travelMs / 2)
+    this.#isFast = hasMore && wantedMs / roundTripMs >= 2 * growthMax
     if (roundTripMs > wantedMs) {
       // After an empty line, the load was delivered in less than a round trip.
       const bytesPerMs = load / Math.max(1, Math.min(roundTripMs, nowMs - this.#measuredMs))
