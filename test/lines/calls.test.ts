@@ -139,3 +139,16 @@ for (const breakMs of [100, 6000])
     expect(await wait(calls.echo('', { deadline: 2000 }))).toMatchObject(isOk)
     expect(await wait(seen)).toEqual(['ok', 'mine'])
   })
+
+scene('a result waits for its edits while the client is offline', 1.3, async group => {
+  const { client, server, text, wait, pass, hub } = group
+  server.notes.change(notes => notes.set('long', text(dataBytes)))
+  await pass(1000)
+  const call = callsOf<typeof actions>(client).note('mine', { deadline: '5m' })
+  const seen = call.then(({ kind }) => [kind, client.notes.value.get('last')])
+  await pass(3000)
+  hub.cut('kim', 'a')
+  await pass(60_000)
+  hub.heal('kim', 'a')
+  expect(await wait(seen)).toEqual(['ok', 'mine'])
+})

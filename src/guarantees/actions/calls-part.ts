@@ -93,7 +93,7 @@ const resendMs = 4000
 const ackMs = 1000
 /** On an idle line, a result waits this long for its edits, which a store with an older schema may never apply. */
 const earlyMs = 2000
-/** After a download or a break it waits so many times more, since data may follow on the next connection. */
+/** After a download or a reconnect it waits so many times more, since more data may follow. */
 const earlyTurnsMax = 4
 /** A longer deadline is not sent to the server. */
 const leftMsMax = 24 * 60 * 60 * 1000
@@ -244,9 +244,10 @@ const isEarly = ({ calls }: CallsContext, operation: OperationId): boolean =>
 const repeatsEarly = (context: CallsContext, { answers }: CallsMessage): boolean =>
   answers.some(({ operation }) => isEarly(context, operation))
 
-/** Stops waiting for edits once no more data arrives. */
+/** Stops waiting for edits once the server sends no more data. Without a server, the next connection decides. */
 function checkEarly(context: CallsContext, options: NodeOptions): void {
   const { calls } = context
+  if (calls.server === undefined) return
   calls.earlyTurns = isSyncing(context) ? earlyTurnsMax : calls.earlyTurns - 1
   if (calls.earlyTurns >= 0) setTimer(context, ['calls', 'early'], earlyMs)
   else takeEarly(context, options, calls.early.length)
@@ -272,10 +273,7 @@ function receiveHanded(context: CallsContext, options: NodeOptions, tab: string,
 }
 
 function forget({ calls }: CallsContext, peer: string): void {
-  if (calls.server === peer) {
-    calls.server = undefined
-    calls.earlyTurns = earlyTurnsMax
-  }
+  if (calls.server === peer) calls.server = undefined
   if (calls.unhanded.has(peer)) calls.unhanded = new Map([...calls.unhanded].filter(([name]) => name !== peer))
 }
 
@@ -323,6 +321,7 @@ function advance(context: CallsContext, options: NodeOptions): void {
     calls.connection++
     calls.earlyTurns = earlyTurnsMax
     calls.resends = undefined
+    if (calls.early.length > 0) setTimer(context, ['calls', 'early'], earlyMs)
   }
   const waits = calls.early.findIndex(message => !hasEdits(context, message))
   if (waits !== 0 && calls.early.length > 0) {
