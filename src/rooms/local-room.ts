@@ -17,6 +17,7 @@ import { type Opened, openWithParts } from '../open/open'
 import type { Store } from '../open/store'
 import type { Schema } from '../schema/schema'
 import type { Connection, ConnectionHandlers, RecordChange, Storage, Transport, TransportHost } from '../store/adapter'
+import { loadedTransfers } from '../store/connections/framing'
 import type { Permissions } from '../store/connections/handshake'
 import type { StoreContext } from '../store/context'
 import type { StoreOptions } from '../store/options'
@@ -201,6 +202,12 @@ class LocalRoom implements Room, Transport, DiskOwner {
 
   isGone(): boolean {
     return this.opened.context.isClosed
+  }
+
+  awaitsClient(): boolean {
+    if (this.isGone()) return false
+    const { setup } = this.opened.context.currentNode().peers.links
+    return loadedTransfers()?.awaitsPeer(setup, this.#kind.clock.monotonicMs()) === true
   }
 
   holdings(): readonly Holding[] {

@@ -188,7 +188,10 @@ export interface RoomsOptions<S = unknown, User = unknown>
    * Default: this machine's first IPv4 address and the server's port.
    */
   readonly address?: string
-  /** The time that a room stays open without clients. A room that cannot be saved stays open longer. Default: 30 s. */
+  /**
+   * The time that a room stays open without clients. It stays open longer if it cannot be saved, and for ten minutes
+   * after a slow transfer has broken. Default: 30 s.
+   */
   readonly idle?: Duration
   /**
    * Called after a room is loaded. Clients wait until it resolves, so it can seed a new room.

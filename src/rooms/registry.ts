@@ -27,6 +27,8 @@ export interface Closable {
    * meanwhile.
    */
   readonly settle?: () => Promise<unknown>
+  /** Returns true while a client may continue a transfer. The room then stays open, unless memory is short. */
+  readonly awaitsClient?: () => boolean
   /** Stops the input of its clients, and then saves and settles it within a deadline. */
   readonly drain?: () => Promise<void>
   /** Never rejects. */
@@ -77,7 +79,7 @@ export interface RegistryOptions<Room> {
   readonly clock: Clock
 }
 
-/** How long a room that could not be saved waits at least before the next attempt. */
+/** How long a room that could not be closed waits at least before the next attempt. */
 const retryMs = 1000
 
 export function registry<Room extends Closable>(options: RegistryOptions<Room>): Registry<Room> {
@@ -204,7 +206,7 @@ class Entry<Room extends Closable> implements Held<Room> {
       const isSaved = await this.room.save()
       if (isSaved) await this.room.settle?.()
       if (this.#cancelIdle !== cancel) return
-      if (isSaved) await this.evict()
+      if (isSaved && (this.#isHurried || !this.room.awaitsClient?.())) await this.evict()
       else this.#idle(Math.max(ms, retryMs))
     }
     const cancel = this.#options.clock.after(ms, () => void closeIfUnused(), false)

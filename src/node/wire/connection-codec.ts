@@ -106,10 +106,7 @@ const noPrevious = (): Previous => ({
 
 type Ack = Extract<SyncMessage, { kind: 'ack' }>
 
-/**
- * From this size on, a message to one peer is self-contained. `store/connections/outbound-queue.ts` may delay it after
- * encoding.
- */
+/** From this size on, a message to one peer is self-contained. Compression would save little of it. */
 const longBytes = 1024
 
 /**

@@ -92,6 +92,10 @@ export class Lanes {
     return this.#find(name)?.busy.isBusy(nowMs) === true
   }
 
+  busyTimes(): BusyTime[] {
+    return this.#lanes.map(({ busy }) => busy)
+  }
+
   isFull(name: Lane): boolean {
     return this.#find(name)?.messages.first() !== undefined
   }

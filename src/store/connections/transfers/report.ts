@@ -48,6 +48,10 @@ export class BusyTime {
     }
   }
 
+  isBusySince(timeMs: number): boolean {
+    return this.#sinceMs !== undefined && this.#sinceMs <= timeMs
+  }
+
   isBusy(nowMs: number): boolean {
     return this.#sinceMs !== undefined || nowMs < this.#untilMs
   }

@@ -5,7 +5,7 @@ import type { StoreStatus } from '../../status'
 import type { Received } from '../frame'
 import type { FramedLink, FramingSetup, TransferHost } from '../framed-link'
 import { isTabLabel } from '../link-options'
-import { KeptBytes, keptBy, resumeKey } from './kept-bytes'
+import { KeptBytes, keepMs, keptBy, resumeKey } from './kept-bytes'
 import { Lanes } from './lanes'
 import { OfferedBlocks } from './offered-blocks'
 import { barsOf, type ProgressBars } from './progress'
@@ -16,9 +16,13 @@ import { budgetOf } from './resume-budget'
 const idleMs = 5000
 /** The peer keeps its blocks for longer. */
 const offerMs = 300_000
+/** A transfer that breaks earlier loses little if it starts over. */
+const slowMs = 2000
 
 /** The nodes that have had a transfer. A server's other rooms need no memory for this. */
 const used = /* @__PURE__ */ new WeakSet<FramingSetup>()
+/** The time at which a slow transfer of a node last broke. */
+const interruptedMs = /* @__PURE__ */ new WeakMap<FramingSetup, number>()
 
 export class Transfers {
   readonly lanes: Lanes
@@ -79,6 +83,9 @@ export class Transfers {
 
   /** Called when the link has closed. */
   end(): void {
+    const nowMs = this.#host.clock.monotonicMs()
+    const lanes = [...this.lanes.busyTimes(), ...(this.#incoming ?? [])]
+    if (lanes.some(lane => lane.isBusySince(nowMs - slowMs))) interruptedMs.set(this.#link.setup, nowMs)
     this.#cancelIdle?.()
     this.#cancelOffer?.()
     this.#offered.drop()
@@ -136,6 +143,11 @@ export class Transfers {
 export function isResumable(link: FramedLink): boolean {
   const { setup } = link
   return used.has(setup) && (keptBy(setup).has(resumeKey(link)) || Object.keys(progressOf(setup)).length > 0)
+}
+
+/** Returns true if a peer may still return to a slow transfer, whose progress would end with the node. */
+export function awaitsPeer(setup: FramingSetup, nowMs: number): boolean {
+  return nowMs < (interruptedMs.get(setup) ?? -Infinity) + keepMs
 }
 
 /** Frees what a node has kept, once its links are closed for good. */
