@@ -244,6 +244,33 @@ describe('resuming', () => {
     expect([client.progress(), server.progress()]).toEqual([{}, {}])
   })
 
+  test('a transfer finishes although each connection first repeats it in vain', () => {
+    const { server, client, timers, cut, connect } = linkPair({ up: 4, down: 4 })
+    for (let connection = 0; client.received.length < 2; connection++) {
+      expect(connection).toBeLessThan(7)
+      cut()
+      connect()
+      client.received.length = 0
+      for (const ms of [1000, 19_000]) {
+        server.send('rows', value)
+        timers.pass(ms)
+      }
+    }
+  })
+
+  test('unused blocks expire on a line that keeps breaking', () => {
+    const { client, timers, cut, connect, budget } = linkPair()
+    client.send('rows', value)
+    timers.pass(3000)
+    for (let minute = 0; minute < 12; minute++) {
+      cut()
+      connect()
+      timers.pass(60_000)
+      if (minute === 5) expect(budget.bytes).toBeGreaterThan(100_000)
+    }
+    expect(budget.bytes).toBe(0)
+  })
+
   test('progress ends if the announced messages do not come, or the next connection has nothing to send', () => {
     const { client, timers, cut, connect } = linkPair()
     for (const isCut of [false, true]) {

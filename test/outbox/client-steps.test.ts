@@ -31,7 +31,7 @@ import { replica } from '../../src/replica/replica'
 import { asClient } from '../node/support/full-node'
 import { ann, dots, first, noClaim, none, of, openStep, reasonFor, second, third, type } from './open-step'
 
-const source = { round: 0, isOpen: true, hasHello: true }
+const source = { round: 0, isOpen: true, hasHello: true, isMutual: false }
 const rejecting = (counter: number) => ({ ...emptyLedger, voids: dots(counter) })
 const losing = (counter: number) => ({ ...emptyLedger, missingElsewhere: dots(counter) })
 const open: Verdict = { ...noClaim, action: 'open', isEmpty: false, reasons: [], doubtful: none }

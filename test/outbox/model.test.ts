@@ -42,8 +42,11 @@ const hardSeedsOfSeveral = [
   1_443_474, 1_443_529, 1_458_069, 1_470_977, 1_471_125, 1_479_107, 1_481_029, 1_488_097, 1_495_439, 1_497_327,
   1_505_147, 1_512_239, 1_519_407, 1_521_911, 1_524_655,
 ]
-/** Each break once restarted a transfer: an upload with a rejected change, or a download after new permissions. */
-const hardSeedsWithLines = [4_000_025, 4_000_026, 4_002_609]
+/**
+ * Each break once restarted a transfer: an upload with a rejected change, also on a relay, or a download after new
+ * permissions or a second handshake.
+ */
+const hardSeedsWithLines = [4_000_025, 4_000_026, 4_000_128, 4_001_009, 4_002_609]
 
 const occurrences = [
   ...topologies,

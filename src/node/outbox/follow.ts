@@ -176,14 +176,15 @@ export function follow(context: StepContext, settings: OutboxSettings, name: str
   const round = context.outbox.round + 1
   // The usual answer is `open`, so the handshake does not wait for it.
   const hasHandshake = isUpstream(context, name) && isAuthorityPeer(contact) && !hasRepaired
+  const terms = isServing ? settings.serving().termsOf(context, settings, name) : { isMutual: false, canReset: true }
   setOutbox(context, { round })
-  setContact(context, name, { source: { round, isOpen: false, hasHello: hasHandshake } })
+  setContact(context, name, { source: { round, isOpen: false, hasHello: hasHandshake, isMutual: terms.isMutual } })
   postInOrder(context, settings, name, {
     kind: 'follow',
     round,
     sessions: byClass(of => (hasHandshake ? connectWithoutHandshake(context, settings[of], name) : 0)),
     claims: claimsOf(context, settings),
-    ...(isServing ? settings.serving().termsOf(context, settings, name) : { isMutual: false, canReset: true }),
+    ...terms,
     hasRepaired,
   })
 }

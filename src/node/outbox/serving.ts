@@ -22,6 +22,7 @@ import {
   noteOnLink,
   serversOf,
   setContact,
+  upstreamOf,
 } from './context'
 import { hideUnknown, refusesEarlier, startOver } from './direct-peers'
 import { endLink, endLinks, postAwait } from './follow'
@@ -72,9 +73,11 @@ function receiveBody(context: StepContext, settings: OutboxSettings, from: strin
     if (isRenewed || (body.isAsking && contact.event.role !== undefined)) sendHello(context, settings, from)
     // Messages that were sent to the peer in its previous role are obsolete.
     if (isFollower(context) && contact.hello !== undefined && contact.hello.role !== body.role) {
-      // If the peer was taken for a second server, the upstream has not compared all data, so all handshakes must be
-      // repeated.
-      if (isUpstream(context, from) || isAuthorityPeer(contact)) endLinks(context, settings)
+      // If the peer was taken for a second server, the upstream may not have compared all data. Only then are all
+      // handshakes repeated, since that also repeats a download.
+      const wasSecondServer =
+        isAuthorityPeer(contact) && (contact.source?.isOpen || upstreamOf(context)?.source?.isMutual)
+      if (isUpstream(context, from) || wasSecondServer) endLinks(context, settings)
       else endLink(context, settings, from)
     }
     arrangeAll(context, settings, from)

@@ -10,10 +10,15 @@ import { budgetOf, type Holder, overheadBytes } from './resume-budget'
 
 /** Bytes are dropped this long after their connection has ended. */
 export const keepMs = 600_000
+/** A transfer that takes less time loses little if it starts over. */
+export const slowMs = 1000
+/** The messages of a slow transfer are kept this long after its end. */
+const lingerMs = 5000
 
 interface Block {
   readonly bytes: Uint8Array
   readonly hash: Uint8Array
+  readonly firstOfferMs: number
 }
 
 /** The kept bytes of a node, by `resumeKey`. */
@@ -39,6 +44,11 @@ export class KeptBytes implements Holder {
   #blocks: (Block | undefined)[] = []
   #salt: Uint8Array | undefined
   #cancelExpiry: (() => void) | undefined
+  /** Set while the messages of a complete transfer wait to be freed. */
+  #cancelFinish: (() => void) | undefined
+  /** The number of messages at the end of the last complete transfer. */
+  #finished = 0
+  readonly #sinceMs: number
   readonly #key: string
   readonly #all: Map<string, KeptBytes>
   readonly #host: TransferHost
@@ -47,6 +57,7 @@ export class KeptBytes implements Holder {
     this.link = link
     this.#key = resumeKey(link)
     this.#host = host
+    this.#sinceMs = host.clock.monotonicMs()
     this.#all = keptBy(link.setup)
     this.#all.get(this.#key)?.drop()
     this.#all.set(this.#key, this)
@@ -57,16 +68,33 @@ export class KeptBytes implements Holder {
     this.#count(sizeOf([message]))
   }
 
-  /** Frees the messages of a transfer that is complete. Another one may still use the blocks. */
+  /**
+   * Frees the messages of a transfer that is complete. Those of a slow or resumed one stay a moment, because they may
+   * have no effect before the next break: a server still decides about them, or a new handshake repeats them.
+   */
   finish(): void {
-    if (this.#blocks.length === 0) this.drop()
-    else this.#count(-sizeOf(this.#messages.splice(0)))
+    const { clock } = this.#host
+    if (this.#salt === undefined && clock.monotonicMs() - this.#sinceMs < slowMs) this.drop()
+    else if (this.#cancelFinish === undefined) {
+      // Only the latest complete transfer stays.
+      this.#count(-sizeOf(this.#messages.splice(0, this.#finished)))
+      this.#finished = this.#messages.length
+      this.#cancelFinish = clock.after(lingerMs, () => this.#dropMessages(), false)
+    }
+  }
+
+  /** Keeps the messages, because the peer has announced more. */
+  cancelFinish(): void {
+    this.#cancelFinish?.()
+    this.#cancelFinish = undefined
   }
 
   /** Keeps the unfinished messages of the link too, and waits for the next one. */
   suspend(): void {
     const { link } = this
     if (link === undefined) return
+    this.cancelFinish()
+    this.#finished = 0
     const unfinished = link.framing.reader.unfinished.flatMap(each => each?.buffer.slice(0, each.length) ?? [])
     this.link = undefined
     this.#messages.push(...unfinished)
@@ -81,13 +109,18 @@ export class KeptBytes implements Holder {
     this.#salt ??= Uint8Array.from({ length: hashBytes }, () => this.#host.random())
     const salt = this.#salt
     const messages = this.#messages.splice(0)
-    const added = messages.flatMap(message => blocksOf(message, salt))
-    const blocks = this.#blocks.filter(block => block !== undefined).concat(added)
+    const nowMs = this.#host.clock.monotonicMs()
+    const added = messages.flatMap(message => blocksOf(message, salt, nowMs))
+    const unused = this.#blocks.filter(block => block !== undefined)
+    // Otherwise the offers on a line that keeps breaking would grow with each transfer.
+    const isExpired = ({ firstOfferMs }: Block): boolean => nowMs - firstOfferMs >= keepMs
+    const expiredBytes = sizeOf(unused.filter(isExpired).map(({ bytes }) => bytes))
+    const blocks = unused.filter(block => !isExpired(block)).concat(added)
     this.link = link
     this.#blocks = blocks
     this.#cancelExpiry?.()
     this.#cancelExpiry = this.#host.clock.after(keepMs, () => this.#dropBlocks(), false)
-    this.#count((added.length - messages.length) * overheadBytes)
+    this.#count((added.length - messages.length) * overheadBytes - expiredBytes)
     const perFrame = Math.ceil(longBytesOf(link) / hashBytes)
     for (let first = 0; first < this.#blocks.length; first += perFrame) {
       const header = new Uint8Array(offerHeaderBytes)
@@ -121,8 +154,17 @@ export class KeptBytes implements Holder {
     this.#messages = []
     this.#blocks = []
     this.#cancelExpiry?.()
+    this.cancelFinish()
     this.#all.delete(this.#key)
     budgetOf(this.#host.clock).release(this)
+  }
+
+  /** Another transfer may still use the blocks. */
+  #dropMessages(): void {
+    this.cancelFinish()
+    this.#finished = 0
+    if (this.#blocks.length === 0) this.drop()
+    else this.#count(-sizeOf(this.#messages.splice(0)))
   }
 
   #dropBlocks(): void {
@@ -135,11 +177,11 @@ export class KeptBytes implements Holder {
 }
 
 /** Copies the bytes, or one unused block would keep its whole message in memory. */
-function blocksOf(message: Uint8Array, salt: Uint8Array): Block[] {
+function blocksOf(message: Uint8Array, salt: Uint8Array, firstOfferMs: number): Block[] {
   const blocks: Block[] = []
   for (let start = 0; start < message.length; ) {
     const bytes = message.slice(start, blockEnd(message, start))
-    blocks.push({ bytes, hash: blockHash(bytes, salt) })
+    blocks.push({ bytes, hash: blockHash(bytes, salt), firstOfferMs })
     start += bytes.length
   }
   return blocks

@@ -33,7 +33,8 @@ type AnyMessage = NodeMessage & PartOfTransfer & Partial<Pick<ClassMessage, 'syn
 export function mayRepeat({ to, sync, body }: AnyMessage): boolean {
   // A client that fetches the confirmed state again drops the changes of an unfinished download.
   if (sync?.kind === 'changes') return (sync as PartOfTransfer).bytesAfter !== undefined
-  return to !== 'weak' && body?.kind !== 'submit'
+  // A server decides about a join at once. For single entries it may first have to ask other servers.
+  return to !== 'weak' && !(body?.kind === 'submit' && body.isJoined)
 }
 
 /** Returns the transfer that a message is part of, and the bytes of its later messages. */
