@@ -46,7 +46,7 @@ const hardSeedsOfSeveral = [
  * Each break once restarted a transfer: an upload with a rejected change, also on a relay, or a download after new
  * permissions or a second handshake.
  */
-const hardSeedsWithLines = [4_000_025, 4_000_026, 4_000_128, 4_001_009, 4_002_609]
+const hardSeedsWithLines = [4_000_025, 4_000_026, 4_000_128, 4_000_288, 4_001_009, 4_002_609]
 
 const occurrences = [
   ...topologies,

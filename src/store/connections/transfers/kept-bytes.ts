@@ -10,8 +10,8 @@ import { budgetOf, type Holder, overheadBytes } from './resume-budget'
 
 /** Bytes are dropped this long after their connection has ended. */
 export const keepMs = 600_000
-/** A transfer that takes less time loses little if it starts over. */
-export const slowMs = 1000
+/** A faster transfer loses little if it starts over. */
+const slowBytesPerMs = 1000
 /** The messages of a slow transfer are kept this long after its end. */
 const lingerMs = 5000
 
@@ -74,8 +74,10 @@ export class KeptBytes implements Holder {
    */
   finish(): void {
     const { clock } = this.#host
-    if (this.#salt === undefined && clock.monotonicMs() - this.#sinceMs < slowMs) this.drop()
-    else if (this.#cancelFinish === undefined) {
+    if (this.#cancelFinish) return
+    const isFast = sizeOf(this.#messages) >= slowBytesPerMs * (clock.monotonicMs() - this.#sinceMs)
+    if (isFast && this.#salt === undefined) this.drop()
+    else {
       // Only the latest complete transfer stays.
       this.#count(-sizeOf(this.#messages.splice(0, this.#finished)))
       this.#finished = this.#messages.length

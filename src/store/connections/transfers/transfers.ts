@@ -5,7 +5,7 @@ import type { StoreStatus } from '../../status'
 import type { Received } from '../frame'
 import type { FramedLink, FramingSetup, TransferHost } from '../framed-link'
 import { isTabLabel } from '../link-options'
-import { KeptBytes, keepMs, keptBy, resumeKey, slowMs } from './kept-bytes'
+import { KeptBytes, keepMs, keptBy, resumeKey } from './kept-bytes'
 import { Lanes } from './lanes'
 import { OfferedBlocks } from './offered-blocks'
 import { barsOf, type ProgressBars } from './progress'
@@ -16,6 +16,8 @@ import { budgetOf } from './resume-budget'
 const idleMs = 5000
 /** The peer keeps its blocks for longer. */
 const offerMs = 300_000
+/** A transfer that breaks earlier loses little if it starts over. */
+const slowMs = 2000
 
 /** The nodes that have had a transfer. A server's other rooms need no memory for this. */
 const used = /* @__PURE__ */ new WeakSet<FramingSetup>()
